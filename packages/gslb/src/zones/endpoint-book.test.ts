@@ -27,11 +27,11 @@ function book(...objects: readonly BookedObject[]): EndpointBook {
 const dataOf = (made: EndpointBook, name: string): Readonly<Record<string, readonly string[]>> =>
   Object.fromEntries(made.resolve(name, "x").sets.map((set) => [set.type, set.data]));
 
-test("only the names that an object gives or gave are dirty", () => {
+test("only the names that an object gives otherwise than before are dirty", () => {
   const made = book(object("d/one", [a("a.x", ["192.0.2.1"]), a("b.x", ["192.0.2.1"])]));
   assert.deepEqual(
     [...made.set(object("d/one", [a("B.x", ["192.0.2.1"]), a("c.x", ["192.0.2.1"])]))].sort(),
-    ["a.x", "b.x", "c.x"],
+    ["a.x", "c.x"],
   );
   assert.deepEqual([...made.remove("d/one")].sort(), ["b.x", "c.x"]);
   assert.deepEqual([...made.names()], []);

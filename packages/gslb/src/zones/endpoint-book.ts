@@ -1,4 +1,5 @@
 import type { RecordSet } from "@meridian/dns";
+import { deepEqual } from "@meridian/kube";
 import { defaultAnswerModes, type AnswerModes } from "../decide/answer-modes.ts";
 import { isInZone } from "../decide/dns-name.ts";
 import { isLocalTargetsName } from "../decide/local-targets-name.ts";
@@ -112,17 +113,27 @@ export class EndpointBook {
     ];
   }
 
-  #replace(key: string, claims: readonly Claim[]): ReadonlySet<string> {
+  #replace(key: string, given: readonly Claim[]): ReadonlySet<string> {
     const dirty = new Set<string>();
-    for (const claim of this.#objects.get(key) ?? []) {
+    // An object may give thousands of names, of which one changes.
+    const gone = new Map(this.#objects.get(key)?.map((claim) => [idOf(claim), claim]));
+    const come: Claim[] = [];
+    const claims = given.map((claim) => {
+      const before = gone.get(idOf(claim));
+      const isSame = before !== undefined && deepEqual(before, claim);
+      if (isSame) gone.delete(idOf(claim));
+      else come.push(claim);
+      return isSame ? before : claim;
+    });
+    for (const claim of gone.values()) {
       const { name } = claim;
       dirty.add(name);
       if (claim.isOwn) this.#countOwn(claim, -1);
-      const others = (this.#names.get(name) ?? []).filter((other) => other.key !== key);
+      const others = (this.#names.get(name) ?? []).filter((other) => other !== claim);
       if (others.length === 0) this.#names.delete(name);
       else this.#names.set(name, others);
     }
-    for (const claim of claims) {
+    for (const claim of come) {
       const { name } = claim;
       dirty.add(name);
       if (claim.isOwn) this.#countOwn(claim, 1);
@@ -246,6 +257,10 @@ function refusedTargets({ name, type }: Claim, refused: readonly string[]): stri
   return `${name} ${type} has targets that are no ${type} data, and are left out: ${shown.join(", ")}${more}`;
 }
 
+function idOf({ name, type }: Pick<Claim, "name" | "type">): string {
+  return `${name} ${type}`;
+}
+
 function byAge(a: Claim, b: Claim): number {
   if (a.since !== b.since) return a.since < b.since ? -1 : 1;
   return a.key < b.key ? -1 : a.key > b.key ? 1 : 0;
@@ -286,7 +301,7 @@ function claimsOf(object: BookedObject, { recordTtl }: AnswerModes): readonly Cl
     if (dnsName === "") continue;
     const name = canonicalOwner(dnsName);
     const type = canonicalType(recordType);
-    const id = `${name} ${type}`;
+    const id = idOf({ name, type });
     const before = claims.get(id);
     if (before !== undefined) {
       for (const target of record.targets ?? []) before.targets.add(target);
