@@ -36,6 +36,8 @@ export interface HostQuestionsOptions {
   /** Where the peer is asked, the best first. */
   readonly servers: () => readonly Endpoint[];
   readonly onServer: (server: Endpoint) => void;
+  /** False ends the questions that were to be asked at once. */
+  readonly isNeeded: () => boolean;
   /** A number that is higher for each question than for those asked before. */
   readonly nextOrder: () => number;
   readonly onAnswer: (host: string, family: AddressFamily, answer: OrderedAnswer) => void;
@@ -74,7 +76,8 @@ export class HostQuestions {
     let failuresInARow = 0;
     let isWhole = true;
     await forEachParallel(hosts, hostsAtOnce, async (host) => {
-      if (failuresInARow >= failuresMax) {
+      if (!this.#options.isNeeded()) isWhole = false;
+      else if (failuresInARow >= failuresMax) {
         isWhole = false;
         this.#giveUp(host, order);
       } else if (await this.#ask(host, key)) failuresInARow = 0;

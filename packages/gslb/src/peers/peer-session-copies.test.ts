@@ -73,6 +73,38 @@ test("a peer that gets the key later is copied from its first proved hint on, an
   assert.equal(world.proofs.count, 1);
 });
 
+test("a peer that was starting when the key was tried is copied from its first hint on, proved or not", async () => {
+  const hosts = hostNames(2_000);
+  const world = openPeerWorld(hosts, { key: fleetKey() });
+  const peer = await startPeer(world, {});
+  peer.publish(new Map(hosts.map((host) => [host, ["192.0.2.1"]])));
+  peer.isViewReady = false;
+  world.session.setServers([peerServer]);
+  await world.pass(1_000);
+  assert.equal(world.session.contact.mode, "questions");
+
+  peer.keyring.replace([fleetKey()]);
+  peer.isViewReady = true;
+  world.packets.length = 0;
+  world.session.hint();
+  await world.pass(1_000);
+  assert.equal(world.session.contact.mode, "copy");
+  assert.ok(world.packets.length < 2 * hosts.length, "the questions that were begun are broken off");
+  const overwritten = hosts.filter((host) => world.views.of(host).some(({ carried }) => carried !== true));
+  assert.deepEqual(overwritten, [], "and their answers replace nothing of the copy");
+});
+
+test("whether a peer is there is known without a key and without a host to ask for", async () => {
+  const world = openPeerWorld([]);
+  await startPeer(world, { hasView: false });
+  world.session.setServers([peerServer]);
+  await world.pass(periodMs + deadlineMs);
+  assert.equal(world.session.contact.isUp, true);
+  world.simulation.isolate("us");
+  await world.pass(periodMs + 2 * deadlineMs);
+  assert.equal(world.session.contact.isUp, false);
+});
+
 test("C-03: a hint brings a change over within a few round trips, and does not wait for the period", async () => {
   const world = openPeerWorld([app], { key: fleetKey() });
   const peer = await startPeer(world, { key: fleetKey() });

@@ -73,6 +73,8 @@ export class PeerSession {
   #mode: PeerContact["mode"] = "nothing";
   #seenSerial: number | undefined;
   #isHintProved = false;
+  /** Whether the peer had a view when the key was last tried on it. */
+  #hadView = false;
   #checking: Promise<ViewCheck> | undefined;
   #checkingNext: Promise<ViewCheck> | undefined;
   #setHeard: () => void = () => {};
@@ -94,10 +96,14 @@ export class PeerSession {
       servers: () => this.#orderedServers(),
       onServer: (server) => (this.#goodServer = server),
       nextOrder: () => this.#nextOrder(),
+      isNeeded: () => this.#mode !== "copy",
       onAnswer: (host, family, { answer, order, key }) => {
+        // Asked before the view was copied: a transfer brings only what changes, and would never put it right.
+        if (this.#mode === "copy") return;
         // Asked before the key was another: who answered may be anybody.
         if (answer.kind === "answered" && key !== this.#transfer.key && this.#needsProof) return;
-        this.#setReachable(answer.kind === "answered");
+        // One that knows no IPv6 is there all the same.
+        if (family === "A") this.#setReachable(answer.kind === "answered");
         this.#record({ host, family }, answer, order);
       },
       onRecovered: () =>
@@ -152,6 +158,7 @@ export class PeerSession {
 
   /** Asks about one host, for example a new one, without waiting for the period. Many at once are asked as one round. */
   ask(host: string): void {
+    if (this.#mode === "copy") return this.#recordCopied(host, "its view");
     this.#wanted.add(host);
     if (this.#wanted.size === 1) this.#tasks.start("peer questions", () => this.#askWanted());
   }
@@ -215,6 +222,8 @@ export class PeerSession {
     const isOtherMode = this.#mode !== "questions";
     this.#mode = "questions";
     if (isOtherMode) this.#options.onCarriage?.();
+    // With no host to ask for, nothing else would tell whether it is there.
+    if (!isNew && !this.#canCopy && this.#options.views.hosts(this.zone).length === 0) this.#checkBeside();
     await Promise.all([isNew || isOtherMode ? this.#askEach("now") : undefined, this.#askEach("spread")]);
   }
 
@@ -272,9 +281,15 @@ export class PeerSession {
         ? await this.#transfer.look({ servers: this.#orderedServers(), signal: this.#tasks.signal })
         : await this.#check();
     if (check.kind !== "foreign" || check.serial === undefined) return;
+    // It was starting when the key was tried. Beside the questions, which would else wait for the deadline of one without it.
+    if (this.#canCopy && !this.#hadView) this.#checkBeside();
     if (check.serial === this.#seenSerial && wasReachable) return;
     // Only a whole round counts as having seen the serial.
     if (await this.#askEach("now")) this.#seenSerial = check.serial;
+  }
+
+  #checkBeside(): void {
+    this.#tasks.start("peer check", async () => void (await this.#check()));
   }
 
   /** One at a time; whoever comes while one is under way shares the next, since that one may be past the change. */
@@ -303,6 +318,7 @@ export class PeerSession {
     const first = await look();
     // A peer that was there is not gone because a few packets were lost.
     const check = this.#judged(first.kind === "silent" && this.#isReachable ? await look() : first);
+    this.#hadView = check.kind === "copied" || (check.kind === "foreign" && check.serial !== undefined);
     switch (check.kind) {
       case "copied":
         this.#takeCopy(check);
