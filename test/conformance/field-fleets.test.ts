@@ -322,6 +322,7 @@ test("F-12: of two tenants who claim a host the first keeps it in every cluster,
   for (const tag of fleet.tags) await fleet.at(tag).remove(gslbType, name);
   for (const tag of fleet.tags) {
     await becomes(fleet, [tag, "A", host], "data 203.0.113.66");
+    await fleet.at(tag).settle(1_000);
     assert.match(await ofThief(tag), /^Accepted: /);
   }
   await fleet.close();

@@ -130,7 +130,7 @@ export function assembleOperator(
   const store = new SerialStore(client, config.podNamespace);
   const read = (key: string): ReturnType<typeof readBooked> => {
     const ofFleet = fleetHosts.read(key);
-    return ofFleet === "none" ? undefined : (ofFleet ?? readBooked(key, copies));
+    return ofFleet === "none" ? undefined : (ofFleet ?? gslbs.read(key) ?? readBooked(key, copies));
   };
   const keyMemory = new KeyMemory(runtime.log, { client, namespace: config.podNamespace });
   const signed = options.signing && new SignedZones(runtime, { ...options.signing, memory: keyMemory });
@@ -210,6 +210,10 @@ export function assembleOperator(
     addressGraceSeconds: config.addressGraceSeconds,
     zones: () => zones.zones,
     geo: () => geo.knowledge,
+    onRecords(key) {
+      fleetHosts.handOver(gslbs.read(key)?.booked.records ?? []);
+      feeder.touch(key);
+    },
   });
   return {
     tasks,

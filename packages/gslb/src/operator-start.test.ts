@@ -40,8 +40,6 @@ interface Started extends Pick<TestApi, "truth" | "clock"> {
   readonly operator: Operator;
   /** How long it took until it was ready. */
   readonly readyAfterMs: number;
-  /** How often it has waited for as long as between two looks for what was written. */
-  readonly looks: () => number;
 }
 
 /** With these objects in the cluster; `between` befalls its requests. */
@@ -60,19 +58,9 @@ async function started(
     },
     [Symbol.asyncDispose]: async () => {},
   };
-  let looks = 0;
   const runtime = {
     ...api.runtime,
     network: { ...api.runtime.network, httpClient: () => befallen },
-    clock: {
-      now: () => clock.now(),
-      monotonicMs: () => clock.monotonicMs(),
-      after: (ms: number, callback: () => void) => clock.after(ms, callback),
-      sleep: (ms: number, signal?: AbortSignal) => {
-        if (ms === 20) looks += 1;
-        return clock.sleep(ms, signal);
-      },
-    },
   };
   const { config } = parseOperatorConfig({
     ...{ CLUSTER_GEO_TAG: "eu", EXT_GSLB_CLUSTERS_GEO_TAGS: "eu,us", EDGE_DNS_SERVERS: "10.0.0.53" },
@@ -87,7 +75,7 @@ async function started(
   });
   const startedMs = clock.monotonicMs();
   await clock.outcome(operator.ready);
-  return { ...{ truth, clock, operator, readyAfterMs: clock.monotonicMs() - startedMs }, looks: () => looks };
+  return { truth, clock, operator, readyAfterMs: clock.monotonicMs() - startedMs };
 }
 
 const writesEndpoint = ({ method, target }: HttpClientRequest): boolean =>
@@ -97,9 +85,8 @@ const cases: readonly {
   readonly what: string;
   readonly stored?: readonly KubeObject[];
   readonly between: Parameters<typeof started>[1];
-  readonly isWaitedFor: boolean;
 }[] = [
-  { what: "that is written", between: () => undefined, isWaitedFor: false },
+  { what: "that is written", between: () => undefined },
   {
     what: "that the API server refuses",
     between: (request, { box }) => {
@@ -107,7 +94,6 @@ const cases: readonly {
       if (writesEndpoint(request)) box.befallRequest({ do: "refuse", with: refusal });
       return undefined;
     },
-    isWaitedFor: false,
   },
   {
     what: "that cannot be written now",
@@ -116,7 +102,6 @@ const cases: readonly {
       if (writesEndpoint(request)) box.befallRequest({ do: "refuse", with: refusal });
       return undefined;
     },
-    isWaitedFor: true,
   },
   {
     what: "that a Gslb which is ending gets no more",
@@ -127,21 +112,15 @@ const cases: readonly {
       },
     ],
     between: () => undefined,
-    isWaitedFor: false,
   },
 ];
 
 let usualMs = 0;
-for (const { what, stored = [gslb], between, isWaitedFor } of cases)
-  test(`a DNSEndpoint ${what} is ${isWaitedFor ? "waited for 15 s" : "not waited for"} at the start, and not looked for after it`, async () => {
-    const { operator, clock, readyAfterMs, looks } = await started([ingress, ...stored], between);
+for (const { what, stored = [gslb], between } of cases)
+  test(`a DNSEndpoint ${what} is not waited for at the start`, async () => {
+    const { operator, clock, readyAfterMs } = await started([ingress, ...stored], between);
     usualMs ||= readyAfterMs;
-    if (isWaitedFor) assert.ok(readyAfterMs >= 15_000, `${readyAfterMs} ms`);
-    else assert.ok(readyAfterMs < usualMs + 1_000, `${readyAfterMs} ms, and ${usualMs} ms as usual`);
-    await clock.advance(1_000);
-    const before = looks();
-    await clock.advance(60_000);
-    assert.equal(looks(), before);
+    assert.ok(readyAfterMs < usualMs + 1_000, `${readyAfterMs} ms, and ${usualMs} ms as usual`);
     await clock.outcome(operator.stop());
   });
 

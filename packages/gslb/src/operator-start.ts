@@ -1,4 +1,3 @@
-import { deepEqual, objectKey } from "@meridian/kube";
 import { whileWaiting } from "@meridian/runtime";
 import type { Runtime } from "@meridian/runtime";
 import type { OperatorConfig } from "./config/operator-config.ts";
@@ -8,10 +7,8 @@ import { observeAll } from "./controllers/observe-all.ts";
 import { ensureNamespace } from "./controllers/own-namespace.ts";
 import { applyConfiguredZones } from "./controllers/zone-bootstrap.ts";
 import { canonicalName } from "./decide/dns-name.ts";
+import { atMost } from "./tasks/at-most.ts";
 import { enqueueGslbs, type OperatorOptions, type OperatorParts } from "./operator-parts.ts";
-import type { DnsEndpoint } from "./resources/dns-endpoint.ts";
-import type { Gslb } from "./resources/gslb.ts";
-import { isEnding } from "./resources/legacy-gslb.ts";
 
 /** How long the zones wait for the first round of reconciles, so that nothing known dead is answered after a start. */
 const firstRoundMs = 15_000;
@@ -37,7 +34,7 @@ export async function bringUp(
   await observeCluster(runtime, parts, options);
   startReconciling(runtime, parts, options);
   await untilDecided(runtime, parts, config);
-  for (const endpoint of copies.endpoints.lister.list()) feeder.touch(objectKey(endpoint.metadata));
+  for (const key of copies.endpoints.lister.keys()) if (!parts.gslbs.plans.has(key)) feeder.touch(key);
   feeder.flush();
   feeder.open();
   tasks.start("lease", (signal) => parts.replica.lease.run(signal));
@@ -110,7 +107,7 @@ function startReconciling(runtime: Runtime, parts: OperatorParts, options: Opera
   parts.legacy.start();
   tasks.start(
     "gslbs",
-    parts.replica.lease.vital("the reconciling of Gslbs", (signal) => gslbs.controller.run(signal)),
+    parts.replica.lease.vital("the reconciling of Gslbs", (signal) => gslbs.run(signal)),
   );
   const annotated = new AnnotatedIngressController(runtime, {
     ...{ client, copies, events },
@@ -121,17 +118,9 @@ function startReconciling(runtime: Runtime, parts: OperatorParts, options: Opera
 
 /** Until everything was decided once, so that nothing known dead is answered; not for ever, since what is stored may be right. */
 async function untilDecided(runtime: Runtime, parts: OperatorParts, config: OperatorConfig): Promise<void> {
-  const all = Promise.all([firstRound(runtime, parts), parts.geo.opened, firstKeys(runtime, parts, config)]);
-  await atMost(runtime, { ms: firstRoundMs, signal: parts.tasks.signal }, all);
-}
-
-/** Waits for something, but no longer than this. Rejects with the signal's reason. */
-async function atMost(
-  { clock }: Pick<Runtime, "clock">,
-  { ms, signal }: { readonly ms: number; readonly signal: AbortSignal },
-  awaited: Promise<unknown>,
-): Promise<void> {
-  await whileWaiting(Promise.race([awaited, clock.sleep(ms, signal).catch(() => {})]), signal);
+  const known = Promise.all([parts.geo.opened, firstKeys(runtime, parts, config)]);
+  const decided = known.then(() => parts.gslbs.controller.idle());
+  await atMost(runtime, { ms: firstRoundMs, signal: parts.tasks.signal }, decided);
 }
 
 function createZones(
@@ -157,31 +146,6 @@ async function firstKeys(
     // A name that peers carry must not be denied before they could tell of it.
     Promise.race([peers.heard(), clock.sleep(2 * peerDeadlineMs, signal).catch(() => {})]),
   ]);
-}
-
-/** Until each Gslb was reconciled once and the copy shows what was written for it; looks no longer than anybody waits. */
-async function firstRound(runtime: Runtime, { copies, gslbs, tasks }: OperatorParts): Promise<void> {
-  const untilMs = runtime.clock.monotonicMs() + firstRoundMs;
-  await gslbs.controller.idle();
-  const isBehind = (key: string): boolean => {
-    const wanted = gslbs.wantedRecords(key);
-    const stored = copies.endpoints.lister.get(key);
-    if (wanted === undefined || deepEqual(wanted, stored?.spec?.endpoints ?? [])) return false;
-    const gslb = copies.gslbs.lister.get(key);
-    return gslb !== undefined && !isLeftAsIs(gslb, stored);
-  };
-  let behind = copies.gslbs.lister.list().map(({ metadata }) => objectKey(metadata));
-  for (;;) {
-    behind = behind.filter(isBehind);
-    if (behind.length === 0 || tasks.signal.aborted || runtime.clock.monotonicMs() >= untilMs) return;
-    await runtime.clock.sleep(20, tasks.signal).catch(() => {});
-  }
-}
-
-/** Whether waiting brings a Gslb no other records: the API server refuses them, or it is going and gets none any more. */
-function isLeftAsIs(gslb: Gslb, stored: DnsEndpoint | undefined): boolean {
-  const isRefused = gslb.status?.conditions?.some(({ reason }) => reason === "WriteRefused") ?? false;
-  return isRefused || (stored === undefined && isEnding(gslb));
 }
 
 /** Waits until the copy shows the ZoneDelegations that were just created, so that no host looks homeless meanwhile. */

@@ -5,9 +5,13 @@ import type { Explanation } from "./decide/explanation.ts";
 import { explain, type ExplainFacts } from "./explain/explain.ts";
 import { wildcardOver } from "./explain/wildcard-over.ts";
 import type { BalancerReadings } from "./metrics/balancer-readings.ts";
+import { atMost } from "./tasks/at-most.ts";
 import { TaskScope } from "./tasks/task-scope.ts";
 import { assembleOperator, type OperatorOptions, type OperatorParts } from "./operator-parts.ts";
 import { bringUp } from "./operator-start.ts";
+
+/** How long a stop waits for what was decided to be written. */
+const drainMs = 2_000;
 
 /** A running operator. */
 export interface Operator {
@@ -26,7 +30,7 @@ export interface Operator {
   geo(): GeoStatus;
   /** Why it does not do its work, and is to be started again; `undefined` while it does. */
   readonly problem: string | undefined;
-  /** Stops all loops; resolves when none is left. What was published stays. */
+  /** Writes what was decided, for two seconds at most, and stops all loops; resolves when none is left. What was published stays. */
   stop(): Promise<void>;
 }
 
@@ -56,6 +60,8 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
       return parts.replica.lease.problem;
     },
     async stop() {
+      // The next start answers what is stored until it has heard the peers. Rejects only where it is stopped already.
+      await atMost(runtime, { ms: drainMs, signal: tasks.signal }, parts.gslbs.drain()).catch(() => {});
       options.authority.onNotify = undefined;
       await tasks.close(new Error("the operator was stopped"));
       await ready.catch(() => {});

@@ -373,7 +373,7 @@ const changes: readonly Change[] = [
   {
     name: "the definition of a kind goes, and its objects with it",
     change: ({ undefine }) => undefine(tlsRouteObjects),
-    wakes: ["tls", "tls"],
+    wakes: ["tls", "tls", "tls"],
   },
   {
     name: "a kind is served in another version, in which its objects say the same",

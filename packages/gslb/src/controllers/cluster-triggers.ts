@@ -48,13 +48,13 @@ export function watchCluster(targets: TriggerTargets, restoreZones: () => Promis
   watchZones(targets, restoreZones);
 }
 
-function watchGslbs({ copies, gslbs, feeder }: TriggerTargets): void {
+function watchGslbs({ copies, gslbs }: TriggerTargets): void {
   copies.gslbs.addHandler({
     onAdd(gslb, { initial }) {
       if (!initial) gslbs.controller.enqueue(objectKey(gslb.metadata));
-      feeder.touch(objectKey(gslb.metadata));
     },
     onUpdate(old, gslb) {
+      const key = objectKey(gslb.metadata);
       const isSame =
         old.metadata.generation === gslb.metadata.generation &&
         old.metadata.uid === gslb.metadata.uid &&
@@ -62,15 +62,12 @@ function watchGslbs({ copies, gslbs, feeder }: TriggerTargets): void {
           (name) => old.metadata.annotations?.[name] === gslb.metadata.annotations?.[name],
         ) &&
         deepEqual(old.spec, gslb.spec);
-      if (isSame) return;
-      gslbs.controller.enqueue(objectKey(gslb.metadata));
-      // Peers are told how it is balanced.
-      feeder.touch(objectKey(gslb.metadata));
+      // Of two Gslbs of one age the status says which holds a host, and another replica may be the one that writes it.
+      const held = gslb.status?.hosts;
+      const holdsOthers = held !== old.status?.hosts && held !== gslbs.latest(key)?.plan.status.hosts;
+      if (!isSame || holdsOthers) gslbs.controller.enqueue(key);
     },
-    onDelete(gslb) {
-      gslbs.controller.enqueue(objectKey(gslb.metadata));
-      feeder.touch(objectKey(gslb.metadata));
-    },
+    onDelete: (gslb) => gslbs.controller.enqueue(objectKey(gslb.metadata)),
   });
 }
 

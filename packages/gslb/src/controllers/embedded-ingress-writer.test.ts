@@ -2,11 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { invalid, type Ingress } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
-import type { ReferenceSource } from "../references/reference-source.ts";
-import { resolveReference } from "../references/resolve-reference.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { FakeObjects } from "../testdata/fake-objects.ts";
-import { writeEmbeddedIngress } from "./embedded-ingress-writer.ts";
+import { foreignIngress, writeEmbeddedIngress } from "./embedded-ingress-writer.ts";
 
 const rule = {
   host: "app.x",
@@ -20,20 +18,17 @@ const gslb: Gslb = {
   metadata: { name: "app", namespace: "demo", uid: "u1", annotations: { app: "x" } },
   spec: { strategy: { type: "roundRobin" }, ingress: { rules: [rule], backend: { service: { name: "d" } } } },
 };
-const nothing: ReferenceSource = {
-  state: () => ({ is: "complete" }),
-  get: () => undefined,
-  list: () => [],
-  slicesOf: () => [],
-};
 
 async function write(server: FakeObjects, given: Gslb = gslb): Promise<string | undefined> {
-  const outcome = await writeEmbeddedIngress(given, resolveReference(given, nothing), {
+  const copies = { ingresses: { lister: { get: () => stored(server) } } };
+  const { signal } = new AbortController();
+  const refused = await writeEmbeddedIngress(given, {
     client: server.client,
-    copies: { ingresses: { lister: { get: () => stored(server) } } },
+    copies,
     log: silentLogger,
-    signal: new AbortController().signal,
+    signal,
   });
+  const outcome = refused ?? foreignIngress(given, copies);
   return outcome?.kind === "failed" ? `${outcome.reason}: ${outcome.message}` : undefined;
 }
 

@@ -3,7 +3,7 @@ import { controllerOf, ingressType, type Ingress } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import { embeddedIngress, withEmbeddedSpec } from "../references/embedded-ingress.ts";
-import type { ResolvedReference } from "../references/resolve-reference.ts";
+import { referenceTarget } from "../references/reference-target.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { managedByLabel } from "../resources/gslb-annotations.ts";
 import { isEnding } from "../resources/legacy-gslb.ts";
@@ -19,13 +19,12 @@ type IngressClient = Pick<KubeClient, "get" | "create" | "update">;
 
 /**
  * Makes the Ingress of an embedded spec what the spec says; nothing is written where it is already.
+ * One of that name that is somebody else's is left alone.
  *
- * @returns a failed outcome where an Ingress of that name is somebody else's, which is left alone, or the API server
- *   refuses it
+ * @returns a failed outcome where the API server refuses it
  */
 export async function writeEmbeddedIngress(
   gslb: Gslb,
-  resolved: ResolvedReference,
   options: {
     readonly client: IngressClient;
     readonly copies: IngressCopy;
@@ -33,17 +32,13 @@ export async function writeEmbeddedIngress(
     readonly signal: AbortSignal;
   },
 ): Promise<ReferenceOutcome | undefined> {
-  // What the collector takes from a Gslb that is being deleted must not be made anew.
-  if (resolved.target.by !== "embedded" || gslb.metadata.deletionTimestamp !== undefined) return undefined;
-  const stored = options.copies.ingresses.lister.get(resolved.target.key);
-  if (stored === undefined && isEnding(gslb)) return undefined;
-  if (stored !== undefined && !isOurs(stored, gslb)) {
-    const message = `Ingress ${resolved.target.key} exists and is not this Gslb's; refer to it by spec.resourceRef, or delete or rename one of the two`;
-    return { kind: "failed", reason: "NotOwned", message, gone: false };
-  }
+  const key = embeddedKey(gslb);
+  if (key === undefined) return undefined;
+  const stored = options.copies.ingresses.lister.get(key);
+  if (stored === undefined ? isEnding(gslb) : !isOurs(stored, gslb)) return undefined;
   const desired = embeddedIngress(gslb);
   try {
-    if (stored === undefined) options.log.info("Creating a new Ingress", { ingress: resolved.target.key });
+    if (stored === undefined) options.log.info("Creating a new Ingress", { ingress: key });
     await createOrUpdate<Ingress>(options.client, ingressType, {
       desired,
       mutate: (current) => withEmbeddedSpec(current, desired),
@@ -56,6 +51,21 @@ export async function writeEmbeddedIngress(
     const message = `the API server refuses the Ingress of spec.ingress: ${error.status.message ?? error.message}`;
     return { kind: "failed", reason: "InvalidReference", message, gone: false };
   }
+}
+
+/** A failed outcome where the name of a Gslb's embedded Ingress is that of somebody else's. */
+export function foreignIngress(gslb: Gslb, copies: IngressCopy): ReferenceOutcome | undefined {
+  const key = embeddedKey(gslb);
+  const stored = key === undefined ? undefined : copies.ingresses.lister.get(key);
+  if (stored === undefined || isOurs(stored, gslb)) return undefined;
+  const message = `Ingress ${key} exists and is not this Gslb's; refer to it by spec.resourceRef, or delete or rename one of the two`;
+  return { kind: "failed", reason: "NotOwned", message, gone: false };
+}
+
+/** The Ingress that a Gslb keeps. None where it is being deleted: what the collector takes must not be made anew. */
+function embeddedKey(gslb: Gslb): string | undefined {
+  const target = referenceTarget(gslb);
+  return target.by === "embedded" && gslb.metadata.deletionTimestamp === undefined ? target.key : undefined;
 }
 
 /** Ours: controlled by this Gslb or the legacy one that it follows, or by nobody but marked as made by a Gslb. */

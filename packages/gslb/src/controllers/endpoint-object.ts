@@ -1,7 +1,7 @@
 import { controllerOf, deepEqual, ownerReferenceTo } from "@meridian/kube";
 import { localMarks, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { typeOfGslb } from "../resources/legacy-gslb.ts";
+import { isEnding, typeOfGslb } from "../resources/legacy-gslb.ts";
 import { isPredecessor } from "../resources/owner.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 
@@ -55,6 +55,14 @@ export function isAsWanted(
 ): boolean {
   if (records === undefined || endpointProblem(stored, gslb) !== undefined) return false;
   return withRecords(stored, gslb, records) === stored;
+}
+
+/**
+ * Whether a Gslb has a DNSEndpoint, or is to get one. What the collector takes from a Gslb that is being deleted must not be
+ * made anew, nor what its successor will make.
+ */
+export function hasEndpoint(gslb: Gslb, stored: DnsEndpoint | undefined): boolean {
+  return stored === undefined ? !isEnding(gslb) : endpointProblem(stored, gslb) === undefined;
 }
 
 /** Why a stored DNSEndpoint is not the Gslb's to write, or `undefined` where it is. */

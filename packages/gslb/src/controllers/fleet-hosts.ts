@@ -20,7 +20,7 @@ import { isGslbReference } from "../resources/owner.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import type { BookedObject } from "../zones/endpoint-book.ts";
+import type { BookedEndpoint } from "../zones/booked-endpoint.ts";
 import {
   fleetEndpoint,
   isFleetEndpoint,
@@ -70,8 +70,8 @@ const handOverMsMax = 30_000;
  * that exist. What peers tell with their views is enough to decide as they do; the records are kept in DNSEndpoints of
  * their own, so that they are there after a start, before anybody was asked.
  *
- * As soon as a Gslb of this cluster holds such a host, the host is that one's; it is answered on until that one's DNSEndpoint
- * gives it.
+ * As soon as a Gslb of this cluster holds such a host, the host is that one's; it is answered on until that one gives
+ * its records.
  */
 export class FleetHosts {
   readonly controller: Controller;
@@ -184,14 +184,19 @@ export class FleetHosts {
   /** A DNSEndpoint is there, or was changed or deleted by somebody: ours is put right, a Gslb's takes hosts over. */
   touchEndpoint(object: DnsEndpoint): void {
     const key = objectKey(object.metadata);
-    if (this.#handingOver.size > 0 && isGslbReference(controllerOf(object)))
-      for (const { dnsName = "" } of object.spec?.endpoints ?? []) this.#handOver(canonicalName(dnsName));
+    if (isGslbReference(controllerOf(object))) this.handOver(object.spec?.endpoints ?? []);
     const isOurs = isFleetEndpoint(object) || this.#shards.has(key);
     if (isOurs && !this.#isAsWanted(key)) this.controller.enqueue(key);
   }
 
+  /** A Gslb of this cluster gives these records now: their hosts are answered from here no more. */
+  handOver(records: readonly DnsEndpointRecord[]): void {
+    if (this.#handingOver.size > 0)
+      for (const { dnsName = "" } of records) this.#handOver(canonicalName(dnsName));
+  }
+
   /** What a DNSEndpoint of ours says now, whether it is stored already or not; `undefined` for every other. */
-  read(key: string): { readonly booked: BookedObject; readonly object: DnsEndpoint } | "none" | undefined {
+  read(key: string): BookedEndpoint | "none" | undefined {
     const stored = this.#options.endpoints.get(key);
     if (!isFleetEndpoint(stored) && !this.#shards.has(key)) return undefined;
     const records = this.#recordsOf(key);

@@ -76,7 +76,7 @@ async function plansInASecond(hostCount: number): Promise<number> {
     onPlan: () => (plans += 1),
   });
   const stop = new AbortController();
-  const running = gslbs.controller.run(stop.signal);
+  const running = gslbs.run(stop.signal);
   gslbs.controller.enqueue("demo/app");
   for (let ms = 0; ms < 1000; ms += 1) {
     await simulation.complete(runtime.clock.sleep(1));
@@ -119,7 +119,7 @@ for (const order of ["the watch event comes before the answer", "the answer come
       onPlan() {},
     });
     const stop = new AbortController();
-    const running = gslbs.controller.run(stop.signal);
+    const running = gslbs.run(stop.signal);
     gslbs.controller.enqueue("demo/app");
     await simulation.complete(runtime.clock.sleep(10));
 
@@ -160,7 +160,7 @@ test("where k8gb's own CRD prunes conditions, a status is written once and told 
     onEvent: (reason) => reasons.push(reason),
   });
   const stop = new AbortController();
-  const running = gslbs.controller.run(stop.signal);
+  const running = gslbs.run(stop.signal);
   for (let round = 0; round < 5; round += 1) {
     gslbs.controller.enqueue("demo/app");
     await simulation.complete(runtime.clock.sleep(1000));

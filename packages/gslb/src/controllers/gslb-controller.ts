@@ -1,12 +1,6 @@
-import {
-  Controller,
-  type ControllerMeter,
-  type EventRecorder,
-  type KubeClient,
-  type Lister,
-} from "@meridian/controller";
-import { objectKey, type Ingress } from "@meridian/kube";
-import { silentTracer, traced, tracedNow, type Runtime, type Span, type Tracer } from "@meridian/runtime";
+import { Controller } from "@meridian/controller";
+import { objectKey } from "@meridian/kube";
+import { silentTracer, tracedNow, type Runtime, type Span, type Tracer } from "@meridian/runtime";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import type { GeoKnowledge } from "../decide/geo-knowledge.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
@@ -21,31 +15,26 @@ import { keepAddresses } from "../references/address-grace.ts";
 import { exposedAddresses, type LookedUp } from "../references/exposed-addresses.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
 import { resolveReference, type ResolvedReference } from "../references/resolve-reference.ts";
-import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbServer } from "../resources/gslb.ts";
-import { isEnding } from "../resources/legacy-gslb.ts";
-import type { EndpointCopies } from "../zones/booked-endpoint.ts";
+import type { BookedEndpoint } from "../zones/booked-endpoint.ts";
 import { AskedHosts } from "./asked-hosts.ts";
 import type { ClusterCopies } from "./cluster-copies.ts";
-import { CopyLag } from "./copy-lag.ts";
-import { writeEmbeddedIngress } from "./embedded-ingress-writer.ts";
+import { foreignIngress } from "./embedded-ingress-writer.ts";
 import { endpointProblem } from "./endpoint-object.ts";
-import { pickNotes } from "./gslb-events.ts";
-import { GslbObjects } from "./gslb-objects.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
+import { GslbWriter, type GslbWriterOptions } from "./gslb-writer.ts";
 import { HostClaims } from "./host-claims.ts";
+import { plannedEndpoint } from "./planned-endpoint.ts";
 import { ReferenceIndex } from "./reference-index.ts";
-import { isRefusal, refusedMs } from "./refusal.ts";
+import { refusedMs } from "./refusal.ts";
 
 /** What a Gslb is decided from, and what is written with. */
-export interface GslbControllerOptions {
-  readonly client: Pick<KubeClient, "get" | "create" | "update" | "updateStatus">;
-  readonly copies: GslbCopies;
+export interface GslbControllerOptions extends Omit<GslbWriterOptions, "onOutdated" | "onFailure"> {
+  readonly copies: GslbWriterOptions["copies"] & ReferenceSource & Pick<ClusterCopies, "backend">;
   readonly peers: Pick<Peers, "addHost" | "removeHost">;
   readonly views: Pick<PeerViews, "of">;
   readonly addresses: Pick<AddressBook, "reading" | "forget">;
-  readonly events: Pick<EventRecorder, "record">;
-  readonly meter?: ControllerMeter;
   readonly observer?: GslbObserver;
   /** Where passes are traced to. Default: nowhere. */
   readonly tracer?: Tracer;
@@ -59,15 +48,10 @@ export interface GslbControllerOptions {
   readonly addressGraceSeconds: number;
   /** The load-balanced zones that there are now. */
   readonly zones: () => readonly string[];
-  /** Whether what is decided is written here: of several replicas only one does. Default: it is. */
-  readonly isWriting?: () => boolean;
+  /** The records of a Gslb, by `read`, may be others now. */
+  readonly onRecords?: (key: string) => void;
   /** What the DNS server knows of places. */
   readonly geo?: () => GeoKnowledge | undefined;
-}
-
-/** The copies that are read for a Gslb. */
-export interface GslbCopies extends EndpointCopies, ReferenceSource, Pick<ClusterCopies, "backend"> {
-  readonly ingresses: { readonly lister: Pick<Lister<Ingress>, "get"> };
 }
 
 /** What was last decided for a Gslb. */
@@ -78,10 +62,14 @@ export interface LatestPlan {
   readonly at: number;
 }
 
-type Again = { readonly requeueAfterMs?: number } | undefined;
+/** A Gslb with what its reference leads to. */
+interface ResolvedGslb {
+  readonly gslb: Gslb;
+  readonly resolved: ResolvedReference;
+}
 
-/** Gslbs that are reconciled at once: what takes time is the API server. */
-const concurrency = 8;
+/** After so many passes in a row their records are answered, as one step of each zone, and sockets get their turn. */
+const passesPerTurn = 100;
 /**
  * A plan's cost grows with the Gslb's hosts, and so does the number of changes that ask for one: answers of peers come host
  * by host. So one of 2,000 hosts is planned about once a second, and leaves the time between to everybody else. The
@@ -91,8 +79,8 @@ const restMsPerHost = 0.5;
 const restFreeHosts = 20;
 
 /**
- * Brings each Gslb's DNSEndpoint and status to what `planGslb` says. It reads copies only and waits for nothing but its
- * own writes: whatever must be asked over the network is asked elsewhere and read here as it stands.
+ * Decides what each Gslb is answered with, by `planGslb`. It reads copies only and waits for nothing: whatever must be asked over
+ * the network is asked elsewhere and read here as it stands, and what it decides is written behind it, by a `GslbWriter`.
  */
 export class GslbController {
   readonly claims: HostClaims = new HostClaims();
@@ -101,12 +89,14 @@ export class GslbController {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: GslbControllerOptions;
   readonly #tracer: Tracer;
-  readonly #objects: GslbObjects;
+  readonly #writer: GslbWriter;
   readonly #asked: AskedHosts;
-  readonly #lag = new CopyLag();
-  readonly #plans = new Map<string, LatestPlan>();
-  /** The plan of each Gslb that was last brought about, here or by the replica that leads. */
-  readonly #done = new Map<string, GslbPlan>();
+  readonly #plans = new Map<string, LatestPlan & { readonly gslb: Gslb }>();
+  /** Gslbs that were planned in this turn, and are not answered so yet. */
+  readonly #turn = new Set<string>();
+  #passesInTurn = 0;
+  /** The Gslb whose peers are being asked, and that is planned right after. */
+  #asking: string | undefined;
   /** Until when each Gslb rests, by the clock that only rises. */
   readonly #rests = new Map<string, number>();
 
@@ -114,18 +104,23 @@ export class GslbController {
     this.#runtime = runtime;
     this.#options = options;
     this.#tracer = options.tracer ?? silentTracer;
-    this.#objects = new GslbObjects(options);
+    this.#writer = new GslbWriter(runtime, {
+      ...options,
+      onOutdated: (key) => this.controller.enqueue(key),
+      onFailure: (key) => options.observer?.onFailure(key),
+    });
     this.#asked = new AskedHosts(options.peers, this.claims);
     this.controller = new Controller(runtime, {
       name: "gslb",
-      concurrency,
       retryMsMax: 30_000,
       ...(options.meter === undefined ? {} : { meter: options.meter }),
-      reconcile: (key, signal) =>
-        traced(this.#tracer.start("Reconcile", { "k8gb.gslb": key }), (span) =>
-          this.#observed(key, span, signal),
-        ),
+      reconcile: (key) => this.#reconcile(key),
     });
+  }
+
+  /** Decides and writes until the signal aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    await Promise.all([this.controller.run(signal), this.#writer.controller.run(signal)]);
   }
 
   /** What was last decided for each Gslb that there is. */
@@ -136,13 +131,18 @@ export class GslbController {
   /** Asks for a reconcile of the Gslb that holds a host, and tells which that is. */
   enqueueHost(host: string): string | undefined {
     const key = this.claims.holder(host);
-    if (key !== undefined) this.controller.enqueue(key);
+    if (key !== undefined && key !== this.#asking) this.controller.enqueue(key);
     return key;
   }
 
-  /** How much was reconciled, and whether anything waits to be. */
+  /** Resolves when what was decided is written, as far as the API server takes it. For a stop. */
+  drain(): Promise<void> {
+    return this.#writer.drain();
+  }
+
+  /** How much was written, and whether anything waits to be: deciding waits for nothing, so only writing can be stuck. */
   get progress(): { readonly ended: number; readonly isDue: boolean } {
-    const { succeeded, failed, running, queued } = this.controller.counts;
+    const { succeeded, failed, running, queued } = this.#writer.controller.counts;
     return { ended: succeeded + failed, isDue: running + queued > 0 };
   }
 
@@ -155,102 +155,109 @@ export class GslbController {
     return this.#plans.get(key)?.plan.records;
   }
 
-  /**
-   * Takes note of what a Gslb claims and depends on, and has its peers asked. Reads only. At a start it runs over all
-   * Gslbs before the first is reconciled, so that who holds a host does not depend on the order.
-   */
-  observe(gslb: Gslb): ResolvedReference {
-    const key = objectKey(gslb.metadata);
-    const resolved = resolveReference(gslb, this.#options.copies);
-    const servers = serversOf(gslb, resolved);
-    const hosts = servers.flatMap(({ host }) => (host === undefined || host === "" ? [] : [host]));
-    this.#depend(gslb, resolved);
-    const held = (gslb.status?.servers ?? []).flatMap(({ host }) => host ?? []);
-    const affected = this.claims.set(key, { since: gslb.metadata.creationTimestamp ?? "", hosts, held });
-    for (const other of affected) this.controller.enqueue(other);
-    this.#askPeers(gslb, hosts);
-    return resolved;
+  /** What is to be answered for a Gslb; `undefined` where nothing is planned, so that what is stored counts. */
+  read(key: string): BookedEndpoint | undefined {
+    const latest = this.#plans.get(key);
+    return latest && plannedEndpoint(latest, this.#options.copies);
   }
 
-  /** Takes note of it, and has everything followed that its reconcile will read. */
+  /**
+   * Takes note of what a Gslb claims, has its peers asked and everything followed that its reconcile will read. At a start it
+   * runs over all Gslbs before the first is reconciled, so that who holds a host does not depend on the order.
+   */
   anticipate(gslb: Gslb): void {
-    const { reachedAt } = this.observe(gslb);
+    const resolved = resolveReference(gslb, this.#options.copies);
+    for (const rival of this.#claim({ gslb, resolved })) this.controller.enqueue(rival);
+    this.#askPeers({ gslb, resolved });
+    const { reachedAt } = resolved;
     const override = this.#options.exposedOverride;
     const lookUp = (): LookedUp => ({ state: "pending" });
     exposedAddresses(gslb, { reachedAt, override, lookUp, isBalanced: () => false });
   }
 
-  async #observed(key: string, span: Span, signal: AbortSignal): Promise<Again> {
+  async #reconcile(key: string): Promise<void> {
+    const restMs = (this.#rests.get(key) ?? 0) - this.#runtime.clock.monotonicMs();
     try {
-      return await this.#reconcile(key, span, signal);
+      if (restMs > 0 && this.#writer.get(key) !== undefined) this.controller.enqueueAfter(key, restMs);
+      else this.#decide(key);
     } catch (error) {
-      if (!signal.aborted) this.#options.observer?.onFailure(key);
+      this.#options.observer?.onFailure(key);
       throw error;
+    } finally {
+      this.#passesInTurn += 1;
+      const isLong = this.#passesInTurn >= passesPerTurn;
+      if (isLong || this.controller.counts.queued === 0) this.#endTurn();
+      if (isLong) await this.#runtime.clock.sleep(0);
     }
   }
 
-  async #reconcile(key: string, span: Span, signal: AbortSignal): Promise<Again> {
-    const gslb = this.#objects.get(key);
-    if (gslb === undefined) {
-      this.#forget(key);
-      return undefined;
+  #endTurn(): void {
+    for (const key of this.#turn) this.#options.onRecords?.(key);
+    this.#turn.clear();
+    this.#passesInTurn = 0;
+  }
+
+  /** Plans a Gslb together with all that win or lose a host by it, so that the host changes hands in one step of its zone. */
+  #decide(first: string): void {
+    const keys = new Set([first]);
+    const present: ResolvedGslb[] = [];
+    for (const key of keys) {
+      const gslb = this.#writer.get(key);
+      const found = gslb && { gslb, resolved: resolveReference(gslb, this.#options.copies) };
+      for (const rival of found === undefined ? this.#forget(key) : this.#claim(found)) keys.add(rival);
+      if (found !== undefined) present.push(found);
+      this.#turn.add(key);
     }
-    const restMs = (this.#rests.get(key) ?? 0) - this.#runtime.clock.monotonicMs();
-    if (restMs > 0) return { requeueAfterMs: restMs };
-    const resolved = this.observe(gslb);
+    for (const each of present) {
+      const span = this.#tracer.start("Reconcile", { "k8gb.gslb": objectKey(each.gslb.metadata) });
+      tracedNow(span, () => this.#plan(each, span));
+    }
+  }
+
+  /** Takes note of what a Gslb claims and depends on. @returns the other Gslbs that have won or lost a host by it */
+  #claim({ gslb, resolved }: ResolvedGslb): ReadonlySet<string> {
+    this.#depend(gslb, resolved);
+    return this.claims.set(objectKey(gslb.metadata), {
+      since: gslb.metadata.creationTimestamp ?? "",
+      hosts: hostsOf(serversOf(gslb, resolved)),
+      held: hostsOf(gslb.status?.servers ?? []),
+    });
+  }
+
+  #plan({ gslb, resolved }: ResolvedGslb, span: Span): void {
+    const key = objectKey(gslb.metadata);
+    this.#asking = key;
+    this.#askPeers({ gslb, resolved });
+    this.#asking = undefined;
     this.#rest(gslb, resolved);
     // Whoever waits for a copy is woken when it is complete.
-    if (resolved.outcome.kind === "pending") return undefined;
-    const isWriting = this.#options.isWriting?.() ?? true;
-    const refused = isWriting
-      ? await writeEmbeddedIngress(gslb, resolved, { ...this.#options, log: this.#runtime.log, signal })
-      : undefined;
-    const stored = this.#options.copies.endpoints.lister.get(key);
-    const snapshot = this.#snapshot(gslb, resolved, { stored, reference: refused ?? resolved.outcome });
+    if (resolved.outcome.kind === "pending") return;
+    const refused = this.#writer.refusedIngress(gslb);
+    const reference = foreignIngress(gslb, this.#options.copies) ?? refused ?? resolved.outcome;
+    const snapshot = this.#snapshot(gslb, resolved, reference);
     const plan = tracedNow(span.child("gslbDNSEndpoint"), () => planGslb(snapshot));
     const before = this.#plans.get(key)?.plan;
-    this.#plans.set(key, { plan, exposed: snapshot.exposed, at: snapshot.now });
+    this.#plans.set(key, { gslb, plan, exposed: snapshot.exposed, at: snapshot.now });
     this.#options.observer?.onPass(key, before, plan);
-    // One that is somebody else's is looked at again when that one changes.
-    const isRefused = refused?.kind === "failed" && refused.reason !== "NotOwned";
-    const again = soonest(plan.afterMs, isRefused ? refusedMs : undefined);
-    if (!isWriting) {
-      this.#done.set(key, plan);
-      return again;
-    }
+    this.#writer.write({ gslb, plan, span });
+    if (plan.afterMs !== undefined) this.controller.enqueueAfter(key, plan.afterMs);
+    if (refused !== undefined) this.controller.enqueueAfter(key, refusedMs);
+  }
 
-    // What the collector takes from a Gslb that is being deleted must not be made anew, nor what its successor will make.
-    const isCollected = stored === undefined && isEnding(gslb);
-    if (plan.records !== undefined && !isCollected) {
-      try {
-        const { records } = plan;
-        if (stored === undefined) this.#runtime.log.info("Creating a new DNSEndpoint", { gslb: key });
-        await traced(span.child("SaveDNSEndpoint"), () =>
-          this.#objects.writeEndpoint(gslb, stored, { records, signal }),
-        );
-      } catch (error) {
-        if (!signal.aborted) this.#runtime.log.warn("Failed to update DNSEndpoint", { gslb: key, error });
-        await this.#tellRefusal(snapshot, error, signal);
-        throw error;
-      }
-    }
-    const isWritten = await this.#objects.writeStatus(gslb, plan.status, signal);
-    for (const note of pickNotes(this.#done.get(key), plan)) this.#options.events.record(gslb, note);
-    this.#done.set(key, plan);
-    // Somebody else wrote it first.
-    if (!isWritten) return this.#lag.behind(key);
-    this.#lag.caughtUp(key);
-    return again;
+  /** A Gslb's records until now: what is stored may be behind them. */
+  #recordsOf(gslb: Gslb): readonly DnsEndpointRecord[] | undefined {
+    const key = objectKey(gslb.metadata);
+    const latest = this.#plans.get(key);
+    const planned = latest?.gslb.metadata.uid === gslb.metadata.uid ? latest?.plan.records : undefined;
+    if (planned !== undefined && planned.length > 0) return planned;
+    const stored = this.#options.copies.endpoints.lister.get(key);
+    return stored && (planned ?? stored.spec?.endpoints ?? []);
   }
 
   /** Everything that is known of a Gslb now. */
-  #snapshot(
-    gslb: Gslb,
-    resolved: ResolvedReference,
-    { stored, reference }: { readonly stored: DnsEndpoint | undefined } & Pick<GslbSnapshot, "reference">,
-  ): GslbSnapshot {
+  #snapshot(gslb: Gslb, resolved: ResolvedReference, reference: GslbSnapshot["reference"]): GslbSnapshot {
     const key = objectKey(gslb.metadata);
-    const problem = endpointProblem(stored, gslb);
+    const problem = endpointProblem(this.#options.copies.endpoints.lister.get(key), gslb);
     const geo = this.#options.geo?.();
     return {
       gslb,
@@ -263,7 +270,7 @@ export class GslbController {
       otherHolder: (host) => (this.claims.holder(host) === key ? undefined : this.claims.holder(host)),
       backend: (service) => this.#options.copies.backend(service),
       views: (host) => this.#options.views.of(host),
-      stored: stored === undefined ? undefined : (stored.spec?.endpoints ?? []),
+      stored: this.#recordsOf(gslb),
       ...(problem === undefined
         ? {}
         : { endpointProblem: { reason: "DNSEndpointNotOwned", message: problem } }),
@@ -305,27 +312,16 @@ export class GslbController {
     this.#rests.set(objectKey(gslb.metadata), this.#runtime.clock.monotonicMs() + restMs);
   }
 
-  /** Where the API server will not take the DNSEndpoint, and trying again will hardly help, the Gslb's user is told. */
-  async #tellRefusal(snapshot: GslbSnapshot, error: unknown, signal: AbortSignal): Promise<void> {
-    if (!isRefusal(error)) return;
-    const message = `the API server refuses the DNSEndpoint: ${error.status.message ?? error.message}`;
-    const { status } = planGslb({ ...snapshot, endpointProblem: { reason: "WriteRefused", message } });
-    await this.#objects.writeStatus(snapshot.gslb, status, signal);
-  }
-
   /**
    * Has peers asked for the hosts that the Gslb holds in a zone, and no longer for those that it does not. One that it neither
    * can balance nor ever did is answered from what peers say, as if it named it not.
    */
-  #askPeers(gslb: Gslb, hosts: readonly string[]): void {
+  #askPeers({ gslb, resolved }: ResolvedGslb): void {
     const key = objectKey(gslb.metadata);
     const { policy } = parseGslbPolicy(gslb);
     const zones = this.#options.zones();
-    const stored =
-      policy === undefined
-        ? storedHosts(this.#options.copies.endpoints.lister.get(key)?.spec?.endpoints ?? [])
-        : undefined;
-    const held = hosts.filter((host) => {
+    const stored = policy === undefined ? storedHosts(this.#recordsOf(gslb) ?? []) : undefined;
+    const held = hostsOf(serversOf(gslb, resolved)).filter((host) => {
       const zone = zoneOf(host, zones);
       const isHeld = this.claims.holder(host) === key && zone !== undefined;
       const isBalanced = stored === undefined || stored(host).answers.length > 0;
@@ -334,23 +330,22 @@ export class GslbController {
     this.#asked.set(key, new Set(held.map(canonicalName)), policy?.splitBrainThresholdSeconds ?? 0);
   }
 
-  #forget(key: string): void {
+  /** @returns the Gslbs that have won a host by it */
+  #forget(key: string): ReadonlySet<string> {
     this.#options.observer?.onGone(key);
-    for (const other of this.claims.remove(key)) this.controller.enqueue(other);
+    const heirs = this.claims.remove(key);
     this.#asked.remove(key);
     this.index.remove(key);
     this.#options.addresses.forget(key);
     this.#plans.delete(key);
-    this.#done.delete(key);
     this.#rests.delete(key);
-    this.#lag.caughtUp(key);
-    this.#objects.forget(key);
+    this.#writer.forget(key);
+    return heirs;
   }
 }
 
-function soonest(...waitsMs: readonly (number | undefined)[]): Again {
-  const given = waitsMs.filter((ms) => ms !== undefined);
-  return given.length === 0 ? undefined : { requeueAfterMs: Math.min(...given) };
+function hostsOf(servers: readonly GslbServer[]): readonly string[] {
+  return servers.flatMap(({ host }) => (host === undefined || host === "" ? [] : [host]));
 }
 
 /** After a failed lookup those that were last known. */

@@ -100,7 +100,7 @@ export function openGslbWorld(): GslbWorld {
       const zones = { enqueueAll() {}, controller: { enqueue() {} } };
       watchCluster({ tasks, copies, gslbs, zones, feeder: { touch() {} } }, async () => {});
       for (const gslb of copies.gslbs.lister.keys()) gslbs.controller.enqueue(gslb);
-      tasks.start("gslbs", (signal) => gslbs.controller.run(signal));
+      tasks.start("gslbs", (signal) => gslbs.run(signal));
       await api.clock.advance(1000);
     },
     define(kind, ...versions) {

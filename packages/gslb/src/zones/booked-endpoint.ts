@@ -1,12 +1,18 @@
 import type { Lister } from "@meridian/controller";
-import { controllerOf } from "@meridian/kube";
+import { controllerOf, objectKey } from "@meridian/kube";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import { publishedPolicyText } from "../decide/published-host.ts";
-import { isLocalDnsEndpoint, type DnsEndpoint } from "../resources/dns-endpoint.ts";
+import { isLocalDnsEndpoint, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { isGslbReference, isPredecessor } from "../resources/owner.ts";
 import { gslbType } from "../resources/resource-types.ts";
 import type { BookedObject } from "./endpoint-book.ts";
+
+/** Records as they count, and the object on which to tell what is wrong with them. */
+export interface BookedEndpoint {
+  readonly booked: BookedObject;
+  readonly object: DnsEndpoint;
+}
 
 /** The copies that say whether a DNSEndpoint counts. */
 export interface EndpointCopies {
@@ -25,10 +31,7 @@ export interface EndpointCopies {
  * It is the operator's own when the Gslb of its name controls it; it then has the age of that Gslb, so that a DNSEndpoint
  * that was deleted and written anew keeps its names.
  */
-export function readBooked(
-  key: string,
-  copies: EndpointCopies,
-): { readonly booked: BookedObject; readonly object: DnsEndpoint } | undefined {
+export function readBooked(key: string, copies: EndpointCopies): BookedEndpoint | undefined {
   const object = copies.endpoints.lister.get(key);
   if (object === undefined || !isLocalDnsEndpoint(object)) return undefined;
   const records = object.spec?.endpoints ?? [];
@@ -41,10 +44,12 @@ export function readBooked(
   }
   if (gslb === undefined) return undefined;
   if (gslb.metadata.uid !== controller.uid && !isPredecessor(controller, gslb)) return undefined;
-  const { policy } = parseGslbPolicy(gslb);
+  return { booked: ownBooked(gslb, records), object };
+}
+
+/** Records as those of a Gslb. */
+export function ownBooked(gslb: Gslb, records: readonly DnsEndpointRecord[]): BookedObject {
+  const policyText = publishedPolicyText(parseGslbPolicy(gslb).policy);
   const since = gslb.metadata.creationTimestamp ?? "";
-  return {
-    booked: { key, since, isOwn: true, records, policyText: publishedPolicyText(policy) },
-    object,
-  };
+  return { key: objectKey(gslb.metadata), since, isOwn: true, records, policyText };
 }

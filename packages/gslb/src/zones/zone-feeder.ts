@@ -18,9 +18,9 @@ import {
 import { localTargetsZone, nameServerName, type ZonePair } from "../decide/zone-names.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
-import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { EndpointBook, type BookedObject, type EndpointProblem } from "./endpoint-book.ts";
+import type { BookedEndpoint } from "./booked-endpoint.ts";
+import { EndpointBook, type EndpointProblem } from "./endpoint-book.ts";
 import { LocalView } from "./local-view.ts";
 import type { SerialStore } from "./serial-store.ts";
 import { ownKeysLabel, type SignedZones } from "./signed-zones.ts";
@@ -44,7 +44,7 @@ export interface ZoneFeederOptions {
   /** Told of objects from which the DNS server answers as they now are. */
   readonly onServed?: (key: string) => void;
   /** A DNSEndpoint as its records count now; `undefined` where it is gone or not for this DNS server. */
-  readonly read: (key: string) => { readonly booked: BookedObject; readonly object: DnsEndpoint } | undefined;
+  readonly read: (key: string) => BookedEndpoint | undefined;
 }
 
 /** Messages remembered of one object, so that it is told each once; beyond them it may be told one again. */

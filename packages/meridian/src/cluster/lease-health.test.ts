@@ -58,7 +58,8 @@ test("D52: /healthz says why the operator does not do its work, its DNS server v
   await pass(200_000);
   assert.deepEqual(
     [await complete(health()), await complete(asked(`localtargets-${host}`))],
-    ["200 ok", "data"],
+    ["200 ok", "nxdomain"],
+    "answers wait for no write",
   );
   await pass(200_000);
   assert.match(await complete(health()), /^503 not alive: no reconcile has ended for \d+ s, and some wait$/);

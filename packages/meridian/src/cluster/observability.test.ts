@@ -91,6 +91,8 @@ test("O-01, O-02, D53, D54: a failover is told in numbers and by an event with f
   await fleet.answers(["198.51.100.1", "198.51.100.2"]);
   for (const cluster of ["eu", "us"])
     assert.deepEqual(await states(cluster), [stateOf("eu", "unhealthy", 0), stateOf("us", "serving", 2)]);
+  // Events are written behind the answers.
+  await simulation.run({ untilMs: simulation.nowMs + 1_000 });
   for (const [cluster, status] of [
     ["eu", "Unhealthy_primary"],
     ["us", "Healthy_secondary"],

@@ -1,0 +1,170 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { dnsEndpointType, gslbType } from "@meridian/gslb";
+import { invalid, type ResourceType } from "@meridian/kube";
+import { addressesOf, host, name, ReferenceFleet } from "./reference-fleet.ts";
+import { ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
+
+// What is decided is answered at once, and written into the API server behind that (ADR 22).
+
+const failover = { type: "failover", primaryGeoTag: "eu" };
+const toIngress = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name };
+const exposedAt = (address: string): Record<string, string> => ({ "k8gb.io/exposed-ip-addresses": address });
+
+/** Tells of the kind of each object that is created or updated; what is thrown is the API server's answer. */
+function beforeWrites({ cluster: { client } }: ReferenceWorld, tell: (kind: string) => void): void {
+  for (const verb of ["create", "update"] as const) {
+    const act = client[verb].bind(client) as (...args: unknown[]) => Promise<unknown>;
+    const told = async (type: ResourceType, ...args: unknown[]): Promise<unknown> => {
+      tell(type.kind);
+      return act(type, ...args);
+    };
+    Object.assign(client, { [verb]: told });
+  }
+}
+
+/** The host's addresses after each step of its zone from now on. */
+function stepsOf({ cluster }: ReferenceWorld): readonly string[] {
+  const served = cluster.authority.zone(zone)!;
+  const steps: string[] = [];
+  served.observe(() =>
+    steps.push(
+      served
+        .recordSetsOf(host)
+        .flatMap(({ data }) => data)
+        .join(),
+    ),
+  );
+  return steps;
+}
+
+async function storedTargets(world: ReferenceWorld): Promise<readonly string[] | undefined> {
+  return (await world.endpoint(name))?.spec?.endpoints?.find(({ dnsName }) => dnsName === host)?.targets;
+}
+
+/** A cluster that is alone, and serves the host at 192.0.2.1. */
+async function serving(): Promise<ReferenceWorld> {
+  const world = await ReferenceWorld.open();
+  await world.serve(name);
+  await world.ingress(name, { [host]: name });
+  await world.gslb(name, toIngress);
+  await world.settle();
+  return world;
+}
+
+for (const variant of ["referenced", "embedded"] as const)
+  test(`a cluster whose API server takes no writes fails over with the others, and writes it later (${variant})`, async () => {
+    const fleet = await ReferenceFleet.open(2);
+    const us = fleet.at("us");
+    await fleet.deploy(variant, () => failover);
+    await fleet.answers("eu");
+    await us.settle();
+    let isAway = true;
+    beforeWrites(us, () => assert.ok(!isAway, "the store is away"));
+    await fleet.at("eu").setReady(name, false);
+    await fleet.answers("us");
+    await us.settle();
+    assert.deepEqual(await storedTargets(us), addressesOf("eu"));
+    isAway = false;
+    await us.settle(31_000);
+    assert.deepEqual(await storedTargets(us), addressesOf("us"));
+    await fleet.close();
+  });
+
+test("a DNSEndpoint that is refused is told of once, and what is dead leaves the answer all the same", async () => {
+  const world = await serving();
+  let [isRefused, statuses] = [true, 0];
+  beforeWrites(world, (kind) => {
+    if (kind === "Gslb") statuses += 1;
+    if (kind === "DNSEndpoint" && isRefused) throw invalid(dnsEndpointType, name, []);
+  });
+  await world.setReady(name, false);
+  await world.settle(120_000);
+  assert.deepEqual(
+    [await world.dig(host), await world.condition(name, "Programmed"), statuses],
+    ["nodata", "False WriteRefused", 1],
+  );
+  isRefused = false;
+  await world.settle(31_000);
+  assert.equal(await world.condition(name, "Programmed"), "True Programmed");
+  await world.close();
+});
+
+test("a host whose embedded Ingress is refused is never answered, whatever the refusals say", async () => {
+  const world = await ReferenceWorld.open();
+  await world.serve(name);
+  const steps = stepsOf(world);
+  let tries = 0;
+  beforeWrites(world, (kind) => {
+    if (kind === "Ingress") throw invalid({ group: "networking.k8s.io", kind }, `try ${++tries}`, []);
+  });
+  const spec = { strategy: failover, ingress: { rules: ingressRules({ [host]: name }) } };
+  await world.create(gslbType, name, { annotations: exposedAt("192.0.2.1"), spec });
+  await world.settle(90_000);
+  assert.deepEqual([steps, tries], [[], 2]);
+  assert.equal(await world.condition(name, "ResolvedRefs"), "False InvalidReference");
+  await world.close();
+});
+
+test("a host goes from a Gslb that is deleted to the next that claims it in one step of the zone", async () => {
+  const world = await serving();
+  await world.gslb("heir", toIngress, { annotations: exposedAt("192.0.2.2") });
+  await world.settle();
+  const steps = stepsOf(world);
+  await world.remove(gslbType, name);
+  await world.settle();
+  assert.deepEqual(steps, ["192.0.2.2"]);
+  await world.close();
+});
+
+test("of two Gslbs of one second the first keeps a host, also before its status says so", async () => {
+  const world = await serving();
+  await world.remove(gslbType, name);
+  await world.settle(5_000 - (world.simulation.nowMs % 1_000));
+  const steps = stepsOf(world);
+  await world.gslb("z-first", toIngress);
+  await world.gslb("a-second", toIngress, { annotations: exposedAt("192.0.2.2") });
+  await world.settle();
+  assert.deepEqual(steps, ["192.0.2.1"]);
+  assert.equal(await world.condition("a-second", "Accepted"), "False HostConflict");
+  await world.close();
+});
+
+test("a Gslb's DNSEndpoint that is edited or deleted changes no answer, and is put right", async () => {
+  const world = await serving();
+  const steps = stepsOf(world);
+  const endpoints = [{ dnsName: host, recordType: "A", targets: ["203.0.113.66"] }];
+  await world.patch(dnsEndpointType, name, { spec: { endpoints } });
+  await world.settle();
+  assert.deepEqual(await storedTargets(world), ["192.0.2.1"]);
+  await world.remove(dnsEndpointType, name);
+  await world.settle();
+  assert.deepEqual([await storedTargets(world), steps], [["192.0.2.1"], []]);
+  await world.close();
+});
+
+test("an endpoint that never rests is followed by every answer, and written once a second", async () => {
+  const world = await serving();
+  const steps = stepsOf(world);
+  let statuses = 0;
+  beforeWrites(world, (kind) => (statuses += kind === "Gslb" ? 1 : 0));
+  for (let flap = 0; flap < 201; flap += 1) {
+    await world.setReady(name, flap % 2 === 1);
+    await world.settle(50);
+  }
+  assert.equal(steps.length, 201);
+  assert.ok(statuses >= 5 && statuses <= 15, `${statuses} statuses`);
+  await world.settle();
+  assert.deepEqual(await storedTargets(world), []);
+  await world.close();
+});
+
+test("a stop writes what was decided just before it", async () => {
+  const world = await serving();
+  await world.setReady(name, false);
+  await world.settle(20);
+  assert.deepEqual(await storedTargets(world), ["192.0.2.1"]);
+  await world.simulation.complete(world.cluster.operator.stop());
+  assert.deepEqual(await storedTargets(world), []);
+  await world.close();
+});
