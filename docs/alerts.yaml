@@ -10,7 +10,10 @@ groups:
           summary: "{{ $labels.geotag }} does not answer about {{ $labels.zone }}"
           description: Its DNS server or the way there is down, or nobody knows its address. Ask it by hand - dig @<its address> SOA {{ $labels.zone }}.
       - alert: MeridianHostUnanswered
-        expr: sum by (namespace, name, host) (meridian_gslb_cluster_addresses{state=~"serving|drained"}) == 0
+        # Where nobody serves there is no series of these states, and so no sum that could be 0.
+        expr: >-
+          group without (geotag, family, state) (meridian_gslb_cluster_addresses)
+          unless sum without (geotag, family, state) (meridian_gslb_cluster_addresses{state=~"serving|drained"}) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -23,14 +26,14 @@ groups:
           summary: "Gslb {{ $labels.namespace }}/{{ $labels.name }} failed over"
           description: Its primary cluster serves it no more; the event ClustersChanged says why.
       - alert: MeridianGslbBroken
-        expr: increase(k8gb_gslb_errors_total[10m]) > 0 and increase(k8gb_gslb_reconciliation_loops_total[10m]) == 0
+        expr: group without (condition, reason) (meridian_gslb_false_conditions{condition=~"Accepted|ResolvedRefs|Programmed"})
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Gslb {{ $labels.namespace }}/{{ $labels.name }} cannot be brought about"
-          description: Its conditions Accepted and ResolvedRefs say what is wrong with it.
+          description: Its conditions Accepted, ResolvedRefs and Programmed say what is wrong with it.
       - alert: MeridianDelegationFails
-        expr: increase(meridian_delegation_passes_total{outcome="failed"}[15m]) > 0 and increase(meridian_delegation_passes_total{outcome="ensured"}[15m]) == 0
+        expr: increase(meridian_delegation_passes_total{outcome="failed"}[15m]) > 0 and ignoring (outcome) increase(meridian_delegation_passes_total{outcome="ensured"}[15m]) == 0
         for: 5m
         labels: { severity: warning }
         annotations:

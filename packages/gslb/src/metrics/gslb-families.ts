@@ -50,6 +50,7 @@ const families: Readonly<Record<string, readonly [type: "gauge" | "counter", hel
     "gauge",
     "Addresses of each cluster for each host, and what the cluster does for it.",
   ],
+  meridian_gslb_false_conditions: ["gauge", "1 for each condition of a Gslb that is False, with its reason."],
   meridian_gslb_cluster_changes_total: [
     "counter",
     "Times that a host was answered from other clusters than before, by cause.",
@@ -153,6 +154,10 @@ function addGslb(
   }
   for (const [name, count] of figures.endpoints)
     lines.add("k8gb_endpoint_status_num", [...about, ["dns_name", name]], count);
+  for (const { type, status, reason } of plan.status.conditions ?? []) {
+    if (status !== "False") continue;
+    lines.add("meridian_gslb_false_conditions", [...about, ["condition", type], ["reason", reason]], 1);
+  }
   const strategy = plan.policy.policy?.strategy;
   const weights = strategy?.type === "roundRobin" ? strategy.weight : undefined;
   for (const host of plan.hosts) {

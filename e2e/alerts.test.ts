@@ -1,0 +1,138 @@
+import assert from "node:assert/strict";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { registerGslbMetrics, type BalancerReadings } from "@meridian/gslb";
+import { planGslb, type GslbPlan } from "@meridian/gslb/decide";
+import { Registry } from "prom-client";
+import { output } from "./harness/command.ts";
+import { withCommands } from "./harness/with-commands.ts";
+
+type Trouble =
+  | "a silent peer"
+  | "a host that nobody serves"
+  | "a failover"
+  | "a host outside the zones"
+  | "a parent that refuses"
+  | "a dead operator"
+  | "slow answers";
+
+/** Each trouble lasts from minute 20 to 60; its alert, and no other, fires at these minutes. */
+const cases: readonly (readonly [trouble: Trouble, alert: string, minutes: readonly number[]])[] = [
+  ["a silent peer", "MeridianPeerDown", [23, 59]],
+  ["a host that nobody serves", "MeridianHostUnanswered", [22, 59]],
+  ["a failover", "MeridianFailover", [21, 28]],
+  ["a host outside the zones", "MeridianGslbBroken", [26, 59]],
+  ["a parent that refuses", "MeridianDelegationFails", [41, 59]],
+  ["a dead operator", "MeridianOperatorDead", [21, 59]],
+  ["slow answers", "MeridianSlowConvergence", [40, 59]],
+];
+const [beginMinute, endMinute, lastMinute] = [20, 60, 80];
+const rules = fileURLToPath(new URL("../../docs/alerts.yaml", import.meta.url));
+const zone = "cloud.example.com";
+const metadata = { namespace: "demo", name: "app" };
+const exposed = { targets: { A: ["192.0.2.1"], AAAA: [] }, source: "test" };
+
+test("Alerts: each rule has a case", async () => {
+  const named = [...(await readFile(rules, "utf8")).matchAll(/- alert: (\w+)/g)].map(([, name]) => name);
+  assert.deepEqual(
+    named,
+    cases.map(([, alert]) => alert),
+  );
+});
+
+await withCommands(["promtool"], {
+  subject: "Alerts",
+  define() {
+    for (const [trouble, alert, minutes] of cases)
+      test(`Alerts: ${alert} fires for ${trouble}, not before, and clears`, async (t) => {
+        const folder = await mkdtemp(join(tmpdir(), "meridian-alerts-"));
+        t.after(() => rm(folder, { recursive: true }));
+        const checks = [beginMinute - 1, ...minutes, lastMinute].map((minute) => ({
+          expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+          eval_time: `${minute}m`,
+          exp_samples: minutes.includes(minute) ? [{ labels: `{alertname="${alert}"}`, value: 1 }] : [],
+        }));
+        const tests = [
+          { interval: "1m", input_series: seriesOf(await scrapesOf(trouble)), promql_expr_test: checks },
+        ];
+        const file = join(folder, "test.json");
+        await writeFile(file, JSON.stringify({ rule_files: [rules], tests }));
+        await output("promtool", ["test", "rules", file]);
+      });
+  },
+});
+
+/** What the operator's own metrics print, minute by minute. */
+async function scrapesOf(trouble: Trouble): Promise<readonly string[]> {
+  let present: Trouble | undefined;
+  let converge: Parameters<BalancerReadings["onConverged"]>[0] = () => {};
+  const counts = { ...metadata, passes: 1, errors: 0, changes: new Map<"failover", number>() };
+  const delegation = { zone, provider: "Infoblox", ensured: 0, failed: 0, withdrawn: 0 };
+  const readings: BalancerReadings = {
+    ...{ geoTag: "eu", namespace: "k8gb", isLeading: true, counts: [counts], delegations: [delegation] },
+    get plans() {
+      return [["demo/app", { plan: planWith(present), exposed, at: 0 }] as const];
+    },
+    get peers() {
+      const isUp = present !== "a silent peer";
+      return [{ zone, geoTag: "us", isUp, mode: "copy", serial: 1, ageSeconds: 1 } as const];
+    },
+    get isVouching() {
+      return present !== "a dead operator";
+    },
+    pause: async () => {},
+    onConverged: (listener) => (converge = listener),
+    onWapiCall() {},
+  };
+  const registry = new Registry();
+  registerGslbMetrics(registry, readings, {
+    version: "1",
+    commit: "0",
+    runtime: "v20",
+    arch: "x64",
+    os: "linux",
+  });
+
+  const scrapes: string[] = [];
+  for (let minute = 0; minute <= lastMinute; minute += 1) {
+    present = minute >= beginMinute && minute < endMinute ? trouble : undefined;
+    if (present === "a failover") counts.changes.set("failover", 1);
+    if (present === "a host outside the zones") counts.errors = 1;
+    delegation[present === "a parent that refuses" ? "failed" : "ensured"] += 1;
+    converge("endpoints", present === "slow answers" ? 4 : 0.01);
+    scrapes.push(await registry.metrics());
+  }
+  return scrapes;
+}
+
+function planWith(trouble: Trouble | undefined): GslbPlan {
+  const host = trouble === "a host outside the zones" ? "app.example.net" : `app.${zone}`;
+  const isServed = trouble !== "a host that nobody serves";
+  return planGslb({
+    ...{ geoTag: "eu", geoTags: ["eu", "us"], zones: [zone], exposed, stored: undefined, now: 0 },
+    gslb: {
+      apiVersion: "k8gb.io/v1beta1",
+      kind: "Gslb",
+      metadata,
+      spec: { strategy: { type: "roundRobin" } },
+    },
+    reference: { kind: "resolved", servers: [{ host, services: [metadata] }] },
+    otherHolder: () => undefined,
+    backend: () => ({ state: isServed ? "healthy" : "unhealthy", readyEndpoints: isServed ? 1 : 0 }),
+    views: () => [{ geoTag: "us", family: "A", state: "empty", targets: [], verdict: "NODATA" }],
+  });
+}
+
+/** Scrapes in promtool's notation: a series that one lacks is stale then, as in Prometheus. */
+function seriesOf(
+  scrapes: readonly string[],
+): readonly { readonly series: string; readonly values: string }[] {
+  const all = new Map<string, string[]>();
+  for (const [minute, text] of scrapes.entries())
+    for (const [, series = "", value = ""] of text.matchAll(/^(\w.*) (\S+)$/gm))
+      all.set(series, (all.get(series) ?? scrapes.map(() => "stale")).with(minute, value));
+  return [...all].map(([series, values]) => ({ series, values: values.join(" ") }));
+}
