@@ -96,8 +96,11 @@ function escaped(label: string): string {
 async function pass(readings: BalancerReadings): Promise<Lines> {
   const lines = new Lines();
   addZeros(lines, readings);
+  // Copies: a Gslb that goes and comes back during a pause would be met twice in the maps themselves.
+  const counts = [...readings.counts];
+  const plans = [...readings.plans];
   let count = 0;
-  for (const { namespace, name, passes, errors, changes } of readings.counts) {
+  for (const { namespace, name, passes, errors, changes } of counts) {
     const about = [
       ["namespace", namespace],
       ["name", name],
@@ -108,7 +111,7 @@ async function pass(readings: BalancerReadings): Promise<Lines> {
       lines.add("meridian_gslb_cluster_changes_total", [...about, ["cause", cause]], changes.get(cause) ?? 0);
     if (++count % gslbsPerTurn === 0) await readings.pause();
   }
-  for (const [key, latest] of readings.plans) {
+  for (const [key, latest] of plans) {
     addGslb(lines, key, { ...latest, geoTag: readings.geoTag });
     if (++count % gslbsPerTurn === 0) await readings.pause();
   }

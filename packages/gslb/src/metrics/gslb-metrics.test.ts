@@ -60,7 +60,7 @@ interface World {
   readonly call: (call: WapiCall) => void;
 }
 
-function world(commit = "0123456789abcdef"): World {
+function world(commit = "0123456789abcdef", onPause = (): void => {}): World {
   const registry = new Registry();
   const plans: World["plans"] = new Map();
   const tally = new GslbTally();
@@ -84,7 +84,7 @@ function world(commit = "0123456789abcdef"): World {
       },
     ],
     delegations: [{ zone: "z.test", provider: "Infoblox", ensured: 3, failed: 1, withdrawn: 0 }],
-    pause: async () => {},
+    pause: async () => onPause(),
     onConverged: (listener) => (converge = listener),
     onWapiCall: (listener) => (call = listener),
   };
@@ -293,4 +293,18 @@ test("O-02: peers are up or down, with the age of what they said; one that never
     await value(told, 'meridian_gslb_convergence_seconds_bucket{le="0.025",cause="endpoints"}'),
     1,
   );
+});
+
+test("Metrics: a Gslb that is made anew during a scrape has each series once", async () => {
+  const counted = world(undefined, () => makeAnew("demo/app-0"));
+  function makeAnew(key: string): void {
+    counted.plans.delete(key);
+    counted.tally.onGone(key);
+    counted.plans.set(key, { plan: plan() });
+    counted.tally.onPass(key, undefined, plan());
+  }
+  for (let index = 0; index < 150; index += 1) makeAnew(`demo/app-${index}`);
+  const lines = (await counted.text()).split("\n").filter((line) => line.includes('name="app-0"'));
+  assert.ok(lines.length > 0);
+  assert.deepEqual(lines, [...new Set(lines)]);
 });
