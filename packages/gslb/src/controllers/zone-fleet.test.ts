@@ -82,3 +82,17 @@ test("Geo tag mode: a static fleet takes in nobody", async () => {
   await settle(60_000);
   assert.deepEqual(members.of("a.x"), ["us"]);
 });
+
+test("a k8gb peer, whose NS set names no cluster, is not greeted over and over", async () => {
+  const answers: ZoneAnswers = new Map([
+    ["gslb-ns-us-a.x A", ["198.51.100.1"]],
+    ["a.x NS", ["ns1.dns.a.x."]],
+  ]);
+  const { greeted, settle } = openZoneWorld({
+    zones: [zoneDelegation("a-x", "a.x")],
+    settings: { ...dynamic, EXT_GSLB_CLUSTERS_GEO_TAGS: "us" },
+    answer: answersFrom(answers),
+  });
+  await settle(60_000);
+  assert.deepEqual(greeted, []);
+});

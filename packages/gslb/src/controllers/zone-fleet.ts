@@ -1,7 +1,7 @@
 import type { DnsClient } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import type { OperatorConfig } from "../config/operator-config.ts";
-import type { ZonePair } from "../decide/zone-names.ts";
+import { geoTagsOfNameServers, type ZonePair } from "../decide/zone-names.ts";
 import { addressesOf, dnsServerEntries, type ServerLookup } from "../delegation/dns-server-entries.ts";
 import type { FleetLookup, PeerWord } from "../delegation/fleet-lookup.ts";
 import { clustersThatAnswer } from "../delegation/joining-clusters.ts";
@@ -109,10 +109,11 @@ export class ZoneFleet {
     };
   }
 
-  /** Whether a peer lists this cluster. One that is no Meridian lists nobody, and is not told. */
+  /** Whether a peer lists this cluster. k8gb lists no cluster, only `ns1.dns.<zone>`, and is not told. */
   #isKnownTo({ nameServers }: PeerWord, zone: ZonePair): boolean {
     const { members, fleet, config } = this.#options;
-    if (!members.areDynamic || nameServers.length === 0) return true;
+    const listed = geoTagsOfNameServers(zone, nameServers, config.nameServerPrefix);
+    if (!members.areDynamic || listed.length === 0) return true;
     return nameServers.includes(fleet.nameServer(zone, config.geoTag).toLowerCase());
   }
 }

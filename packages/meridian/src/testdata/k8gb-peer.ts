@@ -42,6 +42,8 @@ export class K8gbPeer implements AsyncDisposable {
     const targets = (isLocal ? this.targets.get(name.slice("localtargets-".length)) : undefined) ?? [];
     const answers: MessageRecord[] =
       asked.type === "A" ? targets.map((data) => ({ name, type: "A", class: 1, ttl: 30, data })) : [];
+    if (name === zoneName && asked.type === "NS")
+      answers.push({ name, type: "NS", class: 1, ttl: 30, data: `ns1.dns.${zoneName}.` });
     const soa = `ns1.dns.${zoneName}. hostmaster.dns.${zoneName}. 1000 7200 1800 86400 30`;
     const isApexSoa = name === zoneName && asked.type === "SOA";
     const authority =
@@ -50,7 +52,7 @@ export class K8gbPeer implements AsyncDisposable {
       question.edns === undefined ? {} : { edns: { ...question.edns, payloadSize: 512, options: [] } };
     return composeMessage({
       ...{ id: question.id, response: true, recursionDesired: question.recursionDesired ?? false },
-      ...{ questions: question.questions, rcode: targets.length > 0 || isApexSoa ? 0 : 3 },
+      ...{ questions: question.questions, rcode: targets.length > 0 || name === zoneName ? 0 : 3 },
       answers: isApexSoa ? authority : answers,
       authority: isApexSoa ? [] : authority,
       ...plainOpt,
