@@ -8,14 +8,15 @@ import { answeredTargets, type Decision } from "./strategy.ts";
 import { weightLabels } from "./weight-labels.ts";
 
 /** In the order of their records: k8gb's CoreDNS plugin reads no types and answers A from the last entry of a name. */
-export const writtenFamilies: readonly AddressFamily[] = ["AAAA", "A"];
+const writtenFamilies: readonly AddressFamily[] = ["AAAA", "A"];
 
 /**
  * The records of one decided host, as k8gb writes them: `localtargets-<host>` while this cluster serves it, then
  * `<host>`; IPv6 before IPv4.
  *
  * One difference: a host without any target keeps an entry with an empty list, so that it is answered NODATA and not
- * NXDOMAIN; and a `localtargets-` name without target is left out.
+ * NXDOMAIN; and a `localtargets-` name without target is left out. A name with IPv6 alone ends with an empty A entry, or
+ * k8gb's plugin would make A records of its IPv6 addresses.
  */
 export function decidedRecords(
   host: string,
@@ -25,12 +26,8 @@ export function decidedRecords(
   const { published, decision } = outcome;
   const answered = answeredTargets(decision);
   const weights = policy.strategy.type === "roundRobin" ? (policy.strategy.weight ?? {}) : {};
-  const records: DnsEndpointRecord[] = [];
-  for (const family of writtenFamilies) {
-    if (published[family].length > 0)
-      records.push(localTargetsRecord(host, policy.ttlSeconds, { family, published }));
-    const isPlaceholder = family === "A" && !hasTargets(answered);
-    if (answered[family].length === 0 && !isPlaceholder) continue;
+  const records = [...localTargetsRecords(host, policy.ttlSeconds, published)];
+  for (const family of familiesToWrite(answered)) {
     records.push({
       dnsName: host,
       recordType: family,
@@ -39,21 +36,26 @@ export function decidedRecords(
       labels: { strategy: policy.strategyName, ...weightLabels(weights, decision.targets, family) },
     });
   }
-  return records;
+  return inWrittenOrder(records);
 }
 
-/** The record under which this cluster tells its peers what it can serve itself. */
-export function localTargetsRecord(
+/** The records under which this cluster tells its peers what it can serve itself; none where that is nothing. */
+export function localTargetsRecords(
   host: string,
   ttlSeconds: number,
-  of: { readonly family: AddressFamily; readonly published: FamilyTargets },
-): DnsEndpointRecord {
-  return {
+  published: FamilyTargets,
+): readonly DnsEndpointRecord[] {
+  if (!hasTargets(published)) return [];
+  return familiesToWrite(published).map((family) => ({
     dnsName: localTargetsName(host),
-    recordType: of.family,
+    recordType: family,
     recordTTL: ttlSeconds,
-    targets: of.published[of.family],
-  };
+    targets: published[family],
+  }));
+}
+
+function familiesToWrite(targets: FamilyTargets): readonly AddressFamily[] {
+  return targets.AAAA.length > 0 ? writtenFamilies : ["A"];
 }
 
 /** Records of one host, by family as `decidedRecords` orders them, and else in the order given. */

@@ -75,18 +75,20 @@ test("a weight of a cluster that has left the fleet stops nothing: the others sh
   assert.equal(isTrue(result, "Accepted"), "False UnknownCluster");
 });
 
-test("both families are published, and a placeholder only where both are empty", () => {
+test("a name with IPv6 alone ends with an empty A entry, which is what k8gb's CoreDNS answers A from", () => {
   const exposed = { targets: { A: [], AAAA: ["2001:db8::1"] }, source: "test" };
   const six = (dnsName: string): Partial<DnsEndpointRecord> => ({
     dnsName,
     recordType: "AAAA",
     targets: ["2001:db8::1"],
   });
+  const none = (dnsName: string): Partial<DnsEndpointRecord> => ({ dnsName, recordType: "A", targets: [] });
   const records = plan({ exposed, views: [] }).records ?? [];
   assert.deepEqual(
     records.map(({ dnsName, recordType, targets }) => ({ dnsName, recordType, targets })),
-    [six(`localtargets-${host}`), six(host)],
+    [six(`localtargets-${host}`), six(host), none(`localtargets-${host}`), none(host)],
   );
+  assert.deepEqual(plan({ exposed, stored: records, views: [view("us", "unknown")] }).records, records);
 });
 
 test("IPv6 entries come before IPv4 ones, since the last of a name is what k8gb's CoreDNS answers", () => {

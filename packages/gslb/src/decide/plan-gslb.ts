@@ -14,10 +14,9 @@ import {
   haveTargets,
   heldRecords,
   inWrittenOrder,
-  localTargetsRecord,
+  localTargetsRecords,
   storedHosts,
   vouchedRecords,
-  writtenFamilies,
   type StoredHost,
 } from "./host-records.ts";
 import { balancedHostProblem, isLocalTargetsName } from "./local-targets-name.ts";
@@ -201,7 +200,7 @@ function planHost(
   if (policy === undefined) {
     // With no strategy to decide by, what was answered before goes on, without what is dead.
     const ttlSeconds = stored.answers[0]?.recordTTL ?? 0;
-    const own = stored.answers.length > 0 ? ownRecords(host, ttlSeconds, published) : [];
+    const own = stored.answers.length > 0 ? localTargetsRecords(host, ttlSeconds, published) : [];
     const alive = vouchedRecords(held, { published, views });
     return { plan: { ...base, held: true }, records: inWrittenOrder([...own, ...alive]) };
   }
@@ -216,7 +215,7 @@ function planHost(
   });
   // A restart is never a failover: until each peer was asked, the stored answer stands, if it has anything to say.
   if (views.some((view) => view.state === "unknown") && haveTargets(held)) {
-    const own = ownRecords(host, policy.ttlSeconds, published);
+    const own = localTargetsRecords(host, policy.ttlSeconds, published);
     return { plan: { ...base, decision, held: true }, records: inWrittenOrder([...own, ...held]) };
   }
   return {
@@ -235,12 +234,6 @@ function rememberedBackends({ backend }: GslbSnapshot): GslbSnapshot["backend"] 
     known.set(key, state);
     return state;
   };
-}
-
-function ownRecords(host: string, ttlSeconds: number, published: FamilyTargets): DnsEndpointRecord[] {
-  return writtenFamilies
-    .filter((family) => published[family].length > 0)
-    .map((family) => localTargetsRecord(host, ttlSeconds, { family, published }));
 }
 
 function healthyRecords(records: readonly DnsEndpointRecord[]): Record<string, readonly string[]> {

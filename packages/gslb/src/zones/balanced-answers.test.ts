@@ -113,3 +113,14 @@ test("an answer has the targets of one moment, however often they are swapped", 
     assert.deepEqual(dataOf(ask(world)), [`192.0.2.${round}`, `198.51.100.${round}`].toSorted());
   }
 });
+
+test("empty A entries beside IPv6 change no answer", async () => {
+  const names = [app, `localtargets-${app}`];
+  const six = names.map((name) => ({ ...a(["2001:db8::1"], name), recordType: "AAAA" }));
+  const [plain, padded] = [open(), open()];
+  await put(plain, six);
+  await put(padded, [...six, ...names.map((name) => a([], name))]);
+  for (const name of names)
+    for (const type of ["A", "AAAA", "ANY"])
+      assert.deepEqual(ask(padded, { name, type }), ask(plain, { name, type }));
+});
