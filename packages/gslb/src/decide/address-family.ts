@@ -26,6 +26,12 @@ export function familyOf(address: string): AddressFamily | undefined {
   return isIpv6(address) ? "AAAA" : undefined;
 }
 
+/** Whether an address is unspecified, multicast or the broadcast address: no client can connect to it. */
+export function isUnconnectable(address: string): boolean {
+  if (isIpv4(address)) return /^(0\.0\.0\.0$|22[4-9]\.|23\d\.|255\.255\.255\.255$)/.test(address);
+  return isIpv6(address) && /^(::$|ff[0-9a-f]{2}:)/.test(canonicalIpv6(address));
+}
+
 /** Whether an address that was known stays: nobody could tell of its family now, and it is not among those that are told. */
 export function isUntold(
   address: string,

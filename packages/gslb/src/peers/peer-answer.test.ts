@@ -32,6 +32,12 @@ const cases: readonly {
     kind: "answered",
     targets: ["192.0.2.1"],
   },
+  {
+    name: "the unspecified address is no target",
+    verdict: answered("data", record("A", "0.0.0.0")),
+    kind: "answered",
+    targets: [],
+  },
   { name: "NODATA is none", verdict: answered("nodata"), kind: "answered", targets: [] },
   { name: "NXDOMAIN is none", verdict: answered("nxdomain"), kind: "answered", targets: [] },
   { name: "a referral says nothing", verdict: answered("referral"), kind: "failed" },

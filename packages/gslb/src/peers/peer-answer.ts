@@ -1,6 +1,6 @@
 import type { Verdict } from "@meridian/dns";
 import { formatEndpoint } from "@meridian/runtime";
-import type { AddressFamily } from "../decide/address-family.ts";
+import { isUnconnectable, type AddressFamily } from "../decide/address-family.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
 
 /**
@@ -12,7 +12,10 @@ export function peerAnswer(verdict: Verdict, family: AddressFamily): PeerAnswer 
     case "answered": {
       if (verdict.outcome === "referral")
         return { kind: "failed", verdict: `a referral from ${formatEndpoint(verdict.server)}` };
-      const targets = verdict.records.filter((record) => record.type === family).map((record) => record.data);
+      // k8gb's plugin may answer 0.0.0.0 for a target that is no IPv4 address.
+      const targets = verdict.records
+        .filter((record) => record.type === family && !isUnconnectable(record.data))
+        .map((record) => record.data);
       const outcome = { data: `${targets.length} of type ${family}`, nodata: "NODATA", nxdomain: "NXDOMAIN" };
       return {
         kind: "answered",

@@ -198,3 +198,24 @@ test("exposed: a family that is not known of one host name is not known of all, 
     assert.deepEqual(found, expected);
   }
 });
+
+for (const address of ["0.0.0.0", "224.0.0.1", "239.1.1.1", "255.255.255.255", "::", "0::0", "FF02::1"])
+  test(`exposed: ${address} is left out and told, be it annotated or the object's`, () => {
+    const given = [address, "223.0.0.1", "ff::1"];
+    const sources: ExposedSources = {
+      reachedAt: () => ({ entries: given.map((ip) => ({ ip })), isUnknown: false, problems: [] }),
+      override: [],
+      lookUp: () => ({ state: "pending" }),
+      isBalanced: () => false,
+    };
+    for (const annotations of [{}, { [addresses]: given.join() }]) {
+      const gslb: Gslb = {
+        apiVersion: "k8gb.io/v1beta1",
+        kind: "Gslb",
+        metadata: { name: "g", annotations },
+      };
+      const { targets, problem = "" } = exposedAddresses(gslb, sources);
+      assert.deepEqual(targets, { A: ["223.0.0.1"], AAAA: ["ff::1"] });
+      assert.match(problem, /which no client can connect to/);
+    }
+  });

@@ -1,6 +1,7 @@
 import {
   familyOf,
   hasTargets,
+  isUnconnectable,
   splitFamilies,
   type AddressFamily,
   type FamilyTargets,
@@ -48,9 +49,22 @@ export interface ExposedSources {
 
 /**
  * Where this cluster serves a Gslb's hosts: the hostnames annotation before the addresses annotation before the
- * configuration before the referenced object.
+ * configuration before the referenced object. Addresses that nobody can connect to are left out, and told.
  */
 export function exposedAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
+  const given = givenAddresses(gslb, sources);
+  const all = [...(given.targets?.A ?? []), ...(given.targets?.AAAA ?? [])];
+  const refused = all.filter(isUnconnectable);
+  if (refused.length === 0) return given;
+  const problem = `${given.source} gives ${refused.join(", ")}, which no client can connect to (unspecified, multicast or broadcast); give the addresses at which this cluster is reached`;
+  return {
+    ...given,
+    targets: splitFamilies(all.filter((address) => !isUnconnectable(address))).targets,
+    problem: given.problem === undefined ? problem : `${given.problem}; ${problem}`,
+  };
+}
+
+function givenAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
   const annotations = gslb.metadata.annotations ?? {};
   const hostnames = annotations[exposedHostnamesAnnotation];
   if (hostnames !== undefined) {
