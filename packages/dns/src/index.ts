@@ -38,7 +38,7 @@ export type { GeoAddress, GeoChoice, GeoSet } from "./geo/geo-selector.ts";
 export type { GeoState } from "./geo/geo-state.ts";
 export { networkFromText } from "./geo/geo-network.ts";
 export { GeoSource } from "./geo/geo-source.ts";
-export type { GeoProblem, GeoSourceOptions, GeoStatus, WatchedFile } from "./geo/geo-source.ts";
+export type { GeoProblem, GeoSourceOptions, GeoStatus, LastGoodGeo, WatchedFile } from "./geo/geo-source.ts";
 export { compileGeo } from "./geo/compile-geo.ts";
 export type { GeoInputs } from "./geo/compile-geo.ts";
 export { MmdbFile } from "./geo/mmdb-file.ts";

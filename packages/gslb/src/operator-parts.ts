@@ -1,5 +1,5 @@
 import { EventRecorder, type ControllerMeter, type KubeClient } from "@meridian/controller";
-import type { Authority, DnsClient, WatchedFile, ZoneTransferClient } from "@meridian/dns";
+import type { Authority, DnsClient, LastGoodGeo, WatchedFile, ZoneTransferClient } from "@meridian/dns";
 import { objectKey } from "@meridian/kube";
 import type { Runtime, Tracer } from "@meridian/runtime";
 import type { OperatorConfig } from "./config/operator-config.ts";
@@ -50,6 +50,8 @@ export interface OperatorOptions {
   readonly resolveHost?: ResolveHost;
   /** Opens the files that the settings name. Absent: there are none, as in the simulator. */
   readonly openFile?: (path: string) => WatchedFile;
+  /** What the operator before this one knew of geography: it stands in for sources that cannot be used. */
+  readonly lastGoodGeo?: LastGoodGeo;
 }
 
 /** The parts of an operator, as they are put together before anything runs. */
@@ -142,6 +144,7 @@ export function assembleOperator(
   });
   const geo = new GeoFeeder(runtime, {
     ...{ config: config.geo, client, namespace: config.podNamespace, authority },
+    lastGood: options.lastGoodGeo,
     ...(options.openFile === undefined ? {} : { openFile: options.openFile }),
     onChange: () => enqueueGslbs(copies, gslbs, (gslb) => gslb.spec?.strategy?.type === "geoip"),
   });

@@ -1,5 +1,5 @@
 import type { SourceInformer } from "@meridian/controller";
-import type { GeoStatus } from "@meridian/dns";
+import type { GeoStatus, LastGoodGeo } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { Explanation } from "./decide/explanation.ts";
 import { explain, type ExplainFacts } from "./explain/explain.ts";
@@ -28,6 +28,8 @@ export interface Operator {
   readonly readings: BalancerReadings;
   /** What answers of `geoip` hosts go by, for metrics: the age of the database above all. */
   geo(): GeoStatus;
+  /** For the operator that takes its place. */
+  lastGoodGeo(): LastGoodGeo;
   /** Why it does not do its work, and is to be started again; `undefined` while it does. */
   readonly problem: string | undefined;
   /** Writes what was decided, for two seconds at most, and stops all loops; resolves when none is left. What was published stays. */
@@ -56,6 +58,7 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
     copies: parts.copies.all,
     readings: parts.observing.readings({ ...parts, config: options.config, zones: () => parts.zones.zones }),
     geo: () => parts.geo.status,
+    lastGoodGeo: () => parts.geo.lastGood,
     get problem() {
       return parts.replica.lease.problem;
     },

@@ -48,7 +48,7 @@ interface World {
   chosen(): string;
 }
 
-function open(): World {
+function open(before?: World): World {
   const database = new FakeFile("/geo.mmdb");
   const map = new FakeFile("/geo.yaml");
   const selector = new GeoSelector();
@@ -59,6 +59,7 @@ function open(): World {
     { clock },
     {
       fields: ["datacenter"],
+      lastGood: before?.source.lastGood,
       database,
       map,
       onState: (state) => {
@@ -167,4 +168,18 @@ test("a file that is written while it is read is read again", async () => {
   await world.source.refresh();
   assert.equal(world.chosen(), "us");
   assert.deepEqual(world.problems, []);
+});
+
+test("the database of the source before stands in for a broken one, and the map is followed meanwhile", async () => {
+  const first = open();
+  first.database.write(databaseOf("eu"));
+  await first.source.refresh();
+  const second = open(first);
+  second.database.write("broken");
+  second.map.write("");
+  await second.source.refresh();
+  assert.equal(second.chosen(), "eu");
+  second.map.write("networks: { 192.0.2.0/24: us }");
+  await second.source.refresh();
+  assert.equal(second.chosen(), "us");
 });

@@ -26,10 +26,18 @@ export interface GeoSourceOptions {
   readonly trusted?: readonly GeoNetwork[];
   /** How often files are looked at. Default 10,000. */
   readonly pollMs?: number;
+  /** What an earlier source went by, as its `lastGood`: each part stands in until the file of its kind, if there is one, can be used. */
+  readonly lastGood?: LastGoodGeo | undefined;
   /** Called with each new state, whole and ready for `Authority`. */
   readonly onState: (state: GeoState) => void;
   /** Called whenever what is wrong changes; with none when all is well again. Tell a person: log, metric, condition, event. */
   readonly onProblems: (problems: readonly GeoProblem[]) => void;
+}
+
+/** The database and the map that a source has in use, for one that takes its place. */
+export interface LastGoodGeo {
+  readonly database: MmdbFile | undefined;
+  readonly map: GeoMap | undefined;
 }
 
 /** What is wrong with a database or a map. Answers go by what was known before, and choose all where nothing was. */
@@ -63,15 +71,23 @@ export class GeoSource {
   #map: GeoMap | undefined;
   #unusableDatabase: string | undefined;
   #unusableMap: string | undefined;
-  #isCompiled = false;
+  /** A state is owed whatever becomes of the files: whom to believe counts from the start, and so do other options than before. */
+  #isStateOwed: boolean;
   #rest = new AbortController();
   #told = "[]";
 
-  constructor(runtime: { readonly clock: Pick<Clock, "sleep"> }, options: GeoSourceOptions) {
+  constructor(runtime: { readonly clock: Pick<Clock, "sleep"> }, { lastGood, ...options }: GeoSourceOptions) {
     this.#clock = runtime.clock;
     this.#options = options;
     this.#databaseFile = options.database && new ChangingFile(options.database);
     this.#mapFile = options.map && new ChangingFile(options.map);
+    this.#database = options.database && lastGood?.database;
+    this.#map = options.map && lastGood?.map;
+    this.#isStateOwed = options.trusted !== undefined || lastGood !== undefined;
+  }
+
+  get lastGood(): LastGoodGeo {
+    return { database: this.#database, map: this.#map };
   }
 
   get status(): GeoStatus {
@@ -105,9 +121,7 @@ export class GeoSource {
     const databaseOctets = await this.#databaseFile?.changed();
     const hasNewMap = mapOctets !== undefined && this.#takeMap(mapOctets);
     const hasNewDatabase = databaseOctets !== undefined && (await this.#takeDatabase(databaseOctets));
-    // Whom to believe counts from the start, whatever becomes of the files.
-    const isDue = hasNewMap || (!this.#isCompiled && this.#options.trusted !== undefined);
-    if (isDue && !hasNewDatabase) await this.#compile(this.#database);
+    if ((hasNewMap || this.#isStateOwed) && !hasNewDatabase) await this.#compileWithLastGood();
     const problems = this.#problems();
     const told = JSON.stringify(problems);
     if (told !== this.#told) this.#options.onProblems(problems);
@@ -135,12 +149,22 @@ export class GeoSource {
     }
   }
 
+  /** A database that was taken over may be damaged where only these fields lead. */
+  async #compileWithLastGood(): Promise<void> {
+    try {
+      await this.#compile(this.#database);
+    } catch (error) {
+      this.#unusableDatabase = dnsErrorText(error);
+      await this.#compile(undefined);
+    }
+  }
+
   /** @throws DnsError `BadGeoData`; then the database in use stays */
   async #compile(database: MmdbFile | undefined): Promise<void> {
     const { fields, trusted, onState } = this.#options;
     const state = await compileGeo({ fields, database, map: this.#map, trusted }, () => this.#clock.sleep(0));
     this.#database = database;
-    this.#isCompiled = true;
+    this.#isStateOwed = false;
     onState(state);
   }
 

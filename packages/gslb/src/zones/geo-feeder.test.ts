@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { GeoState, WatchedFile } from "@meridian/dns";
+import type { GeoState, LastGoodGeo, WatchedFile } from "@meridian/dns";
 import { Simulation } from "@meridian/runtime/sim";
 import type { ConfigMap } from "@meridian/kube";
 import type { GeoConfig } from "../config/geo-config.ts";
@@ -38,7 +38,8 @@ function open(
   {
     server = new FakeServer(),
     openFile,
-  }: { server?: FakeServer; openFile?: (path: string) => WatchedFile } = {},
+    lastGood,
+  }: { lastGood?: LastGoodGeo; server?: FakeServer; openFile?: (path: string) => WatchedFile } = {},
 ): World {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
@@ -47,6 +48,7 @@ function open(
   const feeder = new GeoFeeder(runtime, {
     config: { ...config, ...more },
     client: server.client,
+    lastGood,
     namespace: "k8gb",
     authority: { setGeo: (state) => void (state !== undefined && states.push(state)) },
     ...(openFile === undefined ? {} : { openFile }),
@@ -112,4 +114,29 @@ test("a process that reads no files says so", async () => {
     /\/geoip\.mmdb cannot be read \(this process reads no files\)/,
   );
   world.stop();
+});
+
+test("a ConfigMap without the key is told, and the last good map stays", async () => {
+  const world = open({}, { server: new FakeServer(configMap(1, "networks: { 10.0.0.0/8: eu }")) });
+  await world.simulation.complete(world.feeder.opened);
+  const misnamed: ConfigMap = { ...configMap(2, ""), data: { "geo.yml": "" } };
+  world.server.tell(misnamed);
+  await world.simulation.run({ untilMs: 1000 });
+  assert.match(world.feeder.knowledge?.problem?.message ?? "", /has no key geo\.yaml/);
+  assert.equal(world.feeder.status.mapEntries, 1);
+  world.stop();
+});
+
+test("a list that is forbidden is told, and the map of the feeder before stands in", async () => {
+  const first = open({}, { server: new FakeServer(configMap(1, "networks: { 10.0.0.0/8: eu }")) });
+  await first.simulation.complete(first.feeder.opened);
+  first.stop();
+  const server = new FakeServer();
+  const refuse = (): Promise<never> => Promise.reject(new Error("configmaps is forbidden"));
+  Object.assign(server.client, { listRaw: refuse, watchRaw: refuse });
+  const second = open({}, { server, lastGood: first.feeder.lastGood });
+  await second.simulation.complete(second.feeder.opened);
+  assert.match(second.feeder.knowledge?.problem?.message ?? "", /forbidden.*the last good one stays/);
+  assert.deepEqual(second.states, first.states);
+  second.stop();
 });

@@ -1,5 +1,5 @@
 import { Informer, type CollectionClient } from "@meridian/controller";
-import { GeoSource, type Authority, type GeoStatus, type WatchedFile } from "@meridian/dns";
+import { GeoSource, type Authority, type GeoStatus, type LastGoodGeo, type WatchedFile } from "@meridian/dns";
 import { configMapType, deepEqual, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { GeoConfig } from "../config/geo-config.ts";
@@ -13,6 +13,8 @@ export interface GeoFeederOptions {
   readonly namespace: string;
   readonly authority: Pick<Authority, "setGeo">;
   readonly openFile?: (path: string) => WatchedFile;
+  /** What the feeder before this one went by. */
+  readonly lastGood?: LastGoodGeo | undefined;
   /** `knowledge` is another. */
   readonly onChange: () => void;
 }
@@ -36,7 +38,10 @@ export class GeoFeeder {
   #knowledge: GeoKnowledge | undefined;
   #open = (): void => {};
 
-  constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: GeoFeederOptions) {
+  constructor(
+    runtime: Pick<Runtime, "clock" | "log" | "random">,
+    { lastGood, ...options }: GeoFeederOptions,
+  ) {
     this.#runtime = runtime;
     this.#options = options;
     this.opened = new Promise((resolve) => (this.#open = resolve));
@@ -51,6 +56,7 @@ export class GeoFeeder {
     const open = options.openFile ?? unreadableFile;
     this.#source = new GeoSource(runtime, {
       fields: config.fields,
+      lastGood,
       map: config.mapPath === undefined ? this.#configMapFile() : open(config.mapPath),
       ...(config.databasePath === undefined ? {} : { database: open(config.databasePath) }),
       ...(config.trusted === undefined ? {} : { trusted: config.trusted }),
@@ -77,6 +83,11 @@ export class GeoFeeder {
   /** For metrics and people. */
   get status(): GeoStatus {
     return this.#source.status;
+  }
+
+  /** For the feeder after this one. */
+  get lastGood(): LastGoodGeo {
+    return this.#source.lastGood;
   }
 
   /** Follows the sources until the signal aborts. */
@@ -110,9 +121,20 @@ export class GeoFeeder {
       this.#configMaps?.lister.get(`${namespace}/${config.configMapName}`);
     return {
       path: `in ConfigMap ${namespace}/${config.configMapName}`,
-      // One that is not there says nothing: nobody need have it.
-      stamp: () => Promise.resolve(stored()?.metadata.resourceVersion ?? "absent"),
-      read: () => Promise.resolve(new TextEncoder().encode(stored()?.data?.[mapKey] ?? "")),
+      stamp: async () => {
+        if (this.#configMaps?.hasSynced === false)
+          throw new Error(
+            this.#configMaps.status.lastFailure?.message ?? "the API server has not answered yet",
+          );
+        return stored()?.metadata.resourceVersion ?? "absent";
+      },
+      read: async () => {
+        const map = stored();
+        // One that is not there says nothing: nobody need have it.
+        const text = map === undefined ? "" : map.data?.[mapKey];
+        if (text === undefined) throw new Error(`it has no key ${mapKey}`);
+        return new TextEncoder().encode(text);
+      },
     };
   }
 }

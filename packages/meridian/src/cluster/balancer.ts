@@ -101,7 +101,7 @@ export async function startBalancer(
 
   // A peer that falls silent in the middle is as dead as one that does not answer a question.
   const transfers = new ZoneTransferClient(runtime, { ...leaving, idleMs: config.peerDeadlineMs });
-  const start = (settings: OperatorConfig): Operator =>
+  const start = (settings: OperatorConfig, before?: Operator): Operator =>
     startOperator(runtime, {
       ...{
         client,
@@ -120,6 +120,7 @@ export async function startBalancer(
         // Where none is given, the random one of the start stays.
         if (cookies !== undefined) authority.cookieSecrets.set(cookies);
       },
+      ...(before === undefined ? {} : { lastGoodGeo: before.lastGoodGeo() }),
       ...(options.tracer === undefined ? {} : { tracer: options.tracer }),
       ...(options.openFile === undefined ? {} : { openFile: options.openFile }),
       ...(options.resolveHost === undefined ? {} : { resolveHost: options.resolveHost }),
@@ -127,10 +128,10 @@ export async function startBalancer(
   const registered = new OwnMetrics(registry);
   let operator: Operator;
   let isReady = false;
-  const run = (settings: OperatorConfig): Operator => {
+  const run = (settings: OperatorConfig, before?: Operator): Operator => {
     registered.replace(() => {
       isReady = false;
-      const started = (operator = start(settings));
+      const started = (operator = start(settings, before));
       started.ready.then(
         () => (isReady ||= operator === started),
         () => {}, // it tells of that itself
@@ -173,7 +174,7 @@ export async function startBalancer(
     async reconfigure(settings) {
       await operator.stop();
       if (isClosed) throw new Error("the balancer is closed");
-      return run(settings);
+      return run(settings, operator);
     },
   };
 }
