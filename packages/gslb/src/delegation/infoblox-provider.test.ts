@@ -241,3 +241,36 @@ test("Infoblox: the version may be written with or without its v", async () => {
     assert.equal(entries()?.length, 2);
   }
 });
+
+for (const raced of ["POST", "PUT"])
+  test(`Infoblox: a ${raced} that is refused since another cluster made the zone anew is done again`, async () => {
+    const { grid, provider, entries } = provided();
+    if (raced === "PUT") grid.add(stored());
+    grid.override = ({ method }) => {
+      if (method !== raced) return undefined;
+      grid.override = undefined;
+      grid.zones.clear();
+      grid.add(stored(entry("us", "198.51.100.1")));
+      return undefined;
+    };
+    await provider.ensure(zone, signal);
+    assert.deepEqual(entries(), ["eu 192.0.2.1", "eu 192.0.2.2", "us 198.51.100.1"]);
+  });
+
+test("Infoblox: a refusal that no other cluster caused is told as it is", async () => {
+  await assert.rejects(
+    provided({ INFOBLOX_DNS_VIEW: "none" }).provider.ensure(zone, signal),
+    /View none not found/,
+  );
+});
+
+test("Infoblox: the last write counts where it stands, and only there", async () => {
+  const { grid, provider } = provided();
+  const ref = grid.add(stored());
+  let losses = 7;
+  grid.onWrite = () => {
+    if (losses-- > 0) grid.zones.set(ref, stored());
+  };
+  await assert.rejects(provider.ensure(zone, signal), /others keep changing/);
+  await provider.ensure(zone, signal);
+});

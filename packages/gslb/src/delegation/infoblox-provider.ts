@@ -3,7 +3,7 @@ import { isUntold } from "../decide/address-family.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import type { ZonePair } from "../decide/zone-names.ts";
 import type { DelegatedZone, DelegationProvider } from "./delegation-provider.ts";
-import { WapiError, type WapiClient, type WapiSession } from "./wapi-client.ts";
+import { WapiError, type WapiClient, type WapiRequest, type WapiSession } from "./wapi-client.ts";
 
 /** What the provider writes with. */
 export interface InfobloxProviderOptions {
@@ -25,7 +25,6 @@ interface DelegatedObject {
 
 /** How often a write is looked at and done again that another cluster's write overtook. */
 const attemptsMax = 4;
-const withdrawn = "withdrawn" as const;
 
 /**
  * Keeps delegations as `zone_delegated` objects of an Infoblox grid, which all clusters share: each cluster replaces only the
@@ -41,37 +40,50 @@ export class InfobloxProvider implements DelegationProvider {
     this.#options = options;
   }
 
-  ensure(zone: DelegatedZone, signal: AbortSignal): Promise<void> {
-    return this.#options.client.session(signal, async (send) => {
-      for (let attempt = 1; attempt <= attemptsMax; attempt += 1) {
-        const stored = await this.#find(send, zone);
-        const wanted = withOwn(zone, stored?.delegateTo ?? []);
-        if (stored === undefined) await this.#create(send, zone, ownEntries(zone));
-        else if (sameServers(stored.delegateTo, wanted)) return;
-        else await this.#update(send, stored, wanted);
-      }
-      throw overtaken(zone);
+  async ensure(zone: DelegatedZone, signal: AbortSignal): Promise<void> {
+    await this.#settle(zone, signal, (stored) => {
+      const wanted = withOwn(zone, stored?.delegateTo ?? []);
+      if (stored === undefined) return this.#creation(zone);
+      if (!sameServers(stored.delegateTo, wanted)) return update(stored, { delegate_to: wanted });
+      return undefined;
     });
   }
 
-  withdraw(zone: DelegatedZone, signal: AbortSignal): Promise<"withdrawn"> {
-    return this.#options.client.session(signal, async (send) => {
-      for (let attempt = 1; attempt <= attemptsMax; attempt += 1) {
-        const stored = await this.#find(send, zone);
-        if (stored === undefined) return withdrawn;
-        const others = stored.delegateTo.filter((entry) => !isOwn(zone, entry));
-        if (others.length === 0) await deleteFound(send, stored);
-        else if (others.length === stored.delegateTo.length) return withdrawn;
-        else await this.#update(send, stored, others);
-      }
-      throw overtaken(zone);
+  async withdraw(zone: DelegatedZone, signal: AbortSignal): Promise<"withdrawn"> {
+    await this.#settle(zone, signal, (stored) => {
+      if (stored === undefined) return undefined;
+      const others = stored.delegateTo.filter((entry) => !isOwn(zone, entry));
+      if (others.length === 0) return { method: "DELETE", path: stored.ref };
+      return others.length === stored.delegateTo.length ? undefined : update(stored, { delegate_to: others });
     });
+    return "withdrawn";
   }
 
   members(zone: ZonePair, signal: AbortSignal): Promise<readonly string[]> {
     return this.#options.client.session(signal, async (send) => {
       const stored = await this.#find(send, zone);
       return [...new Set((stored?.delegateTo ?? []).map(({ name }) => canonicalName(name)))].sort();
+    });
+  }
+
+  /** Reads and writes in turn until what is read needs no write. @returns whether any was needed */
+  #settle(
+    zone: ZonePair,
+    signal: AbortSignal,
+    writeFor: (stored: DelegatedObject | undefined) => WapiRequest | undefined,
+  ): Promise<boolean> {
+    return this.#options.client.session(signal, async (send) => {
+      let stored = await this.#find(send, zone);
+      for (let attempts = 0; ; attempts += 1) {
+        const write = writeFor(stored);
+        if (write === undefined) return attempts > 0;
+        if (attempts === attemptsMax) throw overtaken(zone);
+        const refusal = await refusalOf(send(write));
+        const before = stored;
+        stored = await this.#find(send, zone);
+        // Only where another cluster made or deleted the object meanwhile does a refusal pass.
+        if (refusal !== undefined && stored?.ref === before?.ref) throw refusal;
+      }
     });
   }
 
@@ -98,13 +110,13 @@ export class InfobloxProvider implements DelegationProvider {
     return { ref, delegateTo };
   }
 
-  async #create(send: WapiSession, zone: DelegatedZone, delegateTo: readonly NameServer[]): Promise<void> {
-    await send({
+  #creation(zone: DelegatedZone): WapiRequest {
+    return {
       method: "POST",
       path: "zone_delegated",
       body: {
         fqdn: canonicalName(zone.loadBalancedZone),
-        delegate_to: delegateTo,
+        delegate_to: ownEntries(zone),
         comment: "created by k8gb",
         disable: false,
         locked: false,
@@ -113,16 +125,12 @@ export class InfobloxProvider implements DelegationProvider {
         view: this.#options.dnsView,
         zone_format: "FORWARD",
       },
-    });
+    };
   }
+}
 
-  async #update(
-    send: WapiSession,
-    { ref }: DelegatedObject,
-    delegateTo: readonly NameServer[],
-  ): Promise<void> {
-    await send({ method: "PUT", path: ref, body: { delegate_to: delegateTo, comment: "updated by k8gb" } });
-  }
+function update({ ref }: DelegatedObject, fields: Readonly<Record<string, unknown>>): WapiRequest {
+  return { method: "PUT", path: ref, body: { ...fields, comment: "updated by k8gb" } };
 }
 
 function overtaken({ loadBalancedZone }: ZonePair): WapiError {
@@ -132,11 +140,14 @@ function overtaken({ loadBalancedZone }: ZonePair): WapiError {
   );
 }
 
-async function deleteFound(send: WapiSession, { ref }: DelegatedObject): Promise<void> {
+/** The refusal of a write, where it may mean that the object is there already (400) or is gone (404). Others are thrown. */
+async function refusalOf(writing: Promise<unknown>): Promise<WapiError | undefined> {
   try {
-    await send({ method: "DELETE", path: ref });
+    await writing;
+    return undefined;
   } catch (error) {
-    if (!(error instanceof WapiError && error.status === 404)) throw error;
+    if (error instanceof WapiError && (error.status === 400 || error.status === 404)) return error;
+    throw error;
   }
 }
 
