@@ -31,14 +31,20 @@ export interface WaitingWithdrawal {
 
 /** How soon to try again what failed or has to be waited for elsewhere. */
 const retryMs = 15_000;
+/** For so long after an unsettled write another cluster may write over it from what it read before. */
+export const settleMs = 5000;
 
 /** Has the delegation of ZoneDelegations written and withdrawn, and tells what became of it. Rejects with its signal's reason only. */
 export class ParentWriter {
   readonly #options: ParentWriterOptions;
   readonly #withdrawal: ZoneWithdrawal | undefined;
+  readonly #clock: Pick<Clock, "monotonicMs">;
+  /** A look that begins before this proves nothing. One time for all zones: that costs a read at most. */
+  #settledAtMs = -Infinity;
 
   constructor(clock: Pick<Clock, "monotonicMs">, options: ParentWriterOptions) {
     this.#options = options;
+    this.#clock = clock;
     const { provider, fleet } = options;
     if (provider !== undefined) this.#withdrawal = new ZoneWithdrawal(clock, { provider, fleet });
   }
@@ -71,13 +77,16 @@ export class ParentWriter {
     // What is there stays while nobody knows where the own server is.
     const { problem } = found.own;
     if (problem !== undefined) return { kind: "ownAddressUnknown", message: problem };
+    const startMs = this.#clock.monotonicMs();
     try {
-      await provider.ensure(zone, signal);
+      if ((await provider.ensure(zone, signal)) === "unsettled")
+        this.#settledAtMs = this.#clock.monotonicMs() + settleMs;
+      const isUnsettled = startMs < this.#settledAtMs;
+      return { kind: "delegated", message: `${provider.name} has the delegation`, isUnsettled };
     } catch (error) {
       signal.throwIfAborted();
       return { kind: "failed", message: `${provider.name}: ${textOf(error)}` };
     }
-    return { kind: "delegated", message: `${provider.name} has the delegation` };
   }
 
   /**

@@ -25,7 +25,7 @@ import {
 } from "../resources/zone-delegation.ts";
 import { CopyLag } from "./copy-lag.ts";
 import type { FoundFleet } from "./delegated-zone.ts";
-import { ParentWriter } from "./parent-writer.ts";
+import { ParentWriter, settleMs } from "./parent-writer.ts";
 import type { ServedZones } from "./served-zones.ts";
 import { zoneWarning } from "./zone-bootstrap.ts";
 import { ZoneFleet, type ZoneFleetOptions } from "./zone-fleet.ts";
@@ -194,7 +194,8 @@ export class ZoneDelegationController {
       delegation.kind === "failed" ||
       delegation.kind === "ownAddressUnknown" ||
       !knowsUs;
-    return this.#again({ isIncomplete, hasNews, leftMs: left });
+    const isUnsettled = delegation.kind === "delegated" && delegation.isUnsettled;
+    return this.#again({ isIncomplete, isUnsettled, hasNews, leftMs: left });
   }
 
   /** Takes the own server out of the parent, then lets the zone and its object go. */
@@ -256,6 +257,7 @@ export class ZoneDelegationController {
 
   #again(of: {
     readonly isIncomplete: boolean;
+    readonly isUnsettled: boolean;
     readonly hasNews: boolean;
     readonly leftMs: number | undefined;
   }): Again | undefined {
@@ -264,6 +266,7 @@ export class ZoneDelegationController {
     const retryMs = Math.min(retryMsMax, ...bounds.map((seconds) => seconds * 1000));
     const waits = [
       ...(of.hasNews ? [newsMs] : []),
+      ...(of.isUnsettled ? [settleMs] : []),
       ...(of.isIncomplete ? [retryMs] : []),
       ...(of.leftMs === undefined ? [] : [of.leftMs]),
       ...(zonePeriodSeconds === 0 ? [] : [zonePeriodSeconds * 1000]),

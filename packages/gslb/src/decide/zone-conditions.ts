@@ -3,7 +3,9 @@ import type { ZonePair } from "./zone-names.ts";
 
 /** What became of writing a zone's delegation into its parent. */
 export type DelegationOutcome =
-  | { readonly kind: "delegated" | "ownAddressUnknown" | "withdrawing"; readonly message: string }
+  /** `isUnsettled`: another cluster may yet write over it. */
+  | { readonly kind: "delegated"; readonly message: string; readonly isUnsettled: boolean }
+  | { readonly kind: "ownAddressUnknown" | "withdrawing"; readonly message: string }
   /** The provider could not; `message` says why. */
   | { readonly kind: "failed"; readonly message: string }
   /** Nobody writes it: it is kept by hand. `isDelegated`: the parent was seen to name the own server. */

@@ -31,8 +31,12 @@ export interface DelegatedZone extends ZonePair {
 export interface DelegationProvider {
   /** What logs and conditions call it, for example `external-dns`. */
   readonly name: string;
-  /** Makes the parent zone delegate to the own server. Resolves when the provider has been told all there is to tell. */
-  ensure(zone: DelegatedZone, signal: AbortSignal): Promise<void>;
+  /**
+   * Makes the parent zone delegate to the own server. Resolves when the provider has been told all there is to tell.
+   *
+   * @returns `unsettled` after a write that another cluster may yet undo unawares; the call is to be repeated soon
+   */
+  ensure(zone: DelegatedZone, signal: AbortSignal): Promise<"unsettled" | void>;
   /**
    * Takes the own server out of the delegation; where `isLast`, the delegation as a whole. That nothing is there is a success.
    *

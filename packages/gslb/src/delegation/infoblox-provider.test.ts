@@ -3,6 +3,8 @@ import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
 import { parseOperatorConfig } from "../config/operator-config.ts";
 import { FakeGrid, type GridZone } from "../testdata/fake-grid.ts";
+import { zoneDelegation } from "../testdata/zone-samples.ts";
+import { openZoneWorld } from "../testdata/zone-world.ts";
 import type { DelegatedZone } from "./delegation-provider.ts";
 import { InfobloxProvider } from "./infoblox-provider.ts";
 import { WapiClient } from "./wapi-client.ts";
@@ -273,4 +275,18 @@ test("Infoblox: the last write counts where it stands, and only there", async ()
   };
   await assert.rejects(provider.ensure(zone, signal), /others keep changing/);
   await provider.ensure(zone, signal);
+});
+
+test("Infoblox: entries that are written over after they were read again are back in seconds, and then all rests", async () => {
+  const { grid, provider, entries } = provided();
+  const { controller, settle } = openZoneWorld({ zones: [zoneDelegation("a-x", "a.x")], provider });
+  await settle();
+  controller.enqueueAll();
+  await settle();
+  for (const each of grid.zones.values()) each.delegate_to = [entry("us", "198.51.100.1")];
+  await settle(20_000);
+  assert.deepEqual(entries(), ["eu 192.0.2.1", "us 198.51.100.1"]);
+  const { logins } = grid;
+  await settle(200_000);
+  assert.equal(grid.logins, logins);
 });

@@ -40,13 +40,15 @@ export class InfobloxProvider implements DelegationProvider {
     this.#options = options;
   }
 
-  async ensure(zone: DelegatedZone, signal: AbortSignal): Promise<void> {
-    await this.#settle(zone, signal, (stored) => {
+  async ensure(zone: DelegatedZone, signal: AbortSignal): Promise<"unsettled" | undefined> {
+    const hasWritten = await this.#settle(zone, signal, (stored) => {
       const wanted = withOwn(zone, stored?.delegateTo ?? []);
       if (stored === undefined) return this.#creation(zone);
       if (!sameServers(stored.delegateTo, wanted)) return update(stored, { delegate_to: wanted });
       return undefined;
     });
+    // A cluster that read before this write may write after it was read again.
+    return hasWritten ? "unsettled" : undefined;
   }
 
   async withdraw(zone: DelegatedZone, signal: AbortSignal): Promise<"withdrawn"> {

@@ -45,8 +45,9 @@ export class DelegationTally {
       ensure: (zone, signal) =>
         counted(zone.loadBalancedZone, signal, async () => {
           this.#log.debug("Calling DNS provider", { provider: name, zone: zone.loadBalancedZone });
-          await provider.ensure(zone, signal);
+          const outcome = await provider.ensure(zone, signal);
           this.#of(zone.loadBalancedZone, name).ensured += 1;
+          return outcome;
         }),
       withdraw: (zone, signal) =>
         counted(zone.loadBalancedZone, signal, async () => {
