@@ -290,3 +290,13 @@ test("Infoblox: entries that are written over after they were read again are bac
   await settle(200_000);
   assert.equal(grid.logins, logins);
 });
+
+test("Infoblox: another TTL reaches a zone that is there, once, so that clusters do not fight", async () => {
+  const { grid, provider } = provided();
+  const ref = grid.add(stored());
+  for (const expected of [45, 30]) {
+    grid.zones.set(ref, { ...stored(), delegated_ttl: 30, use_delegated_ttl: true });
+    await provider.ensure(zone, signal);
+    assert.equal(grid.zones.get(ref)?.["delegated_ttl"], expected);
+  }
+});

@@ -21,6 +21,8 @@ interface NameServer {
 interface DelegatedObject {
   readonly ref: string;
   readonly delegateTo: readonly NameServer[];
+  /** `undefined` where it inherits its TTL, which is left so. */
+  readonly ttlSeconds: number | undefined;
 }
 
 /** How often a write is looked at and done again that another cluster's write overtook. */
@@ -35,6 +37,8 @@ const attemptsMax = 4;
 export class InfobloxProvider implements DelegationProvider {
   readonly name: string = "Infoblox";
   readonly #options: InfobloxProviderOptions;
+  /** Zones whose TTL was seen to. All clusters share it, so each sets it once for a start: those that differ do not fight. */
+  readonly #ttlEnsured = new Set<string>();
 
   constructor(options: InfobloxProviderOptions) {
     this.#options = options;
@@ -45,8 +49,12 @@ export class InfobloxProvider implements DelegationProvider {
       const wanted = withOwn(zone, stored?.delegateTo ?? []);
       if (stored === undefined) return this.#creation(zone);
       if (!sameServers(stored.delegateTo, wanted)) return update(stored, { delegate_to: wanted });
-      return undefined;
+      const isTtlDue =
+        !this.#ttlEnsured.has(zone.loadBalancedZone) &&
+        (stored.ttlSeconds ?? zone.ttlSeconds) !== zone.ttlSeconds;
+      return isTtlDue ? update(stored, { delegated_ttl: zone.ttlSeconds }) : undefined;
     });
+    this.#ttlEnsured.add(zone.loadBalancedZone);
     // A cluster that read before this write may write after it was read again.
     return hasWritten ? "unsettled" : undefined;
   }
@@ -94,22 +102,26 @@ export class InfobloxProvider implements DelegationProvider {
     const found = await send({
       method: "GET",
       path: "zone_delegated",
-      query: { fqdn, view: this.#options.dnsView, _return_fields: "fqdn,delegate_to,view" },
+      query: {
+        fqdn,
+        view: this.#options.dnsView,
+        _return_fields: "fqdn,delegate_to,view,delegated_ttl,use_delegated_ttl",
+      },
     });
     if (!Array.isArray(found))
       throw new WapiError(
         undefined,
         `the grid answered no list of delegated zones for ${fqdn}; nothing is written`,
       );
-    const [object] = found as readonly { readonly _ref?: unknown; readonly delegate_to?: unknown }[];
+    const [object] = found as readonly Readonly<Record<string, unknown>>[];
     if (object === undefined) return undefined;
-    const { _ref: ref, delegate_to: delegateTo } = object;
+    const { _ref: ref, delegate_to: delegateTo, delegated_ttl: ttl, use_delegated_ttl: hasTtl } = object;
     if (typeof ref !== "string" || ref === "" || !isServerList(delegateTo))
       throw new WapiError(
         undefined,
         `the grid answered a delegated zone ${fqdn} without its reference or servers; nothing is written`,
       );
-    return { ref, delegateTo };
+    return { ref, delegateTo, ttlSeconds: hasTtl === true && typeof ttl === "number" ? ttl : undefined };
   }
 
   #creation(zone: DelegatedZone): WapiRequest {
