@@ -181,7 +181,6 @@ const accepted: readonly {
           password: "p",
           version: "v2",
           requestTimeoutSeconds: 20,
-          connections: 10,
           dnsView: "default",
           caFile: undefined,
         },
@@ -207,7 +206,7 @@ const accepted: readonly {
         kind: "infoblox",
         infoblox: {
           ...{ host: "grid.example.net", port: 8443, username: "u", password: "p", version: "2.3.1" },
-          ...{ requestTimeoutSeconds: 5, connections: 3, dnsView: "outside", caFile: "/ca.pem" },
+          ...{ requestTimeoutSeconds: 5, dnsView: "outside", caFile: "/ca.pem" },
         },
       },
     },

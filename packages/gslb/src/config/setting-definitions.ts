@@ -82,7 +82,12 @@ const rows: readonly Row[] = [
     "SECONDS",
     "bound on a call (default 20)",
   ],
-  ["INFOBLOX_HTTP_POOL_CONNECTIONS", "infoblox-http-pool-connections", "N", "connections to it (default 10)"],
+  [
+    "INFOBLOX_HTTP_POOL_CONNECTIONS",
+    "infoblox-http-pool-connections",
+    "N",
+    "ignored: each session has its own connection",
+  ],
   ["INFOBLOX_DNS_VIEW", "infoblox-dns-view", "VIEW", "its view of the zone (default default)"],
   [
     "METRICS_ADDRESS",
@@ -177,7 +182,7 @@ const rows: readonly Row[] = [
 ];
 
 const secretVariables: readonly string[] = ["INFOBLOX_WAPI_PASSWORD"];
-const ignoredVariables: readonly string[] = ["COREDNS_EXPOSED", "NO_COLOR"];
+const ignoredVariables: readonly string[] = ["COREDNS_EXPOSED", "INFOBLOX_HTTP_POOL_CONNECTIONS", "NO_COLOR"];
 
 /** Every setting that the operator knows, k8gb's first. */
 export const settingDefinitions: readonly SettingDefinition[] = rows.map(([variable, flag, value, help]) => ({
