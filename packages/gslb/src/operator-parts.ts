@@ -59,6 +59,7 @@ export interface OperatorParts {
   readonly tasks: TaskScope;
   readonly copies: ClusterCopies;
   readonly memory: StoredPeerMemory;
+  readonly members: ZoneMembers;
   readonly views: PeerViews;
   readonly peers: Peers;
   readonly events: EventRecorder;
@@ -222,6 +223,7 @@ export function assembleOperator(
     tasks,
     copies,
     memory,
+    members,
     views,
     peers,
     events,

@@ -80,6 +80,7 @@ async function observeCluster(
   // A peer that can be copied is not asked for each host first.
   await atMost(runtime, { ms: firstKeysMs, signal }, keys.synced);
   for (const zone of copies.zones.lister.list()) zones.observe(zone);
+  memory.retainPeers((zone) => parts.members.of(zone));
   const observed = observeAll(copies, gslbs);
   await atMost(runtime, { ms: firstRoundMs, signal }, observed);
   fleetHosts.load();

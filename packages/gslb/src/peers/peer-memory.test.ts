@@ -100,3 +100,20 @@ test("a stored map that cannot be read is skipped", async () => {
   assert.equal(memory.get(key("a")), undefined);
   stop();
 });
+
+test("a cluster that is no peer any more is forgotten, in the store too", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const server = new FakeObjects();
+  const { memory, stop } = open(simulation, server);
+  const keys = [key("a.x"), { ...key("a.x"), geoTag: "za" }];
+  for (const each of keys) memory.set(each, { targets: ["192.0.2.1"] });
+  await simulation.run({ untilMs: 100 });
+  memory.retainPeers(() => ["us"]);
+  await simulation.run({ untilMs: 200 });
+  assert.deepEqual(
+    keys.map((each) => memory.get(each)?.targets),
+    [["192.0.2.1"], undefined],
+  );
+  assert.equal(server.objects.size, 1);
+  stop();
+});

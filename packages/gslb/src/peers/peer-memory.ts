@@ -105,6 +105,16 @@ export class StoredPeerMemory implements PeerMemory {
     }
   }
 
+  /** Forgets what clusters said that are no peers of their zone any more. */
+  retainPeers(peersOf: (zone: string) => readonly string[]): void {
+    for (const [name, { zone, geoTag, hosts }] of this.#shards) {
+      if (peersOf(zone).includes(geoTag)) continue;
+      hosts.clear();
+      this.#dirty.add(name);
+      this.#changed.wake();
+    }
+  }
+
   /** Stores changes as they come until the signal aborts. One write at a time; a failed one is tried again. */
   async run(signal: AbortSignal): Promise<void> {
     let failures = 0;
