@@ -26,7 +26,7 @@ test("a host has a name in the view of its zone, wildcards too, and the name lea
   assert.equal(publishedHost("app.cloud.example.com", zone), undefined);
 });
 
-test("k8gb's limit: a host of 240 characters, for which the view has no room, has a name of hashes and is spelled out", () => {
+test("k8gb's limit: a host of 240 characters, for which the view has no room, has a hashed name and is spelled out", () => {
   const label = "x".repeat(50);
   const stem = `.${label}.${label}.${label}.${zone}`;
   const host = (length: number): string => {
@@ -40,7 +40,7 @@ test("k8gb's limit: a host of 240 characters, for which the view has no room, ha
   for (const each of [host(240), wildcard]) {
     assert.equal(balancedHostProblem(each, zone), undefined);
     const name = publishedName(each, zone);
-    assert.match(name, /^-[0-9a-z]+-[0-9a-z]+\._localtargets\.cloud\.example\.com$/);
+    assert.match(name, /^-[0-9a-f]{32}\._localtargets\.cloud\.example\.com$/);
     assert.equal(publishedHost(name, zone), undefined);
     const spelled = publishedText(each, zone, text);
     assert.equal(publishedHost(name, zone, spelled), each);

@@ -1,7 +1,7 @@
+import { createHash } from "node:crypto";
 import { canonicalName, isInZone, nameLengthMax } from "./dns-name.ts";
 import type { GslbPolicy } from "./gslb-policy.ts";
 import type { Strategy } from "./strategy.ts";
-import { textHash } from "./text-hash.ts";
 import { localTargetsZone } from "./zone-names.ts";
 
 /** How a cluster that carries a host balances it; what its peers need to answer for the host as it does. */
@@ -14,7 +14,7 @@ export type PublishedPolicy = Pick<
  * The name of a host in the view that a cluster gives of a zone: `app._localtargets.x` for `app.x`. A TXT record there says
  * that the cluster carries the host, address records say where it serves it now.
  *
- * That is one character more than `localtargets-app.x` has. A host for which DNS has no room for it has a name made of its hashes,
+ * That is one character more than `localtargets-app.x` has. A host for which DNS has no room for it has a name made of its hash,
  * `-<hash>._localtargets.x`, which no host can have, and is spelled out in the TXT record.
  */
 export function publishedName(host: string, zone: string): string {
@@ -37,8 +37,8 @@ export function publishedText(host: string, zone: string, policyText: string): s
 }
 
 /**
- * The host that a name in a zone's view is about; `undefined` for the view's apex and for names outside, and for a name of
- * hashes where `text`, its TXT data, does not spell out the host.
+ * The host that a name in a zone's view is about; `undefined` for the view's apex and for names outside, and for a hashed
+ * name where `text`, its TXT data, does not spell out the host.
  */
 export function publishedHost(name: string, zone: string, text = ""): string | undefined {
   const suffix = `.${localTargetsZone(zone)}`;
@@ -55,9 +55,9 @@ export function publishedHost(name: string, zone: string, text = ""): string | u
 
 const spelling = "host=";
 
+/** 128 bits of SHA-256: tenants choose hosts, and none may find one that takes the name of another's. */
 function hashLabel(name: string): string {
-  const backwards = name.split("").toReversed().join("");
-  return `-${textHash(name).toString(36)}-${textHash(backwards).toString(36)}`;
+  return `-${createHash("sha256").update(name).digest("hex").slice(0, 32)}`;
 }
 
 function stringsOf(data: string): readonly string[] {
