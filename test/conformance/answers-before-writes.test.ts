@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { dnsEndpointType, gslbType } from "@meridian/gslb";
-import { invalid, type ResourceType } from "@meridian/kube";
+import { ingressType, invalid, type ResourceType } from "@meridian/kube";
 import { addressesOf, host, name, ReferenceFleet } from "./reference-fleet.ts";
 import { ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
 
@@ -96,13 +96,49 @@ test("a host whose embedded Ingress is refused is never answered, whatever the r
   const steps = stepsOf(world);
   let tries = 0;
   beforeWrites(world, (kind) => {
-    if (kind === "Ingress") throw invalid({ group: "networking.k8s.io", kind }, `try ${++tries}`, []);
+    if (kind === "Ingress") throw invalid(ingressType, `try ${++tries}`, []);
   });
   const spec = { strategy: failover, ingress: { rules: ingressRules({ [host]: name }) } };
   await world.create(gslbType, name, { annotations: exposedAt("192.0.2.1"), spec });
   await world.settle(90_000);
-  assert.deepEqual([steps, tries], [[], 2]);
+  assert.deepEqual([steps, tries, await world.endpoint(name)], [[], 2, undefined]);
   assert.equal(await world.condition(name, "ResolvedRefs"), "False InvalidReference");
+  await world.close();
+});
+
+for (const [how, failure] of [
+  ["refused", invalid(ingressType, name, [])],
+  ["not taken now", new Error("the webhook is away")],
+] as const)
+  test(`an edit of an embedded Ingress that is ${how} changes no answer`, async () => {
+    const world = await ReferenceWorld.open();
+    await world.serve(name);
+    const spec = { strategy: failover, ingress: { rules: ingressRules({ [host]: name }) } };
+    await world.create(gslbType, name, { annotations: exposedAt("192.0.2.1"), spec });
+    await world.settle();
+    const steps = stepsOf(world);
+    beforeWrites(world, (kind) => {
+      if (kind === "Ingress") throw failure;
+    });
+    await world.patch(gslbType, name, {
+      spec: { ingress: { rules: ingressRules({ [`new.${zone}`]: name }) } },
+    });
+    await world.settle(90_000);
+    assert.deepEqual([steps, await world.dig(host)], [[], "data 192.0.2.1"]);
+    await world.close();
+  });
+
+test("hosts times addresses of one Gslb are bounded, though no API server weighs them before they are answered", async () => {
+  const world = await ReferenceWorld.open();
+  await world.serve(name);
+  const hosts = Array.from({ length: 300 }, (_, index) => [`h${index}.${zone}`, name] as const);
+  await world.ingress(name, Object.fromEntries(hosts));
+  const addresses = Array.from({ length: 1_000 }, (_, index) => `10.9.${index >> 8}.${index & 255}`);
+  await world.gslb(name, toIngress, { annotations: exposedAt(addresses.join()) });
+  await world.settle();
+  assert.equal(await world.condition(name, "Accepted"), "False TooManyRecords");
+  assert.match(await world.dig(`h49.${zone}`), /^data /);
+  assert.equal(await world.dig(`h50.${zone}`), "nxdomain");
   await world.close();
 });
 
@@ -156,6 +192,16 @@ test("an endpoint that never rests is followed by every answer, and written once
   assert.ok(statuses >= 5 && statuses <= 15, `${statuses} statuses`);
   await world.settle();
   assert.deepEqual(await storedTargets(world), []);
+  await world.close();
+});
+
+test("an outage that is over before anything is written is told by events all the same", async () => {
+  const world = await serving();
+  await world.setReady(name, false);
+  await world.settle(20);
+  await world.setReady(name, true);
+  await world.settle();
+  assert.equal((await world.events(name)).filter((event) => event.includes("ClustersChanged")).length, 2);
   await world.close();
 });
 

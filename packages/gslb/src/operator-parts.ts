@@ -215,7 +215,7 @@ export function assembleOperator(
     zones: () => zones.zones,
     geo: () => geo.knowledge,
     onRecords(key) {
-      fleetHosts.handOver(gslbs.read(key)?.booked.records ?? []);
+      fleetHosts.handOver(gslbs.latest(key)?.plan.records ?? []);
       feeder.touch(key);
     },
   });

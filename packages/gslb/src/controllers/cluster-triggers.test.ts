@@ -291,7 +291,8 @@ const changes: readonly Change[] = [
   {
     name: "a hand changes the Ingress of an embedded spec",
     change: change(ingressType, "embedded", { spec: { rules: [] } }),
-    wakes: ["embedded"],
+    // It counts as it is stored: once changed, once put right.
+    wakes: ["embedded", "embedded"],
   },
   {
     name: "a route gets another host",

@@ -1,18 +1,11 @@
 import type { InformerHandler } from "@meridian/controller";
-import {
-  controllerOf,
-  deepEqual,
-  objectKey,
-  type EndpointSlice,
-  type Ingress,
-  type KubeObject,
-} from "@meridian/kube";
+import { controllerOf, deepEqual, objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
 import { readyEndpoints, readyNodes } from "../decide/health.ts";
-import { embeddedIngress, withEmbeddedSpec } from "../references/embedded-ingress.ts";
 import { ingressObjects, serviceObjects } from "../resources/core-kinds.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
+import type { GslbStatus } from "../resources/gslb.ts";
 import { readAnnotations } from "../resources/gslb-annotations.ts";
-import { kindName, type ObjectKind } from "../resources/object-kind.ts";
+import type { ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import type { ZoneFeeder } from "../zones/zone-feeder.ts";
@@ -35,7 +28,7 @@ export interface TriggerTargets {
 }
 
 /**
- * Wakes exactly the reconciles that a change in the cluster concerns. Our own writes come back as changes too; they are
+ * Wakes exactly the reconciles that a change in the cluster concerns. DNSEndpoints and statuses that we wrote come back as changes too; they are
  * told by their content and wake nobody.
  *
  * @param restoreZones puts a configured ZoneDelegation back that was deleted
@@ -62,13 +55,19 @@ function watchGslbs({ copies, gslbs }: TriggerTargets): void {
           (name) => old.metadata.annotations?.[name] === gslb.metadata.annotations?.[name],
         ) &&
         deepEqual(old.spec, gslb.spec);
-      // Of two Gslbs of one age the status says which holds a host, and another replica may be the one that writes it.
-      const held = gslb.status?.hosts;
-      const holdsOthers = held !== old.status?.hosts && held !== gslbs.latest(key)?.plan.status.hosts;
-      if (!isSame || holdsOthers) gslbs.controller.enqueue(key);
+      // Another replica may be the one that writes the status.
+      const isNews = ![old.status, gslbs.latest(key)?.plan.status].some((known) =>
+        recallSame(known, gslb.status),
+      );
+      if (!isSame || isNews) gslbs.controller.enqueue(key);
     },
     onDelete: (gslb) => gslbs.controller.enqueue(objectKey(gslb.metadata)),
   });
+}
+
+/** Whether two statuses are alike in what a plan takes from them: the hosts that are held, and the last known addresses. */
+function recallSame(a: GslbStatus | undefined, b: GslbStatus | undefined): boolean {
+  return deepEqual(a?.servers, b?.servers) && deepEqual(a?.loadBalancer, b?.loadBalancer);
 }
 
 function watchEndpoints({ copies, gslbs, feeder }: TriggerTargets): void {
@@ -76,7 +75,7 @@ function watchEndpoints({ copies, gslbs, feeder }: TriggerTargets): void {
     const key = objectKey(object.metadata);
     feeder.touch(key);
     const gslb = copies.gslbs.lister.get(key);
-    if (gslb !== undefined && (isGone || !isAsWanted(object, gslb, gslbs.wantedRecords(key))))
+    if (gslb !== undefined && (isGone || !isAsWanted(object, gslb, gslbs.latest(key)?.plan.records)))
       gslbs.controller.enqueue(key);
   };
   copies.endpoints.addHandler({
@@ -122,9 +121,6 @@ function watchReferences(targets: TriggerTargets): void {
     const isSame = old !== undefined && now !== undefined && saySame(kind, old, now);
     const keys = new Set(gslbs.index.ofChange(kind, { ...(old && { old }), ...(now && { now }), isSame }));
     if (!isSame) for (const object of [old, now]) for (const key of gslbOwners(object)) keys.add(key);
-    const isIngress = kindName(kind) === kindName(ingressObjects);
-    const author = isIngress ? authorOf(copies, { ...(old && { old }), ...(now && { now }) }) : undefined;
-    if (author !== undefined) keys.delete(author);
     wake(keys);
   };
   copies.optional.onChange(changed);
@@ -153,18 +149,6 @@ function watchReferences(targets: TriggerTargets): void {
 function gslbOwners(object: KubeObject | undefined): readonly string[] {
   const owner = object && controllerOf(object);
   return isGslbReference(owner) ? [`${object?.metadata.namespace ?? ""}/${owner.name}`] : [];
-}
-
-/** The Gslb that made an Ingress what it is now, where the Ingress says nothing new but that. */
-function authorOf({ gslbs }: Pick<ClusterCopies, "gslbs">, { old, now }: ObjectPair): string | undefined {
-  const [key] = gslbOwners(now);
-  const gslb = key === undefined ? undefined : gslbs.lister.get(key);
-  if (gslb?.spec?.ingress === undefined || now === undefined) return undefined;
-  const addressesOf = (ingress: Ingress | undefined): unknown => ingress?.status?.loadBalancer?.ingress;
-  const ingress: Ingress = now;
-  const hasNewAddress = !deepEqual(addressesOf(old), addressesOf(ingress));
-  const isAsked = withEmbeddedSpec(ingress, embeddedIngress(gslb)) === ingress;
-  return isAsked && !hasNewAddress ? key : undefined;
 }
 
 /** Whether two states of an object make the same of the addresses of the own DNS server. */

@@ -2,9 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { invalid, type Ingress } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
+import type { ReferenceSource } from "../references/reference-source.ts";
+import { resolveReference } from "../references/resolve-reference.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { FakeObjects } from "../testdata/fake-objects.ts";
-import { foreignIngress, writeEmbeddedIngress } from "./embedded-ingress-writer.ts";
+import { writeEmbeddedIngress } from "./embedded-ingress-writer.ts";
 
 const rule = {
   host: "app.x",
@@ -28,8 +30,14 @@ async function write(server: FakeObjects, given: Gslb = gslb): Promise<string | 
     log: silentLogger,
     signal,
   });
-  const outcome = refused ?? foreignIngress(given, copies);
-  return outcome?.kind === "failed" ? `${outcome.reason}: ${outcome.message}` : undefined;
+  const source: ReferenceSource = {
+    state: () => ({ is: "complete" }),
+    get: () => stored(server) as never,
+    list: () => [],
+    slicesOf: () => [],
+  };
+  const outcome = refused ?? resolveReference(given, source).outcome;
+  return outcome.kind === "failed" ? `${outcome.reason}: ${outcome.message}` : undefined;
 }
 
 const stored = (server: FakeObjects): Ingress | undefined => server.objects.get("ingresses demo/app");

@@ -236,18 +236,10 @@ test("a Gslb takes a host over without a moment in which it is denied", async ()
   world.hosts.addHost(app, 0);
   world.hosts.touchZone(zone);
   await world.pass(5_000);
-  assert.equal(world.answer(), "198.51.100.1", "its DNSEndpoint is not there yet");
-  const given = (kind: string): DnsEndpoint => ({
-    ...{ apiVersion: "externaldns.k8s.io/v1alpha1", kind: "DNSEndpoint" },
-    metadata: {
-      ...{ namespace: "demo", name: "app" },
-      ownerReferences: [{ apiVersion: "k8gb.io/v1beta1", kind, name: "app", uid: "1", controller: true }],
-    },
-    spec: { endpoints: [{ dnsName: app.toUpperCase(), recordType: "A", targets: [] }] },
-  });
-  world.hosts.touchEndpoint(given("Other"));
+  assert.equal(world.answer(), "198.51.100.1", "it has no records yet");
+  world.hosts.handOver([{ dnsName: `other.${zone}`, recordType: "A", targets: [] }]);
   assert.equal(world.answer(), "198.51.100.1");
-  world.hosts.touchEndpoint(given("Gslb"));
+  world.hosts.handOver([{ dnsName: app.toUpperCase(), recordType: "A", targets: [] }]);
   assert.deepEqual([world.answer(), world.asked.has(app)], ["denied", true]);
 });
 

@@ -6,7 +6,7 @@ import {
   type KubeClient,
   type Lister,
 } from "@meridian/controller";
-import { controllerOf, deepEqual, isNotFound, objectKey, parseObjectKey } from "@meridian/kube";
+import { deepEqual, isNotFound, objectKey, parseObjectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { planFleetHost } from "../decide/fleet-host.ts";
@@ -16,7 +16,6 @@ import { textHash } from "../decide/text-hash.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { isGslbReference } from "../resources/owner.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -62,7 +61,7 @@ const shownMax = 5;
 /** Objects of a zone over which hosts are spread, so that ten thousand fit and a change writes little. */
 const shards = 16;
 const storeAfterMs = 2_000;
-/** So long a host is answered on for a Gslb of this cluster whose DNSEndpoint does not give it. */
+/** So long a host is answered on for a Gslb of this cluster that gives no records for it. */
 const handOverMsMax = 30_000;
 
 /**
@@ -181,10 +180,9 @@ export class FleetHosts {
     });
   }
 
-  /** A DNSEndpoint is there, or was changed or deleted by somebody: ours is put right, a Gslb's takes hosts over. */
+  /** A DNSEndpoint is there, or was changed or deleted by somebody: ours is put right. */
   touchEndpoint(object: DnsEndpoint): void {
     const key = objectKey(object.metadata);
-    if (isGslbReference(controllerOf(object))) this.handOver(object.spec?.endpoints ?? []);
     const isOurs = isFleetEndpoint(object) || this.#shards.has(key);
     if (isOurs && !this.#isAsWanted(key)) this.controller.enqueue(key);
   }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { notFound, type KubeObject } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
+import { embeddedIngress } from "../references/embedded-ingress.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { GslbController, type GslbControllerOptions } from "./gslb-controller.ts";
 
@@ -32,7 +33,7 @@ function controllerOver(
       endpoints: { lister: { get: () => undefined } },
       ingresses: { lister: { get: () => undefined } },
       state: () => ({ is: "complete" }),
-      get: () => undefined,
+      get: () => embeddedIngress(parts.copy()) as never,
       list: () => [],
       slicesOf: () => [],
       backend: () => ({ state: "healthy", readyEndpoints: 1 }),

@@ -17,21 +17,19 @@ import type { ReferenceSource } from "../references/reference-source.ts";
 import { resolveReference, type ResolvedReference } from "../references/resolve-reference.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbServer } from "../resources/gslb.ts";
-import type { BookedEndpoint } from "../zones/booked-endpoint.ts";
+import { ownBooked, type BookedEndpoint } from "../zones/booked-endpoint.ts";
 import { AskedHosts } from "./asked-hosts.ts";
 import type { ClusterCopies } from "./cluster-copies.ts";
-import { foreignIngress } from "./embedded-ingress-writer.ts";
-import { endpointProblem } from "./endpoint-object.ts";
+import { EmbeddedIngresses, type EmbeddedIngressesOptions } from "./embedded-ingresses.ts";
+import { desiredEndpoint, endpointProblem, hasEndpoint } from "./endpoint-object.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
 import { GslbWriter, type GslbWriterOptions } from "./gslb-writer.ts";
 import { HostClaims } from "./host-claims.ts";
-import { plannedEndpoint } from "./planned-endpoint.ts";
 import { ReferenceIndex } from "./reference-index.ts";
-import { refusedMs } from "./refusal.ts";
 
 /** What a Gslb is decided from, and what is written with. */
-export interface GslbControllerOptions extends Omit<GslbWriterOptions, "onOutdated" | "onFailure"> {
-  readonly copies: GslbWriterOptions["copies"] & ReferenceSource & Pick<ClusterCopies, "backend">;
+export interface GslbControllerOptions extends Omit<GslbWriterOptions, "onRefusal" | "onFailure"> {
+  readonly copies: EmbeddedIngressesOptions["copies"] & ReferenceSource & Pick<ClusterCopies, "backend">;
   readonly peers: Pick<Peers, "addHost" | "removeHost">;
   readonly views: Pick<PeerViews, "of">;
   readonly addresses: Pick<AddressBook, "reading" | "forget">;
@@ -68,8 +66,10 @@ interface ResolvedGslb {
   readonly resolved: ResolvedReference;
 }
 
-/** After so many passes in a row their records are answered, as one step of each zone, and sockets get their turn. */
-const passesPerTurn = 100;
+/** After passes over so many hosts their records are answered, as one step of each zone, and sockets get their turn. */
+const hostsPerTurn = 100;
+/** Gslbs that are planned in one pass. Those that win or lose a host come first; any number may just claim it. */
+const togetherMax = 4;
 /**
  * A plan's cost grows with the Gslb's hosts, and so does the number of changes that ask for one: answers of peers come host
  * by host. So one of 2,000 hosts is planned about once a second, and leaves the time between to everybody else. The
@@ -90,11 +90,12 @@ export class GslbController {
   readonly #options: GslbControllerOptions;
   readonly #tracer: Tracer;
   readonly #writer: GslbWriter;
+  readonly #ingresses: EmbeddedIngresses;
   readonly #asked: AskedHosts;
   readonly #plans = new Map<string, LatestPlan & { readonly gslb: Gslb }>();
   /** Gslbs that were planned in this turn, and are not answered so yet. */
   readonly #turn = new Set<string>();
-  #passesInTurn = 0;
+  #hostsInTurn = 0;
   /** The Gslb whose peers are being asked, and that is planned right after. */
   #asking: string | undefined;
   /** Until when each Gslb rests, by the clock that only rises. */
@@ -104,11 +105,15 @@ export class GslbController {
     this.#runtime = runtime;
     this.#options = options;
     this.#tracer = options.tracer ?? silentTracer;
-    this.#writer = new GslbWriter(runtime, {
+    const writing = {
       ...options,
-      onOutdated: (key) => this.controller.enqueue(key),
-      onFailure: (key) => options.observer?.onFailure(key),
-    });
+      onRefusal: (key: string) => this.controller.enqueue(key),
+      onFailure: (key: string) => {
+        if (options.copies.gslbs.lister.get(key) !== undefined) options.observer?.onFailure(key);
+      },
+    };
+    this.#writer = new GslbWriter(runtime, writing);
+    this.#ingresses = new EmbeddedIngresses(runtime, writing);
     this.#asked = new AskedHosts(options.peers, this.claims);
     this.controller = new Controller(runtime, {
       name: "gslb",
@@ -120,7 +125,7 @@ export class GslbController {
 
   /** Decides and writes until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    await Promise.all([this.controller.run(signal), this.#writer.controller.run(signal)]);
+    await Promise.all([this, this.#writer, this.#ingresses].map(({ controller }) => controller.run(signal)));
   }
 
   /** What was last decided for each Gslb that there is. */
@@ -150,15 +155,14 @@ export class GslbController {
     return this.#plans.get(key);
   }
 
-  /** The records that were last wanted in a Gslb's DNSEndpoint: an event that shows them is our own. */
-  wantedRecords(key: string): readonly DnsEndpointRecord[] | undefined {
-    return this.#plans.get(key)?.plan.records;
-  }
-
   /** What is to be answered for a Gslb; `undefined` where nothing is planned, so that what is stored counts. */
   read(key: string): BookedEndpoint | undefined {
     const latest = this.#plans.get(key);
-    return latest && plannedEndpoint(latest, this.#options.copies);
+    if (latest === undefined) return undefined;
+    const { gslb, plan } = latest;
+    const stored = this.#options.copies.endpoints.lister.get(key);
+    if (plan.records === undefined || !hasEndpoint(gslb, stored)) return undefined;
+    return { booked: ownBooked(gslb, plan.records), object: stored ?? desiredEndpoint(gslb, plan.records) };
   }
 
   /**
@@ -176,7 +180,7 @@ export class GslbController {
   }
 
   async #reconcile(key: string): Promise<void> {
-    const restMs = (this.#rests.get(key) ?? 0) - this.#runtime.clock.monotonicMs();
+    const restMs = this.#restMs(key);
     try {
       if (restMs > 0 && this.#writer.get(key) !== undefined) this.controller.enqueueAfter(key, restMs);
       else this.#decide(key);
@@ -184,17 +188,21 @@ export class GslbController {
       this.#options.observer?.onFailure(key);
       throw error;
     } finally {
-      this.#passesInTurn += 1;
-      const isLong = this.#passesInTurn >= passesPerTurn;
+      this.#hostsInTurn += Math.max(1, this.#plans.get(key)?.plan.hosts.length ?? 0);
+      const isLong = this.#hostsInTurn >= hostsPerTurn;
       if (isLong || this.controller.counts.queued === 0) this.#endTurn();
       if (isLong) await this.#runtime.clock.sleep(0);
     }
   }
 
+  #restMs(key: string): number {
+    return (this.#rests.get(key) ?? 0) - this.#runtime.clock.monotonicMs();
+  }
+
   #endTurn(): void {
     for (const key of this.#turn) this.#options.onRecords?.(key);
     this.#turn.clear();
-    this.#passesInTurn = 0;
+    this.#hostsInTurn = 0;
   }
 
   /** Plans a Gslb together with all that win or lose a host by it, so that the host changes hands in one step of its zone. */
@@ -204,7 +212,10 @@ export class GslbController {
     for (const key of keys) {
       const gslb = this.#writer.get(key);
       const found = gslb && { gslb, resolved: resolveReference(gslb, this.#options.copies) };
-      for (const rival of found === undefined ? this.#forget(key) : this.#claim(found)) keys.add(rival);
+      for (const rival of found === undefined ? this.#forget(key) : this.#claim(found)) {
+        if (keys.size < togetherMax && this.#restMs(rival) <= 0) keys.add(rival);
+        else this.controller.enqueue(rival);
+      }
       if (found !== undefined) present.push(found);
       this.#turn.add(key);
     }
@@ -220,7 +231,7 @@ export class GslbController {
     return this.claims.set(objectKey(gslb.metadata), {
       since: gslb.metadata.creationTimestamp ?? "",
       hosts: hostsOf(serversOf(gslb, resolved)),
-      held: hostsOf(gslb.status?.servers ?? []),
+      held: hostsOf((gslb.status ?? this.#lastPlan(gslb)?.status)?.servers ?? []),
     });
   }
 
@@ -230,25 +241,28 @@ export class GslbController {
     this.#askPeers({ gslb, resolved });
     this.#asking = undefined;
     this.#rest(gslb, resolved);
+    if (resolved.target.by === "embedded") this.#ingresses.controller.enqueue(key);
+    const reference = this.#ingresses.refusal(key) ?? resolved.outcome;
     // Whoever waits for a copy is woken when it is complete.
-    if (resolved.outcome.kind === "pending") return;
-    const refused = this.#writer.refusedIngress(gslb);
-    const reference = foreignIngress(gslb, this.#options.copies) ?? refused ?? resolved.outcome;
+    if (reference.kind === "pending") return;
     const snapshot = this.#snapshot(gslb, resolved, reference);
     const plan = tracedNow(span.child("gslbDNSEndpoint"), () => planGslb(snapshot));
     const before = this.#plans.get(key)?.plan;
     this.#plans.set(key, { gslb, plan, exposed: snapshot.exposed, at: snapshot.now });
     this.#options.observer?.onPass(key, before, plan);
-    this.#writer.write({ gslb, plan, span });
+    this.#writer.write({ gslb, plan, span }, before);
     if (plan.afterMs !== undefined) this.controller.enqueueAfter(key, plan.afterMs);
-    if (refused !== undefined) this.controller.enqueueAfter(key, refusedMs);
+  }
+
+  #lastPlan({ metadata }: Gslb): GslbPlan | undefined {
+    const latest = this.#plans.get(objectKey(metadata));
+    return latest?.gslb.metadata.uid === metadata.uid ? latest?.plan : undefined;
   }
 
   /** A Gslb's records until now: what is stored may be behind them. */
   #recordsOf(gslb: Gslb): readonly DnsEndpointRecord[] | undefined {
     const key = objectKey(gslb.metadata);
-    const latest = this.#plans.get(key);
-    const planned = latest?.gslb.metadata.uid === gslb.metadata.uid ? latest?.plan.records : undefined;
+    const planned = this.#lastPlan(gslb)?.records;
     if (planned !== undefined && planned.length > 0) return planned;
     const stored = this.#options.copies.endpoints.lister.get(key);
     return stored && (planned ?? stored.spec?.endpoints ?? []);
@@ -274,6 +288,7 @@ export class GslbController {
       ...(problem === undefined
         ? {}
         : { endpointProblem: { reason: "DNSEndpointNotOwned", message: problem } }),
+      endpointRefusal: this.#writer.refusal(key),
       ...(geo === undefined ? {} : { geo }),
       now: this.#runtime.clock.now(),
     };

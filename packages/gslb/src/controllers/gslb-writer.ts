@@ -1,26 +1,23 @@
-import { Controller, type ControllerMeter, type Lister, type ReconcileResult } from "@meridian/controller";
-import { deepEqual, findCondition, objectKey, type Ingress } from "@meridian/kube";
+import { Controller, type ControllerMeter, type EventNote, type ReconcileResult } from "@meridian/controller";
+import { deepEqual, objectKey } from "@meridian/kube";
 import { traced, type Runtime, type Span } from "@meridian/runtime";
-import { withConditions } from "../decide/gslb-conditions.ts";
-import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
-import type { Gslb, GslbStatus } from "../resources/gslb.ts";
+import type { Gslb } from "../resources/gslb.ts";
 import type { EndpointCopies } from "../zones/booked-endpoint.ts";
 import { CopyLag } from "./copy-lag.ts";
-import { writeEmbeddedIngress } from "./embedded-ingress-writer.ts";
 import { hasEndpoint } from "./endpoint-object.ts";
 import { pickNotes } from "./gslb-events.ts";
 import { GslbObjects, type GslbObjectsOptions } from "./gslb-objects.ts";
-import { isRefusal, refusedMs } from "./refusal.ts";
+import { isRefusal } from "./refusal.ts";
 
 /** What plans are written with. */
 export interface GslbWriterOptions extends GslbObjectsOptions {
-  readonly copies: EndpointCopies & { readonly ingresses: { readonly lister: Pick<Lister<Ingress>, "get"> } };
+  readonly copies: EndpointCopies;
   readonly meter?: ControllerMeter;
   /** Whether what is decided is written here: of several replicas only one does. Default: it is. */
   readonly isWriting?: () => boolean;
-  /** A plan was made from what does not hold: the API server refuses the embedded Ingress, or takes it after all. */
-  readonly onOutdated: (key: string) => void;
+  /** The API server refuses what is written for a Gslb, or takes it after all: its status is to say so. */
+  readonly onRefusal: (key: string) => void;
   /** A write failed, and is tried again. */
   readonly onFailure: (key: string) => void;
 }
@@ -35,13 +32,8 @@ export interface PlannedGslb {
 interface Unwritten extends PlannedGslb {
   /** From when on it waits for no calm any more, by the clock that only rises. */
   readonly dueMs: number;
-}
-
-interface RefusedIngress {
-  /** Whose spec it was. */
-  readonly gslb: Gslb;
-  readonly outcome: ReferenceOutcome;
-  readonly retryAtMs: number;
+  /** What is still to be told of the plans until this one: a failover is an event also where it was over before it was written. */
+  readonly notes: EventNote[];
 }
 
 /** Gslbs that are written at once: what takes time is the API server. */
@@ -55,10 +47,12 @@ const calmMs = 150;
 const trickleMs = 1_000;
 /** What has waited for so long is written as fast as the API server takes it. */
 const waitMsMax = 10_000;
+/** Of a Gslb that changes on and on while nothing can be written, the last events are kept. */
+const earlierNotesMax = 16;
 
 /**
- * Writes what was decided for Gslbs into the API server, behind the answers (ADR 22): the embedded Ingress, the DNSEndpoint,
- * the status and events, in this order and only where they differ. Of several plans for one Gslb the last is written.
+ * Writes what was decided for Gslbs into the API server, behind the answers (ADR 22): the DNSEndpoint, the status
+ * and events, in this order and only where they differ. Of several plans for one Gslb the last is written.
  */
 export class GslbWriter {
   readonly controller: Controller;
@@ -67,9 +61,7 @@ export class GslbWriter {
   readonly #objects: GslbObjects;
   readonly #lag = new CopyLag();
   readonly #unwritten = new Map<string, Unwritten>();
-  /** The plan of each Gslb that was last written, here or by the replica that leads. */
-  readonly #written = new Map<string, GslbPlan>();
-  readonly #refusedIngresses = new Map<string, RefusedIngress>();
+  readonly #refusals = new Map<string, string>();
   #calmAtMs = 0;
   #isDraining = false;
 
@@ -99,20 +91,21 @@ export class GslbWriter {
     return isAhead ? { ...gslb, status: unwritten.plan.status } : gslb;
   }
 
-  /** Why the API server did not take a Gslb's embedded Ingress when that was last tried. */
-  refusedIngress(gslb: Gslb): ReferenceOutcome | undefined {
-    return this.#refusalOf(gslb)?.outcome;
+  /** What the API server said when it began to refuse a Gslb's DNSEndpoint; `undefined` while it takes it. */
+  refusal(key: string): string | undefined {
+    return this.#refusals.get(key);
   }
 
   /** Has a plan written soon, in place of any earlier one that is not yet. */
-  write(planned: PlannedGslb): void {
+  write(planned: PlannedGslb, before: GslbPlan | undefined): void {
     const key = objectKey(planned.gslb.metadata);
-    if (!this.#isWriting) return this.#leaveToLeader(key, planned);
+    if (!this.#isWriting) return this.forget(key);
     const nowMs = this.#runtime.clock.monotonicMs();
     // Most passes change nothing, as for one Pod more or less, and a large cluster has no end of them.
-    const isNews = !isSamePlan(planned.plan, this.#unwritten.get(key)?.plan ?? this.#written.get(key));
-    if (isNews && !this.#isDraining) this.#calmAtMs = nowMs + calmMs;
-    this.#unwritten.set(key, { ...planned, dueMs: this.#unwritten.get(key)?.dueMs ?? nowMs + waitMsMax });
+    if (!isSamePlan(planned.plan, before) && !this.#isDraining) this.#calmAtMs = nowMs + calmMs;
+    const { dueMs = nowMs + waitMsMax, notes = [] } = this.#unwritten.get(key) ?? {};
+    const untold = [...notes.slice(-earlierNotesMax), ...pickNotes(before, planned.plan)];
+    this.#unwritten.set(key, { dueMs, notes: untold, ...planned });
     this.controller.enqueue(key);
   }
 
@@ -122,11 +115,10 @@ export class GslbWriter {
     return this.controller.idle();
   }
 
-  /** The Gslb is gone. */
+  /** The Gslb is gone, or another replica's to write. */
   forget(key: string): void {
     this.#unwritten.delete(key);
-    this.#written.delete(key);
-    this.#refusedIngresses.delete(key);
+    this.#refusals.delete(key);
     this.#lag.caughtUp(key);
     this.#objects.forget(key);
   }
@@ -135,18 +127,13 @@ export class GslbWriter {
     return this.#options.isWriting?.() ?? true;
   }
 
-  #leaveToLeader(key: string, { plan }: PlannedGslb): void {
-    this.forget(key);
-    this.#written.set(key, plan);
-  }
-
   async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
     await this.#untilCalm(key, signal);
     const planned = this.#unwritten.get(key);
     const gslb = this.#objects.get(key);
     // For one that is gone, or has another spec by now, a pass is due.
     if (planned === undefined || gslb === undefined || !isSameSpec(gslb, planned.gslb)) return undefined;
-    if (!this.#isWriting) return this.#leaveToLeader(key, planned);
+    if (!this.#isWriting) return this.forget(key);
     try {
       return await this.#write(gslb, planned, signal);
     } finally {
@@ -167,44 +154,22 @@ export class GslbWriter {
   async #write(gslb: Gslb, planned: Unwritten, signal: AbortSignal): Promise<ReconcileResult> {
     const key = objectKey(gslb.metadata);
     const { plan } = planned;
-    if (await this.#writeIngress(gslb, signal)) {
-      this.#unwritten.delete(key);
-      return this.#options.onOutdated(key);
-    }
     await this.#writeEndpoint(gslb, planned, signal);
+    if (this.#refusals.delete(key)) return this.#options.onRefusal(key);
     const isWritten = await this.#objects.writeStatus(gslb, plan.status, signal);
-    for (const note of pickNotes(this.#written.get(key), plan)) this.#options.events.record(gslb, note);
-    this.#written.set(key, plan);
+    const next = this.#unwritten.get(key);
+    for (const note of next?.notes.splice(0) ?? []) this.#options.events.record(gslb, note);
     // Somebody else wrote it first.
     if (!isWritten) return this.#lag.behind(key);
     this.#lag.caughtUp(key);
-    const next = this.#unwritten.get(key);
     if (next === planned || next === undefined) this.#unwritten.delete(key);
     else this.#unwritten.set(key, { ...next, dueMs: this.#runtime.clock.monotonicMs() + waitMsMax });
     return undefined;
   }
 
-  /** @returns whether the API server has just refused it, or taken what it refused: the plan is then made anew */
-  async #writeIngress(gslb: Gslb, signal: AbortSignal): Promise<boolean> {
-    const key = objectKey(gslb.metadata);
-    const { clock, log } = this.#runtime;
-    const { client, copies } = this.#options;
-    const before = this.#refusalOf(gslb);
-    if (before !== undefined && clock.monotonicMs() < before.retryAtMs) return false;
-    const outcome = await writeEmbeddedIngress(gslb, { client, copies, log, signal });
-    if (outcome === undefined) this.#refusedIngresses.delete(key);
-    else this.#refusedIngresses.set(key, { gslb, outcome, retryAtMs: clock.monotonicMs() + refusedMs });
-    return outcome !== undefined || before !== undefined;
-  }
-
-  #refusalOf(gslb: Gslb): RefusedIngress | undefined {
-    const refusal = this.#refusedIngresses.get(objectKey(gslb.metadata));
-    return refusal !== undefined && isSameSpec(refusal.gslb, gslb) ? refusal : undefined;
-  }
-
   async #writeEndpoint(gslb: Gslb, { plan, span }: PlannedGslb, signal: AbortSignal): Promise<void> {
     const key = objectKey(gslb.metadata);
-    const { log, clock } = this.#runtime;
+    const { log } = this.#runtime;
     const { records } = plan;
     const stored = this.#options.copies.endpoints.lister.get(key);
     if (records === undefined || !hasEndpoint(gslb, stored)) return;
@@ -215,10 +180,12 @@ export class GslbWriter {
       );
     } catch (error) {
       if (!signal.aborted) log.warn("Failed to update DNSEndpoint", { gslb: key, error });
-      // Trying again will hardly help, so the Gslb's user is told.
-      if (isRefusal(error)) {
-        const refusal = { why: error.status.message ?? error.message, now: clock.now() };
-        await this.#objects.writeStatus(gslb, withRefusal(gslb, plan.status, refusal), signal);
+      if (!isRefusal(error)) throw error;
+      // Trying again will hardly help, so the Gslb's user is told, by the next plan.
+      if (this.#refusals.has(key)) await this.#objects.writeStatus(gslb, plan.status, signal);
+      else {
+        this.#refusals.set(key, error.status.message ?? error.message);
+        this.#options.onRefusal(key);
       }
       throw error;
     }
@@ -231,21 +198,4 @@ function isSamePlan(a: GslbPlan, b: GslbPlan | undefined): boolean {
 
 function isSameSpec(a: Gslb, b: Gslb): boolean {
   return a.metadata.uid === b.metadata.uid && a.metadata.generation === b.metadata.generation;
-}
-
-/** A planned status that says that the DNSEndpoint is refused, since the moment that the stored one first did. */
-function withRefusal(
-  stored: Gslb,
-  status: GslbStatus,
-  { why, now }: { readonly why: string; readonly now: number },
-): GslbStatus {
-  const type = "Programmed";
-  const message = `the API server refuses the DNSEndpoint: ${why}`;
-  const before = findCondition(stored.status?.conditions, type);
-  const conditions = withConditions(
-    status.conditions?.map((each) => (each.type === type ? (before ?? each) : each)),
-    [{ type, status: "False", reason: "WriteRefused", message }],
-    { generation: status.observedGeneration, now },
-  );
-  return { ...status, conditions };
 }

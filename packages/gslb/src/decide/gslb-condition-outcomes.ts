@@ -210,6 +210,11 @@ function geoReady({ snapshot: { geo }, policy }: ConditionFacts): ConditionOutco
 
 function programmed({ snapshot, records }: ConditionFacts): ConditionOutcome {
   if (snapshot.endpointProblem !== undefined) return outcome("Programmed", "False", snapshot.endpointProblem);
+  if (snapshot.endpointRefusal !== undefined)
+    return outcome("Programmed", "False", {
+      reason: "WriteRefused",
+      message: `the API server refuses the DNSEndpoint: ${snapshot.endpointRefusal}`,
+    });
   return records === undefined
     ? outcome("Programmed", "False", {
         reason: "NothingToPublish",

@@ -92,7 +92,7 @@ export interface BackendState {
 
 /** Why a Gslb's DNSEndpoint is not written. */
 export interface EndpointProblem {
-  readonly reason: "DNSEndpointNotOwned" | "WriteRefused";
+  readonly reason: "DNSEndpointNotOwned";
   readonly message: string;
 }
 
@@ -114,10 +114,12 @@ export interface GslbSnapshot {
   readonly backend: (service: ServiceRef) => BackendState;
   /** Every peer's view of a host, both families. */
   readonly views: (host: string) => readonly PeerView[];
-  /** The records of the Gslb's DNSEndpoint, where there is one. */
+  /** The records of the Gslb's DNSEndpoint as last planned, after a start as stored; `undefined` where it has none. */
   readonly stored: readonly DnsEndpointRecord[] | undefined;
-  /** Why that DNSEndpoint cannot be written: another owner controls it, or the API server refuses. */
+  /** Why that DNSEndpoint cannot be written: another owner controls it. */
   readonly endpointProblem?: EndpointProblem;
+  /** What the API server says where it refuses that DNSEndpoint. Its records are answered all the same. */
+  readonly endpointRefusal?: string | undefined;
   /** Absent where nobody can tell. */
   readonly geo?: GeoKnowledge;
   /** Wall-clock milliseconds. */

@@ -25,6 +25,6 @@ export interface HostPlan {
 /** A host that a Gslb names and does not get. */
 export interface RefusedHost {
   readonly host: string;
-  readonly reason: "HostInvalid" | "HostOutsideZones" | "HostConflict";
+  readonly reason: "HostInvalid" | "HostOutsideZones" | "HostConflict" | "TooManyRecords";
   readonly message: string;
 }

@@ -35,6 +35,9 @@ export interface GslbPlan {
   readonly hosts: readonly HostPlan[];
 }
 
+/** Hosts times own addresses, about what a DNSEndpoint holds: two small objects of a tenant could else ask for millions. */
+const ownRecordsMax = 50_000;
+
 /**
  * Decides everything about one Gslb from a snapshot. Pure, and total: whatever is wrong with the object becomes a
  * condition, and what can still be served is.
@@ -43,9 +46,9 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
   const { gslb, reference, now } = snapshot;
   const policy = parseGslbPolicy(gslb);
   const servers = reference.kind === "resolved" ? reference.servers : lastServers(snapshot);
-  const { accepted, refused } = admitHosts(servers, snapshot);
-
   const exposed = exposedOrLast(snapshot);
+  const { accepted, refused } = admitHosts(servers, snapshot, exposed.A.length + exposed.AAAA.length);
+
   const isGone = reference.kind === "failed" && reference.gone;
   const stored = storedHosts(snapshot.stored ?? []);
   const backend = rememberedBackends(snapshot);
@@ -77,7 +80,7 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
   });
   const status: GslbStatus = {
     geoTag: snapshot.geoTag,
-    // Where the DNSEndpoint cannot be written nothing is answered from it.
+    // Where the DNSEndpoint is somebody else's nothing is answered from it.
     healthyRecords: snapshot.endpointProblem === undefined ? healthyRecords(records) : {},
     serviceHealth: Object.fromEntries(hosts.map((host) => [host.host, host.health])),
     hosts: hosts.map((host) => host.host).join(", "),
@@ -145,6 +148,7 @@ function exposedOrLast({ gslb, exposed: { targets, unknownFamily } }: GslbSnapsh
 function admitHosts(
   servers: readonly Server[],
   snapshot: GslbSnapshot,
+  addressCount: number,
 ): { accepted: { server: Server; zone: string }[]; refused: RefusedHost[] } {
   const accepted: { server: Server; zone: string }[] = [];
   const refused: RefusedHost[] = [];
@@ -162,6 +166,9 @@ function admitHosts(
     } else if (holder !== undefined) {
       const message = `host ${host} is held by the older Gslb ${holder}; remove it from one of the two`;
       refused.push({ host, reason: "HostConflict", message });
+    } else if ((accepted.length + 1) * addressCount > ownRecordsMax) {
+      const message = `host ${host} is left out: with ${addressCount} addresses each, the hosts of one Gslb would have more than ${ownRecordsMax} records; expose fewer addresses, or name fewer hosts`;
+      refused.push({ host, reason: "TooManyRecords", message });
     } else accepted.push({ server, zone });
   }
   return { accepted, refused };

@@ -14,7 +14,7 @@ export class ConvergenceTimer {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #begun = new Map<
     string,
-    { readonly cause: ConvergenceCause; readonly atMs: number; isWritten: boolean }
+    { readonly cause: ConvergenceCause; readonly atMs: number; isDecided: boolean }
   >();
   #listener: (cause: ConvergenceCause, seconds: number) => void = () => {};
 
@@ -30,21 +30,21 @@ export class ConvergenceTimer {
   /** Something changed that a Gslb depends on. */
   begin(key: string, cause: ConvergenceCause): void {
     if (this.#begun.has(key) || this.#begun.size >= pendingMax) return;
-    this.#begun.set(key, { cause, atMs: this.#clock.monotonicMs(), isWritten: false });
+    this.#begun.set(key, { cause, atMs: this.#clock.monotonicMs(), isDecided: false });
   }
 
   /** It was looked at: other records are wanted now, or the same as before. */
   decided(key: string, isChanged: boolean): void {
     const begun = this.#begun.get(key);
     if (begun === undefined) return;
-    if (isChanged) begun.isWritten = true;
-    else if (!begun.isWritten) this.#begun.delete(key);
+    if (isChanged) begun.isDecided = true;
+    else if (!begun.isDecided) this.#begun.delete(key);
   }
 
   /** The DNS server answers from an object as it now is. */
   served(key: string): void {
     const begun = this.#begun.get(key);
-    if (begun === undefined || !begun.isWritten) return;
+    if (begun === undefined || !begun.isDecided) return;
     this.#begun.delete(key);
     this.#listener(begun.cause, (this.#clock.monotonicMs() - begun.atMs) / 1000);
   }

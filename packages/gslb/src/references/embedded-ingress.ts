@@ -1,7 +1,8 @@
-import { deepEqual, ownerReferenceTo, type Ingress, type IngressRule } from "@meridian/kube";
+import { controllerOf, deepEqual, ownerReferenceTo, type Ingress, type IngressRule } from "@meridian/kube";
 import { managedByLabel } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { typeOfGslb } from "../resources/legacy-gslb.ts";
+import { isPredecessor } from "../resources/owner.ts";
 
 /** The Ingress that a Gslb's embedded spec asks for. No annotations are copied. */
 export function embeddedIngress(gslb: Gslb): Ingress {
@@ -36,4 +37,12 @@ export function withEmbeddedSpec(stored: Ingress, desired: Ingress): Ingress {
   if (isLabelled && deepEqual(stored.spec ?? {}, spec)) return stored;
   const labels = { ...stored.metadata.labels, [managedByLabel]: "gslb" };
   return { ...stored, metadata: { ...stored.metadata, labels }, spec };
+}
+
+/** Whether an Ingress is controlled by this Gslb or the legacy one that it follows, or by nobody but marked as made by a Gslb. */
+export function isEmbeddedBy(ingress: Ingress, gslb: Gslb): boolean {
+  const controller = controllerOf(ingress);
+  if (controller !== undefined)
+    return controller.uid === gslb.metadata.uid || isPredecessor(controller, gslb);
+  return ingress.metadata.labels?.[managedByLabel] === "gslb";
 }

@@ -195,7 +195,7 @@ for (const { name, gslb: object, objects, expect } of outcomes) {
   });
 }
 
-test("an embedded spec names its hosts before its Ingress is there, and the Ingress the addresses", () => {
+test("while its Ingress is missing an embedded spec names only hosts that were let in, and the Ingress the addresses", () => {
   const embedded = gslb({
     resourceRef: {},
     ingress: {
@@ -204,7 +204,14 @@ test("an embedded spec names its hosts before its Ingress is there, and the Ingr
       ],
     },
   });
-  const before = resolveReference(embedded, fakeSource([]));
+  assert.deepEqual(resolveReference(embedded, fakeSource([])).outcome, { kind: "pending" });
+  const before = resolveReference(
+    {
+      ...embedded,
+      status: { geoTag: "eu", healthyRecords: {}, serviceHealth: {}, servers: [{ host: "e.x" }] },
+    },
+    fakeSource([]),
+  );
   assert.deepEqual(
     [before.target.by, before.outcome, before.reachedAt().entries],
     [

@@ -1,7 +1,7 @@
-import { objectKey, type KubeObject } from "@meridian/kube";
+import { objectKey, type Ingress, type KubeObject } from "@meridian/kube";
 import type { ReferenceFailure, ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { embeddedIngress } from "./embedded-ingress.ts";
+import { embeddedIngress, isEmbeddedBy } from "./embedded-ingress.ts";
 import { findObject, unreadKind, type Found } from "./find-object.ts";
 import { serversOfIngress } from "./ingress-kind.ts";
 import {
@@ -18,7 +18,7 @@ import { referenceTarget, type ReferenceTarget } from "./reference-target.ts";
 /** What a Gslb's reference leads to, and at which addresses the object found is reached. */
 export interface ResolvedReference {
   readonly target: ReferenceTarget;
-  /** Pending: a copy that has to be read is not complete yet, and nothing can be told. */
+  /** Pending: a copy that has to be read is not complete yet, or an embedded Ingress not made, and nothing can be told. */
   readonly outcome: ReferenceOutcome | { readonly kind: "pending" };
   /** Read when it is asked for, since nobody asks where the addresses are given otherwise. */
   readonly reachedAt: () => ReachedAt;
@@ -32,11 +32,10 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
   const target = referenceTarget(gslb);
   if (target.by === "nothing") return failed({ target, reads }, target.why);
   if (target.by === "embedded") {
-    // The hosts are the Gslb's own, whether the Ingress is there yet or not.
     const stored = reads.get(target.kind.objects, target.key);
     return {
       ...{ target, reads },
-      outcome: { kind: "resolved", servers: serversOfIngress(embeddedIngress(gslb)) },
+      outcome: embeddedOutcome(gslb, stored),
       reachedAt: () => (stored === undefined ? reachedBy([]) : target.kind.reachedAt(stored, reads)),
     };
   }
@@ -61,6 +60,21 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
     outcome: outcomeOf(() => target.kind.servers(object, gslb, reads), oddity),
     reachedAt,
   };
+}
+
+/**
+ * The hosts are those of the Ingress as it is stored: who may have which host is mostly a rule of admission for Ingresses, which
+ * a Gslb must not get round by embedding one. While it is missing, those stay that were let in before.
+ */
+function embeddedOutcome(gslb: Gslb, stored: Ingress | undefined): ResolvedReference["outcome"] {
+  if (stored === undefined) {
+    const admitted = new Set(gslb.status?.servers?.map(({ host }) => host));
+    const servers = serversOfIngress(embeddedIngress(gslb)).filter(({ host }) => admitted.has(host));
+    return admitted.size === 0 ? { kind: "pending" } : { kind: "resolved", servers };
+  }
+  if (isEmbeddedBy(stored, gslb)) return { kind: "resolved", servers: serversOfIngress(stored) };
+  const message = `Ingress ${objectKey(stored.metadata)} exists and is not this Gslb's; refer to it by spec.resourceRef, or delete or rename one of the two`;
+  return { kind: "failed", reason: "NotOwned", message, gone: false };
 }
 
 /** A definition may let objects through that are made of anything; such a one must not stop the other Gslbs. */

@@ -69,7 +69,7 @@ export interface ServedZone extends ZonePair {
 }
 
 /**
- * Feeds the DNS server's zones from DNSEndpoints. Only the names that an object gives or gave are built anew, and a burst
+ * Feeds the DNS server's zones from DNSEndpoints, planned or stored. Only the names that differ are built anew, and a burst
  * of changes is one step of the serial. A zone answers once `open` was called; until then SERVFAIL.
  */
 export class ZoneFeeder {
