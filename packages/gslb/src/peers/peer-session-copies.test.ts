@@ -105,6 +105,18 @@ test("whether a peer is there is known without a key and without a host to ask f
   assert.equal(world.session.contact.isUp, false);
 });
 
+for (const key of [fleetKey(), undefined])
+  test(`a new host does not wait for a peer that is known to be silent, ${key ? "with" : "without"} a key`, async () => {
+    const world = openPeerWorld([app], { key });
+    await startPeer(world, { key });
+    world.simulation.isolate("us");
+    world.session.setServers([peerServer]);
+    await world.pass(3 * deadlineMs);
+    world.views.add(`new.${zoneName}`, { zone: zoneName, thresholdSeconds: 0 });
+    world.session.ask(`new.${zoneName}`);
+    assert.equal(world.seen(`new.${zoneName}`), "unreachable");
+  });
+
 test("C-03: a hint brings a change over within a few round trips, and does not wait for the period", async () => {
   const world = openPeerWorld([app], { key: fleetKey() });
   const peer = await startPeer(world, { key: fleetKey() });

@@ -40,6 +40,7 @@ export interface PeerContact {
 
 /** The part of a period over which hosts are asked: the shortest pause between two rounds is longer. */
 const spreadPart = 0.85;
+const silentBefore = "it did not answer when it was last asked";
 const noAddress = "no address of its DNS server is known";
 
 /**
@@ -66,7 +67,8 @@ export class PeerSession {
   #goodServer: Endpoint | undefined;
   readonly #wanted = new Set<string>();
   #order = 0;
-  #isReachable = false;
+  /** `undefined` until it was asked. */
+  #isReachable: boolean | undefined;
   #heardAtMs: number | undefined;
   #isNew = false;
   /** How the views were last learned. */
@@ -134,7 +136,7 @@ export class PeerSession {
 
   /** Whether the peer answered when it was last asked, when it last did by the clock that only rises, and how it is asked. */
   get contact(): PeerContact {
-    return { isUp: this.#isReachable, heardAtMs: this.#heardAtMs, mode: this.#mode };
+    return { isUp: this.#isReachable === true, heardAtMs: this.#heardAtMs, mode: this.#mode };
   }
 
   /** Whether it is known which hosts the peer carries, or that it cannot tell. */
@@ -159,6 +161,8 @@ export class PeerSession {
   /** Asks about one host, for example a new one, without waiting for the period. Many at once are asked as one round. */
   ask(host: string): void {
     if (this.#mode === "copy") return this.#recordCopied(host, "its view");
+    // A peer that is known to be silent is not waited for again: until each view is known, a host keeps its first answer.
+    if (this.#isReachable === false) this.#recordFailure(host, silentBefore, this.#nextOrder());
     this.#wanted.add(host);
     if (this.#wanted.size === 1) this.#tasks.start("peer questions", () => this.#askWanted());
   }
@@ -272,7 +276,7 @@ export class PeerSession {
   /** Asks for the hosts where the serial of the peer's view is not the one that they were last asked at. */
   async #takeHint(): Promise<void> {
     if (this.servers.length === 0) return;
-    const wasReachable = this.#isReachable;
+    const wasReachable = this.#isReachable === true;
     const isSigned = this.#transfer.isProved || this.#isHintProved || this.#isProofDue;
     this.#isHintProved = false;
     // Who does not have the key leaves a signed question unanswered, and the change would wait for its deadline.
@@ -317,7 +321,7 @@ export class PeerSession {
       this.#transfer.check({ servers: this.#orderedServers(), signal: this.#tasks.signal });
     const first = await look();
     // A peer that was there is not gone because a few packets were lost.
-    const check = this.#judged(first.kind === "silent" && this.#isReachable ? await look() : first);
+    const check = this.#judged(first.kind === "silent" && this.#isReachable === true ? await look() : first);
     this.#hadView = check.kind === "copied" || (check.kind === "foreign" && check.serial !== undefined);
     switch (check.kind) {
       case "copied":
@@ -398,11 +402,11 @@ export class PeerSession {
   }
 
   #record(
-    about: { readonly host: string; readonly family: AddressFamily },
+    { host, family }: { readonly host: string; readonly family: AddressFamily },
     answer: PeerAnswer,
     order: number,
   ): void {
-    this.#options.views.record({ ...about, zone: this.zone, geoTag: this.geoTag }, answer, order);
+    this.#options.views.record({ host, family, zone: this.zone, geoTag: this.geoTag }, answer, order);
   }
 
   #nextOrder(): number {
