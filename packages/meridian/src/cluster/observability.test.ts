@@ -30,6 +30,8 @@ async function readyFleet(
   const { clusters, simulation } = fleet;
   await simulation.complete(Promise.all([...clusters.values()].map((cluster) => cluster.ready)), { untilMs });
   await fleet.answers(["192.0.2.1", "192.0.2.2"]);
+  // That the primary has heard of the other shows in no answer; without a key it looks once a second.
+  await simulation.run({ untilMs: simulation.nowMs + 2_000 });
   return { ...fleet, eu: clusters.get("eu")!, us: clusters.get("us")! };
 }
 
