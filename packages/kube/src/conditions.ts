@@ -35,16 +35,23 @@ export function setCondition(
 ): readonly Condition[] {
   const old = findCondition(conditions, condition.type);
   const moved = old === undefined || old.status !== condition.status;
+  const observedGeneration = condition.observedGeneration ?? old?.observedGeneration;
+  const { type, status, reason, message, ...more } = condition;
+  const same =
+    !moved &&
+    old.reason === reason &&
+    old.message === message &&
+    old.observedGeneration === observedGeneration;
+  if (same && conditions !== undefined) return conditions;
   const next: Condition = {
-    ...(old?.observedGeneration === undefined ? {} : { observedGeneration: old.observedGeneration }),
-    ...condition,
+    type,
+    status,
+    reason,
+    message,
+    ...more,
+    ...(observedGeneration === undefined ? {} : { observedGeneration }),
     lastTransitionTime: moved ? formatTime(now) : old.lastTransitionTime,
   };
   if (conditions === undefined || old === undefined) return [...(conditions ?? []), next];
-  const same =
-    !moved &&
-    old.reason === next.reason &&
-    old.message === next.message &&
-    old.observedGeneration === next.observedGeneration;
-  return same ? conditions : conditions.map((each) => (each === old ? next : each));
+  return conditions.map((each) => (each === old ? next : each));
 }

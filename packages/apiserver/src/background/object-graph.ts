@@ -79,7 +79,8 @@ export function nodeOf(
     uid = "",
   } = object.metadata;
   return {
-    ...place,
+    key: place.key,
+    folder: place.folder,
     uid,
     name,
     namespace,

@@ -26,9 +26,9 @@ export function withConditions(
   at: { readonly generation: number | undefined; readonly now: number },
 ): readonly Condition[] {
   let result: readonly Condition[] = conditions ?? [];
-  for (const outcome of outcomes) {
+  for (const { type, status, reason, message } of outcomes) {
     const observed = at.generation === undefined ? {} : { observedGeneration: at.generation };
-    result = setCondition(result, { ...outcome, ...observed }, at.now);
+    result = setCondition(result, { type, status, reason, message, ...observed }, at.now);
   }
   return result;
 }

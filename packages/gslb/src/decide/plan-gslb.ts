@@ -209,7 +209,7 @@ function planHost(
     const ttlSeconds = stored.answers[0]?.recordTTL ?? 0;
     const own = stored.answers.length > 0 ? localTargetsRecords(host, ttlSeconds, published) : [];
     const alive = vouchedRecords(held, { published, views });
-    return { plan: { ...base, held: true }, records: inWrittenOrder([...own, ...alive]) };
+    return { plan: { held: true, ...base }, records: inWrittenOrder([...own, ...alive]) };
   }
 
   const decision = decide({
@@ -223,10 +223,10 @@ function planHost(
   // A restart is never a failover: until each peer was asked, the stored answer stands, if it has anything to say.
   if (views.some((view) => view.state === "unknown") && haveTargets(held)) {
     const own = localTargetsRecords(host, policy.ttlSeconds, published);
-    return { plan: { ...base, decision, held: true }, records: inWrittenOrder([...own, ...held]) };
+    return { plan: { decision, held: true, ...base }, records: inWrittenOrder([...own, ...held]) };
   }
   return {
-    plan: { ...base, decision, held: false },
+    plan: { decision, held: false, ...base },
     records: decidedRecords(host, policy, { published, decision }),
   };
 }

@@ -91,7 +91,7 @@ export class PeerViews {
     if (present !== undefined && present.zone === of.zone && present.thresholdSeconds === of.thresholdSeconds)
       return false;
     const views: HostViews["views"] = present?.zone === of.zone ? present.views : new Map();
-    const entry = { ...of, views };
+    const entry = { views, ...of };
     this.#hosts.set(name, entry);
     this.#fill(name, entry);
     for (const { view } of views.values()) this.#remember(name, entry, view);

@@ -317,9 +317,12 @@ function claimsOf(object: BookedObject, { recordTtl }: AnswerModes): readonly Cl
     });
   }
   const { key, since, isOwn, policyText } = object;
-  return [...claims.values()].map((claim) => ({
-    ...claim,
-    targets: [...claim.targets],
+  return [...claims.values()].map(({ name, type, ttl, targets, labels }) => ({
+    name,
+    type,
+    ttl,
+    labels,
+    targets: [...targets],
     key,
     since,
     isOwn,
