@@ -7,17 +7,18 @@ import { parseArgs } from "node:util";
 import { proofParts, type ProofPart, type ProofStep } from "./proof-parts.ts";
 
 /**
- * `npm run proof [-- --minutes M] [--only TEXT] [--from N]`: the whole of what CI runs as a cut.
+ * `npm run proof [-- --minutes M] [--only TEXT] [--from N] [--jobs J]`: the whole of what CI runs as a cut.
  *
  * Each part goes on until its goal, its first failure, or its share of the minutes; at least one step of it runs. With
- * `--from N` steps count from N, so that another machine proves something else. What was run stands in
- * `bench/results/proof.json`; parts that a run leaves out keep what earlier ones proved.
+ * `--from N` steps count from N, so that another machine proves something else; with `--jobs J` so many steps run at once.
+ * What was run stands in `bench/results/proof.json`; parts that a run leaves out keep what earlier ones proved.
  */
 const { values } = parseArgs({
   options: {
     minutes: { type: "string" },
     only: { type: "string", default: "" },
     from: { type: "string", default: "1" },
+    jobs: { type: "string", default: "1" },
   },
 });
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
@@ -36,6 +37,7 @@ interface PartResult {
   readonly minutes: number;
   /** What it was run by. */
   readonly command: string;
+  readonly node: string;
   /** How to see the first failure again. */
   readonly failure?: string;
 }
@@ -45,21 +47,35 @@ async function prove(part: ProofPart, endsAtMs: number): Promise<PartResult> {
   let done = 0;
   let passed = 0;
   let failure: string | undefined;
-  for (let number = firstStep; done < part.goal; number++) {
-    const step = part.step(number);
-    if (await succeeds(step)) {
-      passed++;
-      done += step.units;
-    } else {
-      failure = commandText(step);
+  let next = firstStep;
+  let begun = 0;
+  const work = async (): Promise<void> => {
+    while (begun < part.goal) {
+      const step = part.step(next++);
+      begun += step.units;
+      if (await succeeds(step)) {
+        passed++;
+        done += step.units;
+      } else {
+        failure ??= commandText(step);
+      }
+      console.log(`  ${done} of ${part.goal} ${part.unit}, ${minutesSince(startedMs)} min`);
+      if (failure !== undefined || performance.now() >= endsAtMs) return;
     }
-    const spent = minutesSince(startedMs);
-    console.log(`  ${done} of ${part.goal} ${part.unit}, ${spent} min`);
-    if (failure !== undefined || performance.now() >= endsAtMs) break;
-  }
+  };
+  await Promise.all(Array.from({ length: Number(values.jobs) }, work));
   const { name, unit, goal } = part;
   const steps = { passed, failed: failure === undefined ? 0 : 1 };
-  const result = { name, unit, goal, done, steps, minutes: minutesSince(startedMs), command };
+  const result = {
+    name,
+    unit,
+    goal,
+    done,
+    steps,
+    minutes: minutesSince(startedMs),
+    command,
+    node: process.version,
+  };
   return failure === undefined ? result : { ...result, failure };
 }
 
@@ -114,7 +130,6 @@ const machine = {
   cpu: cpus()[0]?.model ?? "unknown",
   cores: cpus().length,
   kernel: release(),
-  node: process.version,
 };
 const earlier = await earlierResults();
 const kept = proofParts.flatMap(
