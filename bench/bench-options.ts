@@ -24,6 +24,11 @@ export interface BenchOptions {
   readonly resume: boolean;
 }
 
+/** Of the four clusters two are lost, which leaves as many at work as in the first fleet. */
+const defaultFleets = "2x10,4x10,5x10,20x10,2x1000,5x1000,20x1000,2x10000,5x10000,20x10000";
+/** Gslbs of all clusters that run as processes, at some 150 KiB each with their API servers. */
+const fittingGslbsMax = 50_000;
+
 export const benchUsage: string = `usage: npm run bench -- [options]
 
 Measures Meridian beside its peers and writes bench/results/.
@@ -36,7 +41,8 @@ Measures Meridian beside its peers and writes bench/results/.
   --sizes N,N      numbers of hosts in the zone (dns; default 10,10000,1000000), of objects (controller; default 20000,100000)
   --servers A,B    only these servers (dns; Meridian, "Meridian (dgram)", gdnsd, NSD, Knot, BIND, CoreDNS)
   --clients "A;B"  only these informers (controller; Meridian, "client-go, JSON", "client-node 2.0.1", …)
-  --fleets CxN,…   numbers of clusters and of Gslbs in each (gslb; default 2x10,5x10,20x10,2x1000,5x1000,20x1000,2x10000)
+  --fleets CxN,…   numbers of clusters and of Gslbs in each (gslb; default
+                   ${defaultFleets})
   --rounds N       rounds over all (dns; default 5; controller; default 3)
   --seconds N      length of one load (dns; default 2), of live updates (controller; default 60)
   --help           this text
@@ -92,7 +98,7 @@ function controllerSettings(values: Values): ControllerSettings {
 }
 
 function gslbSettings({ smoke, fleets }: Values): GslbSettings {
-  const text = fleets ?? (smoke ? "2x10,4x40" : "2x10,5x10,20x10,2x1000,5x1000,20x1000,2x10000");
+  const text = fleets ?? (smoke ? "2x10,4x40" : defaultFleets);
   const plans = text.split(",").map((each): FleetCase => {
     const [, clusters, gslbs] = (/^(\d+)x(\d+)$/.exec(each) ?? []).map(Number);
     if (clusters === undefined || gslbs === undefined || clusters < 2 || clusters > 200 || gslbs < 1)
@@ -101,25 +107,24 @@ function gslbSettings({ smoke, fleets }: Values): GslbSettings {
       );
     return {
       ...{ program: "meridian-cluster", clusters, gslbs },
+      standIns: clusters * gslbs > fittingGslbsMax ? clusters - 2 : 0,
       tries: [
-        ...(clusters < 20 && gslbs <= 100 ? (["apply"] as const) : []),
+        ...(clusters <= 4 && gslbs <= 100 ? (["apply"] as const) : []),
         ...(clusters === 2 ? (["restart"] as const) : []),
-        ...(clusters > 3 && clusters < 20 && (gslbs >= 1_000 || smoke) ? (["lost peers"] as const) : []),
+        ...(clusters === 2 && (gslbs >= 1_000 || smoke) ? (["lost primary"] as const) : []),
+        ...(clusters === 4 ? (["lost peers"] as const) : []),
       ],
     };
   });
-  const [first] = plans;
-  const polling: FleetCase = {
-    program: "polling-cluster",
-    clusters: 2,
-    gslbs: first?.gslbs ?? 10,
-    tries: [],
-  };
+  const polling = plans
+    .filter(({ clusters, gslbs }) => clusters === 2 && gslbs <= 1_000)
+    .map((plan): FleetCase => ({ ...plan, program: "polling-cluster", tries: [] }));
   return {
-    fleets: [polling, ...plans],
+    fleets: [...polling, ...plans],
     periodSeconds: smoke ? 3 : 30,
     changes: smoke ? 4 : 16,
     applied: smoke ? 20 : 1_000,
+    applyRounds: smoke ? 1 : 3,
   };
 }
 

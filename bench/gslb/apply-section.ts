@@ -4,16 +4,20 @@ import type { BenchFleet } from "./bench-fleet.ts";
 export const applyFigures: readonly Figure[] = [
   { key: "appliedMs", title: "last write accepted: ms", digits: 0, compared: false },
   { key: "everywhereMs", title: "all answered everywhere: ms", digits: 0, compared: false },
+  { key: "writtenMs", title: "all DNSEndpoints and statuses written: ms", digits: 0, compared: false },
   { key: "cpuSeconds", title: "CPU s and cluster", digits: 2, compared: false },
   { key: "apiWrites", title: "API writes/Gslb", digits: 2, compared: false },
 ];
 
-/** Makes the Gslbs of all applications that have none yet, in every cluster at once; times are from the first request on. */
-export async function measureApply(fleet: BenchFleet): Promise<Record<string, number>> {
-  const { gslbs, more } = fleet.plan;
+/** Makes the Gslbs of `more` applications from one on, in every cluster at once; times are from the first request on. */
+export async function measureApply(
+  fleet: BenchFleet,
+  first: number,
+  more: number,
+): Promise<Record<string, number>> {
   const before = await fleet.counts();
-  const applied = Promise.all(fleet.living.map((cluster) => cluster.call("apply", gslbs, gslbs + more)));
-  const indexes = Array.from({ length: more }, (_, at) => gslbs + at);
+  const applied = Promise.all(fleet.living.map((cluster) => cluster.call("apply", first, first + more)));
+  const indexes = Array.from({ length: more }, (_, at) => first + at);
   const seen = fleet.probe.until(
     indexes.flatMap((index) => fleet.wanted(index, true)),
     { everyMs: 50, withinMs: 120_000 },
@@ -22,12 +26,14 @@ export async function measureApply(fleet: BenchFleet): Promise<Record<string, nu
   const startedMs = Math.min(...times.map((each) => each.startedMs));
   const endedMs = Math.max(...times.map((each) => each.endedMs));
   const seenMs = Math.max(...(await seen));
+  const writtenMs = (await fleet.settled()) - startedMs;
   const after = await fleet.counts();
   const sum = (key: "cpuMs" | "apiWrites"): number =>
     after.reduce((total, counts, at) => total + counts[key] - before[at]![key], 0) / after.length;
   return {
     appliedMs: endedMs - startedMs,
     everywhereMs: seenMs - startedMs,
+    writtenMs,
     cpuSeconds: sum("cpuMs") / 1000,
     apiWrites: sum("apiWrites") / more,
   };

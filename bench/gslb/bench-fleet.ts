@@ -1,6 +1,6 @@
 import { AnswerProbe, type WantedAnswer } from "./answer-probe.ts";
 import { ClusterProcess, type ClusterProgram } from "./cluster-process.ts";
-import type { ClusterCounts } from "./cluster-protocol.ts";
+import { machineMs, type ClusterCounts } from "./cluster-protocol.ts";
 import { freeNetwork, placeOf, tagsOf, targetOf } from "./fleet-place.ts";
 import { openParentSocket } from "./parent-socket.ts";
 
@@ -8,6 +8,8 @@ import { openParentSocket } from "./parent-socket.ts";
 export interface FleetPlan {
   readonly program: ClusterProgram;
   readonly clusters: number;
+  /** How many of them, the last ones, are stand-ins, which are not measured. */
+  readonly standIns: number;
   /** In every cluster. */
   readonly gslbs: number;
   /** Applications that are there and get their Gslb later. */
@@ -19,7 +21,7 @@ export interface FleetPlan {
 const preparedAtOnce = 2;
 /** Hosts that are looked at to see that a start is over. */
 const lookedAt = 50;
-const calmSeconds = 6;
+const calmMs = 6_000;
 const startWithinMs = 900_000;
 
 /** Several clusters of the same applications, each in a process of its own. */
@@ -33,13 +35,16 @@ export class BenchFleet implements AsyncDisposable {
   startCpuMs = 0;
   readonly #network = freeNetwork();
   readonly #clusters: readonly ClusterProcess[];
-  readonly #gone = new Set<string>();
+  readonly #unmeasured: Set<string>;
   #parent: Disposable | undefined;
 
   private constructor(plan: FleetPlan) {
     this.plan = plan;
     this.tags = tagsOf(plan.clusters);
-    this.#clusters = this.tags.map((tag) => new ClusterProcess(tag, plan.program));
+    this.#unmeasured = new Set(this.tags.slice(plan.clusters - plan.standIns));
+    this.#clusters = this.tags.map(
+      (tag) => new ClusterProcess(tag, this.#unmeasured.has(tag) ? "stand-in-cluster" : plan.program),
+    );
   }
 
   /** Starts all clusters; resolves when all answer every host alike. */
@@ -58,14 +63,14 @@ export class BenchFleet implements AsyncDisposable {
     return this.#clusters.find((cluster) => cluster.tag === tag)!;
   }
 
-  /** Those that are measured: neither dead nor silent. */
+  /** Those that are measured: whole, and neither dead nor silent. */
   get living(): readonly ClusterProcess[] {
-    return this.#clusters.filter(({ tag }) => !this.#gone.has(tag));
+    return this.#clusters.filter(({ tag }) => !this.#unmeasured.has(tag));
   }
 
   /** Makes a cluster's servers refuse from now on, or say nothing. */
   async lose(tag: string, how: "dead" | "silent"): Promise<void> {
-    this.#gone.add(tag);
+    this.#unmeasured.add(tag);
     if (how === "silent") this.cluster(tag).halt();
     else await this.cluster(tag).kill();
   }
@@ -74,6 +79,13 @@ export class BenchFleet implements AsyncDisposable {
   wanted(index: number, isPrimaryReady: boolean): readonly WantedAnswer[] {
     const common = { index, target: targetOf(this.tags[0]!), isPrimaryReady };
     return this.living.map(({ tag }) => ({ ...common, address: placeOf(this.#network, tag).dns.address }));
+  }
+
+  /** Up to so many of the applications that have a Gslb from the start, evenly apart. */
+  spreadIndexes(countMax: number): readonly number[] {
+    const { gslbs } = this.plan;
+    const count = Math.min(gslbs, countMax);
+    return Array.from({ length: count }, (_, at) => Math.round((at * (gslbs - 1)) / Math.max(1, count - 1)));
   }
 
   async counts(): Promise<readonly ClusterCounts[]> {
@@ -99,14 +111,12 @@ export class BenchFleet implements AsyncDisposable {
     };
     await Promise.all(Array.from({ length: preparedAtOnce }, prepare));
     const cpuMs = async (): Promise<number> =>
-      (await this.counts()).reduce((sum, counts) => sum + counts.cpuMs, 0) / clusters;
+      (await this.counts()).reduce((sum, counts) => sum + counts.cpuMs, 0) / this.living.length;
     const before = await cpuMs();
-    const started = this.#clusters.map(async (cluster) => this.startMs.push(await cluster.call("start")));
+    const started = this.living.map(async (cluster) => this.startMs.push(await cluster.call("start")));
     await Promise.all(started);
     this.startCpuMs = (await cpuMs()) - before;
-    const looked = Math.min(gslbs, lookedAt);
-    const indexes = Array.from({ length: looked }, (_, at) => Math.floor((at * gslbs) / looked));
-    const wanted = indexes.flatMap((index) => this.wanted(index, true));
+    const wanted = this.spreadIndexes(lookedAt).flatMap((index) => this.wanted(index, true));
     await this.probe.until(wanted, { everyMs: 50, withinMs: startWithinMs });
     await this.settled();
   }
@@ -114,16 +124,20 @@ export class BenchFleet implements AsyncDisposable {
   /**
    * Until nothing is reconciled or written any more because of what was done to the fleet: for longer than Gslbs that are
    * young miss nobody.
+   *
+   * @returns when the last of that was seen, to a second
    */
-  async settled(): Promise<void> {
-    let before = "";
-    for (let tries = 0, calm = 0; tries < 200 && calm < calmSeconds; tries++) {
-      const now = (await this.counts())
+  async settled(): Promise<number> {
+    const endMs = machineMs() + startWithinMs;
+    let last = { counts: "", atMs: 0 };
+    while (machineMs() < endMs) {
+      const counts = (await this.counts())
         .map(({ apiWrites, reconciles }) => `${apiWrites} ${reconciles}`)
         .join();
-      calm = now === before ? calm + 1 : 0;
-      before = now;
+      if (counts !== last.counts) last = { counts, atMs: machineMs() };
+      else if (machineMs() - last.atMs >= calmMs) return last.atMs;
       await new Promise((resolve) => setTimeout(resolve, 1000));
     }
+    throw new Error(`the fleet has not come to rest within ${startWithinMs} ms`);
   }
 }

@@ -3,7 +3,7 @@ import { fileURLToPath } from "node:url";
 import type { ClusterCommands } from "./cluster-protocol.ts";
 
 /** What the processes of a fleet run. */
-export type ClusterProgram = "meridian-cluster" | "polling-cluster";
+export type ClusterProgram = "meridian-cluster" | "polling-cluster" | "stand-in-cluster";
 
 type Pending = { readonly resolve: (value: never) => void; readonly reject: (error: Error) => void };
 

@@ -29,9 +29,9 @@ export interface ClusterCounts {
 export interface ClusterCommands {
   /** Puts the objects there. */
   prepare(setting: ClusterSetting): Promise<void>;
-  /** Starts the cluster. @returns the ms until it answers */
+  /** Starts the cluster. @returns the ms from the start of its operator until it answers */
   start(): Promise<number>;
-  /** Stops the cluster and starts it again from what is stored. @returns the ms until it answers */
+  /** Stops the cluster and starts it again from what is stored. @returns as `start` */
   restart(): Promise<number>;
   /** Marks an application's only endpoint. @returns when the write was accepted */
   setReady(index: number, ready: boolean): Promise<number>;
@@ -44,7 +44,7 @@ export interface ClusterCommands {
 export const machineMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 /** Serves commands to the parent process, until that is gone. */
-export function serveCommands(commands: ClusterCommands): void {
+export function serveCommands(commands: Partial<ClusterCommands>): void {
   const table = commands as unknown as Readonly<Record<string, (...args: unknown[]) => Promise<unknown>>>;
   process.on(
     "message",

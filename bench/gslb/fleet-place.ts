@@ -12,6 +12,9 @@ export const benchParentZone = "example.com";
 /** Of every DNS server of a fleet, each on a loopback address of its own. */
 export const dnsPort = 10_053;
 
+/** The key by which the clusters of a fleet copy each other's views. */
+export const fleetKeyText: string = `key "meridian-peers" { algorithm hmac-sha256; secret "${Buffer.alloc(32, "b").toString("base64")}"; };`;
+
 /** The geo tags of a fleet's clusters; the first is the primary of every host. */
 export const tagsOf = (clusterCount: number): readonly string[] =>
   Array.from({ length: clusterCount }, (_, index) => `c${index + 1}`);

@@ -6,6 +6,7 @@ import type { Figure } from "../report/sample.ts";
 import { reportedCases } from "../report/section-report.ts";
 import { applyFigures } from "./apply-section.ts";
 import { changeFigures } from "./change-section.ts";
+import { lossFigures } from "./loss-section.ts";
 import { gslbSectionNames, type GslbSectionName } from "./section-names.ts";
 import { measureFleet, type FleetCase } from "./measure-fleet.ts";
 import { quietFigures } from "./quiet-section.ts";
@@ -17,6 +18,7 @@ export interface GslbSettings {
   readonly changes: number;
   /** Gslbs that are applied at once. */
   readonly applied: number;
+  readonly applyRounds: number;
 }
 
 export type GslbBenchOptions = BenchRunOptions<GslbSettings>;
@@ -37,7 +39,11 @@ const sections: Readonly<
   },
   "gslb-quiet": { title: "Nothing changes, by cluster and period", figures: quietFigures },
   "gslb-apply": { title: "Gslbs applied at every cluster at once", figures: applyFigures },
-  "gslb-start": { title: "Start until the DNS server answers", figures: startFigures },
+  "gslb-start": {
+    title: "From the start of the operator until the DNS server answers",
+    figures: startFigures,
+  },
+  "gslb-loss": { title: "The primary of every host dies", figures: lossFigures },
 };
 
 const references = [{ server: "polling as k8gb", sign: "/k" }];
@@ -91,8 +97,8 @@ export async function runGslbBench(options: GslbBenchOptions): Promise<readonly 
   return failures;
 }
 
-const nameOf = ({ gslbs, clusters }: FleetCase): string =>
-  `${gslbs.toLocaleString("en-US")} Gslbs, ${clusters} clusters`;
+const nameOf = ({ gslbs, clusters, standIns }: FleetCase): string =>
+  `${gslbs.toLocaleString("en-US")} Gslbs, ${clusters} clusters${standIns === 0 ? "" : ` (${standIns} simulated)`}`;
 
 const resultFiles = ({ resultFolder, machine }: GslbBenchOptions): ResultFiles<GslbSectionName> => ({
   ...{ resultFolder, machine, name: "gslb", frame: frame(machine), order: gslbSectionNames },
@@ -105,6 +111,8 @@ const frame = (machine: string): ReportFrame => ({
     `${machine}. Every cluster is a process with its API server, its operator and its DNS server, all fleets on this machine, clusters`,
     "with the fleet's key and the default settings. CPU is that of the whole process. `/k` is the ratio to a fleet of the same run",
     "that asks for each host once a period, as k8gb does, by the model of the simulation over real sockets, which has no API server.",
+    "Where a fleet does not fit the memory, all but two of its clusters are simulated: DNS servers that give a view of all hosts away and",
+    "fetch the primary's changes, and are not measured. What the figures mean for the aims: [docs/performance.md](../../docs/performance.md).",
     "",
     "Real k8gb v0.21 with CoreDNS, API server and etcd, measured apart on such a machine, so that only magnitudes compare: the other cluster's answer",
     "17.4 s (p50), 27.6 s (max) after a change, its own 17 ms; with nothing changing, for 1,000 Gslbs in each of two clusters, 990 questions taken, 2,960 API writes and",

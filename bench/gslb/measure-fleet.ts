@@ -4,6 +4,7 @@ import { BenchFleet } from "./bench-fleet.ts";
 import { measureChanges } from "./change-section.ts";
 import type { ClusterProgram } from "./cluster-process.ts";
 import type { GslbSettings } from "./gslb-bench.ts";
+import { measureLoss } from "./loss-section.ts";
 import { measureQuiet } from "./quiet-section.ts";
 import type { GslbSectionName } from "./section-names.ts";
 
@@ -11,8 +12,9 @@ import type { GslbSectionName } from "./section-names.ts";
 export interface FleetCase {
   readonly program: ClusterProgram;
   readonly clusters: number;
+  readonly standIns: number;
   readonly gslbs: number;
-  readonly tries: readonly ("apply" | "restart" | "lost peers")[];
+  readonly tries: readonly ("apply" | "restart" | "lost peers" | "lost primary")[];
 }
 
 /** What was measured of a fleet in one respect. */
@@ -25,18 +27,20 @@ export interface Measured {
 /** A peer looks at what is told at most once a second. */
 const apartMs = 1_100;
 const burstGapMs = 200;
+/** So long after a peer was first missed the status of Gslbs says so. */
+const toldOfSilenceMs = 10_000;
 
 /** Starts a fleet and measures it in every respect that there is. */
 export async function measureFleet(
-  { program, clusters, gslbs, tries }: FleetCase,
-  { periodSeconds, changes, applied }: GslbSettings,
+  { program, clusters, standIns, gslbs, tries }: FleetCase,
+  { periodSeconds, changes, applied, applyRounds }: GslbSettings,
   onMeasured: (measured: Measured) => Promise<void>,
 ): Promise<void> {
-  const more = tries.includes("apply") ? applied : 0;
-  await using fleet = await BenchFleet.start({ program, clusters, gslbs, more, periodSeconds });
+  const more = tries.includes("apply") ? applied * applyRounds : 0;
+  await using fleet = await BenchFleet.start({ program, clusters, standIns, gslbs, more, periodSeconds });
   const isPolling = program === "polling-cluster";
   // The model answers by a scan of all it has, as the plugin does: many questions would be its only work.
-  const everyMs = isPolling ? 50 : Math.max(1, Math.ceil(clusters / 4));
+  const everyMs = isPolling ? 50 : Math.max(1, Math.ceil(fleet.living.length / 4));
   const changing = { changes, everyMs, withinMs: 3_000 * periodSeconds };
   const change = async (about: string, gapMs: number, overlapping: boolean): Promise<void> => {
     const values = await measureChanges(fleet, { ...changing, gapMs, overlapping });
@@ -51,23 +55,35 @@ export async function measureFleet(
   }
   await change("one change after the other", apartMs, false);
   await change(`${1000 / burstGapMs} changes a second`, burstGapMs, true);
-  if (tries.includes("apply"))
-    await onMeasured({ section: "gslb-apply", about: `${applied} more`, values: await measureApply(fleet) });
   const firstMs = Math.max(...fleet.startMs);
   const firstCpuSeconds = fleet.startCpuMs / 1000;
   const again = tries.includes("restart") ? await measureRestart(fleet) : {};
   await onMeasured({ section: "gslb-start", about: "start", values: { firstMs, firstCpuSeconds, ...again } });
-  if (!tries.includes("lost peers")) return;
-  await fleet.lose(fleet.tags.at(-1)!, "silent");
-  await fleet.lose(fleet.tags.at(-2)!, "dead");
-  // That its Gslbs say so is a cost of the loss, not of the changes.
-  await sleep(1_000 * periodSeconds);
-  await fleet.settled();
-  await change("one peer silent, one dead", apartMs, false);
+  const lost = tries.includes("lost peers") ? ["one peer silent, one dead"] : [];
+  for (const about of lost) {
+    await fleet.lose(fleet.tags.at(-1)!, "silent");
+    await fleet.lose(fleet.tags.at(-2)!, "dead");
+    // That its Gslbs say so is a cost of the loss, not of the changes.
+    await sleep(1_000 * periodSeconds + toldOfSilenceMs);
+    await fleet.settled();
+    await change(about, apartMs, false);
+  }
+  // In the first round V8 compiles what runs for the first time, on the same cores.
+  for (let done = 0; done < more; done += applied) {
+    const about = [...lost, `${applied} more`, `round ${done / applied + 1}`].join(", ");
+    await onMeasured({
+      section: "gslb-apply",
+      about,
+      values: await measureApply(fleet, gslbs + done, applied),
+    });
+  }
+  if (tries.includes("lost primary"))
+    await onMeasured({ section: "gslb-loss", about: "primary killed", values: await measureLoss(fleet) });
 }
 
 async function measureRestart(fleet: BenchFleet): Promise<Record<string, number>> {
   const cluster = fleet.cluster(fleet.tags[0]!);
   const againMs = await cluster.call("restart");
+  await fleet.settled();
   return { againMs, againWrites: (await cluster.call("counts")).apiWrites };
 }

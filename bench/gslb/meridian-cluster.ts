@@ -16,7 +16,15 @@ import {
   types,
 } from "../../test/simulation/fleet/application.ts";
 import { machineMs, serveCommands, type ClusterCommands, type ClusterSetting } from "./cluster-protocol.ts";
-import { appName, benchParentZone, benchZone, hostName, placeOf, targetOf } from "./fleet-place.ts";
+import {
+  appName,
+  benchParentZone,
+  benchZone,
+  fleetKeyText,
+  hostName,
+  placeOf,
+  targetOf,
+} from "./fleet-place.ts";
 
 const token = "bench";
 const writesAtOnce = 16;
@@ -24,7 +32,6 @@ const runtime = nodeRuntime({ dataFolder: "/nonexistent", log: silentLogger });
 
 /** Where the operator's Secret of the fleet's key is. */
 const operatorNamespace = "k8gb";
-const keyText = `key "meridian-peers" { algorithm hmac-sha256; secret "${Buffer.alloc(32, "b").toString("base64")}"; };`;
 
 /** One cluster of Meridian: API server, operator and DNS server in this process, with the store in memory. */
 class MeridianCluster implements ClusterCommands {
@@ -54,7 +61,7 @@ class MeridianCluster implements ClusterCommands {
     await client.create(secretType, {
       ...{ apiVersion: "v1", kind: "Secret" },
       metadata: { namespace: operatorNamespace, name: "peers", labels: { [dnsKeysLabel]: "tsig" } },
-      stringData: { "peers.key": keyText },
+      stringData: { "peers.key": fleetKeyText },
     });
     await inParallel(0, setting.applications, async (index) => {
       const name = appName(index);
@@ -68,7 +75,6 @@ class MeridianCluster implements ClusterCommands {
   async start(): Promise<number> {
     const { tag, tags, network, periodSeconds } = this.#setting;
     const place = placeOf(network, tag);
-    const startedMs = machineMs();
     this.#registry = new Registry();
     const peers = tags.filter((other) => other !== tag);
     const endpointOf = (other: string): string => {
@@ -88,6 +94,7 @@ class MeridianCluster implements ClusterCommands {
         RECONCILE_REQUEUE_SECONDS: String(periodSeconds),
       },
     });
+    const startedMs = machineMs();
     const { address, port } = place.apiServer;
     this.#user = new KubeClient(runtime, { origin: `http://${address}:${port}`, token });
     await this.#cluster.ready;
