@@ -142,16 +142,21 @@ test("hosts times addresses of one Gslb are bounded, though no API server weighs
   await world.close();
 });
 
-test("a host goes from a Gslb that is deleted to the next that claims it in one step of the zone", async () => {
-  const world = await serving();
-  await world.gslb("heir", toIngress, { annotations: exposedAt("192.0.2.2") });
-  await world.settle();
-  const steps = stepsOf(world);
-  await world.remove(gslbType, name);
-  await world.settle();
-  assert.deepEqual(steps, ["192.0.2.2"]);
-  await world.close();
-});
+for (const propagationPolicy of ["Background", "Foreground"] as const)
+  test(`a host goes from a Gslb that is deleted to the next that claims it in one step of the zone (${propagationPolicy})`, async () => {
+    const world = await serving();
+    await world.gslb("heir", toIngress, { annotations: exposedAt("192.0.2.2") });
+    await world.settle();
+    const steps = stepsOf(world);
+    if (propagationPolicy === "Foreground")
+      await world.patch(gslbType, name, { metadata: { finalizers: ["example.com/kept"] } });
+    await world.simulation.complete(
+      world.cluster.client.delete(gslbType, { namespace: "default", name }, { propagationPolicy }),
+    );
+    await world.settle();
+    assert.deepEqual(steps, ["192.0.2.2"]);
+    await world.close();
+  });
 
 test("of two Gslbs of one second the first keeps a host, also before its status says so", async () => {
   const world = await serving();

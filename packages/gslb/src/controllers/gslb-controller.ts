@@ -21,7 +21,7 @@ import { ownBooked, type BookedEndpoint } from "../zones/booked-endpoint.ts";
 import { AskedHosts } from "./asked-hosts.ts";
 import type { ClusterCopies } from "./cluster-copies.ts";
 import { EmbeddedIngresses, type EmbeddedIngressesOptions } from "./embedded-ingresses.ts";
-import { desiredEndpoint, endpointProblem, hasEndpoint } from "./endpoint-object.ts";
+import { desiredEndpoint, endpointProblem } from "./endpoint-object.ts";
 import type { GslbObserver } from "./gslb-observer.ts";
 import { GslbWriter, type GslbWriterOptions } from "./gslb-writer.ts";
 import { HostClaims } from "./host-claims.ts";
@@ -161,7 +161,7 @@ export class GslbController {
     if (latest === undefined) return undefined;
     const { gslb, plan } = latest;
     const stored = this.#options.copies.endpoints.lister.get(key);
-    if (plan.records === undefined || !hasEndpoint(gslb, stored)) return undefined;
+    if (plan.records === undefined) return undefined;
     return { booked: ownBooked(gslb, plan.records), object: stored ?? desiredEndpoint(gslb, plan.records) };
   }
 
@@ -182,7 +182,7 @@ export class GslbController {
   async #reconcile(key: string): Promise<void> {
     const restMs = this.#restMs(key);
     try {
-      if (restMs > 0 && this.#writer.get(key) !== undefined) this.controller.enqueueAfter(key, restMs);
+      if (restMs > 0 && this.#balanced(key) !== undefined) this.controller.enqueueAfter(key, restMs);
       else this.#decide(key);
     } catch (error) {
       this.#options.observer?.onFailure(key);
@@ -193,6 +193,13 @@ export class GslbController {
       if (isLong || this.controller.counts.queued === 0) this.#endTurn();
       if (isLong) await this.#runtime.clock.sleep(0);
     }
+  }
+
+  /** One that is being deleted is over once its DNSEndpoint is collected, however long finalizers keep it: its hosts are free. */
+  #balanced(key: string): Gslb | undefined {
+    const gslb = this.#writer.get(key);
+    const isDeleted = gslb?.metadata.deletionTimestamp !== undefined;
+    return isDeleted && this.#options.copies.endpoints.lister.get(key) === undefined ? undefined : gslb;
   }
 
   #restMs(key: string): number {
@@ -210,7 +217,7 @@ export class GslbController {
     const keys = new Set([first]);
     const present: ResolvedGslb[] = [];
     for (const key of keys) {
-      const gslb = this.#writer.get(key);
+      const gslb = this.#balanced(key);
       const found = gslb && { gslb, resolved: resolveReference(gslb, this.#options.copies) };
       for (const rival of found === undefined ? this.#forget(key) : this.#claim(found)) {
         if (keys.size < togetherMax && this.#restMs(rival) <= 0) keys.add(rival);
