@@ -108,6 +108,23 @@ test("H-07: a Gslb that is new at a backup answers the primary from the first, w
   await fleet.close();
 });
 
+test("what a peer tells a cluster that is still starting does not wait for the next period", async () => {
+  const fleet = await ReferenceFleet.open(3, { settingsOf: () => ({ RECONCILE_REQUEUE_SECONDS: "3600" }) });
+  await shareKey(fleet);
+  await fleet.deploy("referenced", () => failover, ["eu", "us"]);
+  await fleet.answers("eu");
+  const us = fleet.at("us");
+  // It has heard eu, and waits for the third.
+  us.simulation.partition("us", "cz");
+  await us.restart();
+  await us.settle(500);
+  await fleet.at("eu").setReady(name, false);
+  await us.settle(200);
+  assert.equal(await us.dig(host), "refused");
+  assert.deepEqual(await answersWithin(fleet, "us", 10_000), [answerOf("us")]);
+  await fleet.close();
+});
+
 test("S-03: a peer that cannot be found stops nobody from finding the others", async () => {
   const peers = "cz=10.0.2.1:53";
   const settingsOf = (tag: string): Readonly<Record<string, string>> =>

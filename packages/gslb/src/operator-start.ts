@@ -79,6 +79,8 @@ async function observeCluster(
   await untilZonesAreThere(runtime, parts, config);
   // A peer that can be copied is not asked for each host first.
   await atMost(runtime, { ms: firstKeysMs, signal }, keys.synced);
+  // Before any peer is asked: what changes after its answer is told only once.
+  if (config.notify) authority.onNotify = (hint) => hints.take(hint);
   for (const zone of copies.zones.lister.list()) zones.observe(zone);
   memory.retainPeers((zone) => parts.members.of(zone));
   const observed = observeAll(copies, gslbs);
@@ -89,7 +91,6 @@ async function observeCluster(
     await whileWaiting(observed, signal);
     memory.retain((host) => gslbs.claims.holder(host) !== undefined || fleetHosts.has(host));
   });
-  if (config.notify) authority.onNotify = (hint) => hints.take(hint);
 }
 
 function startReconciling(runtime: Runtime, parts: OperatorParts, options: OperatorOptions): void {

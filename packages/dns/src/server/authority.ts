@@ -236,7 +236,9 @@ export class Authority {
   #takeNotify(query: Query, client: DatagramClient): number {
     const message = query.input.subarray(query.start, query.end);
     const { zone, soa } = readNotifySoa(message, query.answerCount > 0 ? query.answersAt - query.start : -1);
-    if (!this.#zones.has(zone)) return rcode.notAuth;
+    // Peers tell of their views of a zone also before this cluster has one of its own, as while it starts.
+    const viewed = zone.replace(/^_localtargets\./, "");
+    if (!this.#zones.has(zone) && !this.#zones.has(viewed)) return rcode.notAuth;
     const from = { address: client.address, port: client.port };
     const key = this.signedBy === undefined ? {} : { key: this.signedBy };
     try {
