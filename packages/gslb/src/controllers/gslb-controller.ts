@@ -68,6 +68,11 @@ interface ResolvedGslb {
 
 /** After passes over so many hosts their records are answered, as one step of each zone, and sockets get their turn. */
 const hostsPerTurn = 100;
+/**
+ * Or after so long, where CPU is short. A question to a peer takes several turns at both ends; were it late for that, the peer would
+ * count as silent, which is more work of the same kind.
+ */
+const turnMsMax = 20;
 /** Gslbs that are planned in one pass. Those that win or lose a host come first; any number may just claim it. */
 const togetherMax = 4;
 /**
@@ -96,6 +101,7 @@ export class GslbController {
   /** Gslbs that were planned in this turn, and are not answered so yet. */
   readonly #turn = new Set<string>();
   #hostsInTurn = 0;
+  #turnEndsAtMs = 0;
   /** The Gslb whose peers are being asked, and that is planned right after. */
   #asking: string | undefined;
   /** Until when each Gslb rests, by the clock that only rises. */
@@ -112,7 +118,7 @@ export class GslbController {
         if (options.copies.gslbs.lister.get(key) !== undefined) options.observer?.onFailure(key);
       },
     };
-    this.#writer = new GslbWriter(runtime, writing);
+    this.#writer = new GslbWriter(runtime, writing, () => this.controller.counts.queued > 0);
     this.#ingresses = new EmbeddedIngresses(runtime, writing);
     this.#asked = new AskedHosts(options.peers, this.claims);
     this.controller = new Controller(runtime, {
@@ -180,6 +186,8 @@ export class GslbController {
   }
 
   async #reconcile(key: string): Promise<void> {
+    const { clock } = this.#runtime;
+    if (this.#hostsInTurn === 0) this.#turnEndsAtMs = clock.monotonicMs() + turnMsMax;
     const restMs = this.#restMs(key);
     try {
       if (restMs > 0 && this.#balanced(key) !== undefined) this.controller.enqueueAfter(key, restMs);
@@ -189,9 +197,9 @@ export class GslbController {
       throw error;
     } finally {
       this.#hostsInTurn += Math.max(1, this.#plans.get(key)?.plan.hosts.length ?? 0);
-      const isLong = this.#hostsInTurn >= hostsPerTurn;
+      const isLong = this.#hostsInTurn >= hostsPerTurn || clock.monotonicMs() >= this.#turnEndsAtMs;
       if (isLong || this.controller.counts.queued === 0) this.#endTurn();
-      if (isLong) await this.#runtime.clock.sleep(0);
+      if (isLong) await clock.sleep(0);
     }
   }
 

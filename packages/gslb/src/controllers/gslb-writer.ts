@@ -45,7 +45,7 @@ const concurrency = 8;
 const calmMs = 150;
 /** Where no calm comes, each of the writers goes on after this: a few changes are written soon, and a burst in a trickle. */
 const trickleMs = 1_000;
-/** What has waited for so long is written as fast as the API server takes it. */
+/** What has waited for so long is written as fast as the API server takes it, while no Gslb waits to be planned. */
 const waitMsMax = 10_000;
 /** Of a Gslb that changes on and on while nothing can be written, the last events are kept. */
 const earlierNotesMax = 16;
@@ -58,6 +58,7 @@ export class GslbWriter {
   readonly controller: Controller;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: GslbWriterOptions;
+  readonly #isDeciding: () => boolean;
   readonly #objects: GslbObjects;
   readonly #lag = new CopyLag();
   readonly #unwritten = new Map<string, Unwritten>();
@@ -65,7 +66,13 @@ export class GslbWriter {
   #calmAtMs = 0;
   #isDraining = false;
 
-  constructor(runtime: Pick<Runtime, "clock" | "log">, options: GslbWriterOptions) {
+  /** @param isDeciding whether Gslbs wait to be planned */
+  constructor(
+    runtime: Pick<Runtime, "clock" | "log">,
+    options: GslbWriterOptions,
+    isDeciding: () => boolean,
+  ) {
+    this.#isDeciding = isDeciding;
     this.#runtime = runtime;
     this.#options = options;
     this.#objects = new GslbObjects(options);
@@ -144,9 +151,13 @@ export class GslbWriter {
   /** Always waits a turn: thousands of plans that need no write must not keep sockets waiting. */
   async #untilCalm(key: string, signal: AbortSignal): Promise<void> {
     const { clock } = this.#runtime;
-    const dueMs = Math.min(this.#unwritten.get(key)?.dueMs ?? 0, clock.monotonicMs() + trickleMs);
-    const restMs = (): number =>
-      Math.max(0, Math.round(Math.min(this.#calmAtMs, dueMs) - clock.monotonicMs()));
+    const dueMs = this.#unwritten.get(key)?.dueMs ?? 0;
+    const latestMs = clock.monotonicMs() + trickleMs;
+    const restMs = (): number => {
+      const nowMs = clock.monotonicMs();
+      const untilMs = this.#isDeciding() ? nowMs + calmMs : Math.min(this.#calmAtMs, dueMs);
+      return Math.max(0, Math.round(Math.min(untilMs, latestMs) - nowMs));
+    };
     do await clock.sleep(restMs(), signal);
     while (restMs() > 0);
   }

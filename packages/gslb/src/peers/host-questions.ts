@@ -70,12 +70,12 @@ export class HostQuestions {
   }
 
   /** Asks about these hosts, many at a time. @returns whether every question was answered */
-  async askNow(hosts: Iterable<string>, key: TsigKey | undefined): Promise<boolean> {
+  async askNow(hosts: readonly string[], key: TsigKey | undefined): Promise<boolean> {
     // A host that is given up in this round must not hide an answer to a question that another round asked meanwhile.
     const order = this.#options.nextOrder();
     let failuresInARow = 0;
     let isWhole = true;
-    await forEachParallel(hosts, hostsAtOnce, async (host) => {
+    const ask = async (host: string): Promise<void> => {
       if (!this.#options.isNeeded()) isWhole = false;
       else if (failuresInARow >= failuresMax) {
         isWhole = false;
@@ -85,7 +85,11 @@ export class HostQuestions {
         failuresInARow += 1;
         isWhole = false;
       }
-    });
+    };
+    // One that does not answer may be starting or overloaded, and all its peers ask it at the same moment: a few go ahead.
+    const ahead = this.#isThere ? hosts.length : failuresMax;
+    await forEachParallel(hosts.slice(0, ahead), hostsAtOnce, ask);
+    await forEachParallel(hosts.slice(ahead), hostsAtOnce, ask);
     return isWhole;
   }
 

@@ -117,6 +117,28 @@ for (const key of [fleetKey(), undefined])
     assert.equal(world.seen(`new.${zoneName}`), "unreachable");
   });
 
+test("hints of a peer that stays silent cost nothing for each host", async () => {
+  const world = openPeerWorld(hostNames(100), { key: fleetKey() });
+  world.session.setServers([peerServer]);
+  await world.pass(2 * deadlineMs);
+  const before = world.views.of(`h0.${zoneName}`)[0];
+  assert.equal(before?.state, "unreachable");
+  world.session.hint();
+  await world.pass(2 * deadlineMs);
+  assert.equal(world.views.of(`h0.${zoneName}`)[0], before, "the view was not made anew");
+});
+
+test("a peer that has not answered yet is asked for a few hosts before all the others", async () => {
+  const hosts = hostNames(200);
+  const world = openPeerWorld(hosts);
+  const peer = await startPeer(world, {});
+  peer.authority.zone(zoneName)!.setReady(false);
+  world.session.setServers([peerServer]);
+  await world.pass(100);
+  assert.ok(hosts.every((host) => world.seen(host) === "unreachable"));
+  assert.ok(world.packets.length < 100, `${world.packets.length} packets`);
+});
+
 test("C-03: a hint brings a change over within a few round trips, and does not wait for the period", async () => {
   const world = openPeerWorld([app], { key: fleetKey() });
   const peer = await startPeer(world, { key: fleetKey() });

@@ -69,6 +69,8 @@ export class PeerSession {
   #order = 0;
   /** `undefined` until it was asked. */
   #isReachable: boolean | undefined;
+  /** Every view says that it is silent, since the last poll: hints that find it so again cost nothing for each host. */
+  #isSilenceRecorded = false;
   #heardAtMs: number | undefined;
   #isNew = false;
   /** How the views were last learned. */
@@ -218,6 +220,7 @@ export class PeerSession {
 
   async #poll(isNew: boolean): Promise<void> {
     if (this.#servers === undefined) return;
+    this.#isSilenceRecorded = false;
     const isUnknown = this.#servers.length === 0;
     if (isUnknown) this.#failAll(noAddress, this.#nextOrder());
     const isAsked = !isUnknown && (!this.#canCopy || (await this.#check()).kind === "foreign");
@@ -381,12 +384,16 @@ export class PeerSession {
     this.#questions.stop();
     this.#mode = "nothing";
     this.#setReachable(false);
+    if (this.#isSilenceRecorded) return;
+    this.#isSilenceRecorded = true;
     for (const host of this.#options.views.hosts(this.zone)) this.#recordFailure(host, verdict, order);
   }
 
   #setReachable(isReachable: boolean): void {
     this.#isReachable = isReachable;
-    if (isReachable) this.#heardAtMs = this.#runtime.clock.monotonicMs();
+    if (!isReachable) return;
+    this.#isSilenceRecorded = false;
+    this.#heardAtMs = this.#runtime.clock.monotonicMs();
   }
 
   /** The server that answered last comes first; the others stay behind it in their order. */
@@ -406,6 +413,7 @@ export class PeerSession {
     answer: PeerAnswer,
     order: number,
   ): void {
+    if (answer.kind === "answered") this.#isSilenceRecorded = false;
     this.#options.views.record({ host, family, zone: this.zone, geoTag: this.geoTag }, answer, order);
   }
 

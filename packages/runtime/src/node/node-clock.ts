@@ -1,3 +1,5 @@
+// The global of this name is behind a getter that costs more than reading the clock.
+import { performance } from "node:perf_hooks";
 import type { Clock } from "../clock.ts";
 
 /** Longer waits are made of several timers: a timer of Node holds at most 2^31 - 1 ms. */
