@@ -42,10 +42,11 @@ interface Started extends Pick<TestApi, "truth" | "clock"> {
   readonly readyAfterMs: number;
 }
 
-/** With these objects in the cluster; `between` befalls its requests. */
+/** With these objects in the cluster; `between` befalls its requests, and waiting for the next turn takes `turnMs`. */
 async function started(
   objects: readonly KubeObject[],
   between: (request: HttpClientRequest, api: TestApi) => Promise<unknown> | undefined,
+  turnMs = 0,
 ): Promise<Started> {
   const api = testApi({ types: operatorTypes, unserved: "answer" });
   const { clock, truth, box } = api;
@@ -61,6 +62,12 @@ async function started(
   const runtime = {
     ...api.runtime,
     network: { ...api.runtime.network, httpClient: () => befallen },
+    clock: {
+      now: () => clock.now(),
+      monotonicMs: () => clock.monotonicMs(),
+      after: (ms: number, callback: () => void) => clock.after(ms, callback),
+      sleep: (ms: number, signal?: AbortSignal) => clock.sleep(ms === 0 ? turnMs : ms, signal),
+    },
   };
   const { config } = parseOperatorConfig({
     ...{ CLUSTER_GEO_TAG: "eu", EXT_GSLB_CLUSTERS_GEO_TAGS: "eu,us", EDGE_DNS_SERVERS: "10.0.0.53" },
@@ -123,6 +130,16 @@ for (const { what, stored = [gslb], between } of cases)
     assert.ok(readyAfterMs < usualMs + 1_000, `${readyAfterMs} ms, and ${usualMs} ms as usual`);
     await clock.outcome(operator.stop());
   });
+
+test("however slow the machine, no zone answers before each Gslb was planned", async () => {
+  const many = Array.from({ length: 350 }, (_, index) => ({
+    ...gslb,
+    metadata: { ...app, name: `app-${index}` },
+  }));
+  const { operator, clock } = await started(many, () => undefined, 10_000);
+  assert.equal([...operator.readings.plans].length, many.length);
+  await clock.outcome(operator.stop());
+});
 
 test("what was remembered of peers is kept until it is known which hosts there are, and then those that are gone are forgotten", async () => {
   const gone = "gone.cloud.example.com";

@@ -10,7 +10,7 @@ import { canonicalName } from "./decide/dns-name.ts";
 import { atMost } from "./tasks/at-most.ts";
 import { enqueueGslbs, type OperatorOptions, type OperatorParts } from "./operator-parts.ts";
 
-/** How long the zones wait for the first round of reconciles, so that nothing known dead is answered after a start. */
+/** How long the zones wait for what the first round of reconciles needs from elsewhere. */
 const firstRoundMs = 15_000;
 /** How long peers wait for the keys in Secrets, which not every operator may read. */
 const firstKeysMs = 1_000;
@@ -118,11 +118,14 @@ function startReconciling(runtime: Runtime, parts: OperatorParts, options: Opera
   tasks.start("annotated ingresses", (signal) => annotated.controller.run(signal));
 }
 
-/** Until everything was decided once, so that nothing known dead is answered; not for ever, since what is stored may be right. */
+/** Until everything was decided once, so that nothing known dead is answered; peers, keys and places are not waited for without end. */
 async function untilDecided(runtime: Runtime, parts: OperatorParts, config: OperatorConfig): Promise<void> {
   const known = Promise.all([parts.geo.opened, firstKeys(runtime, parts, config)]);
   const decided = known.then(() => parts.gslbs.controller.idle());
   await atMost(runtime, { ms: firstRoundMs, signal: parts.tasks.signal }, decided);
+  // However long it takes, since it waits for nobody: the hosts of a Gslb without plan and DNSEndpoint would be denied.
+  for (const key of [...parts.copies.gslbs.lister.keys()])
+    while (parts.gslbs.isUnseen(key)) await runtime.clock.sleep(20, parts.tasks.signal);
 }
 
 function createZones(

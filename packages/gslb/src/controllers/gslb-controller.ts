@@ -157,6 +157,11 @@ export class GslbController {
     return { ended: succeeded + failed, isDue: running + queued > 0 };
   }
 
+  /** Whether a Gslb waits for its first pass. */
+  isUnseen(key: string): boolean {
+    return !this.#rests.has(key) && this.controller.counts.queued > 0 && this.#balanced(key) !== undefined;
+  }
+
   latest(key: string): LatestPlan | undefined {
     return this.#plans.get(key);
   }
