@@ -26,8 +26,8 @@ export interface BenchOptions {
 
 /** Of the four clusters two are lost, which leaves as many at work as in the first fleet. */
 const defaultFleets = "2x10,4x10,5x10,20x10,2x1000,5x1000,20x1000,2x10000,5x10000,20x10000";
-/** Gslbs of all clusters that run as processes, at some 150 KiB each with their API servers. */
-const fittingGslbsMax = 50_000;
+/** Gslbs of all clusters that run as processes: each takes some 150 KiB and 15 ms of CPU until its fleet is at rest. */
+const fittingGslbsMax = 10_000;
 
 export const benchUsage: string = `usage: npm run bench -- [options]
 

@@ -111,7 +111,7 @@ const frame = (machine: string): ReportFrame => ({
     `${machine}. Every cluster is a process with its API server, its operator and its DNS server, all fleets on this machine, clusters`,
     "with the fleet's key and the default settings. CPU is that of the whole process. `/k` is the ratio to a fleet of the same run",
     "that asks for each host once a period, as k8gb does, by the model of the simulation over real sockets, which has no API server.",
-    "Where a fleet does not fit the memory, all but two of its clusters are simulated: DNS servers that give a view of all hosts away and",
+    "Where a fleet has more than 10,000 Gslbs in all, all but two of its clusters are simulated: DNS servers that give a view of all hosts away and",
     "fetch the primary's changes, and are not measured. What the figures mean for the aims: [docs/performance.md](../../docs/performance.md).",
     "",
     "Real k8gb v0.21 with CoreDNS, API server and etcd, measured apart on such a machine, so that only magnitudes compare: the other cluster's answer",
