@@ -139,6 +139,31 @@ test("a peer that has not answered yet is asked for a few hosts before all the o
   assert.ok(world.packets.length < 100, `${world.packets.length} packets`);
 });
 
+test("a new host is asked for at once of a peer without a view that is back from a silence", async () => {
+  const world = openPeerWorld([], { key: fleetKey() });
+  world.session.setServers([peerServer]);
+  await world.pass(2 * deadlineMs);
+  (await startPeer(world, { hasView: false })).publish(new Map([[app, ["192.0.2.1"]]]));
+  world.views.add(app, { zone: zoneName, thresholdSeconds: 0 });
+  world.session.ask(app);
+  await world.pass(100);
+  assert.equal(world.seen(app), "fresh 192.0.2.1");
+});
+
+test("the copy goes with the key, and what the peer serves is asked for", async () => {
+  const world = openPeerWorld([app], { key: fleetKey() });
+  (await startPeer(world, { key: fleetKey() })).publish(new Map([[app, ["192.0.2.1"]]]));
+  world.session.setServers([peerServer]);
+  await world.pass(1_000);
+  world.carriages.length = 0;
+  world.session.setKey(undefined);
+  await world.pass(1_000);
+  assert.deepEqual(
+    [world.session.copy.size, world.carriages, world.seen(app)],
+    [0, [true], "fresh 192.0.2.1"],
+  );
+});
+
 test("C-03: a hint brings a change over within a few round trips, and does not wait for the period", async () => {
   const world = openPeerWorld([app], { key: fleetKey() });
   const peer = await startPeer(world, { key: fleetKey() });

@@ -157,7 +157,9 @@ export class PeerSession {
   setKey(key: TsigKey | undefined): void {
     const before = this.#transfer.key;
     this.#transfer.setKey(key);
-    if (before !== key) this.#startAnew();
+    if (before === key) return;
+    if (key === undefined) this.#mode = "nothing";
+    this.#startAnew();
   }
 
   /** Asks about one host, for example a new one, without waiting for the period. Many at once are asked as one round. */
@@ -269,11 +271,12 @@ export class PeerSession {
     if (this.#mode === "copy") for (const host of hosts) this.#recordCopied(host, "its view");
     else if (this.#servers.length === 0)
       for (const host of hosts) this.#recordFailure(host, noAddress, this.#nextOrder());
-    else if (this.#mode === "questions" || !this.#canCopy) {
-      if (this.#isProofDue && (await this.#check()).kind !== "foreign") return;
+    else {
+      const needsCheck = this.#isProofDue || (this.#canCopy && this.#mode === "nothing");
+      if (needsCheck && (await this.#check()).kind !== "foreign") return;
       for (const host of hosts) this.#questions.join(host);
       await this.#questions.askNow(hosts, this.#provingKey);
-    } else await this.#check();
+    }
   }
 
   /** Asks for the hosts where the serial of the peer's view is not the one that they were last asked at. */

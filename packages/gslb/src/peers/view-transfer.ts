@@ -88,6 +88,8 @@ export class ViewTransfer {
 
   setKey(key: TsigKey | undefined): void {
     if (key === undefined || this.#key === undefined || !isSameKey(key, this.#key)) this.#isProved = false;
+    // Nothing would keep it up to date.
+    if (key === undefined) this.copy = new ViewCopy(this.#options.zone);
     this.#key = key;
   }
 
