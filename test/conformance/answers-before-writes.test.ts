@@ -84,6 +84,7 @@ test("a DNSEndpoint that is refused is told of once, and what is dead leaves the
     [await world.dig(host), await world.condition(name, "Programmed"), statuses],
     ["nodata", "False WriteRefused", 1],
   );
+  assert.match((await world.events(name)).join(), /ClustersChanged/);
   isRefused = false;
   await world.settle(31_000);
   assert.equal(await world.condition(name, "Programmed"), "True Programmed");
@@ -207,6 +208,15 @@ test("an outage that is over before anything is written is told by events all th
   await world.setReady(name, true);
   await world.settle();
   assert.equal((await world.events(name)).filter((event) => event.includes("ClustersChanged")).length, 2);
+  await world.close();
+});
+
+test("a status that somebody else wrote is put right", async () => {
+  const world = await serving();
+  const right = await world.status(name);
+  await world.patchStatus(gslbType, name, { serviceHealth: { [host]: "Unhealthy" } });
+  await world.settle();
+  assert.deepEqual(await world.status(name), right);
   await world.close();
 });
 

@@ -55,9 +55,9 @@ function watchGslbs({ copies, gslbs }: TriggerTargets): void {
           (name) => old.metadata.annotations?.[name] === gslb.metadata.annotations?.[name],
         ) &&
         deepEqual(old.spec, gslb.spec);
-      // Another replica may be the one that writes the status.
+      // Another replica may have written the status, or anybody.
       const isNews = ![old.status, gslbs.latest(key)?.plan.status].some((known) =>
-        recallSame(known, gslb.status),
+        tellSame(known, gslb.status),
       );
       if (!isSame || isNews) gslbs.controller.enqueue(key);
     },
@@ -65,9 +65,10 @@ function watchGslbs({ copies, gslbs }: TriggerTargets): void {
   });
 }
 
-/** Whether two statuses are alike in what a plan takes from them: the hosts that are held, and the last known addresses. */
-function recallSame(a: GslbStatus | undefined, b: GslbStatus | undefined): boolean {
-  return deepEqual(a?.servers, b?.servers) && deepEqual(a?.loadBalancer, b?.loadBalancer);
+/** Whether two statuses are alike in what every CRD keeps of them. A plan takes hosts and last known addresses from there. */
+function tellSame(a: GslbStatus | undefined, b: GslbStatus | undefined): boolean {
+  const fields = ["servers", "loadBalancer", "serviceHealth", "healthyRecords"] as const;
+  return fields.every((field) => deepEqual(a?.[field], b?.[field]));
 }
 
 function watchEndpoints({ copies, gslbs, feeder }: TriggerTargets): void {

@@ -109,7 +109,7 @@ export class GslbWriter {
     if (!this.#isWriting) return this.forget(key);
     const nowMs = this.#runtime.clock.monotonicMs();
     // Most passes change nothing, as for one Pod more or less, and a large cluster has no end of them.
-    if (!isSamePlan(planned.plan, before) && !this.#isDraining) this.#calmAtMs = nowMs + calmMs;
+    if (!isSamePlan(planned.plan, before)) this.#calmAtMs = nowMs + calmMs;
     const { dueMs = nowMs + waitMsMax, notes = [] } = this.#unwritten.get(key) ?? {};
     const untold = [...notes.slice(-earlierNotesMax), ...pickNotes(before, planned.plan)];
     this.#unwritten.set(key, { dueMs, notes: untold, ...planned });
@@ -154,6 +154,7 @@ export class GslbWriter {
     const dueMs = this.#unwritten.get(key)?.dueMs ?? 0;
     const latestMs = clock.monotonicMs() + trickleMs;
     const restMs = (): number => {
+      if (this.#isDraining) return 0;
       const nowMs = clock.monotonicMs();
       const untilMs = this.#isDeciding() ? nowMs + calmMs : Math.min(this.#calmAtMs, dueMs);
       return Math.max(0, Math.round(Math.min(untilMs, latestMs) - nowMs));
@@ -167,15 +168,21 @@ export class GslbWriter {
     const { plan } = planned;
     await this.#writeEndpoint(gslb, planned, signal);
     if (this.#refusals.delete(key)) return this.#options.onRefusal(key);
-    const isWritten = await this.#objects.writeStatus(gslb, plan.status, signal);
-    const next = this.#unwritten.get(key);
-    for (const note of next?.notes.splice(0) ?? []) this.#options.events.record(gslb, note);
-    // Somebody else wrote it first.
+    const isWritten = await this.#writeStatus(gslb, plan, signal);
     if (!isWritten) return this.#lag.behind(key);
     this.#lag.caughtUp(key);
+    const next = this.#unwritten.get(key);
     if (next === planned || next === undefined) this.#unwritten.delete(key);
     else this.#unwritten.set(key, { ...next, dueMs: this.#runtime.clock.monotonicMs() + waitMsMax });
     return undefined;
+  }
+
+  /** Writes a plan's status, and the events that are due. @returns false where somebody else wrote the Gslb first */
+  async #writeStatus(gslb: Gslb, { status }: GslbPlan, signal: AbortSignal): Promise<boolean> {
+    const isWritten = await this.#objects.writeStatus(gslb, status, signal);
+    const notes = this.#unwritten.get(objectKey(gslb.metadata))?.notes.splice(0) ?? [];
+    for (const note of notes) this.#options.events.record(gslb, note);
+    return isWritten;
   }
 
   async #writeEndpoint(gslb: Gslb, { plan, span }: PlannedGslb, signal: AbortSignal): Promise<void> {
@@ -193,7 +200,7 @@ export class GslbWriter {
       if (!signal.aborted) log.warn("Failed to update DNSEndpoint", { gslb: key, error });
       if (!isRefusal(error)) throw error;
       // Trying again will hardly help, so the Gslb's user is told, by the next plan.
-      if (this.#refusals.has(key)) await this.#objects.writeStatus(gslb, plan.status, signal);
+      if (this.#refusals.has(key)) await this.#writeStatus(gslb, plan, signal);
       else {
         this.#refusals.set(key, error.status.message ?? error.message);
         this.#options.onRefusal(key);
