@@ -118,7 +118,7 @@ test("a restart with equal content keeps the serial and says that it is back; ot
   assert.ok(other.view.serial! > serial);
 });
 
-test("while the serial cannot be stored the old content is served with the old serial; for long, neither is", async () => {
+test("while the serial cannot be stored the old content keeps the old serial, and is given to nobody", async () => {
   const world = open();
   await world.say("192.0.2.1");
   const serial = world.view.serial!;
@@ -126,8 +126,8 @@ test("while the serial cannot be stored the old content is served with the old s
   world.server.failure = new Error("away");
   await world.say("192.0.2.2");
   assert.deepEqual([world.view.serial, contentOf(world), world.told], [serial, ["192.0.2.1"], []]);
-  await world.settle(60_000);
   assert.equal(world.authority.zone(origin)?.ready, false, "peers then ask for each host");
+  await world.settle(60_000);
   world.server.failure = undefined;
   await world.settle(30_000);
   assert.equal(world.authority.zone(origin)?.ready, true);

@@ -28,8 +28,6 @@ export interface ToldPeer {
 }
 
 const retryMsMax = 15_000;
-/** So long a content that is no more may be served because no serial for the next one can be stored; then none is. */
-const unstoredMsMax = 30_000;
 
 /**
  * What this cluster says of itself for one zone, as the zone `_localtargets.<zone>` with a serial of its own, for peers to
@@ -102,7 +100,6 @@ export class LocalView {
   async #follow(signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#runtime;
     let failures = 0;
-    let failedSinceMs = 0;
     while (true) {
       await this.#changed.wait(signal);
       if (signal.aborted) return;
@@ -111,11 +108,10 @@ export class LocalView {
         failures = 0;
       } catch (error) {
         if (signal.aborted) return;
-        if (failures === 0) failedSinceMs = clock.monotonicMs();
         failures += 1;
         log.warn("storing the serial of the own view failed; trying again", { zone: this.#origin, error });
-        // Peers then ask for each host, which is answered as it is.
-        if (clock.monotonicMs() - failedSinceMs >= unstoredMsMax) this.#zone?.setReady(false);
+        // What is served is true no more. Peers then ask for each host, which is answered as it is.
+        this.#zone?.setReady(false);
         await clock.sleep(Math.min(retryMsMax, 100 * 2 ** failures), signal).catch(() => {});
         this.#changed.wake();
       }
