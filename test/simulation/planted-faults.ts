@@ -14,18 +14,15 @@ import {
   StuckSerialClient,
 } from "./faults/wrong-clients.ts";
 import {
-  changingEndpoints,
   droppingRefusals,
   hidingFleetKey,
   forgettingSilence,
   forgettingVersions,
   losingEvents,
   trusting,
-  withoutEmptyHosts,
-  withoutLabel,
-  withoutZeroWeights,
 } from "./faults/wrong-handlers.ts";
 import { hastyDisk, watchingFromNow } from "./faults/wrong-storage.ts";
+import { changingZones, withoutEmptyHosts, withoutPlaces, withoutZeroWeights } from "./faults/wrong-zones.ts";
 
 /** A fault that somebody might build in, at a seam, and the invariant whose checker must find it. */
 export interface PlantedFault {
@@ -53,7 +50,7 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: "an unreachable peer is taken for one that has nothing",
     invariant: 2,
-    seed: 8,
+    seed: 13,
     settings: nobodyKeyed,
     plant: { dnsClient: (runtime, { dns }) => new EmptyHandedClient(runtime, { from: dns.address }) },
   },
@@ -136,10 +133,7 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: "a host that nobody serves is no name",
     invariant: 2,
-    plant: {
-      runtime: (runtime) =>
-        wrappedRuntime(runtime, { handler: (handler) => changingEndpoints(handler, withoutEmptyHosts) }),
-    },
+    plant: { authority: changingZones(withoutEmptyHosts) },
   },
   {
     name: "an answer of k8gb is not believed, since it is not authoritative",
@@ -163,21 +157,13 @@ export const plantedFaults: readonly PlantedFault[] = [
     name: "every client gets all addresses of a geoip host",
     invariant: 3,
     settings: { geoMap: true },
-    plant: {
-      runtime: (runtime) =>
-        wrappedRuntime(runtime, {
-          handler: (handler) => changingEndpoints(handler, (entries) => withoutLabel("strategy", entries)),
-        }),
-    },
+    plant: { authority: changingZones(withoutPlaces) },
   },
   {
     name: "a cluster with the weight 0 is drawn",
     invariant: 3,
     seed: 6,
-    plant: {
-      runtime: (runtime) =>
-        wrappedRuntime(runtime, { handler: (handler) => changingEndpoints(handler, withoutZeroWeights) }),
-    },
+    plant: { authority: changingZones(withoutZeroWeights) },
   },
   {
     name: "the serial of a peer's view stands still",

@@ -64,28 +64,6 @@ function withToken(request: HttpRequest, tag: Tag): HttpRequest["headers"] {
   return { ...request.headers, authorization: `Bearer ${tokenOf(tag)}` };
 }
 
-interface EndpointEntry {
-  readonly dnsName: string;
-  readonly targets?: readonly string[];
-  readonly labels?: Readonly<Record<string, string>>;
-}
-
-/** Changes the entries of each DNSEndpoint on its way into the store. */
-export function changingEndpoints(
-  handler: HttpHandler,
-  change: (entries: readonly EndpointEntry[]) => readonly EndpointEntry[],
-): HttpHandler {
-  return (request) => {
-    const isWrite = request.method === "PUT" || request.method === "POST";
-    if (!isWrite || !request.target.includes("/dnsendpoints")) return handler(request);
-    const object = JSON.parse(new TextDecoder().decode(request.body)) as {
-      readonly spec?: { readonly endpoints?: readonly EndpointEntry[] };
-    };
-    const spec = { ...object.spec, endpoints: change(object.spec?.endpoints ?? []) };
-    return handler({ ...request, body: new TextEncoder().encode(JSON.stringify({ ...object, spec })) });
-  };
-}
-
 /** Hides the fleet's key from the operator, so that it does not learn which hosts its peers carry. */
 export function hidingFleetKey(handler: HttpHandler): HttpHandler {
   return (request) => {
@@ -95,30 +73,4 @@ export function hidingFleetKey(handler: HttpHandler): HttpHandler {
       .replace('"meridian/dns-keys":"tsig"', '"hidden":"tsig"');
     return handler({ ...request, body: new TextEncoder().encode(text) });
   };
-}
-
-/** Leaves a host without targets out, as k8gb does. */
-export function withoutEmptyHosts(entries: readonly EndpointEntry[]): readonly EndpointEntry[] {
-  return entries.filter(({ targets = [] }) => targets.length > 0);
-}
-
-/** Takes a label away. */
-export function withoutLabel(label: string, entries: readonly EndpointEntry[]): readonly EndpointEntry[] {
-  return entries.map((entry) => {
-    const { [label]: _, ...labels } = entry.labels ?? {};
-    return { ...entry, labels };
-  });
-}
-
-/** Gives a cluster that has the weight 0 the weight 1. */
-export function withoutZeroWeights(entries: readonly EndpointEntry[]): readonly EndpointEntry[] {
-  return entries.map((entry) => ({
-    ...entry,
-    labels: Object.fromEntries(
-      Object.entries(entry.labels ?? {}).map(([label, value]) => [
-        label.replace(/^(weight-.*-)0$/, "$11"),
-        value,
-      ]),
-    ),
-  }));
 }

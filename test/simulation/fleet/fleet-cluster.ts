@@ -200,6 +200,7 @@ export class FleetCluster implements Member {
       },
     });
     const { authority } = life.cluster;
+    plant.authority?.(authority);
     const listen = addresses.slice(1).map((address) => ({ address, port: place.dns.port }));
     if (listen.length > 0) await serveDns(life.runtime, { authority, listen });
   }

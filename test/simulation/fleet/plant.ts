@@ -1,5 +1,5 @@
 import type { Storage } from "@meridian/apiserver";
-import type { DnsClient } from "@meridian/dns";
+import type { Authority, DnsClient } from "@meridian/dns";
 import type { Cluster, ClusterPlace } from "@meridian/meridian";
 import type { Runtime } from "@meridian/runtime";
 import type { Tag } from "./fleet-map.ts";
@@ -8,6 +8,8 @@ import type { Tag } from "./fleet-map.ts";
 export interface Plant {
   readonly runtime?: (runtime: Runtime, tag: Tag) => Runtime;
   readonly storage?: (storage: Storage, tag: Tag) => Storage;
+  /** Called at each start, before there is any zone. */
+  readonly authority?: (authority: Authority) => void;
   /** Called when an operator was ended alone. */
   readonly operatorDeath?: (cluster: Cluster) => void;
   readonly dnsClient?: (runtime: Runtime, place: ClusterPlace) => DnsClient;
