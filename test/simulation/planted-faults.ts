@@ -70,7 +70,7 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: "the first word of a peer after a start is taken for nothing, so that a restart is a failover",
     invariant: 3,
-    seed: 3,
+    seed: 18,
     settings: nobodyKeyed,
     plant: { dnsClient: (runtime, { dns }) => new LateHearingClient(runtime, { from: dns.address }) },
   },
