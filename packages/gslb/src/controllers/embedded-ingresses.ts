@@ -1,9 +1,10 @@
-import { Controller, type ReconcileResult } from "@meridian/controller";
+import type { Controller, ReconcileResult } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
 import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import { writeEmbeddedIngress, type IngressCopy } from "./embedded-ingress-writer.ts";
 import type { GslbWriterOptions } from "./gslb-writer.ts";
 import { refusedMs } from "./refusal.ts";
+import { writingController } from "./writing-controller.ts";
 
 /** What embedded Ingresses are written with. */
 export interface EmbeddedIngressesOptions extends Omit<GslbWriterOptions, "events"> {
@@ -29,16 +30,10 @@ export class EmbeddedIngresses {
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: EmbeddedIngressesOptions) {
     this.#runtime = runtime;
     this.#options = options;
-    this.controller = new Controller(runtime, {
+    this.controller = writingController(runtime, options, {
       name: "embedded-ingress",
       concurrency,
-      retryMsMax: 30_000,
-      ...(options.meter === undefined ? {} : { meter: options.meter }),
-      reconcile: (key, signal) =>
-        this.#reconcile(key, signal).catch((error: unknown) => {
-          if (!signal.aborted) options.onFailure(key);
-          throw error;
-        }),
+      reconcile: (key, signal) => this.#reconcile(key, signal),
     });
   }
 

@@ -1,4 +1,4 @@
-import { Controller, type ControllerMeter, type EventNote, type ReconcileResult } from "@meridian/controller";
+import type { Controller, EventNote, ReconcileResult } from "@meridian/controller";
 import { deepEqual, objectKey } from "@meridian/kube";
 import { traced, type Runtime, type Span } from "@meridian/runtime";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
@@ -9,17 +9,15 @@ import { hasEndpoint } from "./endpoint-object.ts";
 import { pickNotes } from "./gslb-events.ts";
 import { GslbObjects, type GslbObjectsOptions } from "./gslb-objects.ts";
 import { isRefusal } from "./refusal.ts";
+import { writingController, type WritingObservers } from "./writing-controller.ts";
 
 /** What plans are written with. */
-export interface GslbWriterOptions extends GslbObjectsOptions {
+export interface GslbWriterOptions extends GslbObjectsOptions, WritingObservers {
   readonly copies: EndpointCopies;
-  readonly meter?: ControllerMeter;
   /** Whether what is decided is written here: of several replicas only one does. Default: it is. */
   readonly isWriting?: () => boolean;
   /** The API server refuses what is written for a Gslb, or takes it after all: its status is to say so. */
   readonly onRefusal: (key: string) => void;
-  /** A write failed, and is tried again. */
-  readonly onFailure: (key: string) => void;
 }
 
 /** A plan, the Gslb as it was made of it, and the span of that pass. */
@@ -76,16 +74,10 @@ export class GslbWriter {
     this.#runtime = runtime;
     this.#options = options;
     this.#objects = new GslbObjects(options);
-    this.controller = new Controller(runtime, {
+    this.controller = writingController(runtime, options, {
       name: "gslb-writer",
       concurrency,
-      retryMsMax: 30_000,
-      ...(options.meter === undefined ? {} : { meter: options.meter }),
-      reconcile: (key, signal) =>
-        this.#reconcile(key, signal).catch((error: unknown) => {
-          if (!signal.aborted) options.onFailure(key);
-          throw error;
-        }),
+      reconcile: (key, signal) => this.#reconcile(key, signal),
     });
   }
 
