@@ -27,13 +27,15 @@ const kinds: readonly {
 
 let fleet: Fleet;
 const at = (kind: { readonly namespaced: boolean }): string[] => (kind.namespaced ? ["-n", "e2e"] : []);
+const endpointWritten = (cluster: string, namespace: string, name: string): Promise<string> =>
+  eventually(`the DNSEndpoint ${name} is written`, () =>
+    fleet.kubectl(cluster, ["-n", namespace, "get", "dnsendpoint", name]),
+  );
 
 before(async () => {
   fleet = await Fleet.start({ args: ["--ephemeral"] });
   await deploy(fleet, app);
-  await eventually("the DNSEndpoint is there", () =>
-    fleet.kubectl("eu", ["-n", "e2e", "get", "dnsendpoint", "kc"]),
-  );
+  await endpointWritten("eu", "e2e", "kc");
 });
 after(async () => {
   await fleet.stop();
@@ -51,9 +53,11 @@ test("get gslb,dnsendpoints,zonedelegations -A shows the examples with k8gb's pr
     );
     assert.match(table, /dnsendpoint\.externaldns\.k8s\.io\/\S+/);
   });
-  const wide = await fleet.kubectl("eu", ["-n", "e2e", "get", "gslb", "kc", "-o", "wide"]);
-  assert.match(wide, /STRATEGY\s+GEOTAG\s+HOSTS/);
-  assert.match(wide, /kc\s+roundRobin\s+eu\s+kc\.cloud\.example\.com/);
+  await eventually("the application has a status", async () => {
+    const wide = await fleet.kubectl("eu", ["-n", "e2e", "get", "gslb", "kc", "-o", "wide"]);
+    assert.match(wide, /STRATEGY\s+GEOTAG\s+HOSTS/);
+    assert.match(wide, /kc\s+roundRobin\s+eu\s+kc\.cloud\.example\.com/);
+  });
 });
 
 for (const kind of kinds) {
@@ -139,6 +143,7 @@ test("delete takes a Gslb, its DNSEndpoint goes by garbage collection, and its n
   await eventually("the host is answered", async () => {
     assert.equal((await fleet.dig("eu", "gone.cloud.example.com")).addresses.length, 3);
   });
+  await endpointWritten("eu", "e2e", "gone");
   await fleet.kubectl("eu", ["-n", "e2e", "delete", "gslb", "gone"]);
   await eventually("the DNSEndpoint is collected", async () => {
     const result = await fleet.tryKubectl("eu", ["-n", "e2e", "get", "dnsendpoint", "gone"]);
@@ -151,6 +156,7 @@ test("delete takes a Gslb, its DNSEndpoint goes by garbage collection, and its n
 
 test("deleting a namespace removes everything in it", async () => {
   await deploy(fleet, { name: "nsgone", namespace: "short-lived", strategy: "{ type: roundRobin }" });
+  await endpointWritten("za", "short-lived", "nsgone");
   await fleet.kubectl("za", ["delete", "namespace", "short-lived", "--timeout=30s"], { timeoutMs: 60_000 });
   const left = await fleet.kubectl("za", [
     "get",

@@ -66,6 +66,9 @@ async function assertOwner(name: string, gslb: string): Promise<void> {
   assert.equal(await read("dnsendpoint", name, "{.metadata.ownerReferences[*].uid}"), uid);
 }
 
+const ownedByLegacy = (name: string): Promise<void> =>
+  eventually(`the legacy Gslb ${name} has its DNSEndpoint`, () => assertOwner(name, legacyGslb));
+
 const migrated = (name: string): Promise<void> =>
   eventually(`${name} is migrated`, async () => {
     const labels = JSON.parse(await read(legacyGslb, name, "{.metadata.labels}")) as Record<string, string>;
@@ -112,12 +115,14 @@ test("legacy-migration-dnsendpoint-handoff", async () => {
   await apply(backendManifest(name) + legacy(name));
   await exposed("ingress", name);
   await fleet.answers(hostOf(name), [address]);
-  await assertOwner(name, legacyGslb);
-  const table = await kubectl("get", legacyGslb, name, "-o", "wide");
-  assert.match(
-    table,
-    /^NAME\s+STRATEGY\s+GEOTAG\s+HOSTS\n\S+\s+roundRobin\s+eu\s+legacy-migration-handoff\./,
-  );
+  await ownedByLegacy(name);
+  await eventually("its status is written", async () => {
+    const table = await kubectl("get", legacyGslb, name, "-o", "wide");
+    assert.match(
+      table,
+      /^NAME\s+STRATEGY\s+GEOTAG\s+HOSTS\n\S+\s+roundRobin\s+eu\s+legacy-migration-handoff\./,
+    );
+  });
   await kubectl("label", legacyGslb, name, `${request}=true`);
   await migrated(name);
   const described = await eventually("the events are there", async () => {
@@ -155,6 +160,7 @@ for (const cascade of ["foreground", "background"])
     await apply(backendManifest(name) + legacy(name));
     await exposed("ingress", name);
     await fleet.answers(hostOf(name), [address]);
+    await ownedByLegacy(name);
     await kubectl("delete", legacyGslb, name, `--cascade=${cascade}`, "--timeout=60s");
     await eventually("nothing is left", async () => {
       assert.equal(await exists("ingress", name), false);
@@ -168,6 +174,7 @@ test("a namespace with legacy Gslbs, migrated and not, goes as a whole", async (
   await apply(backendManifest(name) + legacy(name));
   await exposed("ingress", name);
   await fleet.answers(hostOf(name), [address]);
+  await ownedByLegacy(name);
   const finalizer = await read(legacyGslb, "legacy-service-annotation", "{.metadata.finalizers[0]}");
   assert.equal(finalizer, "k8gb.io/legacy-migration-protection");
   await fleet.kubectl("eu", ["delete", "namespace", "e2e", "--timeout=60s"], { timeoutMs: 90_000 });

@@ -274,7 +274,8 @@ describe("the Gslb operator on kube-apiserver", { skip: (await realControlPlaneA
     const legacyGslb = "gslbs.k8gb.absa.oss";
     await kubectl(["apply", "-f", "-"], legacy);
     await eventually("it is answered", served);
-    const [endpoint, ingress] = [await ownersOf("dnsendpoint"), await ownersOf("ingress")];
+    const endpoint = await eventually("its DNSEndpoint is written", () => ownersOf("dnsendpoint"));
+    const ingress = await ownersOf("ingress");
     assert.match(endpoint, / k8gb\.absa\.oss\/v1beta1$/);
     await kubectl(["-n", "demo", "label", legacyGslb, "legacy", "k8gb.io/migration-requested=true"]);
     await eventually("the DNSEndpoint is the successor's, the Ingress nobody's", async () => {

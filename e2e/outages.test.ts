@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
-import { deploy, exposedAddress, setReady } from "./harness/application.ts";
+import { deploy, exposedAddress, hostOf, setReady } from "./harness/application.ts";
 import { eventually, throughout } from "./harness/eventually.ts";
 import { Fleet } from "./harness/fleet.ts";
 import { cut, enterNamespace, heal, silence } from "./harness/namespace.ts";
@@ -49,6 +49,13 @@ if (await enterNamespace()) {
       assert.deepEqual(answer.addresses, addresses.toSorted(), `${host} at ${cluster}`);
     }
   };
+  /** A killed cluster starts from its DNSEndpoints, which are written behind the answers (ADR 22). */
+  const storesAll = (cluster: string, app: { readonly name: string }): Promise<void> =>
+    eventually(`${cluster} has stored the targets of all for ${app.name}`, async () => {
+      const query = `jsonpath={.spec.endpoints[?(@.dnsName=="${hostOf(app)}")].targets[*]}`;
+      const stored = await fleet.kubectl(cluster, ["-n", "e2e", "get", "dnsendpoint", app.name, "-o", query]);
+      assert.deepEqual(stored.trim().split(" ").toSorted(), [eu, us, za].toSorted());
+    });
 
   before(async () => {
     fleet = await Fleet.start({
@@ -65,6 +72,7 @@ if (await enterNamespace()) {
   });
 
   test("D56: a killed cluster leaves the answers without a threshold, stays with one, and loses no acknowledged object", async () => {
+    await storesAll("za", withThreshold);
     let acknowledged = 0;
     let writing = true;
     const writer = (async () => {
@@ -101,6 +109,7 @@ if (await enterNamespace()) {
 
   test("H-07: only the killed cluster's own targets leave and return; the restarted one withdraws no peer", async () => {
     await fleet.answers(dropHost, [eu, us, za]);
+    await storesAll("us", withoutThreshold);
     let watching = true;
     const seen = new Map<string, Set<string>>(["eu", "us", "za"].map((name) => [name, new Set<string>()]));
     const watcher = (async () => {
@@ -148,6 +157,7 @@ if (await enterNamespace()) {
       return JSON.parse(result.stdout);
     };
     await explained();
+    await storesAll("za", withThreshold);
     await kill("za");
     await restart("za");
     await throughout("za still believes eu", () => answersNow(["za"], keepHost, [eu, us, za]), {

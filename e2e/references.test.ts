@@ -120,11 +120,13 @@ async function failsOver(name: string): Promise<void> {
   const us = exposed["us"]!;
   await fleet.answers(hostOf(name), [eu]);
   for (const cluster of clusters) {
-    const owners = await jsonPath(cluster, ["dnsendpoint", name], "{.metadata.ownerReferences[*].name}");
-    assert.equal(owners, name);
-    const query = "{range .spec.endpoints[*]}{.dnsName} {.targets[0]} {end}";
-    const records = await jsonPath(cluster, ["dnsendpoint", name], query);
-    assert.equal(records.trim(), `localtargets-${hostOf(name)} ${exposed[cluster]} ${hostOf(name)} ${eu}`);
+    await eventually(`the DNSEndpoint at ${cluster} has what is answered`, async () => {
+      const owners = await jsonPath(cluster, ["dnsendpoint", name], "{.metadata.ownerReferences[*].name}");
+      assert.equal(owners, name);
+      const query = "{range .spec.endpoints[*]}{.dnsName} {.targets[0]} {end}";
+      const records = await jsonPath(cluster, ["dnsendpoint", name], query);
+      assert.equal(records.trim(), `localtargets-${hostOf(name)} ${exposed[cluster]} ${hostOf(name)} ${eu}`);
+    });
   }
   await setReady("eu", name, false);
   await fleet.answers(hostOf(name), [us]);

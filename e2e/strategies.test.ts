@@ -73,21 +73,31 @@ test("W-01: weights choose what is in the answer: a weight of 0 never appears, t
   };
   const host = "weighted.cloud.example.com";
   await deploy(fleet, app);
-  const labels = await eventually("the DNSEndpoint carries the weight labels of all three", async () => {
-    const text = await fleet.kubectl("us", ["-n", "e2e", "get", "dnsendpoint", "weighted", "-o", "json"]);
-    const { spec } = JSON.parse(text) as {
-      spec: { endpoints: { dnsName: string; labels?: Record<string, string> }[] };
-    };
-    const found = spec.endpoints.find((endpoint) => endpoint.dnsName === host)?.labels ?? {};
-    assert.equal(Object.keys(found).length, 4);
-    return found;
-  });
-  assert.deepEqual(labels, {
-    strategy: "roundRobin",
-    "weight-eu-0-75": eu,
-    "weight-us-0-25": us,
-    "weight-za-0-0": za,
-  });
+  for (const cluster of all) {
+    const labels = await eventually(`the DNSEndpoint at ${cluster} has all three weights`, async () => {
+      const text = await fleet.kubectl(cluster, [
+        "-n",
+        "e2e",
+        "get",
+        "dnsendpoint",
+        "weighted",
+        "-o",
+        "json",
+      ]);
+      const { spec } = JSON.parse(text) as {
+        spec: { endpoints: { dnsName: string; labels?: Record<string, string> }[] };
+      };
+      const found = spec.endpoints.find((endpoint) => endpoint.dnsName === host)?.labels ?? {};
+      assert.equal(Object.keys(found).length, 4);
+      return found;
+    });
+    assert.deepEqual(labels, {
+      strategy: "roundRobin",
+      "weight-eu-0-75": eu,
+      "weight-us-0-25": us,
+      "weight-za-0-0": za,
+    });
+  }
 
   const seen = new Map<string, number>();
   for (let asked = 0; asked < 200; asked++) {

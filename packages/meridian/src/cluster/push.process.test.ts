@@ -50,7 +50,7 @@ test("C-03, S-04: changes are pushed to all clusters, and one without the Gslb a
   for (const tag of ["eu", "us"]) {
     const told = await fleet.until(
       () => condition(fleet.clusters.get(tag)!, "PeersCarry"),
-      (each) => each?.status === "False",
+      (each) => each?.status === "False" && each.message.startsWith("za "),
     );
     assert.equal(told?.reason, "HostNotCarried");
     assert.match(told?.message ?? "", /^za has no Gslb for app\.cloud\.example\.com; /);
