@@ -102,11 +102,12 @@ export class GeoSource {
 
   /** Follows the files until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
+    // Not `AbortSignal.any`, which leaves something behind on the signal in every round.
+    signal.addEventListener("abort", () => this.wake(), { once: true });
     while (!signal.aborted) {
       this.#rest = new AbortController();
-      const resting = AbortSignal.any([signal, this.#rest.signal]);
       await this.refresh();
-      await this.#clock.sleep(this.#options.pollMs ?? 10_000, resting).catch(() => {});
+      await this.#clock.sleep(this.#options.pollMs ?? 10_000, this.#rest.signal).catch(() => {});
     }
   }
 
