@@ -1,13 +1,15 @@
+/** `010` is 8 to some readers and 10 to others, so it is nobody's address. */
+const dotted = /^(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})$/;
+
 /** The four octets of an IPv4 address in dotted form without leading zeros, or `undefined`. */
 export function ipv4FromText(text: string): Uint8Array | undefined {
-  const parts = text.split(".");
-  if (parts.length !== 4) return undefined;
+  const parts = dotted.exec(text);
+  if (parts === null) return undefined;
   const octets = new Uint8Array(4);
   for (let index = 0; index < 4; index++) {
-    const part = parts[index]!;
-    // `010` is 8 to some readers and 10 to others, so it is nobody's address.
-    if (!/^(0|[1-9][0-9]{0,2})$/.test(part) || Number(part) > 255) return undefined;
-    octets[index] = Number(part);
+    const value = Number(parts[index + 1]);
+    if (value > 255) return undefined;
+    octets[index] = value;
   }
   return octets;
 }

@@ -56,8 +56,8 @@ export class OctetWriter {
       );
     }
     if (needed <= this.#octets.length) return;
-    const grown = new Uint8Array(Math.max(needed, this.#octets.length * 2));
-    grown.set(this.#octets.subarray(0, this.#length));
+    const grown = new Uint8Array(Math.max(needed, this.#octets.length * 2, 512));
+    grown.set(this.#octets);
     this.#octets = grown;
   }
 }

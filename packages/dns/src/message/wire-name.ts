@@ -13,8 +13,7 @@ import type { OctetReader, OctetWriter } from "./octets.ts";
  */
 export function readName(reader: OctetReader): Name {
   const { octets, end } = reader;
-  const name = new Uint8Array(nameOctetsMax);
-  let length = 0;
+  const name: number[] = [];
   let at = reader.at;
   let runStart = at;
   let jumped = false;
@@ -34,15 +33,13 @@ export function readName(reader: OctetReader): Name {
       continue;
     }
     if (octet > 63) throw new DnsError("BadMessage", `reserved label type at ${at}`);
-    if (length + octet + 1 > nameOctetsMax)
+    if (name.length + octet + 1 > nameOctetsMax)
       throw new DnsError("BadMessage", `a name is over ${nameOctetsMax} octets`);
     if (at + 1 + octet > end) throw new DnsError("BadMessage", `a label runs past the end at ${at}`);
-    name.set(octets.subarray(at, at + 1 + octet), length);
-    length += octet + 1;
-    at += octet + 1;
+    for (const last = at + octet; at <= last; at++) name.push(octets[at]!);
     if (octet !== 0) continue;
     if (!jumped) reader.at = at;
-    return name.slice(0, length);
+    return new Uint8Array(name);
   }
 }
 
@@ -64,13 +61,14 @@ export class NameCompressor {
 
   /** Writes a name, as short as earlier ones allow. */
   write(writer: OctetWriter, name: Name): void {
+    const text = Reflect.apply(String.fromCharCode, undefined, name) as string;
     for (let at = 0; ; at += name[at]! + 1) {
       if (name[at] === 0) {
         writer.uint8(0);
         return;
       }
       // Only names of the same case share octets: a name must come out as it was put in.
-      const key = String.fromCharCode(...name.subarray(at));
+      const key = text.slice(at);
       const offset = this.#offsets.get(key);
       if (offset !== undefined) {
         writer.uint16(0xc000 | offset);
@@ -78,7 +76,7 @@ export class NameCompressor {
       }
       // A pointer has 14 bits: what stands further back cannot be pointed to.
       if (writer.length < 0x4000) this.#offsets.set(key, writer.length);
-      writer.octets(name.subarray(at, at + 1 + name[at]!));
+      for (let index = at; index <= at + name[at]!; index++) writer.uint8(name[index]!);
     }
   }
 }

@@ -27,7 +27,8 @@ export function nameFromText(text: string, origin?: Name): Name {
   if (text === ".") return rootName;
   if (text === "@" && origin !== undefined) return origin;
   if (text === "") throw new DnsError("BadName", "a name is empty; write . for the root");
-  const octets = new Uint8Array(nameOctetsMax);
+  // No more than it takes: V8 keeps arrays of up to 64 octets on its heap, which is many times cheaper.
+  const octets = new Uint8Array(Math.min(nameOctetsMax, text.length + 1 + (origin ?? rootName).length));
   let labelAt = 0;
   let at = 1;
   let absolute = false;
@@ -62,10 +63,8 @@ export function nameFromText(text: string, origin?: Name): Name {
   // `at` stands behind the length octet kept for a next label, which the tail overwrites.
   const length = at - 1;
   if (length + tail.length > nameOctetsMax) throw tooLong(text);
-  const name = new Uint8Array(length + tail.length);
-  name.set(octets.subarray(0, length));
-  name.set(tail, length);
-  return name;
+  octets.set(tail, length);
+  return length + tail.length === octets.length ? octets : octets.slice(0, length + tail.length);
 
   function closeLabel(): void {
     const length = at - labelAt - 1;
@@ -171,6 +170,7 @@ function foldOctet(octet: number): number {
 }
 
 function labelOctetToText(octet: number): string {
+  if (octet >= 0x61 && octet <= 0x7a) return String.fromCharCode(octet);
   if (octet <= 0x20 || octet >= 0x7f) return `\\${String(octet).padStart(3, "0")}`;
   const character = String.fromCharCode(octet);
   return '."\\;()@$'.includes(character) ? `\\${character}` : character;

@@ -11,6 +11,7 @@ import type { RequestPipeline } from "./dns-request.ts";
 import { readNotifySoa } from "./notify-soa.ts";
 import { PublicationLease } from "./publication-lease.ts";
 import type { Query } from "./query.ts";
+import { viewLabelText } from "./lookup.ts";
 import { RateLimit } from "./rate-limit.ts";
 import type { AnswerSettings, SharedAuthority } from "./shared-authority.ts";
 
@@ -237,7 +238,7 @@ export class Authority {
     const message = query.input.subarray(query.start, query.end);
     const { zone, soa } = readNotifySoa(message, query.answerCount > 0 ? query.answersAt - query.start : -1);
     // Peers tell of their views of a zone also before this cluster has one of its own, as while it starts.
-    const viewed = zone.replace(/^_localtargets\./, "");
+    const viewed = zone.startsWith(`${viewLabelText}.`) ? zone.slice(viewLabelText.length + 1) : zone;
     if (!this.#zones.has(zone) && !this.#zones.has(viewed)) return rcode.notAuth;
     const from = { address: client.address, port: client.port };
     const key = this.signedBy === undefined ? {} : { key: this.signedBy };

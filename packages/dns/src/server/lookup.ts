@@ -37,7 +37,8 @@ import { ZonesRead } from "./zones-read.ts";
 /** `localtargets-`, which no wildcard stands in for: these names are what a cluster says of itself. */
 const localTargets = Uint8Array.from("localtargets-", (character) => character.charCodeAt(0));
 /** The first label of the zone in which a cluster says the same for its peers to transfer. */
-const viewLabel = Uint8Array.from("_localtargets", (character) => character.charCodeAt(0));
+export const viewLabelText = "_localtargets";
+const viewLabel = Uint8Array.from(viewLabelText, (character) => character.charCodeAt(0));
 
 /**
  * Answers a question from zones: RFC 1034 §4.3.2 with RFC 4592 (wildcards), RFC 6672 (DNAME) and RFC 6604 (the rcode is

@@ -1,5 +1,8 @@
 import { setMaxListeners } from "node:events";
 
+/** Made once: taking a stack costs more than most tasks do. */
+const over = Object.freeze(new Error("it is over"));
+
 /**
  * A signal that aborts with another one, or before it by `end`. Dispose of it: unlike `AbortSignal.any` it leaves nothing
  * behind on a signal that lives as long as the process.
@@ -22,7 +25,7 @@ export class Ending implements Disposable {
   }
 
   /** Aborts now; the first reason stands. */
-  end(reason: unknown = new Error("it is over")): void {
+  end(reason: unknown = over): void {
     this.#outer.removeEventListener("abort", this.#follow);
     this.#abort.abort(reason);
   }

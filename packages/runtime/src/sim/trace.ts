@@ -1,3 +1,5 @@
+import { crc32 } from "node:zlib";
+
 /**
  * A running hash over everything that happens in a simulation. Two runs of the same seed and scenario have equal
  * hashes; if not, something outside the runtime's interfaces leaked in (a real clock, a real random number).
@@ -15,10 +17,10 @@ export class Trace {
   /** Records an event, and the octets that it carries, if any. */
   add(nowMs: number, event: string, octets?: Uint8Array): void {
     this.#events++;
-    const line = `${nowMs.toFixed(3)} ${event}`;
-    for (let i = 0; i < line.length; i++) this.#mix(line.charCodeAt(i));
-    if (octets !== undefined) for (let i = 0; i < octets.length; i++) this.#mix(octets[i] as number);
-    this.#onLine?.(line);
+    this.#mix(Math.round(nowMs * 1000));
+    this.#mix(crc32(event));
+    if (octets !== undefined) this.#mix(crc32(octets));
+    this.#onLine?.(`${nowMs.toFixed(3)} ${event}`);
   }
 
   get events(): number {
