@@ -13,8 +13,12 @@ import { peerAnswer } from "./peer-answer.ts";
 const hostsAtOnce = 64;
 /** After so many failures in a row the peer counts as silent: other hosts have failed too, unasked. */
 const failuresMax = 16;
+/** Hosts of a round whose answers may be awaited at once: enough for 10,000 in a period at half a second's distance. */
+const awaitedMax = 256;
 /** How often a silent peer is tried in a period. */
 const triesPerPeriod = 16;
+/** The part of a period over which hosts are asked: the shortest pause between two rounds is longer. */
+const spreadPart = 0.85;
 /** What is due within this time is asked together. */
 const tickMs = 20;
 
@@ -36,7 +40,7 @@ export interface HostQuestionsOptions {
   /** Where the peer is asked, the best first. */
   readonly servers: () => readonly Endpoint[];
   readonly onServer: (server: Endpoint) => void;
-  /** False ends the questions that were to be asked at once. */
+  /** False ends the questions that wait to be asked. */
   readonly isNeeded: () => boolean;
   /** A number that is higher for each question than for those asked before. */
   readonly nextOrder: () => number;
@@ -64,6 +68,9 @@ export class HostQuestions {
   #isThere = false;
   #triedAtMs = Number.NEGATIVE_INFINITY;
   #round: Round | undefined;
+  /** Hosts whose time in a round has come, in that order, with the round's key. */
+  readonly #due = new Map<string, TsigKey | undefined>();
+  #awaited = 0;
 
   constructor(options: HostQuestionsOptions) {
     this.#options = options;
@@ -102,7 +109,9 @@ export class HostQuestions {
     tasks.start("peer questions", async () => {
       const { signal } = round.ending;
       await clock.sleep(waitMs, signal).catch(() => {});
-      if (!signal.aborted) await this.#askInTurn(host, round.key);
+      if (signal.aborted) return;
+      this.#due.set(host, round.key);
+      this.#askDue();
     });
   }
 
@@ -113,15 +122,17 @@ export class HostQuestions {
   }
 
   /**
-   * Asks about these hosts over the time given, in place of the round under way. Each host has its place in it, the same in
+   * Asks about these hosts over most of a period, in place of the round under way. Each host has its place in it, the same in
    * every round, so that no two questions about one are further apart than the rounds.
+   *
+   * @param startMs when the round was due, by the clock that only rises: one that began later would lose its end to the next
    */
-  async askSpread(hosts: readonly string[], windowMs: number, key: TsigKey | undefined): Promise<void> {
-    const { clock, tasks } = this.#options;
+  async askSpread(hosts: readonly string[], startMs: number, key: TsigKey | undefined): Promise<void> {
+    const { clock, tasks, periodMs } = this.#options;
     this.stop();
     const ending = new Ending(tasks.signal);
     const { signal } = ending;
-    const round: Round = { startMs: clock.monotonicMs(), windowMs, key, ending };
+    const round: Round = { startMs, windowMs: periodMs * spreadPart, key, ending };
     this.#round = round;
     const places = hosts.map((host) => ({ host, atMs: timeOf(host, round) }));
     places.sort((a, b) => a.atMs - b.atMs);
@@ -130,10 +141,27 @@ export class HostQuestions {
       if (waitMs > 0) await clock.sleep(waitMs, signal).catch(() => {});
       if (signal.aborted) return;
       const dueMs = clock.monotonicMs() + tickMs;
-      const due: string[] = [];
-      while (next < places.length && places[next]!.atMs <= dueMs) due.push(places[next++]!.host);
+      while (next < places.length && places[next]!.atMs <= dueMs) this.#due.set(places[next++]!.host, key);
+      this.#askDue();
+    }
+  }
+
+  /**
+   * A round keeps its pace only while answers come. Questions to a busy peer pile up in its socket, each several times, and it
+   * would look silent to everybody until it has answered all those that nobody waits for any more.
+   */
+  #askDue(): void {
+    const { tasks, isNeeded } = this.#options;
+    if (!isNeeded() || tasks.signal.aborted) this.#due.clear();
+    for (const [host, key] of this.#due) {
+      if (this.#awaited >= (this.#isThere ? awaitedMax : failuresMax)) return;
+      this.#due.delete(host);
+      this.#awaited += 1;
       tasks.start("peer questions", () =>
-        forEachParallel(due, hostsAtOnce, (host) => this.#askInTurn(host, key)),
+        this.#askInTurn(host, key).finally(() => {
+          this.#awaited -= 1;
+          this.#askDue();
+        }),
       );
     }
   }

@@ -3,6 +3,7 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import { addressFamilies, type AddressFamily } from "../decide/address-family.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
 import { Ending } from "../tasks/ending.ts";
+import { oneAtATime } from "../tasks/one-at-a-time.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { Wakeup } from "../tasks/wakeup.ts";
 import { HintGate } from "./hint-gate.ts";
@@ -38,8 +39,6 @@ export interface PeerContact {
   readonly mode: "nothing" | "copy" | "questions";
 }
 
-/** The part of a period over which hosts are asked: the shortest pause between two rounds is longer. */
-const spreadPart = 0.85;
 const silentBefore = "it did not answer when it was last asked";
 const noAddress = "no address of its DNS server is known";
 
@@ -79,8 +78,7 @@ export class PeerSession {
   #isHintProved = false;
   /** Whether the peer had a view when the key was last tried on it. */
   #hadView = false;
-  #checking: Promise<ViewCheck> | undefined;
-  #checkingNext: Promise<ViewCheck> | undefined;
+  readonly #check = oneAtATime(() => this.#checkNow());
   #setHeard: () => void = () => {};
 
   constructor(runtime: Pick<Runtime, "clock" | "random" | "log">, options: PeerSessionOptions) {
@@ -110,10 +108,7 @@ export class PeerSession {
         if (family === "A") this.#setReachable(answer.kind === "answered");
         this.#record({ host, family }, answer, order);
       },
-      onRecovered: () =>
-        this.#tasks.start("peer questions", async () => {
-          await this.#askEach("now");
-        }),
+      onRecovered: () => this.#tasks.start("peer questions", () => this.#catchUp()),
     });
     this.#hints = new HintGate(clock, () => this.#tasks.start("peer check", () => this.#takeHint()));
     this.heard = new Promise((resolve) => (this.#setHeard = resolve));
@@ -222,6 +217,7 @@ export class PeerSession {
 
   async #poll(isNew: boolean): Promise<void> {
     if (this.#servers === undefined) return;
+    const startMs = this.#runtime.clock.monotonicMs();
     this.#isSilenceRecorded = false;
     const isUnknown = this.#servers.length === 0;
     if (isUnknown) this.#failAll(noAddress, this.#nextOrder());
@@ -231,9 +227,20 @@ export class PeerSession {
     const isOtherMode = this.#mode !== "questions";
     this.#mode = "questions";
     if (isOtherMode) this.#options.onCarriage?.();
+    const hosts = this.#options.views.hosts(this.zone);
     // With no host to ask for, nothing else would tell whether it is there.
-    if (!isNew && !this.#canCopy && this.#options.views.hosts(this.zone).length === 0) this.#checkBeside();
-    await Promise.all([isNew || isOtherMode ? this.#askEach("now") : undefined, this.#askEach("spread")]);
+    if (!isNew && !this.#canCopy && hosts.length === 0) this.#checkBeside();
+    if (this.#isProofDue) return;
+    await Promise.all([
+      isNew || isOtherMode ? this.#askEach() : undefined,
+      this.#questions.askSpread(hosts, startMs, this.#provingKey),
+    ]);
+  }
+
+  /** The peer answers again. One with the key was starting or overloaded, and a transfer spares it two questions a host. */
+  async #catchUp(): Promise<void> {
+    if (this.#transfer.isProved && (await this.#check()).kind !== "foreign") return;
+    await this.#askEach();
   }
 
   get #canCopy(): boolean {
@@ -250,13 +257,10 @@ export class PeerSession {
   }
 
   /** @returns whether every question was answered */
-  async #askEach(pace: "now" | "spread"): Promise<boolean> {
-    if (this.#isProofDue) return false;
-    const { views, periodMs } = this.#options;
-    const hosts = views.hosts(this.zone);
-    if (pace === "now") return this.#questions.askNow(hosts, this.#provingKey);
-    await this.#questions.askSpread(hosts, periodMs * spreadPart, this.#provingKey);
-    return true;
+  async #askEach(): Promise<boolean> {
+    return (
+      !this.#isProofDue && this.#questions.askNow(this.#options.views.hosts(this.zone), this.#provingKey)
+    );
   }
 
   get #provingKey(): TsigKey | undefined {
@@ -295,28 +299,11 @@ export class PeerSession {
     if (this.#canCopy && !this.#hadView) this.#checkBeside();
     if (check.serial === this.#seenSerial && wasReachable) return;
     // Only a whole round counts as having seen the serial.
-    if (await this.#askEach("now")) this.#seenSerial = check.serial;
+    if (await this.#askEach()) this.#seenSerial = check.serial;
   }
 
   #checkBeside(): void {
     this.#tasks.start("peer check", async () => void (await this.#check()));
-  }
-
-  /** One at a time; whoever comes while one is under way shares the next, since that one may be past the change. */
-  #check(): Promise<ViewCheck> {
-    if (this.#checking === undefined) {
-      const check = this.#checkNow().finally(() => (this.#checking = undefined));
-      return (this.#checking = check);
-    }
-    const next =
-      this.#checkingNext ??
-      this.#checking
-        .catch(() => {})
-        .then(() => {
-          this.#checkingNext = undefined;
-          return this.#check();
-        });
-    return (this.#checkingNext = next);
   }
 
   async #checkNow(): Promise<ViewCheck> {

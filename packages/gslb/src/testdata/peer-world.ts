@@ -132,7 +132,7 @@ export const peerAddress = "10.0.0.2";
 /** Opens a session that keeps views of these hosts. */
 export function openPeerWorld(
   hosts: readonly string[],
-  options: { readonly key?: TsigKey | undefined; readonly requiresProof?: boolean } = {},
+  options: { readonly key?: TsigKey | undefined; readonly requiresProof?: boolean; readonly periodMs?: number } = {},
 ): PeerWorld {
   const packets: string[] = [];
   const simulation = new Simulation({
@@ -153,7 +153,7 @@ export function openPeerWorld(
   for (const host of hosts) views.add(host, { zone: zoneName, thresholdSeconds: 0 });
   const from = "10.0.0.1";
   const session: PeerSession = new PeerSession(runtime, {
-    ...{ zone: zoneName, geoTag: "us", deadlineMs, periodMs, views },
+    ...{ zone: zoneName, geoTag: "us", deadlineMs, periodMs: options.periodMs ?? periodMs, views },
     dnsClient: new DnsClient(runtime, { from }),
     transfers: new ZoneTransferClient(runtime, { from, idleMs: deadlineMs }),
     tasks: new TaskScope(silentLogger),
