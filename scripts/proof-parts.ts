@@ -50,13 +50,14 @@ export const proofParts: readonly ProofPart[] = [
       command: [
         ...node,
         "dist/test/simulation/main.js",
+        "--record",
         "--seeds",
-        "50",
+        "250",
         "--from",
-        String(50 * (number - 1) + 1),
+        String(250 * (number - 1) + 1),
       ],
       env: {},
-      units: 50,
+      units: 250,
     }),
   },
   {

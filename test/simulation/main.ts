@@ -1,4 +1,5 @@
-import { writeFile } from "node:fs/promises";
+import { execFileSync } from "node:child_process";
+import { appendFile, writeFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
 import type { SimLogLine } from "@meridian/runtime/sim";
 import { format, resolveConfig } from "prettier";
@@ -7,8 +8,8 @@ import { runSeed } from "./run-seed.ts";
 import { violationText } from "./violation-text.ts";
 
 /**
- * `npm run sim -- --seed N [--verbose]` runs one seed; `npm run sim -- --seeds 100 [--from N]` runs a range;
- * `npm run sim -- --matrix` writes the partition matrix.
+ * `npm run sim -- --seed N [--verbose]` runs one seed; `npm run sim -- --seeds 100 [--from N] [--record]` runs a range, and
+ * adds a line about it to `bench/results/simulation.jsonl`; `npm run sim -- --matrix` writes the partition matrix.
  */
 const { values } = parseArgs({
   options: {
@@ -16,6 +17,7 @@ const { values } = parseArgs({
     seeds: { type: "string" },
     from: { type: "string", default: "1" },
     verbose: { type: "boolean", default: false },
+    record: { type: "boolean", default: false },
     matrix: { type: "boolean", default: false },
   },
 });
@@ -29,14 +31,19 @@ if (values.matrix) {
 
 const first = Number(values.seed ?? values.from);
 const count = values.seed === undefined ? Number(values.seeds ?? 100) : 1;
-let failed = 0;
+const commit = values.record
+  ? execFileSync("git", ["log", "-1", "--format=%h"], { encoding: "utf8" }).trim()
+  : undefined;
+const failed: number[] = [];
+let virtualMs = 0;
 const judged = new Map<number, number>();
 const startedMs = performance.now();
 for (let seed = first; seed < first + count; seed++) {
   const result = await runSeed(seed, values.verbose ? { onLog: printLog, onStep: printStep } : {});
   for (const [invariant, times] of result.judged) judged.set(invariant, (judged.get(invariant) ?? 0) + times);
+  virtualMs += result.virtualMs;
   if (result.violation !== undefined) {
-    failed++;
+    failed.push(seed);
     console.log(violationText(result));
   } else if (count === 1) {
     console.log(
@@ -46,13 +53,22 @@ for (let seed = first; seed < first + count; seed++) {
   if (count > 1 && (seed - first + 1) % 10 === 0) {
     const seconds = (performance.now() - startedMs) / 1000;
     const done = seed - first + 1;
-    console.log(`${done} of ${count} seeds, ${failed} failed, ${(seconds / done).toFixed(2)} s each`);
+    console.log(`${done} of ${count} seeds, ${failed.length} failed, ${(seconds / done).toFixed(2)} s each`);
   }
 }
 console.log(
   `judged: ${[...judged].map(([invariant, times]) => `invariant ${invariant} ${times} times`).join(", ")}`,
 );
-process.exitCode = failed > 0 ? 1 : 0;
+if (values.record) {
+  const line = {
+    ...{ from: first, seeds: count, failed, commit, node: process.version },
+    seconds: Math.round((performance.now() - startedMs) / 1000),
+    virtualSeconds: Math.round(virtualMs / 1000),
+    judged: Object.fromEntries(judged),
+  };
+  await appendFile("bench/results/simulation.jsonl", `${JSON.stringify(line)}\n`);
+}
+process.exitCode = failed.length > 0 ? 1 : 0;
 
 function printStep(atMs: number, text: string): void {
   console.log(`${atMs.toFixed(0).padStart(7)} ms ---- ${text}`);

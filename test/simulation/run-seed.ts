@@ -45,6 +45,8 @@ export interface RunResult {
   readonly judged: ReadonlyMap<number, number>;
 }
 
+/** The seeds up to this one, among them those of CI, draw long scenarios. */
+const longSeeds = 1_000;
 /** How often the checkers are asked while nothing changes, since bounds end by the clock. */
 const checkEveryMs = 200;
 
@@ -94,7 +96,11 @@ class SeedRun {
     const { simulation, settings } = this.fleet;
     await simulation.complete(this.fleet.start());
 
-    const scenario = drawScenario(simulation.random("timeline"), settings);
+    const scenario = drawScenario(
+      simulation.random("timeline"),
+      settings,
+      simulation.seed <= longSeeds ? "long" : "short",
+    );
     const world = new World(this.fleet, scenario.applications);
     for (const step of scenario.initial) this.#take(step);
     this.invariants = this.#checkersOf(world);
@@ -138,6 +144,8 @@ class SeedRun {
     if (isChanged || nowMs >= this.#checkedAtMs + checkEveryMs) {
       this.#checkedAtMs = nowMs;
       for (const invariant of this.invariants) invariant.check();
+    } else if (world.isWritten) {
+      for (const invariant of this.invariants) if (invariant.followsWrites === true) invariant.check();
     }
     this.#stopAtViolation();
   }

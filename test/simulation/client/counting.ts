@@ -23,10 +23,11 @@ export interface CountingOptions {
   readonly tag: Tag;
   readonly writer: number;
   readonly ledger: CountingLedger;
+  readonly isOver: () => boolean;
   readonly onWrong: (seen: string) => void;
 }
 
-/** Counts up a number in a ConfigMap, each time from what was read, and creates objects now and then. For ever. */
+/** Counts up a number in a ConfigMap, each time from what was read, and creates objects now and then. */
 export async function count(runtime: Runtime, options: CountingOptions): Promise<void> {
   const { tag } = options;
   const { address, port } = placeOf(tag).apiServer;
@@ -36,7 +37,7 @@ export async function count(runtime: Runtime, options: CountingOptions): Promise
     userAgent: "counting",
     deadlineMs: 4_000,
   });
-  for (let round = 0; ; round++) {
+  for (let round = 0; !options.isOver(); round++) {
     await runtime.clock.sleep(between(runtime.random, 200, 7_000));
     try {
       await increment(runtime, client, options);

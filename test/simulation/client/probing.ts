@@ -23,18 +23,22 @@ export interface ProbingOptions {
   /** The clusters at whose doors to knock. */
   readonly tags: readonly Tag[];
   readonly onWrong: (seen: string) => void;
+  readonly isOver: () => boolean;
   readonly onTried: () => void;
 }
 
-/** Knocks at every door of every cluster, without a key, for ever. */
-export async function probe(runtime: Runtime, { tags, onWrong, onTried }: ProbingOptions): Promise<void> {
+/** Knocks at every door of every cluster, without a key. */
+export async function probe(
+  runtime: Runtime,
+  { tags, isOver, onWrong, onTried }: ProbingOptions,
+): Promise<void> {
   const clients = new Map<string, HttpClient>();
   const socket = await runtime.network.bindUdp({
     address: clientAddress,
     port: 0,
     onDatagram: (datagram) => checkRefused(datagram, onWrong),
   });
-  while (tags.length > 0) {
+  while (tags.length > 0 && !isOver()) {
     await runtime.clock.sleep(between(runtime.random, 300, 3_000));
     const tag = pick(runtime.random, tags);
     onTried();

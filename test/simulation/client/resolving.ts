@@ -15,6 +15,8 @@ export interface Resolution {
 
 export interface ResolvingOptions {
   readonly applications: readonly Application[];
+  /** Whether nothing happens any more, so that a look now and then is enough. */
+  readonly isCalm: () => boolean;
   readonly onStart: () => void;
   readonly onResolved: (resolution: Resolution) => void;
 }
@@ -25,7 +27,7 @@ const deadlineMs = 600;
 export async function resolveForEver(runtime: Runtime, options: ResolvingOptions): Promise<void> {
   const client = new DnsClient(runtime, { from: clientAddress });
   for (;;) {
-    await runtime.clock.sleep(between(runtime.random, 500, 4_000));
+    await runtime.clock.sleep(between(runtime.random, 500, options.isCalm() ? 20_000 : 4_000));
     const application = pick(runtime.random, options.applications);
     options.onStart();
     const referral = await askParent(client, application);

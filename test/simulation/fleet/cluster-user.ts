@@ -39,7 +39,8 @@ export interface BadObject {
 /** What a tampered DNSEndpoint answers with. */
 export const tamperedTarget = "203.0.113.9";
 
-const retryMs = 100;
+const retryMsMin = 100;
+const retryMsMax = 3_200;
 const geoMap = "geo-map";
 const fleetKey = "fleet-key";
 const parentKey = "parent-key";
@@ -55,6 +56,8 @@ export class ClusterUser implements MemberUser {
   readonly #applications = new Map<string, WantedApplication>();
   readonly #bad = new Map<string, BadObject | undefined>();
   readonly #dirty = new Set<string>();
+  /** What was acknowledged last of each application, with no try since. */
+  readonly #written = new Map<string, WantedApplication>();
   /** Bad objects that the API server refused, by name. */
   readonly refused: Map<string, string> = new Map();
   #client: KubeClient | undefined;
@@ -108,6 +111,7 @@ export class ClusterUser implements MemberUser {
     });
     this.#client = client;
     for (const name of this.#applications.keys()) this.#dirty.add(`application ${name}`);
+    let retryMs = retryMsMin;
     while (this.#client === client) {
       const [next] = this.#dirty;
       if (next === undefined) {
@@ -117,10 +121,12 @@ export class ClusterUser implements MemberUser {
       this.#dirty.delete(next);
       try {
         await this.#write(client, next);
+        retryMs = retryMsMin;
       } catch (error) {
         this.#touch(next);
         runtime.log.debug("writing what is wanted failed; trying again", { what: next, error });
         await runtime.clock.sleep(retryMs);
+        retryMs = Math.min(2 * retryMs, retryMsMax);
       }
     }
   }
@@ -168,21 +174,21 @@ export class ClusterUser implements MemberUser {
 
   async #writeApplication(client: KubeClient, wanted: WantedApplication): Promise<void> {
     const { application, ready, strategy, targets } = wanted;
-    const { name, host } = application;
-    await createOrUpdate(client, types.namespace, {
-      desired: { apiVersion: "v1", kind: "Namespace", metadata: { name: namespaceName } },
-    });
-    await createOrUpdate<KubeObject>(client, types.service, {
-      desired: service(name),
-      mutate: (current) => current,
-    });
-    await createOrUpdate<KubeObject>(client, types.slice, { desired: slice(name, ready) });
-    await createOrUpdate<KubeObject>(client, types.ingress, { desired: ingress(name, host) });
-    const status = loadBalancerStatus(targets);
-    const place = { namespace: namespaceName, name };
-    await client.patch(types.ingress, place, { type: "merge", subresource: "status", body: { status } });
+    const { name } = application;
+    const before = this.#written.get(name);
+    this.#written.delete(name);
+    if (before === undefined) await writeFrame(client, application);
+    if (ready !== before?.ready)
+      await createOrUpdate<KubeObject>(client, types.slice, { desired: slice(name, ready) });
+    if (targets !== before?.targets) {
+      const status = loadBalancerStatus(targets);
+      const place = { namespace: namespaceName, name };
+      await client.patch(types.ingress, place, { type: "merge", subresource: "status", body: { status } });
+    }
     if (strategy === undefined) await deleteIfThere(client, types.gslb, name);
-    else await createOrUpdate<KubeObject>(client, types.gslb, { desired: gslb(name, strategy) });
+    else if (strategy !== before?.strategy)
+      await createOrUpdate<KubeObject>(client, types.gslb, { desired: gslb(name, strategy) });
+    this.#written.set(name, wanted);
   }
 
   async #removeBad(client: KubeClient, name: string): Promise<void> {
@@ -190,6 +196,18 @@ export class ClusterUser implements MemberUser {
     this.refused.delete(name);
     this.#bad.delete(name);
   }
+}
+
+/** What never changes of an application. */
+async function writeFrame(client: KubeClient, { name, host }: Application): Promise<void> {
+  await createOrUpdate(client, types.namespace, {
+    desired: { apiVersion: "v1", kind: "Namespace", metadata: { name: namespaceName } },
+  });
+  await createOrUpdate<KubeObject>(client, types.service, {
+    desired: service(name),
+    mutate: (current) => current,
+  });
+  await createOrUpdate<KubeObject>(client, types.ingress, { desired: ingress(name, host) });
 }
 
 async function ensureOperatorNamespace(client: KubeClient): Promise<void> {

@@ -26,8 +26,10 @@ export const balancedZones: readonly BalancedZone[] = [
   { name: "apps.example.org", parent: "example.org" },
 ];
 
+const peers = forTags((tag) => tags.filter((other) => other !== tag));
+
 export function peersOf(tag: Tag): readonly Tag[] {
-  return tags.filter((other) => other !== tag);
+  return peers[tag];
 }
 
 /** One value for each cluster. */

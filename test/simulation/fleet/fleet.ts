@@ -27,6 +27,7 @@ export interface FleetOptions {
   readonly onLog?: (line: SimLogLine) => void;
 }
 
+const aftermathMs = 5_000;
 const calm = { delayMs: { min: 1, max: 12 }, loss: 0, duplication: 0 };
 
 /** Three clusters, ours or k8gb's, the parent's DNS server and a client, all in one simulation. */
@@ -43,6 +44,7 @@ export class Fleet {
   readonly client: SimNode;
   readonly paths: Paths;
   #parentAuthority: Authority | undefined;
+  #repairedAtMs = Infinity;
 
   constructor(options: FleetOptions) {
     const { seed, plant, onWrong, onLog } = options;
@@ -95,8 +97,14 @@ export class Fleet {
     return this.clusters.get(tag)!;
   }
 
+  /** Whether the last fault is so long ago that writers and intruders have nothing left to find. */
+  get isLeftAlone(): boolean {
+    return this.simulation.nowMs > this.#repairedAtMs + aftermathMs;
+  }
+
   /** Undoes every fault. */
   repair(): void {
+    this.#repairedAtMs = this.simulation.nowMs;
     const names = [...tags, parentName, clientName];
     for (const a of names)
       for (const b of names) {

@@ -48,6 +48,7 @@ export class Paths {
 
   /** Whether a question of one of the two to the other is surely answered, may be, or surely is not. */
   between(a: string, b: string): "clear" | "unsure" | "cut" {
+    if (this.#cut.size + this.#stormy.size === 0) return "clear";
     const key = pair(a, b);
     if (this.#cut.has(key)) return "cut";
     return this.#stormy.has(key) ? "unsure" : "clear";

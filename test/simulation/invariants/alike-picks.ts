@@ -22,7 +22,7 @@ export class AlikePicks implements Invariant {
   /** Questions of clients at each site about each host. */
   readonly #siteQuestions: ReadonlyMap<string, readonly (readonly [Tag, PackedQuestions])[]>;
   /** When each answer was last looked at as clients get it. */
-  readonly #lookedAtMs = new Map<string, number>();
+  readonly #lookedAtMs = new Map<ApplicationFacts, number>();
 
   constructor(world: World, report: Report) {
     this.#world = world;
@@ -81,9 +81,8 @@ export class AlikePicks implements Invariant {
   /** Looks at an answer as clients get it, once after each change of it. */
   #checkClients(tag: Tag, facts: ApplicationFacts): void {
     const { type, weight } = facts.strategy.value ?? {};
-    const key = `${tag} ${facts.application.name}`;
-    if (this.#lookedAtMs.get(key) === facts.answer.sinceMs) return;
-    this.#lookedAtMs.set(key, facts.answer.sinceMs);
+    if (this.#lookedAtMs.get(facts) === facts.answer.sinceMs) return;
+    this.#lookedAtMs.set(facts, facts.answer.sinceMs);
     const { settings } = this.#world.fleet;
     if (type === "geoip" && settings.geoMap) this.#checkSites(tag, facts);
     if (type === "roundRobin" && weight !== undefined && settings.kinds[tag] === "meridian")

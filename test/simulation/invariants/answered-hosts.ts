@@ -33,6 +33,7 @@ export class AnsweredHosts implements Invariant {
     this.#report = report;
     void resolveForEver(world.fleet.client.runtime, {
       applications: world.applications,
+      isCalm: () => world.fleet.isLeftAlone,
       onStart: () => (this.#resolvingSinceMs = world.nowMs),
       onResolved: (resolution) => this.#checkResolution(resolution),
     });

@@ -1,4 +1,4 @@
-import { peersOf, ownerOf, tags, type Tag } from "../fleet/fleet-map.ts";
+import { forTags, peersOf, ownerOf, tags, type Tag } from "../fleet/fleet-map.ts";
 import { targetsIn } from "../observation/asking.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import type { Tracked } from "../observation/tracked.ts";
@@ -29,7 +29,8 @@ export class BelievedTargets implements Invariant {
   readonly #world: World;
   readonly #report: Report;
   #judged = 0;
-  readonly #beliefs = new Map<string, Belief>();
+  /** By target: no two clusters and no two applications share one. */
+  readonly #beliefs = forTags(() => new Map<string, Belief>());
   readonly #lives = new Map<Tag, Life>();
 
   constructor(world: World, report: Report) {
@@ -53,10 +54,9 @@ export class BelievedTargets implements Invariant {
     const { nowMs } = this.#world;
     const { localMs } = this.#world.bounds(tag);
     for (const peer of peersOf(tag)) this.#followPeer(tag, peer, facts);
-    // An operator that can write nothing, or does nothing, cannot take back what its DNS server answers.
+    // An operator that does nothing cannot take back what its DNS server answers.
     const member = this.#world.fleet.member(tag);
     const isHelpless =
-      member.isDiskBroken ||
       this.#world.fleet.clusters.get(tag)?.operatorDiedAtMs !== undefined ||
       (member.kind === "k8gb" && this.#k8gbIsBehind(tag));
     if (facts.answer.value === null || isHelpless || facts.isTamperedUnseen) return;
@@ -119,11 +119,12 @@ export class BelievedTargets implements Invariant {
   #checkPeerTarget(tag: Tag, facts: ApplicationFacts, target: string): void {
     const { nowMs } = this.#world;
     const { host } = facts.application;
-    const belief = this.#beliefs.get(keyOf(tag, facts, target));
+    const belief = this.#beliefs[tag].get(target);
     if (belief === undefined) {
       this.#report(`${tag} answers ${host} with ${target}, which ${ownerOf(target)} never published`);
       return;
     }
+    if (nowMs <= belief.noticedMs) return;
     const thresholdMs = this.#thresholdMs(tag, facts);
     const startMs = this.#world.readySince(tag) ?? nowMs;
     const wasStored = facts.lastAnswer !== null;
@@ -147,9 +148,8 @@ export class BelievedTargets implements Invariant {
       if (last === undefined) continue;
       const heardMs = lastHeard(last, reach, nowMs);
       if (heardMs === undefined) continue;
-      const key = keyOf(tag, facts, target);
-      const belief = this.#beliefs.get(key);
-      if (belief === undefined) this.#beliefs.set(key, { heardMs, noticedMs: heardMs + seenMs });
+      const belief = this.#beliefs[tag].get(target);
+      if (belief === undefined) this.#beliefs[tag].set(target, { heardMs, noticedMs: heardMs + seenMs });
       else if (heardMs > belief.heardMs) {
         belief.heardMs = heardMs;
         belief.noticedMs = heardMs + seenMs;
@@ -170,8 +170,8 @@ export class BelievedTargets implements Invariant {
     if (readySinceMs === undefined) return;
     // What was stored by a wall clock that then jumped, and was not stored again, tells nothing after a start.
     const isClockLost = clockMovedAtMs >= crashedAtMs - this.#world.bounds(tag).seenMs;
-    for (const [key, belief] of this.#beliefs) {
-      if (!key.startsWith(`${tag} `) || (belief.noticedMs <= crashedAtMs && !isClockLost)) continue;
+    for (const belief of this.#beliefs[tag].values()) {
+      if (belief.noticedMs <= crashedAtMs && !isClockLost) continue;
       belief.noticedMs = Math.max(belief.noticedMs, readySinceMs + this.#askedMs(tag));
     }
   }
@@ -200,10 +200,6 @@ function lastHeard(last: number, reach: Tracked<Reach>, nowMs: number): number |
   const endMs = reach.value === "not" ? reach.sinceMs : nowMs;
   const startMs = reach.value === "not" ? reach.beforeSinceMs : reach.sinceMs;
   return last < startMs ? undefined : Math.min(last, endMs);
-}
-
-function keyOf(tag: Tag, facts: ApplicationFacts, target: string): string {
-  return `${tag} ${facts.application.name} ${target}`;
 }
 
 function timeOf(ms: number | undefined): string {

@@ -8,6 +8,7 @@ import type { Invariant, Report } from "./invariant.ts";
  */
 export class ClosedDoors implements Invariant {
   readonly number = 8;
+  readonly followsWrites = true;
   readonly #world: World;
   readonly #report: Report;
   #judged = 0;
@@ -17,6 +18,7 @@ export class ClosedDoors implements Invariant {
     this.#report = report;
     void probe(world.fleet.client.runtime, {
       tags: world.fleet.ours,
+      isOver: () => world.fleet.isLeftAlone,
       onWrong: report,
       onTried: () => this.#judged++,
     });

@@ -5,6 +5,7 @@ import type { Invariant, Report } from "./invariant.ts";
 
 /** How often views are read where nothing has changed. */
 const readEveryMs = 1_000;
+const readAloneEveryMs = 5_000;
 /** What a hint, a serial check and the questions after it may take, NOTIFYs being taken once a second. */
 const hintedMs = 2_500;
 
@@ -32,7 +33,7 @@ export class FreshViews implements Invariant {
     const { nowMs } = this.#world;
     for (const tag of tags)
       for (const facts of this.#world.facts(tag).applications) this.#checkOwn(tag, facts);
-    if (nowMs < this.#readAtMs + readEveryMs) return;
+    if (nowMs < this.#readAtMs + (this.#world.fleet.isLeftAlone ? readAloneEveryMs : readEveryMs)) return;
     this.#readAtMs = nowMs;
     for (const tag of this.#world.fleet.ours)
       for (const facts of this.#world.facts(tag).applications) this.#checkViews(tag, facts);

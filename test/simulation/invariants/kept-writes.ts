@@ -14,6 +14,7 @@ const counterKey = storeKey(types.configMap, counterName);
  */
 export class KeptWrites implements Invariant {
   readonly number = 6;
+  readonly followsWrites = true;
   readonly #world: World;
   readonly #report: Report;
   #judged = 0;
@@ -26,7 +27,13 @@ export class KeptWrites implements Invariant {
       const ledger: CountingLedger = { acknowledged: 0, sent: 0, versions: [], created: [] };
       this.#ledgers.set(tag, ledger);
       for (let writer = 0; writer < writersPerCluster; writer++)
-        void count(world.fleet.client.runtime, { tag, writer, ledger, onWrong: report });
+        void count(world.fleet.client.runtime, {
+          tag,
+          writer,
+          ledger,
+          isOver: () => world.fleet.isLeftAlone,
+          onWrong: report,
+        });
     }
   }
 

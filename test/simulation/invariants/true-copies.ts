@@ -11,6 +11,7 @@ import type { Invariant, Report } from "./invariant.ts";
  */
 export class TrueCopies implements Invariant {
   readonly number = 5;
+  readonly followsWrites = true;
   readonly #world: World;
   readonly #report: Report;
   #judged = 0;
@@ -35,7 +36,7 @@ export class TrueCopies implements Invariant {
   }
 
   finish(): void {
-    // The clients go on writing to the end; what is on its way at that moment is no fault.
+    // What is on its way at that moment is no fault.
     for (const copy of this.#copies()) copy.checkCaughtUp(this.#world.nowMs - 2_000);
   }
 

@@ -41,7 +41,7 @@ export class K8gbObjects implements MemberUser {
     return this.#applications;
   }
 
-  /** Another number after each change of a DNSEndpoint. */
+  /** Another number after each change of a DNSEndpoint, but for its order. */
   get version(): number {
     return this.#version;
   }
@@ -78,7 +78,7 @@ export class K8gbObjects implements MemberUser {
   write(name: string, entries: readonly K8gbEndpoint[]): boolean {
     const isOther = contentOf(entries) !== contentOf(this.#endpoints.get(name) ?? []);
     this.#endpoints.set(name, entries);
-    this.#version++;
+    if (isOther) this.#version++;
     return isOther;
   }
 

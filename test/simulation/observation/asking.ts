@@ -85,7 +85,7 @@ export function askWhole(
 }
 
 export function targetsIn(answer: DirectAnswer): readonly string[] {
-  return [...answer.A, ...answer.AAAA].toSorted();
+  return answer.A.concat(answer.AAAA).sort();
 }
 
 /** RFC 7871 §6: family, source prefix length, scope, address. */

@@ -107,11 +107,12 @@ export class ClusterFacts {
     this.#seeTampered();
     let isReadOtherwise = false;
     for (const name of applications) {
-      isChanged = this.#readTruth(this.about(name), nowMs) || isChanged;
+      const facts = this.about(name);
+      isChanged = this.#readTruth(facts, nowMs) || isChanged;
       // A Gslb with weights has its answers read otherwise, also where they stay.
-      isReadOtherwise = true;
+      isReadOtherwise ||= facts.strategy.sinceMs === nowMs;
     }
-    return this.#readAnswers(nowMs, isReadOtherwise) || isChanged || keys.length > 0;
+    return this.#readAnswers(nowMs, isReadOtherwise) || isChanged;
   }
 
   #seeTampered(): void {
@@ -130,7 +131,7 @@ export class ClusterFacts {
     const addresses = this.sight.addresses(name);
     const healthy = this.sight.healthy(name);
     const own = healthy ? addresses : [];
-    facts.addresses.set(addresses, nowMs);
+    const hasOtherAddresses = facts.addresses.set(addresses, nowMs);
     facts.addressHistory.set(addresses, nowMs);
     const isOtherHealth = facts.healthy.set(healthy, nowMs);
     const hasOtherOwn = facts.own.set(own, nowMs);
@@ -142,7 +143,7 @@ export class ClusterFacts {
         untilMs: Infinity,
       });
     }
-    return isOtherHealth || hasOtherOwn || hasOtherStrategy;
+    return hasOtherAddresses || isOtherHealth || hasOtherOwn || hasOtherStrategy;
   }
 
   #readAnswers(nowMs: number, isReadOtherwise: boolean): boolean {

@@ -25,8 +25,11 @@ interface Remembered {
  */
 export class Expectations {
   readonly #world: World;
-  readonly #remembered = new Map<string, Remembered>();
-  readonly #cached = new Map<string, { readonly atMs: number; readonly value: Expectation | undefined }>();
+  readonly #remembered = new Map<ApplicationFacts, Remembered>();
+  readonly #cached = new Map<
+    ApplicationFacts,
+    { readonly atMs: number; readonly value: Expectation | undefined }
+  >();
 
   constructor(world: World) {
     this.#world = world;
@@ -35,12 +38,11 @@ export class Expectations {
   /** `undefined` while nothing can be demanded: the cluster is starting, the Gslb was just changed, or there is none. */
   of(tag: Tag, facts: ApplicationFacts): Expectation | undefined {
     const { nowMs } = this.#world;
-    const key = `${tag} ${facts.application.name}`;
-    const cached = this.#cached.get(key);
+    const cached = this.#cached.get(facts);
     if (cached?.atMs === nowMs) return cached.value;
     const value = this.#now(tag, facts) ?? this.#stillKnown(tag, facts);
-    if (value?.isWhole === true) this.#remembered.set(key, { atMs: nowMs, expectation: value });
-    this.#cached.set(key, { atMs: nowMs, value });
+    if (value?.isWhole === true) this.#remembered.set(facts, { atMs: nowMs, expectation: value });
+    this.#cached.set(facts, { atMs: nowMs, value });
     return value;
   }
 
@@ -101,7 +103,7 @@ export class Expectations {
 
   /** The last whole expectation, where nothing that it was made of has changed since. */
   #stillKnown(tag: Tag, facts: ApplicationFacts): Expectation | undefined {
-    const known = this.#remembered.get(`${tag} ${facts.application.name}`);
+    const known = this.#remembered.get(facts);
     if (known === undefined || facts.answer.value === null) return undefined;
     const { nowMs } = this.#world;
     const isOwnChanged = Math.max(facts.own.sinceMs, facts.strategy.sinceMs, facts.tamperedMs) >= known.atMs;

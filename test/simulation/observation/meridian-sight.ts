@@ -27,6 +27,8 @@ export class MeridianSight implements Sight {
   #version = "";
   readonly #byKey = new Map<string, string>();
   readonly #byEndpointKey = new Map<string, string>();
+  /** Applications whose DNSEndpoint somebody else wrote last. */
+  readonly #tampered = new Set<string>();
 
   constructor(
     cluster: FleetCluster,
@@ -43,12 +45,11 @@ export class MeridianSight implements Sight {
 
   takeChanges(): SightChanges {
     const keys = this.#cluster.truth.takeChanged();
-    if (keys.length === 0) return { keys, applications: [], tampered: [] };
-    const tampered = keys.filter((key) => this.#byEndpointKey.has(key) && this.#isTampered(key));
+    if (keys.length === 0 && this.#tampered.size === 0) return { keys, applications: [], tampered: [] };
     return {
       keys,
       applications: new Set(keys.flatMap((key) => this.#byKey.get(key) ?? [])),
-      tampered: tampered.map((key) => this.#byEndpointKey.get(key)!),
+      tampered: this.#takeTampered(keys),
     };
   }
 
@@ -90,6 +91,20 @@ export class MeridianSight implements Sight {
 
   ask(questions: PackedQuestions): DirectAnswer {
     return askDirectly(answerOf(this.#cluster.cluster!.authority), questions);
+  }
+
+  /** Gslbs are answered from their plans: what is stored counts only at the next start, and once the Gslb is gone. */
+  #takeTampered(keys: readonly string[]): readonly string[] {
+    for (const key of keys) {
+      const name = this.#byEndpointKey.get(key);
+      if (name === undefined) continue;
+      if (this.#isTampered(key)) this.#tampered.add(name);
+      else this.#tampered.delete(name);
+    }
+    const names = [...this.#tampered];
+    const orphans = names.filter((name) => this.strategy(name) === null);
+    for (const name of orphans) this.#tampered.delete(name);
+    return this.#cluster.worksSinceMs === undefined ? names : orphans;
   }
 
   /** The operator itself never takes a DNSEndpoint away, nor writes what `ClusterUser.tamper` does. */

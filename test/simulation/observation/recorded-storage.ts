@@ -89,5 +89,5 @@ async function compareAt(
 }
 
 function sameOctets(a: Uint8Array, b: Uint8Array | undefined): boolean {
-  return b !== undefined && a.length === b.length && a.every((octet, index) => octet === b[index]);
+  return b !== undefined && Buffer.compare(a, b) === 0;
 }

@@ -1,5 +1,7 @@
 import type { KubeObject } from "@meridian/kube";
 
+const decoder = new TextDecoder();
+
 /** One write as the store acknowledged it; no value for a deletion. */
 export interface TruthEvent {
   readonly key: string;
@@ -39,6 +41,7 @@ export class TruthLog {
 
   /** The keys that were written since the last call. */
   takeChanged(): readonly string[] {
+    if (this.#changed.size === 0) return [];
     const keys = [...this.#changed];
     this.#changed.clear();
     return keys;
@@ -93,7 +96,7 @@ export class TruthLog {
     if (event.value === undefined) return undefined;
     const known = this.#decoded.get(event.value);
     if (known !== undefined) return known as T;
-    const object = JSON.parse(new TextDecoder().decode(event.value)) as T;
+    const object = JSON.parse(decoder.decode(event.value)) as T;
     this.#decoded.set(event.value, object);
     return object;
   }

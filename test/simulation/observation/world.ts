@@ -1,7 +1,7 @@
 import type { KubeObject } from "@meridian/kube";
 import { collectionKey, types, type Application } from "../fleet/application.ts";
 import type { Fleet } from "../fleet/fleet.ts";
-import { dnsAddressesOf, parentName, peersOf, tags, type Tag } from "../fleet/fleet-map.ts";
+import { dnsAddressesOf, forTags, parentName, peersOf, tags, type Tag } from "../fleet/fleet-map.ts";
 import { k8gbBounds } from "../k8gb/k8gb-bounds.ts";
 import { K8gbExpectations } from "../k8gb/k8gb-expectation.ts";
 import { k8gbNameServer } from "../k8gb/k8gb-names.ts";
@@ -39,8 +39,8 @@ export class World {
   readonly #bounds: Bounds;
   readonly #keyedBounds: Bounds;
   readonly #k8gbBounds: Bounds;
-  readonly #found = new Set<string>();
-  readonly #reach = new Map<string, Tracked<Reach>>();
+  readonly #found = forTags(() => new Set<Tag>());
+  readonly #reach = forTags(() => forTags(() => new Tracked<Reach>("not", 0)));
 
   constructor(fleet: Fleet, applications: readonly Application[]) {
     this.fleet = fleet;
@@ -54,8 +54,6 @@ export class World {
     this.#keyedBounds = { localMs, seenMs: this.#bounds.seenMs + settings.deadlineMs };
     this.#k8gbBounds = k8gbBounds(settings, applications.length);
     this.clusters = new Map(tags.map((tag) => [tag, this.#observed(tag)]));
-    for (const tag of tags)
-      for (const peer of peersOf(tag)) this.#reach.set(`${tag} ${peer}`, new Tracked<Reach>("not", 0));
   }
 
   get nowMs(): number {
@@ -107,12 +105,17 @@ export class World {
   }
 
   reach(tag: Tag, peer: Tag): Tracked<Reach> {
-    return this.#reach.get(`${tag} ${peer}`)!;
+    return this.#reach[tag][peer];
   }
 
   /** Since when a cluster's operator answers; `undefined` while it does not, or can write nothing. */
   readySince(tag: Tag): number | undefined {
     return this.fleet.member(tag).worksSinceMs;
+  }
+
+  /** Whether a store acknowledged something in the last step. */
+  get isWritten(): boolean {
+    return tags.some((tag) => this.facts(tag).changedKeys.length > 0);
   }
 
   /** Brings everything up to date. @returns whether anything changed */
@@ -175,9 +178,9 @@ export class World {
 
   /** Whether a cluster knows a peer's server for every zone, by its ZoneDelegations; it never forgets one. */
   #isFound(tag: Tag, peer: Tag): boolean {
-    const pair = `${tag} ${peer}`;
-    if (!this.#found.has(pair) && this.#looksFound(tag, peer)) this.#found.add(pair);
-    return this.#found.has(pair);
+    const found = this.#found[tag];
+    if (!found.has(peer) && this.#looksFound(tag, peer)) found.add(peer);
+    return found.has(peer);
   }
 
   #looksFound(tag: Tag, peer: Tag): boolean {

@@ -29,6 +29,10 @@ export interface Scenario {
 /** How long the fleet is left alone before anything happens. */
 const settlingMs = 12_000;
 
+/** For how long faults begin. Many short scenarios try more fleets and mixtures in an hour than a few long ones. */
+const troubleMs = { long: { min: 60_000, max: 120_000 }, short: { min: 10_000, max: 40_000 } };
+export type ScenarioLength = keyof typeof troubleMs;
+
 const kinds = [
   "flip",
   "edit",
@@ -51,9 +55,9 @@ const kinds = [
 type Kind = (typeof kinds)[number];
 
 /** Draws a scenario. Each one has its own mixture of kinds: few at a time show more than all at once. */
-export function drawScenario(random: Random, settings: FleetSettings): Scenario {
+export function drawScenario(random: Random, settings: FleetSettings, length: ScenarioLength): Scenario {
   const applications = drawApplications(random, settings);
-  return new ScenarioDraw(random, { settings, applications }).draw();
+  return new ScenarioDraw(random, { settings, applications }).draw(length);
 }
 
 interface Wanted {
@@ -96,7 +100,7 @@ class ScenarioDraw {
     return kind !== "address" || tags.some((tag) => this.#settings.secondAddress[tag]);
   }
 
-  draw(): Scenario {
+  draw(length: ScenarioLength): Scenario {
     const initial = this.#applications.flatMap((application) => {
       const strategy = drawStrategy(this.#random);
       return tags.map((tag) => {
@@ -109,13 +113,15 @@ class ScenarioDraw {
         return this.#apply(0, tag, application);
       });
     });
-    const endMs = settlingMs + between(this.#random, 60_000, 120_000);
+    const endMs = settlingMs + between(this.#random, troubleMs[length].min, troubleMs[length].max);
     const pauseMsMax = pick(this.#random, [1_500, 3_000, 6_000]);
     for (let atMs = settlingMs; atMs < endMs; atMs += between(this.#random, 100, pauseMsMax)) {
       this.#add(pick(this.#random, this.#enabled), atMs);
     }
     const steps = this.#steps.toSorted((a, b) => a.atMs - b.atMs);
-    return { applications: this.#applications, initial, steps, repairMs: endMs + 1_000 };
+    // In a short one no fault would else last longer than a threshold.
+    const repairMs = 1_000 + (length === "short" ? steps.at(-1)!.atMs : endMs);
+    return { applications: this.#applications, initial, steps, repairMs };
   }
 
   #add(kind: Kind, atMs: number): void {
