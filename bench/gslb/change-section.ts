@@ -61,11 +61,14 @@ export async function measureChanges(
   }
   await Promise.all(open);
   const after = await fleet.counts();
-  const each = (key: keyof ClusterCounts): number =>
-    after.reduce((sum, counts, at) => sum + counts[key] - before[at]![key], 0) / changes / after.length;
+  // Writes follow the answers; the CPU of the wait for them is no change's.
+  await fleet.settled();
+  const written = await fleet.counts();
+  const each = (key: keyof ClusterCounts, then = after): number =>
+    then.reduce((sum, counts, at) => sum + counts[key] - before[at]![key], 0) / changes / then.length;
   const { p50, p99 } = summary(all);
   return {
     ...{ p50, p99, ownP50: summary(own).p50 },
-    ...{ cpuMs: each("cpuMs"), apiWrites: each("apiWrites"), reconciles: each("reconciles") },
+    ...{ cpuMs: each("cpuMs"), apiWrites: each("apiWrites", written), reconciles: each("reconciles") },
   };
 }
