@@ -15,6 +15,8 @@ const hostsAtOnce = 64;
 const failuresMax = 16;
 /** Hosts of a round whose answers may be awaited at once: enough for 10,000 in a period at half a second's distance. */
 const awaitedMax = 256;
+/** After this part of its deadline an answer is late. */
+const latePart = 0.25;
 /** How often a silent peer is tried in a period. */
 const triesPerPeriod = 16;
 /** The part of a period over which hosts are asked: the shortest pause between two rounds is longer. */
@@ -70,7 +72,8 @@ export class HostQuestions {
   #round: Round | undefined;
   /** Hosts whose time in a round has come, in that order, with the round's key. */
   readonly #due = new Map<string, TsigKey | undefined>();
-  #awaited = 0;
+  /** When each host of a round was asked whose answers are awaited, the oldest first. */
+  readonly #awaitedSinceMs: number[] = [];
 
   constructor(options: HostQuestionsOptions) {
     this.#options = options;
@@ -151,19 +154,28 @@ export class HostQuestions {
    * would look silent to everybody until it has answered all those that nobody waits for any more.
    */
   #askDue(): void {
-    const { tasks, isNeeded } = this.#options;
+    const { clock, tasks, isNeeded } = this.#options;
     if (!isNeeded() || tasks.signal.aborted) this.#due.clear();
     for (const [host, key] of this.#due) {
-      if (this.#awaited >= (this.#isThere ? awaitedMax : failuresMax)) return;
+      const nowMs = clock.monotonicMs();
+      if (this.#isCongested(nowMs)) return;
       this.#due.delete(host);
-      this.#awaited += 1;
+      this.#awaitedSinceMs.push(nowMs);
       tasks.start("peer questions", () =>
         this.#askInTurn(host, key).finally(() => {
-          this.#awaited -= 1;
+          this.#awaitedSinceMs.splice(this.#awaitedSinceMs.indexOf(nowMs), 1);
           this.#askDue();
         }),
       );
     }
+  }
+
+  /** As many as it takes to find a peer silent may always be awaited; more only while it is there and those are not late. */
+  #isCongested(nowMs: number): boolean {
+    const sinceMs = this.#awaitedSinceMs[failuresMax - 1];
+    if (sinceMs === undefined) return false;
+    const isLate = nowMs - sinceMs > this.#options.deadlineMs * latePart;
+    return !this.#isThere || isLate || this.#awaitedSinceMs.length >= awaitedMax;
   }
 
   async #askInTurn(host: string, key: TsigKey | undefined): Promise<void> {

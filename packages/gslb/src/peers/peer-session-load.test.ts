@@ -24,6 +24,22 @@ test("a peer whose answers do not come is sent as little for 10,000 hosts as for
   assert.ok(few > 0 && many < 1.5 * few, `${few} and ${many} packets`);
 });
 
+test("a round pauses when answers stop coming in its middle, and catches up when they come again", async () => {
+  const hosts = hostNames(1_000);
+  const world = openPeerWorld(hosts);
+  const peer = await startPeer(world, {});
+  world.session.setServers([peerServer]);
+  await world.pass(2_000);
+  peer.publish(new Map(hosts.map((host) => [host, ["192.0.2.1"]])));
+  world.simulation.partition("us", "eu", "one");
+  world.packets.length = 0;
+  await world.pass(1.5 * deadlineMs);
+  assert.ok(world.packets.length < 600, `${world.packets.length} packets`);
+  world.simulation.heal();
+  await world.pass(periodMs);
+  assert.ok(hosts.every((host) => world.seen(host) === "fresh 192.0.2.1"));
+});
+
 test("a peer with the key that has started, and whose NOTIFY was lost, is copied and not asked for each host", async () => {
   const hosts = hostNames(2_000);
   const world = openPeerWorld(hosts, { key: fleetKey() });
