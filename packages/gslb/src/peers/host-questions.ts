@@ -13,7 +13,7 @@ import { peerAnswer } from "./peer-answer.ts";
 const hostsAtOnce = 64;
 /** After so many failures in a row the peer counts as silent: other hosts have failed too, unasked. */
 const failuresMax = 16;
-/** Hosts of a round whose answers may be awaited at once: enough for 10,000 in a period at half a second's distance. */
+/** Hosts of a round whose answers may be awaited at once: enough for 10,000 in 30 s at half a second's distance. */
 const awaitedMax = 256;
 /** After this part of its deadline an answer is late. */
 const latePart = 0.25;
@@ -66,12 +66,14 @@ export interface OrderedAnswer {
 export class HostQuestions {
   readonly #options: HostQuestionsOptions;
   #failuresInARow = 0;
-  /** Whether the last question was answered. */
+  /** Of the questions that were answered, the one asked last. */
+  #newestAnswered = { order: 0, askedAtMs: Number.NEGATIVE_INFINITY };
+  /** Whether the last question that tells was answered. */
   #isThere = false;
   #triedAtMs = Number.NEGATIVE_INFINITY;
   #round: Round | undefined;
-  /** Hosts whose time in a round has come, in that order, with the round's key. */
-  readonly #due = new Map<string, TsigKey | undefined>();
+  /** Hosts whose time in a round has come, in that order. */
+  readonly #due = new Set<string>();
   /** When each host of a round was asked whose answers are awaited, the oldest first. */
   readonly #awaitedSinceMs: number[] = [];
 
@@ -90,10 +92,11 @@ export class HostQuestions {
       else if (failuresInARow >= failuresMax) {
         isWhole = false;
         this.#giveUp(host, order);
-      } else if (await this.#ask(host, key)) failuresInARow = 0;
-      else {
-        failuresInARow += 1;
-        isWhole = false;
+      } else {
+        const asked = this.#ask(host, key);
+        const counted = asked.isThere.then((isThere) => (failuresInARow = isThere ? 0 : failuresInARow + 1));
+        const [isAnswered] = await Promise.all([asked.isWhole, counted]);
+        isWhole &&= isAnswered;
       }
     };
     // One that does not answer may be starting or overloaded, and all its peers ask it at the same moment: a few go ahead.
@@ -113,7 +116,7 @@ export class HostQuestions {
       const { signal } = round.ending;
       await clock.sleep(waitMs, signal).catch(() => {});
       if (signal.aborted) return;
-      this.#due.set(host, round.key);
+      this.#due.add(host);
       this.#askDue();
     });
   }
@@ -122,6 +125,7 @@ export class HostQuestions {
   stop(): void {
     this.#round?.ending.end();
     this.#round = undefined;
+    this.#due.clear();
   }
 
   /**
@@ -132,7 +136,7 @@ export class HostQuestions {
    */
   async askSpread(hosts: readonly string[], startMs: number, key: TsigKey | undefined): Promise<void> {
     const { clock, tasks, periodMs } = this.#options;
-    this.stop();
+    this.#round?.ending.end();
     const ending = new Ending(tasks.signal);
     const { signal } = ending;
     const round: Round = { startMs, windowMs: periodMs * spreadPart, key, ending };
@@ -144,7 +148,7 @@ export class HostQuestions {
       if (waitMs > 0) await clock.sleep(waitMs, signal).catch(() => {});
       if (signal.aborted) return;
       const dueMs = clock.monotonicMs() + tickMs;
-      while (next < places.length && places[next]!.atMs <= dueMs) this.#due.set(places[next++]!.host, key);
+      while (next < places.length && places[next]!.atMs <= dueMs) this.#due.add(places[next++]!.host);
       this.#askDue();
     }
   }
@@ -156,13 +160,13 @@ export class HostQuestions {
   #askDue(): void {
     const { clock, tasks, isNeeded } = this.#options;
     if (!isNeeded() || tasks.signal.aborted) this.#due.clear();
-    for (const [host, key] of this.#due) {
+    for (const host of this.#due) {
       const nowMs = clock.monotonicMs();
       if (this.#isCongested(nowMs)) return;
       this.#due.delete(host);
       this.#awaitedSinceMs.push(nowMs);
       tasks.start("peer questions", () =>
-        this.#askInTurn(host, key).finally(() => {
+        this.#askInTurn(host, this.#round?.key).finally(() => {
           this.#awaitedSinceMs.splice(this.#awaitedSinceMs.indexOf(nowMs), 1);
           this.#askDue();
         }),
@@ -170,32 +174,34 @@ export class HostQuestions {
     }
   }
 
-  /** As many as it takes to find a peer silent may always be awaited; more only while it is there and those are not late. */
+  /** As many as it takes to find a peer silent may always be awaited; more only while it is there and its answers are not late. */
   #isCongested(nowMs: number): boolean {
     const sinceMs = this.#awaitedSinceMs[failuresMax - 1];
     if (sinceMs === undefined) return false;
-    const isLate = nowMs - sinceMs > this.#options.deadlineMs * latePart;
+    const isLate =
+      nowMs - Math.max(sinceMs, this.#newestAnswered.askedAtMs) > this.#options.deadlineMs * latePart;
     return !this.#isThere || isLate || this.#awaitedSinceMs.length >= awaitedMax;
   }
 
   async #askInTurn(host: string, key: TsigKey | undefined): Promise<void> {
-    const { clock, periodMs, nextOrder, onRecovered } = this.#options;
+    const { clock, tasks, periodMs, nextOrder, onRecovered } = this.#options;
     const isSilent = this.#failuresInARow >= failuresMax;
     if (isSilent && clock.monotonicMs() < this.#triedAtMs + periodMs / triesPerPeriod)
       return this.#giveUp(host, nextOrder());
-    const isAnswered = await this.#ask(host, key);
-    if (isAnswered && isSilent) onRecovered();
+    const { isThere, isWhole } = this.#ask(host, key);
+    tasks.start("peer questions", async () => void (await isWhole));
+    if ((await isThere) && isSilent) onRecovered();
   }
 
-  /** @returns whether the peer answered */
-  async #ask(host: string, key: TsigKey | undefined): Promise<boolean> {
+  /** @returns whether the peer is there, by A alone, since some never answer AAAA; and whether both were answered */
+  #ask(host: string, key: TsigKey | undefined): Record<"isThere" | "isWhole", Promise<boolean>> {
     const { dnsClient, deadlineMs, clock, tasks, servers, onServer, nextOrder, onAnswer } = this.#options;
     const order = nextOrder();
     const asked = servers();
-    this.#triedAtMs = clock.monotonicMs();
+    const askedAtMs = (this.#triedAtMs = clock.monotonicMs());
     // A peer that was there is not gone because a few packets were lost.
     const wasThere = this.#isThere;
-    const outcomes = addressFamilies.map(async (family) => {
+    const askFor = async (family: AddressFamily): Promise<boolean> => {
       const query = (): Promise<Verdict> =>
         dnsClient.query({
           ...{ name: localTargetsName(host), type: family, servers: asked, deadlineMs },
@@ -208,8 +214,18 @@ export class HostQuestions {
       const answer = peerAnswer(verdict, family);
       onAnswer(host, family, { answer, order, key });
       return answer.kind === "answered" || (family === "AAAA" && verdict.state === "refused");
-    });
-    const isAnswered = (await Promise.all(outcomes)).every((answered) => answered);
+    };
+    const [a, aaaa] = [askFor("A"), askFor("AAAA")];
+    return {
+      isThere: a.then((isAnswered) => this.#count(isAnswered, { order, askedAtMs })),
+      isWhole: Promise.all([a, aaaa]).then((both) => both.every(Boolean)),
+    };
+  }
+
+  /** @returns whether the peer is there: it is where it has answered a later question, whatever became of this one */
+  #count(isAnswered: boolean, question: { order: number; askedAtMs: number }): boolean {
+    if (question.order < this.#newestAnswered.order) return true;
+    if (isAnswered) this.#newestAnswered = question;
     this.#isThere = isAnswered;
     this.#failuresInARow = isAnswered ? 0 : this.#failuresInARow + 1;
     return isAnswered;

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { parseMessage, serveDns } from "@meridian/dns";
 import {
+  PeerReplica,
   deadlineMs,
   fleetKey,
   hostNames,
@@ -39,6 +41,37 @@ test("a round pauses when answers stop coming in its middle, and catches up when
   await world.pass(periodMs);
   assert.ok(hosts.every((host) => world.seen(host) === "fresh 192.0.2.1"));
 });
+
+const drops: Record<string, (question: { name: string; type: string }) => boolean> = {
+  "a tenth of all names": ({ name }) => name.includes("7."),
+  "every question for AAAA": ({ type }) => type === "AAAA",
+};
+for (const [what, isDropped] of Object.entries(drops))
+  test(`a peer that drops ${what} keeps the views that it answers`, async () => {
+    const hosts = hostNames(1_500);
+    const world = openPeerWorld(hosts);
+    const peer = new PeerReplica(world.simulation.node({ name: "us", addresses: [peerServer.address] }), {});
+    peer.publish(new Map(hosts.map((host) => [host, ["192.0.2.1"]])));
+    const { authority, node } = peer;
+    const answer: typeof authority.answer = (...datagram) => {
+      const [input, offset, length] = datagram;
+      return parseMessage(input.slice(offset, offset + length)).questions.some(isDropped)
+        ? 0
+        : authority.answer(...datagram);
+    };
+    await world.simulation.complete(serveDns(node.runtime, { authority, listen: [peerServer], answer }));
+    world.session.setServers([peerServer]);
+    const answered = hosts.filter((name) => !isDropped({ name, type: "A" }));
+    for (let ms = 0; ms < periodMs; ms += 1_000) {
+      await world.pass(1_000);
+      assert.equal(
+        answered.filter((host) => world.seen(host).startsWith("unreachable")).length,
+        0,
+        `at ${ms} ms`,
+      );
+    }
+    assert.ok(answered.every((host) => world.seen(host) === "fresh 192.0.2.1"));
+  });
 
 test("a peer with the key that has started, and whose NOTIFY was lost, is copied and not asked for each host", async () => {
   const hosts = hostNames(2_000);
