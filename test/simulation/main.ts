@@ -31,9 +31,7 @@ if (values.matrix) {
 
 const first = Number(values.seed ?? values.from);
 const count = values.seed === undefined ? Number(values.seeds ?? 100) : 1;
-const commit = values.record
-  ? execFileSync("git", ["log", "-1", "--format=%h"], { encoding: "utf8" }).trim()
-  : undefined;
+const commit = values.record ? commitOfSources() : undefined;
 const failed: number[] = [];
 let virtualMs = 0;
 const judged = new Map<number, number>();
@@ -69,6 +67,15 @@ if (values.record) {
   await appendFile("bench/results/simulation.jsonl", `${JSON.stringify(line)}\n`);
 }
 process.exitCode = failed.length > 0 ? 1 : 0;
+
+/** Results that are not committed yet make no other program. */
+function commitOfSources(): string {
+  const git = (...args: string[]): string => execFileSync("git", args, { encoding: "utf8" }).trim();
+  return (
+    git("log", "-1", "--format=%h") +
+    (git("status", "--porcelain", "packages", "test") === "" ? "" : "-dirty")
+  );
+}
 
 function printStep(atMs: number, text: string): void {
   console.log(`${atMs.toFixed(0).padStart(7)} ms ---- ${text}`);

@@ -116,6 +116,8 @@ export class FleetCluster implements Member {
     try {
       await this.#assemble(life);
     } catch (error) {
+      // Nothing starts on a disk that breaks meanwhile; it is started again with the next one.
+      if (this.#isDiskBroken) return;
       const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
       this.#options.onWrong(6, `${tag} does not start again: ${text}`);
       return;

@@ -65,8 +65,8 @@ export class BelievedTargets implements Invariant {
     for (const target of targetsIn(facts.answer.value)) {
       this.#judged++;
       const owner = ownerOf(target);
-      if (owner === undefined) {
-        this.#report(`${tag} answers ${host} with ${target}, which no cluster ever published`);
+      if (owner === undefined || !facts.application.targets[owner].includes(target)) {
+        this.#report(`${tag} answers ${host} with ${target}, which no cluster ever published for it`);
       } else if (owner === tag) {
         this.#checkOwnTarget(tag, facts, target);
       } else this.#checkPeerTarget(tag, facts, target);
@@ -140,7 +140,7 @@ export class BelievedTargets implements Invariant {
   /** Notes until when each of a peer's targets was published and could be heard. */
   #followPeer(tag: Tag, peer: Tag, facts: ApplicationFacts): void {
     const { nowMs } = this.#world;
-    const { seenMs } = this.#world.bounds(tag);
+    const lostMs = this.#world.lostMs(tag, peer);
     const reach = this.#world.reach(tag, peer);
     const { publishedHistory, application } = this.#world.sameIn(peer, facts);
     for (const target of application.targets[peer]) {
@@ -149,10 +149,10 @@ export class BelievedTargets implements Invariant {
       const heardMs = lastHeard(last, reach, nowMs);
       if (heardMs === undefined) continue;
       const belief = this.#beliefs[tag].get(target);
-      if (belief === undefined) this.#beliefs[tag].set(target, { heardMs, noticedMs: heardMs + seenMs });
+      if (belief === undefined) this.#beliefs[tag].set(target, { heardMs, noticedMs: heardMs + lostMs });
       else if (heardMs > belief.heardMs) {
         belief.heardMs = heardMs;
-        belief.noticedMs = heardMs + seenMs;
+        belief.noticedMs = heardMs + lostMs;
       }
     }
   }

@@ -88,7 +88,8 @@ export class Expectations {
         return isOld ? published.value : undefined;
       }
       case "not": {
-        if (nowMs >= Math.max(reach.sinceMs, readySinceMs) + thresholdMs + bounds.seenMs) return [];
+        if (nowMs >= Math.max(reach.sinceMs, readySinceMs) + thresholdMs + this.#world.lostMs(tag, peer))
+          return [];
         const wasSeen =
           reach.before === "surely" &&
           Math.max(published.sinceMs, reach.beforeSinceMs, facts.strategy.sinceMs, readySinceMs) +

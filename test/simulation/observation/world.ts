@@ -71,6 +71,16 @@ export class World {
     return isAlone ? this.#keyedBounds : this.#bounds;
   }
 
+  /**
+   * Until a cluster notices that it has lost a peer. Where that still says something, without proof, and is silent on another
+   * port or address, one with a key waits twice for the proof, and then once for answers about hosts.
+   */
+  lostMs(tag: Tag, peer: Tag): number {
+    const { keyed, kinds, edgePort, secondAddress } = this.fleet.settings;
+    const isWaiting = kinds[tag] === "meridian" && keyed[tag] && (edgePort !== 53 || secondAddress[peer]);
+    return (isWaiting ? this.#keyedBounds : this.bounds(tag)).seenMs;
+  }
+
   /** The longest of all clusters' bounds. */
   get seenMsMax(): number {
     return Math.max(...tags.map((tag) => this.bounds(tag).seenMs));
