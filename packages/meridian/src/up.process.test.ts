@@ -165,8 +165,8 @@ describe("a running fleet", () => {
         ...["--client", "192.0.2.77", "--type", "A"],
       ]),
     );
-    assert.match(forClient.printed, /eu: eu \(this cluster\) is healthy and is the primary/);
-    assert.match(forClient.printed, /us: us answered with targets, but the primary eu serves/);
+    assert.match(forClient.printed, / eu \(this cluster\) is healthy and is the primary/);
+    assert.match(forClient.printed, / us answered with targets, but the primary eu serves/);
     assert.match(forClient.printed, /^ {2}for 192\.0\.2\.77 +A 192\.0\.2\.1 192\.0\.2\.2$/m);
 
     const unknown = await meridian(["explain", "nosuch.cloud.example.com", "--data", up.folder]);

@@ -53,7 +53,7 @@ const us: ClusterExplanation = {
     decision: {
       picked: ["eu"],
       targets: { A: ["192.0.2.1"], AAAA: [] },
-      reasons: [{ geoTag: "eu", picked: true, rule: "Primary", text: "the healthy primary answers alone" }],
+      reasons: [{ geoTag: "eu", picked: true, rule: "Primary", text: "eu is healthy and is the primary" }],
       held: false,
       at: at(0.4),
     },
@@ -85,7 +85,7 @@ cluster us
   peer eu   fresh: 192.0.2.1 (A, 1 of type A from 127.0.10.1:5300; answered 1.2 s ago)
   peer ap   unreachable: no addresses (A, no reply in time; never answered, unreachable since 9.0 s ago; asked at 127.0.10.4:5300)
   decision  eu: 192.0.2.1 (0.4 s ago)
-            eu: the healthy primary answers alone
+            eu is healthy and is the primary
   DNS now   A 192.0.2.1
             AAAA no records
 

@@ -87,7 +87,7 @@ function explanationRows(explanation: Explanation, now: number): readonly string
     const addresses = addressesText([...targets.A, ...targets.AAAA]);
     const waiting = held ? ", held until each peer was asked" : "";
     rows.push(["decision", `${picked.join(", ") || "nobody"}: ${addresses} (${agoText(at, now)}${waiting})`]);
-    for (const reason of explanation.decision.reasons) rows.push(["", `${reason.geoTag}: ${reason.text}`]);
+    for (const reason of explanation.decision.reasons) rows.push(["", reason.text]);
   }
   for (const warning of explanation.warnings) rows.push(["warning", warning]);
   return rows;
