@@ -152,7 +152,7 @@ export class BelievedTargets implements Invariant {
       if (belief === undefined) this.#beliefs[tag].set(target, { heardMs, noticedMs: heardMs + lostMs });
       else if (heardMs > belief.heardMs) {
         belief.heardMs = heardMs;
-        belief.noticedMs = heardMs + lostMs;
+        belief.noticedMs = Math.max(belief.noticedMs, heardMs + lostMs);
       }
     }
   }
