@@ -116,7 +116,7 @@ export class BenchFleet implements AsyncDisposable {
     const started = this.living.map(async (cluster) => this.startMs.push(await cluster.call("start")));
     await Promise.all(started);
     this.startCpuMs = (await cpuMs()) - before;
-    // Before the questions: a thousand a second fill the socket of a busy cluster with a tenth of a core, and its peers' wait behind them.
+    // Before the questions: hundreds a second would wait in the socket of a busy cluster, and those of its peers behind them.
     await this.settled();
     const wanted = this.spreadIndexes(lookedAt).flatMap((index) => this.wanted(index, true));
     await this.probe.until(wanted, { everyMs: 50, withinMs: startWithinMs });
