@@ -50,11 +50,19 @@ for (const { name, content, linuxOnly } of stale) {
 }
 
 test("of many who start at once one gets the folder", async () => {
-  const folder = join(root, "many");
-  const attempts = await Promise.allSettled(
-    [1, 2, 3, 4, 5].map(() => FolderLock.acquire(folder, "meridian up")),
-  );
-  assert.equal(attempts.filter((attempt) => attempt.status === "fulfilled").length, 1);
+  for (let round = 0; round < 20; round++) {
+    const folder = join(root, `many-${round}`);
+    const attempts = await Promise.allSettled(
+      Array.from({ length: 20 }, () => FolderLock.acquire(folder, "meridian up")),
+    );
+    const refusals = attempts.flatMap((attempt) =>
+      attempt.status === "rejected" ? [(attempt.reason as { code?: string }).code] : [],
+    );
+    assert.deepEqual(
+      refusals,
+      Array.from({ length: 19 }, () => "FolderLocked"),
+    );
+  }
 });
 
 test("a folder that cannot be written to is named with its reason", async () => {

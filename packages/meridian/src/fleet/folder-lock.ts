@@ -1,3 +1,4 @@
+import { randomUUID } from "node:crypto";
 import { link, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { MeridianError } from "../meridian-error.ts";
@@ -32,7 +33,8 @@ export class FolderLock implements AsyncDisposable {
     const path = join(folder, lockFileName);
     const holder: LockHolder = { pid: process.pid, command, ...(await startTimeOf(process.pid)) };
     const content = `${JSON.stringify(holder)}\n`;
-    const draft = `${path}.${process.pid}`;
+    // Not named by the process: writing a draft that somebody has linked already would empty the lock for a moment.
+    const draft = `${path}.${randomUUID()}`;
     await usingFolder(folder, async () => {
       await makePrivateFolder(folder);
       await writeFile(draft, content, { mode: 0o600 });
@@ -86,7 +88,7 @@ export async function isAlive(holder: {
 
 /** Two starts may find the same dead lock: what was moved away is checked, and put back if it was a living one. */
 async function removeStale(path: string, stale: string): Promise<void> {
-  const aside = `${path}.stale.${process.pid}`;
+  const aside = `${path}.stale.${randomUUID()}`;
   if (!(await succeeds(rename(path, aside), "ENOENT"))) return;
   if ((await readTextIfPresent(aside)) !== stale) await succeeds(link(aside, path), "EEXIST");
   await rm(aside, { force: true });
