@@ -53,7 +53,11 @@ test("of many who start at once one gets the folder", async () => {
   for (let round = 0; round < 20; round++) {
     const folder = join(root, `many-${round}`);
     const attempts = await Promise.allSettled(
-      Array.from({ length: 20 }, () => FolderLock.acquire(folder, "meridian up")),
+      Array.from({ length: 20 }, async (_, index) => {
+        // One step apart, so that each step of one meets each step of another.
+        for (let step = 0; step < index; step++) await readdir(root);
+        return FolderLock.acquire(folder, "meridian up");
+      }),
     );
     const refusals = attempts.flatMap((attempt) =>
       attempt.status === "rejected" ? [(attempt.reason as { code?: string }).code] : [],
