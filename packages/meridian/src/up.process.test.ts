@@ -67,11 +67,12 @@ class Up {
 
 /** Repeats a check until it holds, for at most 60 s, and returns what it returned. */
 async function eventually<T>(what: string, check: () => Promise<T>): Promise<T> {
-  for (let attempt = 0; ; attempt++) {
+  const endMs = performance.now() + 60_000;
+  for (;;) {
     try {
       return await check();
     } catch (error) {
-      if (attempt > 600) throw new Error(`never came true: ${what}`, { cause: error });
+      if (performance.now() > endMs) throw new Error(`never came true: ${what}`, { cause: error });
       await sleep(100);
     }
   }

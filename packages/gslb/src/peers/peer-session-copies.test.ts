@@ -230,6 +230,7 @@ test("a host that is new is known from the copy, without a packet", async () => 
   peer.publish(new Map([[app, ["192.0.2.2"]]]));
   await world.pass(periodMs);
   assert.equal(world.seen(app), "fresh 192.0.2.2");
+  assert.match(world.views.of(app)[0]!.verdict, /by serial \d+ from/);
 });
 
 test("S-04: each time that it becomes known what a peer carries, or that it cannot tell, is told once", async () => {

@@ -74,6 +74,8 @@ export class PeerSession {
   #isNew = false;
   /** How the views were last learned. */
   #mode: PeerContact["mode"] = "nothing";
+  /** The serial and the server of the last check of the copy, for people. */
+  #copiedFrom = "";
   #seenSerial: number | undefined;
   #isHintProved = false;
   /** Whether the peer had a view when the key was last tried on it. */
@@ -159,7 +161,7 @@ export class PeerSession {
 
   /** Asks about one host, for example a new one, without waiting for the period. Many at once are asked as one round. */
   ask(host: string): void {
-    if (this.#mode === "copy") return this.#recordCopied(host, "its view");
+    if (this.#mode === "copy") return this.#recordCopied(host);
     // A peer that is known to be silent is not waited for again: until each view is known, a host keeps its first answer.
     if (this.#isReachable === false) this.#recordFailure(host, silentBefore, this.#nextOrder());
     this.#wanted.add(host);
@@ -272,7 +274,7 @@ export class PeerSession {
     const hosts = [...this.#wanted];
     this.#wanted.clear();
     if (this.#servers === undefined) return;
-    if (this.#mode === "copy") for (const host of hosts) this.#recordCopied(host, "its view");
+    if (this.#mode === "copy") for (const host of hosts) this.#recordCopied(host);
     else if (this.#servers.length === 0)
       for (const host of hosts) this.#recordFailure(host, noAddress, this.#nextOrder());
     else {
@@ -349,7 +351,8 @@ export class PeerSession {
     this.#mode = "copy";
     this.#setReachable(true);
     this.#goodServer = check.server;
-    for (const host of hosts) this.#recordCopied(host, check.verdict);
+    this.#copiedFrom = check.verdict;
+    for (const host of hosts) this.#recordCopied(host);
     views.confirm(this.zone, this.geoTag);
     if (isFirst || check.change?.isCarriageChanged === true) onCarriage?.();
     // The replica that was reached lags behind the one that was told of: look again soon.
@@ -357,7 +360,8 @@ export class PeerSession {
   }
 
   /** The order is that of now: a copy is never older than what was said from it before. */
-  #recordCopied(host: string, from: string): void {
+  #recordCopied(host: string): void {
+    const from = this.#copiedFrom;
     const { copy } = this.#transfer;
     const order = this.#nextOrder();
     const carried = copy.carries(host);
