@@ -74,10 +74,14 @@ class Exchange {
   async #overUdp(waitMs: number): Promise<ExchangeResult | "truncated" | undefined> {
     const { clock } = this.#parts.runtime;
     await this.#send();
-    let end = clock.monotonicMs() + waitMs;
+    const sentAtMs = clock.monotonicMs();
+    let end = sentAtMs + waitMs;
     for (;;) {
       const reply = await this.#inbox.next(end - clock.monotonicMs(), this.#options.signal);
-      if (reply === undefined) return undefined;
+      if (reply === undefined) {
+        this.#parts.udp.reportTimeout(sentAtMs);
+        return undefined;
+      }
       const judged = this.#judge(reply);
       if (judged === "resync") {
         await this.#send();

@@ -87,11 +87,15 @@ export class QuestionAsking {
         for (const server of [...left.values()]) {
           if (!left.has(endpointKey(server)) || this.#leftMs() <= 0) continue;
           await this.#ask(server);
+          const sentAtMs = this.#now();
           let tryEnd = this.#endOf(tryMs);
           // Replies of servers asked earlier count, too; only this one's refusal ends its turn.
           while (left.has(endpointKey(server))) {
             const reply = await this.#inbox.next(tryEnd - this.#now(), signal);
-            if (reply === undefined) break;
+            if (reply === undefined) {
+              this.#parts.udp.reportTimeout(sentAtMs);
+              break;
+            }
             const result = await this.#judge(reply);
             if (result === "ignored") continue;
             if (result === "resent") {

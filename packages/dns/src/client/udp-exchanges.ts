@@ -16,9 +16,15 @@ interface Exchange {
 interface PooledSocket {
   readonly socket: UdpSocket;
   readonly exchanges: Map<number, Exchange>;
+  /** Monotonic milliseconds. */
+  readonly openedAtMs: number;
   sent: number;
+  /** A retired socket has left the pool. It sends nothing more and closes when its last exchange ends. */
+  isRetired: boolean;
 }
 
+/** Limits how long a load balancer or NAT can pin this client to one backend by its source port. */
+const socketAgeMsMax = 5_000;
 /** After this many messages a socket is replaced, so that its port does not become known. */
 const messagesPerSocketMax = 1_000;
 /** Above this, ids would become guessable and rare. */
@@ -41,6 +47,8 @@ export class UdpExchanges implements AsyncDisposable {
   #turn = 0;
   #inFlight = 0;
   #closed = false;
+  /** When the latest message that timed out was sent. Sockets that were already open then are not reused. */
+  #timedOutSentAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(runtime: Runtime, options: { readonly from: string | undefined; readonly socketsMax: number }) {
     this.#runtime = runtime;
@@ -67,7 +75,10 @@ export class UdpExchanges implements AsyncDisposable {
     if (this.#inFlight >= exchangesMax) {
       throw new NetworkError("Closed", `${exchangesMax} DNS messages wait for replies; ask less at once`);
     }
-    const pooled = await this.#acquire(server.address.includes(":") ? "6" : "4");
+    let pooled: PooledSocket;
+    // A concurrent send can retire the socket before this one resumes.
+    do pooled = await this.#acquire(server.address.includes(":") ? "6" : "4");
+    while (pooled.isRetired);
     let id: number;
     do id = this.#runtime.random.uint32() & 0xffff;
     while (pooled.exchanges.has(id));
@@ -88,8 +99,18 @@ export class UdpExchanges implements AsyncDisposable {
     return () => {
       if (!pooled.exchanges.delete(id)) return;
       this.#inFlight--;
-      if (pooled.sent >= messagesPerSocketMax && pooled.exchanges.size === 0) this.#close(pooled);
+      if (pooled.isRetired && pooled.exchanges.size === 0) this.#close(pooled);
     };
+  }
+
+  /**
+   * Reports that a message sent at this monotonic time got no reply, so that the retry uses a new source port. A load
+   * balancer may have pinned the old ports to a dead backend, and every datagram from them keeps that flow alive.
+   */
+  reportTimeout(sentAtMs: number): void {
+    // With no time left to wait, nothing timed out, and even a socket opened now would count as old.
+    if (sentAtMs >= this.#runtime.clock.monotonicMs()) return;
+    this.#timedOutSentAtMs = Math.max(this.#timedOutSentAtMs, sentAtMs);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -110,16 +131,27 @@ export class UdpExchanges implements AsyncDisposable {
     const existing = pool[slot];
     if (existing !== undefined) {
       const pooled = await existing.catch(() => undefined);
-      const usable =
-        pooled !== undefined &&
-        pooled.sent < messagesPerSocketMax &&
-        pooled.exchanges.size < exchangesPerSocketMax;
-      if (usable) return pooled;
+      if (pooled !== undefined && this.#isReusable(pooled)) return pooled;
       if (pool[slot] !== existing) return this.#acquire(family);
+      if (pooled !== undefined) this.#retire(pooled);
     }
     const opened = this.#open(family);
     pool[slot] = opened;
     return opened;
+  }
+
+  #isReusable({ openedAtMs, sent, exchanges }: PooledSocket): boolean {
+    return (
+      openedAtMs > this.#timedOutSentAtMs &&
+      this.#runtime.clock.monotonicMs() - openedAtMs < socketAgeMsMax &&
+      sent < messagesPerSocketMax &&
+      exchanges.size < exchangesPerSocketMax
+    );
+  }
+
+  #retire(pooled: PooledSocket): void {
+    pooled.isRetired = true;
+    if (pooled.exchanges.size === 0) this.#close(pooled);
   }
 
   async #open(family: "4" | "6"): Promise<PooledSocket> {
@@ -131,7 +163,8 @@ export class UdpExchanges implements AsyncDisposable {
       port: 0,
       onDatagram: (datagram, sender) => deliver(exchanges, datagram, sender),
     });
-    const pooled = { socket, exchanges, sent: 0 };
+    const openedAtMs = this.#runtime.clock.monotonicMs();
+    const pooled = { socket, exchanges, openedAtMs, sent: 0, isRetired: false };
     if (this.#closed) this.#close(pooled);
     return pooled;
   }
