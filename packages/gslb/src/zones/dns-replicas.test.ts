@@ -16,7 +16,7 @@ function slice(addressType: "IPv4" | "IPv6" | "FQDN", ...addresses: readonly str
   };
 }
 
-test("the replicas are the ready endpoints at the ports for UDP, each once and in one family", () => {
+test("the replicas are all endpoints, ready or not, at the ports for UDP, each once and in one family", () => {
   const unready: EndpointSlice = {
     ...slice("IPv4"),
     endpoints: [{ addresses: ["10.0.0.9"], conditions: { ready: false } }, { addresses: ["10.0.0.3"] }],
@@ -30,7 +30,7 @@ test("the replicas are the ready endpoints at the ports for UDP, each once and i
   ];
   assert.deepEqual(
     dnsReplicas(slices).map(({ address, port }) => `${address} ${port}`),
-    ["10.0.0.1 5353", "10.0.0.2 5353", "10.0.0.3 5353"],
+    ["10.0.0.1 5353", "10.0.0.2 5353", "10.0.0.9 5353", "10.0.0.3 5353"],
   );
 });
 

@@ -2,8 +2,11 @@ import type { EndpointSlice } from "@meridian/kube";
 import type { Endpoint } from "@meridian/runtime";
 
 /**
- * Where the replicas of a DNS server are, by the slices of its Service: the ready endpoints, at the ports for UDP, each once. Of a
+ * Where the replicas of a DNS server are, by the slices of its Service: the endpoints, at the ports for UDP, each once. Of a
  * cluster of two families the addresses of the first slice's family: a replica with both needs to be told once.
+ *
+ * Endpoints that are not ready count too. During a rollout, a starting replica has already queried its peers and a terminating
+ * one still answers, so either would serve stale targets if it missed a NOTIFY.
  */
 export function dnsReplicas(slices: readonly EndpointSlice[]): readonly Endpoint[] {
   const family = slices.find(({ addressType }) => addressType !== "FQDN")?.addressType;
@@ -12,9 +15,9 @@ export function dnsReplicas(slices: readonly EndpointSlice[]): readonly Endpoint
     if (addressType !== family) continue;
     for (const { port, protocol } of ports ?? []) {
       if (typeof port !== "number" || protocol !== "UDP") continue;
-      for (const { addresses, conditions } of endpoints ?? []) {
+      for (const { addresses } of endpoints ?? []) {
         const [address] = addresses;
-        if (address === undefined || conditions?.ready === false) continue;
+        if (address === undefined) continue;
         found.set(`${address} ${port}`, { address, port });
       }
     }
