@@ -119,6 +119,7 @@ export function assembleOperator(
     onStranger: (zone, nameServer) => delegating.meet(zone, nameServer),
     onCarriage: (zone) => fleetHosts.touchZone(zone),
     onProved: (session) => feeder.tellPeer(session),
+    onTransferChange: () => zones.enqueueAll(),
     requiresProof: config.peerProof === "required",
     ...(options.transfers === undefined ? {} : { transfers: options.transfers }),
   });

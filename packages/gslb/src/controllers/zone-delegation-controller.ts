@@ -177,19 +177,19 @@ export class ZoneDelegationController {
     ]);
     if (delegation === undefined) return heard.hasNews ? { requeueAfterMs: newsMs } : undefined;
     const left = await this.#leave(zone, found, signal);
-    const { unknown, silent, hasNews, knowsUs } = heard;
+    const { unknown, silent, failedTransfers, hasNews, knowsUs } = heard;
     const peerCount = this.#options.members.of(spec.loadBalancedZone).length;
     const status = {
       dnsServers: found.entries,
       conditions: zoneConditions({
-        ...{ delegation, unknown, silent, peerCount },
+        ...{ delegation, unknown, silent, failedTransfers, peerCount },
         warning: zoneWarning(zone, this.#options.config.zones),
       }),
     };
     if (!(await this.#objects.writeStatus(zone, status, signal)) || left === "changed") return "lagging";
     const isIncomplete =
       [...found.lookups.values()].some((lookup) => "failed" in lookup) ||
-      unknown.length + silent.length > 0 ||
+      unknown.length + silent.length + failedTransfers.length > 0 ||
       found.lookups.size > peerCount ||
       delegation.kind === "failed" ||
       delegation.kind === "ownAddressUnknown" ||

@@ -17,7 +17,7 @@ export interface ZoneFleetOptions {
   readonly dnsClient: Pick<DnsClient, "query">;
   readonly members: ZoneMembers;
   readonly fleet: Pick<FleetLookup, "nameServer" | "peers" | "words" | "servers">;
-  readonly peers: Pick<Peers, "setServers">;
+  readonly peers: Pick<Peers, "setServers" | "sessions">;
   readonly ownAddresses: () => OwnAddresses;
   /** Tells a peer's servers that there is this cluster. */
   readonly greet: (zone: ZonePair, servers: readonly Endpoint[]) => void;
@@ -29,6 +29,8 @@ export interface HeardFleet {
   readonly unknown: readonly string[];
   /** Geo tags of peers that have an address and gave no answer there. */
   readonly silent: readonly string[];
+  /** Peers whose zone transfers fail, each as `geotag (reason)`. */
+  readonly failedTransfers: readonly string[];
   /** Some peer named a cluster that was not known. */
   readonly hasNews: boolean;
   /** Every peer that lists clusters lists this one. */
@@ -92,7 +94,7 @@ export class ZoneFleet {
 
   /** Asks the clusters that were found for the zone; one that does not know this cluster is told that there is one. */
   async hear(zone: ZonePair, entries: readonly DnsServerEntry[], signal: AbortSignal): Promise<HeardFleet> {
-    const { fleet, members, greet } = this.#options;
+    const { fleet, members, peers, greet } = this.#options;
     const words = await fleet.words(zone, entries, signal);
     const strangers = words.filter((word) => !this.#isKnownTo(word, zone));
     for (const { geoTag } of strangers) greet(zone, fleet.servers(zone, geoTag, entries));
@@ -104,6 +106,11 @@ export class ZoneFleet {
     return {
       unknown: names.filter((name) => addressesOf(name, entries).length === 0),
       silent: words.filter(({ isReachable }) => !isReachable).map(({ geoTag }) => geoTag),
+      failedTransfers: peers
+        .sessions(zone.loadBalancedZone)
+        .flatMap(({ geoTag, transferFailure }) =>
+          transferFailure === undefined ? [] : `${geoTag} (${transferFailure})`,
+        ),
       hasNews,
       knowsUs: strangers.length === 0,
     };

@@ -22,6 +22,8 @@ export interface ZoneFacts {
   readonly unknown: readonly string[];
   /** Geo tags of peers that have an address and gave no answer there. */
   readonly silent: readonly string[];
+  /** Peers whose zone transfers fail, each as `geotag (reason)`. */
+  readonly failedTransfers?: readonly string[];
   /** How many peers there are. */
   readonly peerCount: number;
   /** What works but probably not as meant. */
@@ -70,9 +72,13 @@ function programmed(delegation: DelegationOutcome): ConditionOutcome {
   }
 }
 
-function peersReachable({ unknown, silent, peerCount }: ZoneFacts): ConditionOutcome {
+function peersReachable({ unknown, silent, failedTransfers = [], peerCount }: ZoneFacts): ConditionOutcome {
   const type = "PeersReachable";
   if (unknown.length + silent.length === 0) {
+    if (failedTransfers.length > 0) {
+      const message = `Zone transfers fail from ${failedTransfers.join(", ")}. Failover still works over UDP, but hosts without a Gslb in this cluster are not discovered. Expose the peer's DNS port over TCP.`;
+      return { type, status: "False", reason: "TransferFailed", message };
+    }
     const [reason, message] =
       peerCount === 0
         ? ["NoPeers", "no other cluster takes part"]

@@ -29,6 +29,8 @@ export interface PeerSessionOptions {
   readonly onCarriage?: () => void;
   /** The peer has proved to have the fleet's key, as it had not before; it may not know yet that we have it, too. */
   readonly onProved?: () => void;
+  /** Called when zone transfers from the peer start to fail or work again. */
+  readonly onTransferChange?: (() => void) | undefined;
 }
 
 /** How the talk with a peer goes. */
@@ -94,6 +96,8 @@ export class PeerSession {
     this.#transfer = new ViewTransfer({
       ...{ zone, dnsClient, clock, deadlineMs, periodMs },
       ...(transfers === undefined ? {} : { transfers }),
+      tasks: this.#tasks,
+      onFailureChange: (failure) => this.#onTransferChange(failure),
     });
     this.#questions = new HostQuestions({
       ...{ dnsClient, clock, tasks: this.#tasks, deadlineMs, periodMs },
@@ -136,6 +140,11 @@ export class PeerSession {
   /** Whether the peer answered when it was last asked, when it last did by the clock that only rises, and how it is asked. */
   get contact(): PeerContact {
     return { isUp: this.#isReachable === true, heardAtMs: this.#heardAtMs, mode: this.#mode };
+  }
+
+  /** Why zone transfers from the peer fail although it shares the key; `undefined` if they do not. */
+  get transferFailure(): string | undefined {
+    return this.#transfer.failure;
   }
 
   /** Whether it is known which hosts the peer carries, or that it cannot tell. */
@@ -302,6 +311,21 @@ export class PeerSession {
     if (check.serial === this.#seenSerial && wasReachable) return;
     // Only a whole round counts as having seen the serial.
     if (await this.#askEach()) this.#seenSerial = check.serial;
+  }
+
+  #onTransferChange(failure: string | undefined): void {
+    const { log } = this.#runtime;
+    const fields = { zone: this.zone, peer: this.geoTag };
+    if (failure === undefined) {
+      log.info("zone transfers from a peer work again", fields);
+      this.hint();
+    } else {
+      log.warn("zone transfer from a peer failed; querying each host over UDP instead", {
+        ...fields,
+        reason: failure,
+      });
+    }
+    this.#options.onTransferChange?.();
   }
 
   #checkBeside(): void {

@@ -34,6 +34,8 @@ export interface PeersOptions {
   readonly onCarriage?: (zone: string) => void;
   /** A peer has proved to have the fleet's key, as it had not before; it may not know yet that we have it, too. */
   readonly onProved?: (session: PeerSession) => void;
+  /** Called when zone transfers from a peer start to fail or work again. */
+  readonly onTransferChange?: () => void;
 }
 
 /** The sessions with all peers of all zones. */
@@ -86,6 +88,7 @@ export class Peers {
       ...(transfers === undefined ? {} : { transfers }),
       onCarriage: () => onCarriage?.(zone),
       onProved: () => onProved?.(session),
+      onTransferChange: this.#options.onTransferChange,
     });
     session.setKey(this.#key);
     return session;

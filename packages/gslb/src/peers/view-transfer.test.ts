@@ -1,14 +1,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { serveDns } from "@meridian/dns";
+import type { Network } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
-import { fleetKey, peerServer, periodMs, zoneName } from "../testdata/peer-world.ts";
-import { ViewTransfer } from "./view-transfer.ts";
+import { TaskScope } from "../tasks/task-scope.ts";
+import {
+  fleetKey,
+  openPeerWorld,
+  PeerReplica,
+  peerServer,
+  periodMs,
+  zoneName,
+} from "../testdata/peer-world.ts";
+import { ViewTransfer, type ViewTransferOptions } from "./view-transfer.ts";
 
 test("a view that comes in drops is given up after a period, and its peer is asked host by host", async () => {
   const simulation = new Simulation({ seed: 1 });
-  const { clock } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
+  const { clock, log } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
   let transfers = 0;
-  const transfer = new ViewTransfer({
+  const options: ViewTransferOptions = {
+    tasks: new TaskScope(log),
+    onFailureChange() {},
     ...{ zone: zoneName, clock, deadlineMs: 2_000, periodMs },
     dnsClient: {
       query: ({ name, type }) =>
@@ -25,7 +37,8 @@ test("a view that comes in drops is given up after a period, and its peer is ask
           signal!.addEventListener("abort", () => reject(signal!.reason as Error));
         }),
     },
-  });
+  };
+  const transfer = new ViewTransfer(options);
   transfer.setKey(fleetKey());
   const startMs = clock.monotonicMs();
   const question = { servers: [peerServer], signal: new AbortController().signal };
@@ -34,7 +47,42 @@ test("a view that comes in drops is given up after a period, and its peer is ask
   assert.deepEqual([clock.monotonicMs() - startMs, transfers], [periodMs, 1]);
 
   const ending = new AbortController();
-  const asked = transfer.check({ servers: [peerServer], signal: ending.signal });
+  const aborted = new ViewTransfer(options);
+  aborted.setKey(fleetKey());
+  const asked = aborted.check({ servers: [peerServer], signal: ending.signal });
   clock.after(1_000, () => ending.abort(new Error("the peer is not asked any more")));
   await assert.rejects(simulation.complete(asked), /not asked any more/);
+});
+
+test("while TCP is blocked, changes do not wait for the transfer, and transfers resume when it opens", async () => {
+  const host = `app.${zoneName}`;
+  const { simulation, session, pass, seen } = openPeerWorld([host], { key: fleetKey() });
+  const node = simulation.node({ name: "us", addresses: [peerServer.address] });
+  const peer = new PeerReplica(node, { key: fleetKey() });
+  let isBlocked = true;
+  const serveStreams: Network["serveStreams"] = (options) =>
+    node.runtime.network.serveStreams({
+      ...options,
+      onConnection: (connection) =>
+        isBlocked
+          ? { onOctets() {}, onEnd() {}, onDrain() {}, onClose() {} }
+          : options.onConnection(connection),
+    });
+  const runtime = { ...node.runtime, network: { ...node.runtime.network, serveStreams } };
+  await simulation.complete(serveDns(runtime, { authority: peer.authority, listen: [peerServer] }));
+  session.setServers([peerServer]);
+  await pass(5_000);
+  assert.match(session.transferFailure ?? "", /^TCP 10\.0\.0\.2:53: /);
+
+  for (const address of ["192.0.2.1", "192.0.2.2", "192.0.2.3"]) {
+    peer.publish(new Map([[host, [address]]]));
+    session.hint({ isProved: true });
+    await pass(200);
+    assert.equal(seen(host), `fresh ${address}`);
+  }
+
+  isBlocked = false;
+  await pass(periodMs);
+  assert.deepEqual([session.transferFailure, session.contact.mode], [undefined, "copy"]);
+  assert.equal(seen(host), "fresh 192.0.2.3");
 });

@@ -10,6 +10,7 @@ import {
 import { formatEndpoint, type Clock, type Endpoint } from "@meridian/runtime";
 import { localTargetsZone } from "../decide/zone-names.ts";
 import { Ending } from "../tasks/ending.ts";
+import type { TaskScope } from "../tasks/task-scope.ts";
 import { ViewCopy, type CopyChange } from "./view-copy.ts";
 
 /** Whose view is transferred, and by what means. */
@@ -22,6 +23,10 @@ export interface ViewTransferOptions {
   readonly deadlineMs: number;
   /** Also the longest that a transfer may take: what is believed meanwhile is older than that. */
   readonly periodMs: number;
+  /** Owns the transfers that are retried in the background. */
+  readonly tasks: Pick<TaskScope, "start">;
+  /** Called with the reason when transfers start to fail, and with `undefined` when they work again. */
+  readonly onFailureChange: (failure: string | undefined) => void;
 }
 
 /** What a check of a peer's view came to. */
@@ -74,6 +79,8 @@ export class ViewTransfer {
   #key: TsigKey | undefined;
   #isProved = false;
   #older: { readonly sinceMs: number; checks: number } | undefined;
+  #failure: string | undefined;
+  #isRetrying = false;
 
   constructor(options: ViewTransferOptions) {
     this.#options = options;
@@ -96,6 +103,11 @@ export class ViewTransfer {
   /** Whether the peer's answers are proved by the key, so that those without proof do not count. */
   get isProved(): boolean {
     return this.#isProved;
+  }
+
+  /** Why the view of an authenticated peer cannot be transferred; `undefined` unless the last transfer failed. */
+  get failure(): string | undefined {
+    return this.#isProved ? this.#failure : undefined;
   }
 
   /** Asks for the serial and fetches what is newer. Rejects only with the signal's reason. */
@@ -180,6 +192,10 @@ export class ViewTransfer {
     { signal }: ViewQuestion,
   ): Promise<ViewCheck> {
     const primaries = [{ ...server, ...(this.#key === undefined ? {} : { key: this.#key }) }];
+    if (this.#failure !== undefined) {
+      this.#retryInBackground(primaries);
+      return { kind: "foreign", serial, isProved: true, server };
+    }
     for (const haveSerial of have === undefined ? [undefined] : [have, undefined]) {
       const transfer = await this.#fetchInTime({
         ...{ zone: this.#name, primaries, signal },
@@ -188,6 +204,9 @@ export class ViewTransfer {
       switch (transfer.kind) {
         case "refused":
         case "unreachable":
+          this.#setFailure(
+            `TCP ${formatEndpoint(server)}: ${transfer.kind === "refused" ? transfer.rcode : transfer.reason}`,
+          );
           return { kind: "foreign", serial, isProved: true, server };
         case "current":
           return { kind: "copied", change: undefined, verdict, server, isBehind: true };
@@ -202,6 +221,28 @@ export class ViewTransfer {
       }
     }
     return { kind: "foreign", serial, isProved: true, server };
+  }
+
+  /**
+   * Tests whether transfers work again while the caller falls back to per-host queries. Where TCP is blocked, waiting for
+   * the transfer would delay every change by its timeout. The result is discarded: only `check` updates the view.
+   */
+  #retryInBackground(primaries: ZoneTransferQuestion["primaries"]): void {
+    if (this.#isRetrying) return;
+    this.#isRetrying = true;
+    this.#options.tasks.start("peer transfer retry", async (signal) => {
+      try {
+        const { kind } = await this.#fetchInTime({ zone: this.#name, primaries, signal });
+        if (kind !== "refused" && kind !== "unreachable") this.#setFailure(undefined);
+      } finally {
+        this.#isRetrying = false;
+      }
+    });
+  }
+
+  #setFailure(failure: string | undefined): void {
+    this.#failure = failure;
+    this.#options.onFailureChange(failure);
   }
 
   /** A view that comes in drops would be believed as it was for as long as they fall. */

@@ -111,7 +111,7 @@ export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
       },
     },
     copies: { zones: { lister } },
-    peers: { setServers() {} },
+    peers: { setServers() {}, sessions: () => [] },
     events: { record: (_about, note) => void notes.push(note) },
     ...{ served, config, dnsClient, members, fleet, provider },
     ownAddresses: () => own.addresses,
