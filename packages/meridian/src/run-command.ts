@@ -1,11 +1,10 @@
-import { parseCommandLine } from "./cli/parse-command-line.ts";
+import { asksForVersion, parseCommandLine } from "./cli/parse-command-line.ts";
 import { processTerminal, type Terminal } from "./cli/terminal.ts";
-import { commands } from "./commands/index.ts";
+import { loadCommands } from "./commands/index.ts";
 import { asMeridianError } from "./fleet/listen-failure.ts";
 import { logFailure } from "./log-failure.ts";
 import { exitCodeOf, MeridianError } from "./meridian-error.ts";
 import { programVersion } from "./cluster/program-version.ts";
-import { pinoLogger } from "./pino-logger.ts";
 
 /** A command that has ended may leave a socket behind that closes late; the process does not wait longer for it. */
 const lingerMs = 1_000;
@@ -20,6 +19,15 @@ export async function runCommand(argv: readonly string[]): Promise<void> {
 }
 
 async function run(argv: readonly string[]): Promise<number> {
+  let commands;
+  try {
+    commands = asksForVersion(argv) ? [] : await loadCommands(argv[0]);
+  } catch (error) {
+    process.stderr.write(
+      `meridian cannot be loaded; run "npm ci" and "npm run build" again: ${String(error)}\n`,
+    );
+    return 1;
+  }
   const line = parseCommandLine(argv, commands);
   switch (line.kind) {
     case "help":
@@ -37,7 +45,7 @@ async function run(argv: readonly string[]): Promise<number> {
       try {
         return await command.run(invocation, terminal);
       } catch (error) {
-        tellFailure(asMeridianError(error), { terminal, server: command.server === true });
+        await tellFailure(asMeridianError(error), { terminal, server: command.server === true });
         return exitCodeOf(error);
       }
     }
@@ -45,12 +53,13 @@ async function run(argv: readonly string[]): Promise<number> {
 }
 
 /** As a person reads it, or as lines of a server's log. A mistake on the command line is for whoever typed it. */
-function tellFailure(
+async function tellFailure(
   error: unknown,
   { terminal, server }: { readonly terminal: Terminal; readonly server: boolean },
-): void {
+): Promise<void> {
   const isUsage = error instanceof MeridianError && error.code === "Usage";
   if (!server || terminal.interactive || isUsage) return terminal.complain(describeFailure(error));
+  const { pinoLogger } = await import("./pino-logger.ts");
   logFailure(pinoLogger({ format: "json", level: "error" }), error);
 }
 

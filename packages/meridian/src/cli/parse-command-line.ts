@@ -9,10 +9,15 @@ export type CommandLine =
   | { readonly kind: "version" }
   | { readonly kind: "mistake"; readonly message: string };
 
+/** Whether the arguments ask for the version, which needs no command. */
+export function asksForVersion([first]: readonly string[]): boolean {
+  return first === "--version" || first === "-v";
+}
+
 /** Understands the arguments after `meridian`. Unknown commands and options are mistakes that name what exists. */
 export function parseCommandLine(argv: readonly string[], commands: readonly Command[]): CommandLine {
   const first = argv[0];
-  if (first === "--version" || first === "-v") return { kind: "version" };
+  if (asksForVersion(argv)) return { kind: "version" };
   const helpAsked = first === undefined || first === "--help" || first === "-h" || first === "help";
   const words = first === "help" ? argv.slice(1) : argv;
   if (helpAsked && (first !== "help" || words.length === 0))

@@ -5,11 +5,21 @@ import { asMeridianError } from "../fleet/listen-failure.ts";
 
 const child = { details: [], options: [], internal: true, run: (): Promise<number> => runChild(startRole) };
 
-/** `meridian cluster NAME` and `meridian parent`: what `meridian up` starts. The name is for the list of processes. */
-export const childCommands: readonly Command[] = [
-  { ...child, words: ["cluster"], positionals: ["NAME"], summary: "one cluster of a fleet" },
-  { ...child, words: ["parent"], positionals: [], summary: "the parent DNS server of a fleet" },
-];
+/** A child process of `meridian up` that runs one cluster. */
+export const clusterCommand: Command = {
+  ...child,
+  words: ["cluster"],
+  positionals: ["NAME"],
+  summary: "one cluster of a fleet",
+};
+
+/** The child process of `meridian up` that serves the parent zone. */
+export const parentCommand: Command = {
+  ...child,
+  words: ["parent"],
+  positionals: [],
+  summary: "the parent DNS server of a fleet",
+};
 
 async function startRole(role: ChildRole): Promise<AsyncDisposable> {
   try {
