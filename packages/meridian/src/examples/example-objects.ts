@@ -18,8 +18,13 @@ export interface ExampleObjects {
   readonly leftOut: readonly { readonly path: string; readonly missing: readonly string[] }[];
 }
 
-/** The folder `examples/` of the repository. */
-export const examplesFolder: string = fileURLToPath(new URL("../../../../examples", import.meta.url));
+// In a clone, edits to `examples/` apply without a build.
+const inClone = import.meta.url.endsWith("/packages/meridian/dist/examples/example-objects.js");
+
+/** The repository's `examples/`, or the copy that the build puts into the packages. */
+export const examplesFolder: string = fileURLToPath(
+  new URL(inClone ? "../../../../examples" : "../examples/bundled", import.meta.url),
+);
 
 /** Reads the examples for the given clusters. @throws MeridianError `BadFile` */
 export async function readExampleObjects(
