@@ -9,6 +9,13 @@ if (tooOld) {
   );
   process.exitCode = 1;
 } else {
+  // PID 1 has no default signal actions: a container stopped before its command listens would run until SIGKILL.
+  if (process.pid === 1) {
+    for (const signal of ["SIGINT", "SIGTERM"])
+      process.on(signal, () => {
+        if (process.listenerCount(signal) === 1) process.exit();
+      });
+  }
   import("./run-command.ts").then(
     ({ runCommand }) => runCommand(process.argv.slice(2)),
     (error: unknown) => {
