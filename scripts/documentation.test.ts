@@ -71,3 +71,14 @@ test("what docs/from-client-go.md says is here is there", () => {
   assert.ok(rows > 60, `only ${rows} rows were found`);
   assert.deepEqual(wrong, []);
 });
+
+test("no documented or printed command can fetch npm's unrelated package named meridian", () => {
+  const runners = String.raw`npx|bunx|dlx|npm\s+(?:exec|x|install|i|add)`;
+  const fetching = new RegExp(
+    String.raw`\b(?:${runners})(?:\s+(?!--no-install)-\S+)*\s+(?:@meridian/|meridian(?![\w/-]))`,
+  );
+  const wrong = tracked("*.md", "*.ts", "*.tsx", "*.js", "*.yaml", "*.txt").filter((file) =>
+    fetching.test(read(file)),
+  );
+  assert.deepEqual(wrong, []);
+});

@@ -6,7 +6,7 @@ export interface Terminal {
   complain(line: string): void;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly platform: string;
-  /** How a person starts this command again: `npx meridian`. */
+  /** How a person starts this command again: `npx --no-install meridian`. */
   readonly self: string;
   /** Whether a person reads the log, rather than a file or a program. */
   readonly interactive: boolean;
@@ -55,7 +55,7 @@ export function processTerminal(child: boolean): Terminal {
     complain: (line) => process.stderr.write(`${line}\n`),
     environment: process.env,
     platform: process.platform,
-    self: "npx meridian",
+    self: "npx --no-install meridian",
     interactive: process.stderr.isTTY,
     stopping: stopping.signal,
     forced: forced.signal,

@@ -83,7 +83,7 @@ export async function readClusterIdentity(folder: string): Promise<ClusterIdenti
   if (server === undefined || token === undefined || caPem === undefined) {
     throw new MeridianError(
       "BadFile",
-      `${folder} lacks tls.crt, tls.key, token or ca.crt; start again with "npx meridian up"`,
+      `${folder} lacks tls.crt, tls.key, token or ca.crt; start again with "npx --no-install meridian up"`,
     );
   }
   const peerKey = await readTextIfPresent(join(folder, peerKeyFileName));

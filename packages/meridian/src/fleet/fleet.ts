@@ -164,7 +164,7 @@ export class Fleet {
   #onChange(label: string, change: ChildChange): void {
     const again = (inMs: number | undefined): string =>
       inMs === undefined
-        ? `stays down until "npx meridian start --data ${this.#options.folder}"`
+        ? `stays down until "npx --no-install meridian start --data ${this.#options.folder}"`
         : `starting again in ${inMs / 1000} s`;
     switch (change.kind) {
       case "died":
