@@ -65,7 +65,7 @@ export const proofParts: readonly ProofPart[] = [
     unit: "programs",
     goal: 20_000,
     step: (number) =>
-      testStep("dist/test/conformance/copy-equals-truth.test.js", 100, {
+      testStep("dist/test/conformance/copy-equals-truth.slow.test.js", 100, {
         MERIDIAN_RUNS: 100,
         MERIDIAN_SEED: number,
       }),
@@ -75,7 +75,7 @@ export const proofParts: readonly ProofPart[] = [
     unit: "programs",
     goal: 50_000,
     step: (number) =>
-      testStep("packages/controller/dist/testing/programs/check-copies.test.js", 500, {
+      testStep("packages/controller/dist/testing/programs/check-copies.slow.test.js", 500, {
         MERIDIAN_RUNS: 500,
         MERIDIAN_SEED: number,
       }),
@@ -85,7 +85,7 @@ export const proofParts: readonly ProofPart[] = [
     unit: "programs",
     goal: 20_000,
     step: (number) =>
-      testStep("packages/controller/dist/leader/leader-elector.property.test.js", 500, {
+      testStep("packages/controller/dist/leader/leader-elector.property.slow.test.js", 500, {
         MERIDIAN_RUNS: 500,
         MERIDIAN_SEED: number,
       }),
@@ -110,7 +110,7 @@ export const proofParts: readonly ProofPart[] = [
     unit: "seeds",
     goal: 1_000,
     step: (number) =>
-      testStep("dist/test/conformance/lost-updates.test.js", 5, {
+      testStep("dist/test/conformance/lost-updates.slow.test.js", 5, {
         MERIDIAN_SEEDS: 5,
         MERIDIAN_SEED: 5 * number,
       }),

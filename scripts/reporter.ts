@@ -1,5 +1,6 @@
 import { writeFileSync } from "node:fs";
 import type { TestEvent } from "node:test/reporters";
+import { pathToFileURL } from "node:url";
 
 /** A test reporter that prints failures and skips in full, and writes the counts of single tests to a file. */
 // oxlint-disable-next-line import/no-default-export -- the test runner loads a reporter by its default export
@@ -8,9 +9,9 @@ export default async function* report(source: AsyncIterable<TestEvent>): AsyncGe
   const verbose = process.env["TEST_VERBOSE"] !== undefined;
   for await (const event of source) {
     if (event.type === "test:pass" || event.type === "test:fail") {
-      const { name, details, skip, todo, file, line } = event.data;
+      const { name, details, skip, todo } = event.data;
       const skipped = skip !== undefined && skip !== false;
-      // Its tests have told their own; one that is skipped whole has none that could.
+      // A suite's tests are counted individually, unless the whole suite was skipped.
       if (details.type === "suite" && event.type === "test:pass" && !skipped) continue;
       if (skipped) {
         counts.skipped += 1;
@@ -23,9 +24,10 @@ export default async function* report(source: AsyncIterable<TestEvent>): AsyncGe
         if (error.code === "ERR_TEST_FAILURE" && /subtests? failed/.test(String(error.message))) continue;
         counts.failed += 1;
         const cause = chain(error.cause ?? error.message);
-        yield `FAILED  ${name} (${file ?? ""}:${line ?? ""})\n${cause}\n\n`;
+        yield `FAILED  ${name} (${locationOf(event.data)})\n${cause}\n\n`;
       }
-    } else if (event.type === "test:diagnostic" && /MEASURED/.test(event.data.message)) {
+    } else if (event.type === "test:diagnostic" && /MEASURED|^Error: /.test(event.data.message)) {
+      // An uncaught error after a test has ended is reported only as a diagnostic.
       yield `${event.data.message}\n`;
     } else if (event.type === "test:stdout" || event.type === "test:stderr") {
       yield event.data.message;
@@ -35,7 +37,20 @@ export default async function* report(source: AsyncIterable<TestEvent>): AsyncGe
   if (file !== undefined) writeFileSync(file, JSON.stringify(counts));
 }
 
-/** An error with all its causes; what is wrong usually stands in the last one. */
+/** Formatted like a stack frame, so that the runner maps it to the TypeScript source. */
+function locationOf({
+  file = "",
+  line = 1,
+  column = 1,
+}: {
+  file?: string;
+  line?: number;
+  column?: number;
+}): string {
+  return `${file.startsWith("file:") ? file : pathToFileURL(file).href}:${line}:${column}`;
+}
+
+/** An error with all its causes; the last one is usually the root cause. */
 function chain(error: unknown): string {
   if (!(error instanceof Error)) return typeof error === "string" ? error : JSON.stringify(error);
   const own = error.stack ?? error.message;

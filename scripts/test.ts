@@ -1,26 +1,32 @@
 import { spawn } from "node:child_process";
-import { mkdir, readFile, readdir, rm, writeFile } from "node:fs/promises";
+import { appendFile, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
 import path from "node:path";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
+import { withSourceLocations } from "./source-locations.ts";
+import {
+  compiledPath,
+  findTestFiles,
+  groupTests,
+  scheduleGroups,
+  suiteNames,
+  suiteOf,
+  type TestGroup,
+} from "./test-suites.ts";
 
-/**
- * Runs the compiled tests: `test.js unit|e2e|simulation|fuzz [FILTER]`. With `--seed N` it goes on with N+1 and so on
- * until something fails, which is for `fuzz`.
- *
- * The files of one package that own no port and no process share one Node process, which is ten times faster than a
- * process each; a file `*.process.test.ts` gets its own. Ends with one line `N passed, N failed`. With CI=true
- * a skipped test counts as failed: what CI cannot show, it has not shown.
- */
-const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
-const resultFolder = path.join(root, ".cache/results");
-const reporter = path.join(root, "dist/scripts/reporter.js");
-const groupMinutesMax = 20;
+const usage = `Usage: test.js ${suiteNames.join("|")} [FILTER...] [options]
 
-interface Group {
-  readonly name: string;
-  readonly files: readonly string[];
-}
+Runs the test files of a suite whose source path contains any FILTER, or all of them.
+
+  --exclude TEXT       Leave out files whose path contains TEXT
+  --jobs N             Processes to run in parallel (default 2)
+  --timeout MINUTES    Kill a test process after this long (default 20)
+  --seed N             Repeat with fuzz seeds N, N+1, ... until a test fails
+  --totals FILE        Append "PASSED FAILED" to FILE`;
+
+const root = fileURLToPath(new URL("../..", import.meta.url));
+const reporter = new URL("./reporter.js", import.meta.url).href;
 
 interface Counts {
   readonly passed: number;
@@ -28,160 +34,122 @@ interface Counts {
   readonly skipped: number;
 }
 
-const suites: Record<string, { readonly folders: readonly string[]; readonly parallel: number }> = {
-  unit: { folders: ["packages", "scripts", "test/conformance", "bench"], parallel: 2 },
-  simulation: { folders: ["test/simulation"], parallel: 2 },
-  e2e: { folders: ["e2e"], parallel: 2 },
-  fuzz: { folders: ["test/fuzz"], parallel: 2 },
-};
+const { values: options, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    exclude: { type: "string", multiple: true, default: [] },
+    jobs: { type: "string", default: "2" },
+    timeout: { type: "string", default: "20" },
+    seed: { type: "string" },
+    totals: { type: "string" },
+  },
+});
+const [suite = "quick", ...filters] = positionals;
 
-async function compiledTests(folder: string): Promise<string[]> {
-  const parts =
-    folder === "packages"
-      ? (await readdir(path.join(root, "packages"))).map((name) => `packages/${name}/dist`)
-      : [`dist/${folder}`];
-  const found: string[] = [];
-  for (const part of parts) {
-    const entries = await readdir(path.join(root, part), { recursive: true }).catch(() => []);
-    for (const entry of entries) if (entry.endsWith(".test.js")) found.push(path.join(part, entry));
+process.exitCode = await main();
+
+async function main(): Promise<number> {
+  const numbersValid = Number(options.jobs) >= 1 && Number(options.timeout) > 0;
+  if (!numbersValid || !suiteNames.some((name) => name === suite)) {
+    console.error(usage);
+    return 2;
   }
-  return found.toSorted();
+  const matching = findTestFiles(root)
+    .filter((file) => filters.length === 0 || filters.some((text) => file.includes(text)))
+    .filter((file) => !options.exclude.some((text) => file.includes(text)));
+  const groups = groupTests(matching.filter((file) => suiteOf(file) === suite));
+  if (groups.length === 0) {
+    const others = [...new Set(matching.map(suiteOf))].join(", ");
+    console.error(`No file of the ${suite} suite matches. Suites with a match: ${others || "none"}.`);
+    return 2;
+  }
+  if (options.seed === undefined) return (await runSuite(groups)) ? 0 : 1;
+  for (let seed = Number(options.seed); ; seed++) {
+    console.log(`seed ${seed}`);
+    process.env["MERIDIAN_FUZZ_SEED"] = String(seed);
+    if (!(await runSuite(groups))) return 1;
+  }
 }
 
-/** A compiled test whose source is gone would go on passing for ever. */
-async function removeStale(files: readonly string[]): Promise<string[]> {
-  const kept: string[] = [];
-  for (const file of files) {
-    const source = file
-      .replace(/^packages\/([^/]+)\/dist\//, "packages/$1/src/")
-      .replace(/^dist\//, "")
-      .replace(/\.js$/, ".ts");
-    if (
-      await readFile(path.join(root, source)).then(
-        () => true,
-        () => false,
-      )
-    )
-      kept.push(file);
-    else await rm(path.join(root, file));
-  }
-  return kept;
-}
-
-function grouped(files: readonly string[]): Group[] {
-  const shared = new Map<string, string[]>();
-  const alone: Group[] = [];
-  for (const file of files) {
-    if (file.endsWith(".process.test.js") || file.startsWith("dist/e2e/")) {
-      alone.push({ name: file.replace(/(^|\/)dist\//, "$1").replace(/\.js$/, ""), files: [file] });
-      continue;
-    }
-    const home = file.startsWith("dist/")
-      ? path.dirname(file.slice("dist/".length))
-      : path.dirname(file).split("/dist")[0]!;
-    shared.set(home, [...(shared.get(home) ?? []), file]);
-  }
-  return [...[...shared].map(([name, members]) => ({ name, files: members })), ...alone];
-}
-
-async function run(group: Group, index: number): Promise<Counts> {
-  const countsFile = path.join(resultFolder, `counts-${process.pid}-${index}.json`);
-  const imports = group.files.map((file) => `import ${JSON.stringify(path.join(root, file))};`).join("\n");
-  const entry = path.join(resultFolder, `entry-${process.pid}-${index}.mjs`);
-  await writeFile(entry, imports);
-  const child = spawn(
-    process.execPath,
-    [
-      "--enable-source-maps",
-      `--test-reporter=${reporter}`,
-      "--test-reporter-destination=stdout",
-      group.files.length === 1 ? path.join(root, group.files[0]!) : entry,
-    ],
-    {
-      cwd: root,
-      env: { ...process.env, TEST_COUNTS_FILE: countsFile, TEST_GROUP: group.name },
-      stdio: ["ignore", "pipe", "pipe"],
-    },
-  );
-  const startedMs = Date.now();
-  let output = "";
-  child.stdout.on("data", (chunk: Buffer) => {
-    output += chunk.toString();
-    // At once, since a failed test may leave something open that keeps its process from ending.
-    for (const line of chunk.toString().match(/^FAILED .*$/gm) ?? []) console.log(`${group.name}: ${line}`);
+/** Returns whether the suite passed. */
+async function runSuite(groups: readonly TestGroup[]): Promise<boolean> {
+  const total = { passed: 0, failed: 0, skipped: 0 };
+  await scheduleGroups(groups, Number(options.jobs), async (group) => {
+    const counts = await runGroup(group);
+    total.passed += counts.passed;
+    total.failed += counts.failed;
+    total.skipped += counts.skipped;
   });
-  child.stderr.on("data", (chunk: Buffer) => (output += chunk.toString()));
-  const timeout = setTimeout(() => {
-    output += `\n${group.name}: killed after ${groupMinutesMax} minutes: a test hangs, or a handle stayed open\n`;
-    child.kill("SIGKILL");
-  }, groupMinutesMax * 60_000);
-  const code = await new Promise<number | null>((resolve) => child.on("close", resolve));
-  clearTimeout(timeout);
-  const counts = await readFile(countsFile, "utf8").then(
+  // CI installs every test dependency, so a skip there means lost coverage.
+  if (process.env["CI"] === "true") total.failed += total.skipped;
+  if (options.totals !== undefined) await appendFile(options.totals, `${total.passed} ${total.failed}\n`);
+  console.log(`\n${suite}: ${summary(total)}`);
+  return total.failed === 0 && total.passed > 0;
+}
+
+async function runGroup(group: TestGroup): Promise<Counts> {
+  const folder = await mkdtemp(path.join(tmpdir(), "meridian-test-"));
+  const countsFile = path.join(folder, "counts.json");
+  const startedMs = performance.now();
+  const { code, output } = await runProcess(group.name, await entryPoint(group, folder), countsFile);
+  const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
+  const reported = await readFile(countsFile, "utf8").then(
     (text) => JSON.parse(text) as Counts,
     () => ({ passed: 0, failed: 0, skipped: 0 }),
   );
-  const failed = counts.failed === 0 && code !== 0 ? 1 : counts.failed;
-  const ran = counts.passed + failed + counts.skipped;
-  const skipped = counts.skipped > 0 ? `, ${counts.skipped} skipped` : "";
-  const seconds = ((Date.now() - startedMs) / 1000).toFixed(1);
-  console.log(
-    `${failed > 0 || ran === 0 ? "FAILED" : "ok"}  ${group.name}: ${counts.passed} passed, ${failed} failed${skipped} (${seconds} s)`,
+  await rm(folder, { recursive: true, force: true });
+
+  const crashedOrEmpty = code !== 0 || reported.passed + reported.skipped === 0;
+  const counts = { ...reported, failed: Math.max(reported.failed, crashedOrEmpty ? 1 : 0) };
+  console.log(`${counts.failed > 0 ? "FAILED" : "ok"}  ${group.name}: ${summary(counts)} (${seconds} s)`);
+  if (counts.failed > 0 || counts.skipped > 0 || process.env["TEST_VERBOSE"] !== undefined)
+    console.log(withSourceLocations(output.trimEnd()));
+  else for (const line of output.match(/^.*MEASURED.*$/gm) ?? []) console.log(line);
+  return counts;
+}
+
+/** The group's only file, or a module written into `folder` that imports all of its files. */
+async function entryPoint(group: TestGroup, folder: string): Promise<string> {
+  const files = group.files.map((file) => path.join(root, compiledPath(file)));
+  if (files.length === 1) return files[0]!;
+  const entry = path.join(folder, "entry.mjs");
+  await writeFile(entry, files.map((file) => `import ${JSON.stringify(pathToFileURL(file))};\n`).join(""));
+  return entry;
+}
+
+async function runProcess(
+  name: string,
+  entry: string,
+  countsFile: string,
+): Promise<{ readonly code: number | null; readonly output: string }> {
+  const child = spawn(
+    process.execPath,
+    [`--test-reporter=${reporter}`, "--test-reporter-destination=stdout", entry],
+    { cwd: root, env: { ...process.env, TEST_COUNTS_FILE: countsFile }, stdio: ["ignore", "pipe", "pipe"] },
   );
-  if (failed > 0 || counts.skipped > 0 || process.env["TEST_VERBOSE"] !== undefined)
-    console.log(output.trimEnd());
-  else if (/MEASURED/.test(output))
-    console.log(
-      output
-        .split("\n")
-        .filter((line) => line.includes("MEASURED"))
-        .join("\n"),
-    );
-  await rm(entry, { force: true });
-  await rm(countsFile, { force: true });
-  return { ...counts, failed };
-}
-
-async function main(): Promise<void> {
-  const { values, positionals } = parseArgs({
-    allowPositionals: true,
-    options: { seed: { type: "string" } },
+  let output = "";
+  child.stdout.setEncoding("utf8").on("data", (text: string) => {
+    output += text;
+    // Report failures immediately: a failed test may leak a handle that keeps its process alive.
+    for (const line of text.match(/^FAILED .*$/gm) ?? [])
+      console.log(`${name}: ${withSourceLocations(line)}`);
   });
-  const [suiteName = "unit", filter = ""] = positionals;
-  if (values.seed === undefined) return runSuite(suiteName, filter);
-  for (let seed = Number(values.seed); process.exitCode === undefined || process.exitCode === 0; seed++) {
-    console.log(`seed ${seed}`);
-    process.env["MERIDIAN_FUZZ_SEED"] = String(seed);
-    await runSuite(suiteName, filter);
-  }
+  child.stderr.setEncoding("utf8").on("data", (text: string) => (output += text));
+  const timeout = setTimeout(
+    () => {
+      output += `\n${name}: killed after ${options.timeout} minutes: a test hangs or leaked a handle\n`;
+      child.kill("SIGKILL");
+      // A surviving grandchild would hold the pipes open, and "close" would never fire.
+      child.stdout.destroy();
+      child.stderr.destroy();
+    },
+    Number(options.timeout) * 60_000,
+  );
+  const code = await new Promise<number | null>((resolve) => child.on("close", resolve));
+  clearTimeout(timeout);
+  return { code, output };
 }
 
-async function runSuite(suiteName: string, filter: string): Promise<void> {
-  const suite = suites[suiteName];
-  if (suite === undefined) {
-    console.error(`there is no suite "${suiteName}": choose one of ${Object.keys(suites).join(", ")}`);
-    process.exitCode = 2;
-    return;
-  }
-  await mkdir(resultFolder, { recursive: true });
-  const files = (await Promise.all(suite.folders.map(compiledTests))).flat();
-  const groups = grouped((await removeStale(files)).filter((file) => file.includes(filter)));
-  const total = { passed: 0, failed: 0, skipped: 0 };
-  let next = 0;
-  const worker = async (): Promise<void> => {
-    for (let index = next++; index < groups.length; index = next++) {
-      const counts = await run(groups[index]!, index);
-      total.passed += counts.passed;
-      total.failed += counts.failed;
-      total.skipped += counts.skipped;
-    }
-  };
-  await Promise.all(Array.from({ length: suite.parallel }, worker));
-  if (process.env["CI"] === "true") total.failed += total.skipped;
-  await writeFile(path.join(resultFolder, `${suiteName}.json`), JSON.stringify(total));
-  const skipped = total.skipped > 0 ? `, ${total.skipped} skipped` : "";
-  console.log(`\n${suiteName}: ${total.passed} passed, ${total.failed} failed${skipped}`);
-  process.exitCode = total.failed > 0 || total.passed === 0 ? 1 : 0;
+function summary({ passed, failed, skipped }: Counts): string {
+  return `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ""}`;
 }
-
-await main();
