@@ -59,3 +59,12 @@ test("G2: answers over the limit of what may wait to be sent are dropped and cou
   assert.equal(await replied, 3);
   assert.equal(lost, 2);
 });
+
+test("a wildcard listener warns that replies may leave from another address", async () => {
+  const warnings: string[] = [];
+  const log = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
+  await using _specific = await serveNodeUdp({ address, port: 0, answer: echo }, log);
+  assert.equal(warnings.length, 0);
+  await using _wildcard = await serveNodeUdp({ address: "0.0.0.0", port: 0, answer: echo }, log);
+  assert.match(warnings.join(), /wrong source address/);
+});
