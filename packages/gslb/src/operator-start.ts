@@ -1,3 +1,4 @@
+import { isForbidden } from "@meridian/kube";
 import { whileWaiting } from "@meridian/runtime";
 import type { Runtime } from "@meridian/runtime";
 import type { OperatorConfig } from "./config/operator-config.ts";
@@ -12,8 +13,8 @@ import { enqueueGslbs, type OperatorOptions, type OperatorParts } from "./operat
 
 /** How long the zones wait for what the first round of reconciles needs from elsewhere. */
 const firstRoundMs = 15_000;
-/** How long peers wait for the keys in Secrets, which not every operator may read. */
-const firstKeysMs = 1_000;
+/** How often a start-up step is retried while RBAC forbids it. */
+const forbiddenRetryMs = 15_000;
 /** After so long a configured ZoneDelegation that was deleted is made again; its zone is answered meanwhile. */
 const restoreAfterMs = 1_000;
 
@@ -31,6 +32,7 @@ export async function bringUp(
   for (const message of config.deprecations)
     runtime.log.warn("a deprecated setting is in use", { setting: message });
   await readCluster(runtime, parts, options);
+  await readKeys(runtime, parts, config);
   await observeCluster(runtime, parts, options);
   startReconciling(runtime, parts, options);
   await untilDecided(runtime, parts, config);
@@ -50,7 +52,7 @@ export async function bringUp(
 /** Copies the cluster, and reads what was kept over the restart. */
 async function readCluster(
   runtime: Runtime,
-  { tasks, copies, events, geo, memory, keys, keyMemory }: OperatorParts,
+  { tasks, copies, events, geo, memory }: OperatorParts,
   { client, config }: OperatorOptions,
 ): Promise<void> {
   const { signal } = tasks;
@@ -58,11 +60,37 @@ async function readCluster(
   tasks.start("geo sources", (ending) => geo.run(ending));
   await whileWaiting(copies.start(tasks), signal);
   await retrying(runtime, signal, () => ensureNamespace(client, config.podNamespace, signal));
-  await retrying(runtime, signal, () => memory.load(signal));
+  await retrying(runtime, signal, () => memory.load(signal).catch(ignoreForbidden));
   tasks.start("peer memory", (ending) => memory.run(ending));
-  // Before the first key is there: a zone is never signed without the keys of peers that were known.
-  await retrying(runtime, signal, () => keyMemory.load(signal));
-  tasks.start("keys in Secrets", (ending) => keys.run(ending));
+}
+
+/**
+ * Reads the keys in Secrets before any peer is queried, so that a peer with the key costs one transfer and not a query per
+ * host. If RBAC forbids it, the operator starts without keys and picks them up once it is allowed to.
+ */
+async function readKeys(
+  runtime: Runtime,
+  { tasks, keys, keyMemory }: OperatorParts,
+  { peerProof }: OperatorConfig,
+): Promise<void> {
+  const { signal } = tasks;
+  const loading = new Promise<"loaded" | "forbidden">((resolve) => {
+    tasks.start("keys in Secrets", async () => {
+      // Loaded first, so that a zone is never signed without the known keys of its peers.
+      await retrying(runtime, signal, () =>
+        keyMemory.load(signal).catch((error: unknown) => {
+          if (isForbidden(error)) resolve("forbidden");
+          throw error;
+        }),
+      );
+      resolve("loaded");
+      await keys.run(signal);
+    });
+  });
+  // Starting without the peer key would trust peers that do not authenticate.
+  if (peerProof === "required") return whileWaiting(keys.synced, signal);
+  if ((await whileWaiting(loading, signal)) === "forbidden") return;
+  await atMost(runtime, { ms: firstRoundMs, signal }, Promise.race([keys.synced, keys.forbidden]));
 }
 
 /** Takes note of every zone and every claim before the first reconcile: what is decided must not depend on the order. */
@@ -71,14 +99,12 @@ async function observeCluster(
   parts: OperatorParts,
   { client, config, authority }: OperatorOptions,
 ): Promise<void> {
-  const { tasks, copies, memory, keys, zones, gslbs } = parts;
+  const { tasks, copies, memory, zones, gslbs } = parts;
   const { fleetHosts, hints } = parts.replica;
   const { signal } = tasks;
   await parts.edgeServers.open(signal);
   await createZones(runtime, parts, { client, config });
   await untilZonesAreThere(runtime, parts, config);
-  // A peer that can be copied is not asked for each host first.
-  await atMost(runtime, { ms: firstKeysMs, signal }, keys.synced);
   // Before any peer is asked: what changes after its answer is told only once.
   if (config.notify) authority.onNotify = (hint) => hints.take(hint);
   for (const zone of copies.zones.lister.list()) zones.observe(zone);
@@ -135,17 +161,21 @@ function createZones(
 ): Promise<void> {
   const present = () => copies.zones.lister.list();
   return retrying(runtime, signal, () =>
-    applyConfiguredZones({ client, zones: config.zones, present, log: runtime.log, signal }),
+    applyConfiguredZones({ client, zones: config.zones, present, log: runtime.log, signal }).catch(
+      (error: unknown) => {
+        // A ZoneDelegation that may not be updated is served as it is.
+        if (!isForbidden(error) || !areZonesThere(copies, config)) throw error;
+      },
+    ),
   );
 }
 
-/** Until the zones are signed with the keys in Secrets, and peers told their own keys and which hosts they carry. */
+/** Waits until peers have reported their signing keys and their hosts. */
 async function firstKeys(
   { clock }: Pick<Runtime, "clock">,
-  { tasks: { signal }, keys, keyExchanges, peers }: OperatorParts,
+  { tasks: { signal }, keyExchanges, peers }: OperatorParts,
   { peerDeadlineMs }: OperatorConfig,
 ): Promise<void> {
-  await keys.synced;
   await Promise.all([
     keyExchanges?.round(signal),
     // A name that peers carry must not be denied before they could tell of it.
@@ -159,13 +189,20 @@ async function untilZonesAreThere(
   { copies, tasks }: OperatorParts,
   config: OperatorConfig,
 ): Promise<void> {
-  const served = (): ReadonlySet<string> =>
-    new Set(copies.zones.lister.list().map((zone) => canonicalName(zone.spec?.loadBalancedZone ?? "")));
-  for (let waitedMs = 0; waitedMs < firstRoundMs; waitedMs += 20) {
-    const there = served();
-    if (config.zones.every(({ loadBalancedZone }) => there.has(canonicalName(loadBalancedZone)))) return;
+  for (let waitedMs = 0; waitedMs < firstRoundMs && !areZonesThere(copies, config); waitedMs += 20) {
     await runtime.clock.sleep(20, tasks.signal);
   }
+}
+
+function areZonesThere(copies: OperatorParts["copies"], config: OperatorConfig): boolean {
+  const names = new Set(
+    copies.zones.lister.list().map((zone) => canonicalName(zone.spec?.loadBalancedZone ?? "")),
+  );
+  return config.zones.every(({ loadBalancedZone }) => names.has(canonicalName(loadBalancedZone)));
+}
+
+function ignoreForbidden(error: unknown): void {
+  if (!isForbidden(error)) throw error;
 }
 
 /** Runs what an API server that is not up yet makes fail, until it succeeds or the signal aborts. */
@@ -176,7 +213,8 @@ async function retrying(runtime: Runtime, signal: AbortSignal, attempt: () => Pr
     } catch (error) {
       signal.throwIfAborted();
       runtime.log.warn("a step of the start failed; trying again", { error });
-      await runtime.clock.sleep(Math.min(5000, 100 * 2 ** failures), signal);
+      const waitMsMax = isForbidden(error) ? forbiddenRetryMs : 5_000;
+      await runtime.clock.sleep(Math.min(waitMsMax, 100 * 2 ** failures), signal);
     }
   }
 }

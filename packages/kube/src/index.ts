@@ -52,6 +52,7 @@ export {
   isAlreadyExists,
   isConflict,
   isExpired,
+  isForbidden,
   isNotFound,
   isStatusError,
   isTooLargeResourceVersion,

@@ -19,6 +19,11 @@ export function isNotFound(error: unknown): boolean {
   return isStatusError(error) && error.code === 404;
 }
 
+/** True if authorization or admission denied the request. */
+export function isForbidden(error: unknown): boolean {
+  return isStatusError(error) && error.code === 403;
+}
+
 /** True if the name of an object to be created is taken. It has the code of a conflict, and another reason. */
 export function isAlreadyExists(error: unknown): boolean {
   return isStatusError(error) && error.reason === "AlreadyExists";

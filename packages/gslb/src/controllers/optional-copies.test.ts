@@ -172,3 +172,19 @@ test("a kind that nobody asks for is not followed", async () => {
   assert.deepEqual([truth.openWatches, copies.all.length], [1, 1]);
   await clock.outcome(tasks.close());
 });
+
+test("without permission to list CRDs, the served version is found by listing the kind", async () => {
+  const world = openWorld();
+  const { clock, truth, box, routes, copies } = world;
+  box.befallRequest(
+    { do: "refuse", with: { code: 403, reason: "Forbidden" } },
+    { times: 1_000, only: ({ target }) => target.includes("/customresourcedefinitions") },
+  );
+  await clock.outcome(copies.settled());
+  assert.deepEqual([routes.state.is, copies.all[0]?.hasSynced], ["absent", false]);
+  world.serve("v1beta1");
+  truth.put(route("a", "v1beta1"));
+  await clock.until(() => routes.state.is === "complete");
+  assert.equal(routes.list().length, 1);
+  await clock.outcome(world.close());
+});

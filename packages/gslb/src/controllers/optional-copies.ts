@@ -6,6 +6,7 @@ import {
 } from "@meridian/controller";
 import {
   customResourceDefinitionType,
+  isNotFound,
   isStatusError,
   type CustomResourceDefinition,
   type KubeObject,
@@ -45,8 +46,8 @@ export class OptionalCopies {
   readonly #copies = new Map<string, OptionalCopy>();
   readonly #listeners: ((kind: ObjectKind) => void)[] = [];
   readonly #watchers: ((kind: ObjectKind, change: ObjectPair) => void)[] = [];
-  /** Why definitions cannot be read. */
-  #refusal: string | undefined;
+  /** True once the API server has denied a request for the CRDs. */
+  #isDenied = false;
   #waiting: (() => void)[] = [];
 
   constructor(runtime: InformerRuntime, options: OptionalCopiesOptions) {
@@ -58,7 +59,8 @@ export class OptionalCopies {
       transform: withoutSchemas,
       onFailure: (error) => {
         if (!isStatusError(error) || (error.code !== 401 && error.code !== 403)) return;
-        this.#refusal = `the operator may not read CustomResourceDefinitions: ${error.status.message ?? error.message}`;
+        this.#isDenied = true;
+        // The informer keeps retrying, so CRDs that are installed later are found too.
         for (const copy of this.#copies.values()) this.#tell(copy);
       },
     });
@@ -122,7 +124,6 @@ export class OptionalCopies {
   start(): void {
     this.#options.tasks.start("copy of customresourcedefinitions", (signal) => this.#definitions.run(signal));
     void this.#definitions.synced.then(() => {
-      this.#refusal = undefined;
       for (const copy of this.#copies.values()) this.#tell(copy);
     });
   }
@@ -140,7 +141,7 @@ export class OptionalCopies {
     // The core group has no definitions.
     if (copy.kind.group === "") return copy.serve(firstVersion);
     if (!this.#definitions.hasSynced) {
-      if (this.#refusal !== undefined) copy.unreadable(this.#refusal);
+      if (this.#isDenied) this.#options.tasks.start("version probe", (signal) => this.#probe(copy, signal));
       return;
     }
     const { kind } = copy;
@@ -155,6 +156,20 @@ export class OptionalCopies {
     if (version !== undefined) return copy.serve(version);
     const texts = [served, kind.versions].map((versions) => versions.join(", "));
     copy.unreadable(`${kindName(kind)} is served in version ${texts[0]}, and ${texts[1]} can be read`);
+  }
+
+  /** Finds the served version by listing the kind, for roles that may not read CRDs, such as k8gb's. */
+  async #probe(copy: OptionalCopy, signal: AbortSignal): Promise<void> {
+    for (const version of copy.kind.versions) {
+      try {
+        await this.#options.client.listRaw({ ...copy.kind, version }, { limit: 1, signal }, () => {});
+        return copy.serve(version);
+      } catch (error) {
+        signal.throwIfAborted();
+        if (!isNotFound(error)) return copy.unreadable((error as Error).message);
+      }
+    }
+    copy.serve(undefined);
   }
 
   #release(): void {

@@ -1,5 +1,5 @@
 import type { KubeClient } from "@meridian/controller";
-import { isAlreadyExists, isNotFound, isStatusError, namespaceType, type Namespace } from "@meridian/kube";
+import { isAlreadyExists, isForbidden, isNotFound, namespaceType, type Namespace } from "@meridian/kube";
 
 /**
  * Makes sure that the namespace of the operator's own objects exists. In a real cluster it does, since the operator's Pod
@@ -22,8 +22,4 @@ export async function ensureNamespace(client: KubeClient, name: string, signal: 
   } catch (error) {
     if (!isForbidden(error) && !isAlreadyExists(error)) throw error;
   }
-}
-
-function isForbidden(error: unknown): boolean {
-  return isStatusError(error) && error.code === 403;
 }

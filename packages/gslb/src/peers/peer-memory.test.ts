@@ -117,3 +117,21 @@ test("a cluster that is no peer any more is forgotten, in the store too", async 
   assert.equal(server.objects.size, 1);
   stop();
 });
+
+test("without permission to delete ConfigMaps, withdrawn targets still do not survive a restart", async () => {
+  const simulation = new Simulation({ seed: 1 });
+  const server = new FakeObjects();
+  server.client.delete = () =>
+    Promise.reject(Object.assign(new Error("forbidden"), { code: 403, status: {} }));
+  const { memory, stop } = open(simulation, server);
+  memory.set(key("a.x"), { targets: ["192.0.2.1"] });
+  await simulation.run({ untilMs: 100 });
+  memory.set(key("a.x"), undefined);
+  await simulation.run({ untilMs: 200 });
+  stop();
+
+  const restarted = open(simulation, server);
+  await restarted.memory.load(new AbortController().signal);
+  assert.deepEqual([server.objects.size, restarted.memory.get(key("a.x"))], [1, undefined]);
+  restarted.stop();
+});

@@ -1,5 +1,5 @@
 import { createOrUpdate, type KubeClient } from "@meridian/controller";
-import { configMapType, isNotFound, type ConfigMap, type ResourceType } from "@meridian/kube";
+import { configMapType, isForbidden, isNotFound, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { AddressFamily } from "../decide/address-family.ts";
 import type { PeerMemoryEntry } from "../decide/peer-view.ts";
@@ -144,8 +144,7 @@ export class StoredPeerMemory implements PeerMemory {
   async #store(name: string, signal: AbortSignal): Promise<void> {
     const shard = this.#shards.get(name);
     if (shard === undefined) return;
-    if (shard.hosts.size === 0) {
-      await deleteIfThere(this.#client, configMapType, { namespace: this.#namespace, name, signal });
+    if (shard.hosts.size === 0 && (await this.#delete(name, signal))) {
       // Not before: a deletion that failed is tried again. What came meanwhile is stored next.
       if (shard.hosts.size === 0) this.#shards.delete(name);
       return;
@@ -162,17 +161,16 @@ export class StoredPeerMemory implements PeerMemory {
       signal,
     });
   }
-}
 
-async function deleteIfThere(
-  client: ObjectClient,
-  type: ResourceType,
-  ref: { readonly namespace: string; readonly name: string; readonly signal: AbortSignal },
-): Promise<void> {
-  try {
-    await client.delete(type, { namespace: ref.namespace, name: ref.name }, { signal: ref.signal });
-  } catch (error) {
-    if (!isNotFound(error)) throw error;
+  /** @returns false if RBAC forbids it; the shard must then be written empty, or its targets would return after a restart */
+  async #delete(name: string, signal: AbortSignal): Promise<boolean> {
+    try {
+      await this.#client.delete(configMapType, { namespace: this.#namespace, name }, { signal });
+    } catch (error) {
+      if (isForbidden(error)) return false;
+      if (!isNotFound(error)) throw error;
+    }
+    return true;
   }
 }
 

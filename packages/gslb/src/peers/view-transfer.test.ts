@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { serveDns } from "@meridian/dns";
-import type { Network } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { TaskScope } from "../tasks/task-scope.ts";
 import {
@@ -60,15 +59,16 @@ test("while TCP is blocked, changes do not wait for the transfer, and transfers 
   const node = simulation.node({ name: "us", addresses: [peerServer.address] });
   const peer = new PeerReplica(node, { key: fleetKey() });
   let isBlocked = true;
-  const serveStreams: Network["serveStreams"] = (options) =>
-    node.runtime.network.serveStreams({
+  const { runtime } = node;
+  const serveStreams = runtime.network.serveStreams.bind(runtime.network);
+  runtime.network.serveStreams = (options) =>
+    serveStreams({
       ...options,
       onConnection: (connection) =>
         isBlocked
           ? { onOctets() {}, onEnd() {}, onDrain() {}, onClose() {} }
           : options.onConnection(connection),
     });
-  const runtime = { ...node.runtime, network: { ...node.runtime.network, serveStreams } };
   await simulation.complete(serveDns(runtime, { authority: peer.authority, listen: [peerServer] }));
   session.setServers([peerServer]);
   await pass(5_000);

@@ -1,9 +1,10 @@
 import { Informer, type CollectionClient } from "@meridian/controller";
 import { GeoSource, type Authority, type GeoStatus, type LastGoodGeo, type WatchedFile } from "@meridian/dns";
-import { configMapType, deepEqual, type ConfigMap } from "@meridian/kube";
+import { configMapType, deepEqual, isForbidden, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { GeoConfig } from "../config/geo-config.ts";
 import type { GeoKnowledge } from "../decide/geo-knowledge.ts";
+import { Wakeup } from "../tasks/wakeup.ts";
 
 /** What geography is fed from, and who is told. */
 export interface GeoFeederOptions {
@@ -35,6 +36,7 @@ export class GeoFeeder {
   readonly #options: GeoFeederOptions;
   readonly #source: GeoSource;
   readonly #configMaps: Informer<ConfigMap> | undefined;
+  readonly #forbidden = new Wakeup();
   #knowledge: GeoKnowledge | undefined;
   #open = (): void => {};
 
@@ -52,6 +54,9 @@ export class GeoFeeder {
         type: configMapType,
         namespace,
         fieldSelector: `metadata.name=${config.configMapName}`,
+        onFailure: (error) => {
+          if (isForbidden(error)) this.#forbidden.wake();
+        },
       });
     const open = options.openFile ?? unreadableFile;
     this.#source = new GeoSource(runtime, {
@@ -95,7 +100,7 @@ export class GeoFeeder {
     const copying = this.#configMaps?.run(signal);
     // Where the API server forbids or is silent, the other sources count without it.
     const waiting = this.#runtime.clock.sleep(copyWaitMs, signal).catch(() => {});
-    await Promise.race([this.#configMaps?.synced, waiting]);
+    await Promise.race([this.#configMaps?.synced, this.#forbidden.wait(signal), waiting]);
     await this.#source.refresh();
     this.#note();
     this.#open();

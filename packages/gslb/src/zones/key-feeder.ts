@@ -1,6 +1,6 @@
 import type { SigningKey } from "@meridian/dns";
 import { Informer, type CollectionClient, type EventRecorder } from "@meridian/controller";
-import { objectKey, secretType, type Secret } from "@meridian/kube";
+import { isForbidden, objectKey, secretType, type Secret } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { dnsKeysLabel, joinDnsKeys, readDnsSecret, type DnsKeys } from "./dns-secrets.ts";
 
@@ -23,6 +23,8 @@ export interface KeyFeederOptions {
 export class KeyFeeder {
   /** Resolves when the Secrets that there are at the start were handed on. */
   readonly synced: Promise<void>;
+  /** Resolves if the API server denies a request for the Secrets. */
+  readonly forbidden: Promise<void>;
   readonly #options: KeyFeederOptions;
   readonly #secrets: Informer<Secret>;
   readonly #log: Runtime["log"];
@@ -36,11 +38,16 @@ export class KeyFeeder {
     this.#options = options;
     this.#log = runtime.log;
     const { client, namespace } = options;
+    let onForbidden: () => void;
+    this.forbidden = new Promise((resolve) => (onForbidden = resolve));
     this.#secrets = new Informer<Secret>(runtime, {
       client,
       type: secretType,
       namespace,
       labelSelector: dnsKeysLabel,
+      onFailure: (error) => {
+        if (isForbidden(error)) onForbidden();
+      },
     });
     const { synced } = this.#secrets.addHandler({
       onAdd: (secret) => this.#take(secret),
