@@ -15,6 +15,8 @@ export type { AnswerCoreOptions } from "./server/answer-core.ts";
 export type { AnswerSettings, SharedAuthority, SharedZone } from "./server/shared-authority.ts";
 export { serveDns } from "./server/serve-dns.ts";
 export type { DnsServer, DnsServerCounters, ServeDnsOptions } from "./server/serve-dns.ts";
+export { rateLimitRanges, tcpLimitRanges } from "./server/limit-ranges.ts";
+export type { OptionRange } from "./server/limit-ranges.ts";
 export { RateLimit } from "./server/rate-limit.ts";
 export type { RateLimitCounters, RateLimitOptions, SharedRateLimit } from "./server/rate-limit.ts";
 export { QueryLog } from "./server/query-log.ts";

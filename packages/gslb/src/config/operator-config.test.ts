@@ -32,6 +32,7 @@ test("Configuration: the minimal environment gives the defaults, and reading it 
     edgeDnsServers: [{ host: "local.test", port: 53 }],
     exposedAddresses: [],
     dnsAddresses: [],
+    dnsServer: { rateLimit: {}, tcp: {}, proxies: [], shutdownDelaySeconds: 5 },
     dnsServiceType: "ClusterIP",
     nameServerPrefix: "gslb-ns-",
     nameServerTtlSeconds: 30,

@@ -4,6 +4,7 @@ import { familyOf } from "../decide/address-family.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
 import { defaultNameServerPrefix } from "../decide/zone-names.ts";
 import type { AnswerModes } from "../decide/answer-modes.ts";
+import { parseDnsServerConfig, type DnsServerConfig } from "./dns-server-config.ts";
 import { parseDnsZones, type ConfiguredZone } from "./dns-zones.ts";
 import {
   EnvironmentReader,
@@ -79,6 +80,8 @@ export interface OperatorConfig {
     | { readonly kind: "none" | "externalDns" }
     | { readonly kind: "rfc2136"; readonly rfc2136: Rfc2136Config }
     | { readonly kind: "infoblox"; readonly infoblox: InfobloxConfig };
+  /** For the program that runs the DNS server; `startOperator` does not read it. */
+  readonly dnsServer?: DnsServerConfig;
   /** `METRICS_ADDRESS` */
   readonly metricsAddress: ServerAddress;
   /** The variables that start with `TRACING_`, and `OTEL_EXPORTER_OTLP_ENDPOINT`. */
@@ -165,6 +168,7 @@ export function parseOperatorConfig(
     },
     geo: parseGeoConfig(reader),
     provider,
+    dnsServer: parseDnsServerConfig(reader),
     metricsAddress: parseMetricsAddress(reader),
     tracing: parseTracingConfig(reader),
     log: {

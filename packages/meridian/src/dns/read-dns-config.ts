@@ -1,4 +1,11 @@
-import type { GeoSettings, RateLimitOptions, TcpLimits } from "@meridian/dns";
+import {
+  rateLimitRanges,
+  tcpLimitRanges,
+  type GeoSettings,
+  type OptionRange,
+  type RateLimitOptions,
+  type TcpLimits,
+} from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import { ConfigText, type ConfigValue } from "./config-text.ts";
 import type { DnsSettings, KeySettings, NamedFile, QueryLogSettings, TlsSettings } from "./dns-settings.ts";
@@ -95,40 +102,21 @@ function readEndpoints(value: ConfigValue): readonly Endpoint[] {
 }
 
 function readTcp(value: ConfigValue): TcpLimits {
-  const bounds: Readonly<Record<keyof TcpLimits, { readonly min: number; readonly max: number }>> = {
-    idleMs: { min: 100, max: 6_553_500 },
-    connectionsMax: { min: 1, max: 1_000_000 },
-    connectionsPerClientMax: { min: 1, max: 1_000_000 },
-    questionsMax: { min: 1, max: Number.MAX_SAFE_INTEGER },
-    questionOctetsMax: { min: 512, max: 65_535 },
-  };
-  const fields = value.fields(Object.keys(bounds));
-  return Object.fromEntries(
-    Object.entries(bounds).flatMap(([key, bound]) => {
-      const number = fields.get(key)?.number(bound);
-      return number === undefined ? [] : [[key, number]];
-    }),
-  );
+  return readOptions(value, tcpLimitRanges);
 }
 
 function readRateLimit(value: ConfigValue): RateLimitOptions | "off" {
-  if (value.isOff()) return "off";
-  const numbers = {
-    perSecond: { min: 1, max: 1_000_000 },
-    errorsPerSecond: { min: 1, max: 1_000_000 },
-    slip: { min: 0, max: 100 },
-    ipv4PrefixBits: { min: 8, max: 32 },
-    ipv6PrefixBits: { min: 16, max: 128 },
-    accountsMax: { min: 1_024, max: 16_777_216 },
-  };
-  const fields = value.fields([...Object.keys(numbers), "logOnly", "exemptLoopback"]);
-  return defined({
-    ...Object.fromEntries(
-      Object.entries(numbers).map(([key, bounds]) => [key, fields.get(key)?.number(bounds)]),
-    ),
-    logOnly: fields.get("logOnly")?.boolean(),
-    exemptLoopback: fields.get("exemptLoopback")?.boolean(),
-  });
+  return value.isOff() ? "off" : readOptions(value, rateLimitRanges);
+}
+
+function readOptions(value: ConfigValue, ranges: Readonly<Record<string, OptionRange>>): object {
+  const fields = value.fields(Object.keys(ranges));
+  return Object.fromEntries(
+    Object.entries(ranges).flatMap(([key, range]) => {
+      const option = range === "boolean" ? fields.get(key)?.boolean() : fields.get(key)?.number(range);
+      return option === undefined ? [] : [[key, option]];
+    }),
+  );
 }
 
 function readCookies(value: ConfigValue): {

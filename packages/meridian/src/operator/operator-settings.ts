@@ -32,6 +32,9 @@ export function operatorSettings(given: GivenSettings): OperatorSettings {
 export function neededRestarts(before: OperatorConfig, after: OperatorConfig): readonly string[] {
   const rows = [
     ["metricsAddress", before.metricsAddress, after.metricsAddress],
+    ...(["rateLimit", "tcp", "proxies", "shutdownDelaySeconds"] as const).map(
+      (name) => [name, before.dnsServer?.[name], after.dnsServer?.[name]] as const,
+    ),
     ["tracing", before.tracing, after.tracing],
     ["log", before.log, after.log],
   ] as const;

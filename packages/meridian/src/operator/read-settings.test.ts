@@ -51,6 +51,17 @@ tracingEnabled: true
   });
 });
 
+test("a file gives the DNS server's limits as `meridian dns` takes them", () => {
+  const { values } = read({
+    file: "rateLimit: { perSecond: 20, logOnly: true }\ntcp: { idleMs: 500 }\nproxies: [10.0.0.0/24]\n",
+  });
+  assert.deepEqual(values, {
+    MERIDIAN_RATE_LIMIT: "perSecond=20,logOnly=true",
+    MERIDIAN_TCP: "idleMs=500",
+    MERIDIAN_PROXIES: "10.0.0.0/24",
+  });
+});
+
 const broken: readonly (readonly [string, string, RegExp])[] = [
   [
     "an unknown key",

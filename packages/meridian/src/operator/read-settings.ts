@@ -90,9 +90,11 @@ function isEmpty({ contents }: Document): boolean {
   return contents === null || (isScalar(contents) && contents.value === null);
 }
 
-/** Lists are joined as the variable has them. */
+/** Lists and maps of options are joined as the variable has them. */
 function valueText(definition: SettingDefinition, { value }: Pair): string | { readonly must: string } {
   if (isScalar(value)) return scalarText(value.value);
+  if (isMap(value) && definition.value === "OPTIONS")
+    return value.items.map(({ key }) => `${String(key)}=${scalarText(value.get(key))}`).join(",");
   const isZones = definition.variable === "DNS_ZONES";
   if (!isSeq(value)) return { must: "one value or a list" };
   const items = value.items.map((item) => {
