@@ -32,6 +32,8 @@ export interface Operator {
   lastGoodGeo(): LastGoodGeo;
   /** Why it does not do its work, and is to be started again; `undefined` while it does. */
   readonly problem: string | undefined;
+  /** Flushes pending writes, for two seconds at most, and hands leadership to another replica. DNS answers stay up to date. */
+  resign(): Promise<void>;
   /** Writes what was decided, for two seconds at most, and stops all loops; resolves when none is left. What was published stays. */
   stop(): Promise<void>;
 }
@@ -52,6 +54,9 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
   ready.catch((error: unknown) => {
     if (!tasks.signal.aborted) runtime.log.error("the operator cannot start", { error });
   });
+  // The next start answers what is stored until it has heard the peers. Rejects only where it is stopped already.
+  const flushWrites = (): Promise<void> =>
+    atMost(runtime, { ms: drainMs, signal: tasks.signal }, parts.gslbs.drain()).catch(() => {});
   return {
     ready,
     explain: (host) => explainHost(parts, { host, geoTag: options.config.geoTag, now: runtime.clock.now() }),
@@ -62,9 +67,12 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
     get problem() {
       return parts.replica.lease.problem;
     },
+    async resign() {
+      await flushWrites();
+      parts.replica.resign();
+    },
     async stop() {
-      // The next start answers what is stored until it has heard the peers. Rejects only where it is stopped already.
-      await atMost(runtime, { ms: drainMs, signal: tasks.signal }, parts.gslbs.drain()).catch(() => {});
+      await flushWrites();
       options.authority.onNotify = undefined;
       await tasks.close(new Error("the operator was stopped"));
       await ready.catch(() => {});

@@ -49,6 +49,8 @@ export interface Replica {
   readonly hints: HintRelay;
   /** Starts to stand for election, and to keep the DNSEndpoints of such hosts. */
   readonly start: () => void;
+  /** Releases the leader Lease and leaves the election. */
+  readonly resign: () => void;
 }
 
 /** Puts them together. */
@@ -87,14 +89,16 @@ export function assembleReplica(runtime: Runtime, options: ReplicaOptions): Repl
           .flatMap(({ metadata }) => copies.slicesOf(objectKey(metadata))),
       ),
   });
+  const election = tasks.child();
   const start = (): void => {
     copies.endpoints.addHandler({
       onAdd: (object) => fleetHosts.touchEndpoint(object),
       onUpdate: (_old, object) => fleetHosts.touchEndpoint(object),
       onDelete: (object) => fleetHosts.touchEndpoint(object),
     });
-    tasks.start("leading", (ending) => leading.run(ending));
+    election.start("leading", (ending) => leading.run(ending));
     tasks.start("hosts of the fleet", (ending) => fleetHosts.controller.run(ending));
   };
-  return { leading, lease, fleetHosts, hints, start };
+  const resign = (): void => election.abort(new Error("this replica is shutting down"));
+  return { leading, lease, fleetHosts, hints, start, resign };
 }

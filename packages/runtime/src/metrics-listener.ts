@@ -11,6 +11,8 @@ export interface MetricsHandlerOptions {
   readonly registry: MetricsText;
   /** Whether there is work that it should be given: zones loaded, ports bound, copies up to date; or what is missing. */
   readonly ready: () => boolean | string;
+  /** Problems that `/readyz` lists below its result, one per line. They do not change the status code. */
+  readonly warnings?: (() => readonly string[]) | undefined;
   /** Whether it works at all; what it answers otherwise has it restarted. Default: it does, since it answers. */
   readonly alive?: () => boolean | string;
 }
@@ -38,7 +40,12 @@ export function serveMetrics(
 }
 
 /** Answers `/metrics`, `/healthz` and `/readyz`, for a listener that answers more than these. */
-export function metricsHandler({ registry, ready, alive = () => true }: MetricsHandlerOptions): HttpHandler {
+export function metricsHandler({
+  registry,
+  ready,
+  warnings,
+  alive = () => true,
+}: MetricsHandlerOptions): HttpHandler {
   return async ({ method, target }) => {
     if (method !== "GET" && method !== "HEAD") return text(405, "use GET\n", { allow: "GET, HEAD" });
     switch (target.split("?")[0] ?? "") {
@@ -47,16 +54,17 @@ export function metricsHandler({ registry, ready, alive = () => true }: MetricsH
       case "/healthz":
         return verdict(alive(), "not alive");
       case "/readyz":
-        return verdict(ready(), "not ready");
+        return verdict(ready(), "not ready", warnings?.());
       default:
         return text(404, "nothing is here; try /metrics, /healthz or /readyz\n");
     }
   };
 }
 
-function verdict(state: boolean | string, otherwise: string): HttpResponse {
-  if (state === true) return text(200, "ok\n");
-  return text(503, state === false ? `${otherwise}\n` : `${otherwise}: ${state}\n`);
+function verdict(state: boolean | string, otherwise: string, warnings: readonly string[] = []): HttpResponse {
+  const details = warnings.map((warning) => `${warning}\n`).join("");
+  if (state === true) return text(200, `ok\n${details}`);
+  return text(503, state === false ? `${otherwise}\n${details}` : `${otherwise}: ${state}\n${details}`);
 }
 
 function text(status: number, body: string, headers: Record<string, string> = {}): HttpResponse {

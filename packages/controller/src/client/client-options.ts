@@ -1,6 +1,7 @@
 import type { Runtime } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import { ApiConnections } from "./api-connections.ts";
+import type { ApiError } from "./api-error.ts";
 import { bearerToken } from "./credential.ts";
 import type { CredentialSource } from "./credential.ts";
 import { RequestRate } from "./request-rate.ts";
@@ -41,6 +42,8 @@ export interface KubeClientOptions {
   readonly rateLimit?: RateLimit;
   /** Called for each warning that the server sends beside an answer. */
   readonly onWarning?: (text: string, subject: RequestSubject) => void;
+  /** Called for each HTTP response, with the error if it is not a success. */
+  readonly onResponse?: ((subject: RequestSubject, error?: ApiError) => void) | undefined;
 }
 
 /** What a client sends its requests with. */
@@ -72,6 +75,7 @@ export function clientTransport(
       ...impersonationHeaders(options.impersonate),
     },
     onWarning: options.onWarning,
+    onResponse: options.onResponse,
   });
   return { origin, transport, connections };
 }

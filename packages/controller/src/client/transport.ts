@@ -51,6 +51,7 @@ export interface TransportOptions {
   /** Sent with each request. */
   readonly headers: Readonly<Record<string, string | readonly string[]>>;
   readonly onWarning: ((text: string, subject: RequestSubject) => void) | undefined;
+  readonly onResponse: ((subject: RequestSubject, error?: ApiError) => void) | undefined;
 }
 
 /** Sends requests with credentials, turns failures into `ApiError`s, and repeats what may be repeated. */
@@ -112,13 +113,16 @@ export class Transport {
 
   /** Sends once (twice, where a credential was replaced) and returns the answer of a success with its body unread. */
   async open(exchange: Exchange, bounds: ExchangeBounds): Promise<HttpClientResponse> {
-    const { credentials } = this.#options;
+    const { credentials, onResponse } = this.#options;
     const { subject } = exchange;
     const { signal } = bounds;
     let credential = await this.#credential(subject, signal);
     for (let attempt = 1; ; attempt++) {
       const response = await this.#send(exchange, credential, bounds);
-      if (isSuccess(response.status)) return response;
+      if (isSuccess(response.status)) {
+        onResponse?.(subject);
+        return response;
+      }
       const error = apiErrorOf({
         code: response.status,
         headers: response.headers,
@@ -126,6 +130,7 @@ export class Transport {
         subject,
         format: formatOfAnswer(exchange.format, response.headers),
       });
+      onResponse?.(subject, error);
       if (response.status !== 401 || attempt > 1 || credentials === undefined) throw error;
       // The 401 says more to its reader than that there is no newer credential to try.
       if (!(await credentials.renew(credential, signal).catch(() => false))) throw error;

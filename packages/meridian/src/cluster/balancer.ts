@@ -4,6 +4,7 @@ import {
   Authority,
   createRequestPipeline,
   DnsClient,
+  RateLimit,
   registerDnsMetrics,
   serveDns,
   TsigKeyring,
@@ -43,7 +44,9 @@ export interface BalancerOptions {
   /** Asks the peers and the parent's servers, and is the caller's to close. Absent: one of its own. */
   readonly dnsClient?: DnsClient;
   /** Where `/metrics`, `/healthz` and `/readyz` are served in the clear. Absent: nowhere. */
-  readonly metrics?: Endpoint;
+  readonly metrics?: Endpoint | readonly Endpoint[];
+  /** Problems that `/readyz` lists without failing. */
+  readonly warnings?: () => readonly string[];
   readonly registry: Registry;
   readonly tracer?: Tracer;
   /** Finds edge servers that are given by name. Absent in the simulator. */
@@ -69,6 +72,11 @@ export interface Balancer {
    * @throws Error where the balancer is closed meanwhile
    */
   reconfigure(config: OperatorConfig): Promise<Operator>;
+  /**
+   * Prepares for shutdown: fails `/readyz`, gives up leadership, and keeps answering for `delayMs` or until `signal` aborts,
+   * because load balancers stop routing to a Pod only some time after its SIGTERM. Returns at once if it was never ready.
+   */
+  drain(delayMs: number, signal: AbortSignal): Promise<void>;
 }
 
 /**
@@ -82,7 +90,12 @@ export async function startBalancer(
   closing: ClosingStack,
 ): Promise<Balancer> {
   const { client, config, registry, from } = options;
-  const authority = new Authority({ random: runtime.random, clock: runtime.clock });
+  const { rateLimit = {}, tcp = {}, proxies = [] } = config.dnsServer ?? {};
+  const authority = new Authority({
+    random: runtime.random,
+    clock: runtime.clock,
+    rateLimit: rateLimit !== "off" && RateLimit.create({ ...rateLimit, seed: runtime.random.uint32() }),
+  });
   const keyring = new TsigKeyring();
   authority.requests = createRequestPipeline({
     ...{ clock: runtime.clock, log: runtime.log, keyring, authority },
@@ -92,7 +105,10 @@ export async function startBalancer(
   const threads = options.openThreads?.(authority);
   const server = closing.use(
     await serveDns(runtime, {
-      ...{ authority, listen: [...options.dns] },
+      authority,
+      listen: options.dns,
+      tcp,
+      proxies,
       ...(threads === undefined ? {} : { serveUdp: threads.serveUdp }),
     }),
   );
@@ -128,12 +144,17 @@ export async function startBalancer(
   const registered = new OwnMetrics(registry);
   let operator: Operator;
   let isReady = false;
+  let wasEverReady = false;
+  let isDraining = false;
   const run = (settings: OperatorConfig, before?: Operator): Operator => {
     registered.replace(() => {
       isReady = false;
       const started = (operator = start(settings, before));
       started.ready.then(
-        () => (isReady ||= operator === started),
+        () => {
+          isReady ||= operator === started;
+          wasEverReady = true;
+        },
         () => {}, // it tells of that itself
       );
       registerInformerMetrics(registry, operator.copies);
@@ -156,14 +177,17 @@ export async function startBalancer(
     ...(authority.rateLimit === undefined ? {} : { rateLimit: authority.rateLimit }),
     ...(threads === undefined ? {} : { threads: () => threads.counters }),
   });
-  const health = {
-    registry,
-    // Zones that an operator before this one filled are answered on; what is said of the cluster ends with the lease.
-    ready: () => (!isReady && authority.lease?.isOver === true ? notReadyAgain : readiness(authority.zones)),
-    alive: () => operator.problem ?? true,
+  // Readiness decides whether the Service routes queries here, so it must not depend on the API server after start-up, nor
+  // on any one zone: all replicas would leave the Service together.
+  const ready = (): true | string => {
+    if (isDraining) return "shutting down";
+    if (!wasEverReady) return startUpProgress(operator);
+    if (authority.lease?.isOver !== true) return true;
+    return isReady ? (operator.problem ?? "the operator has not renewed its lease") : notReadyAgain;
   };
-  if (options.metrics !== undefined)
-    closing.use(await serveMetrics(runtime, { ...health, listen: options.metrics }));
+  const health = { registry, ready, warnings: options.warnings, alive: () => operator.problem ?? true };
+  for (const listen of [options.metrics ?? []].flat())
+    closing.use(await serveMetrics(runtime, { ...health, listen }));
   return {
     authority,
     get operator() {
@@ -175,6 +199,12 @@ export async function startBalancer(
       await operator.stop();
       if (isClosed) throw new Error("the balancer is closed");
       return run(settings, operator);
+    },
+    async drain(delayMs, signal) {
+      isDraining = true;
+      if (!wasEverReady) return;
+      runtime.log.info("shutting down; DNS is served until the delay ends", { delayMs });
+      await Promise.all([operator.resign(), runtime.clock.sleep(delayMs, signal).catch(() => {})]);
     },
   };
 }
@@ -216,10 +246,7 @@ function signingOf(threads: UdpWorkers): (zone: string, signing: ZoneSigning | u
   };
 }
 
-/** Whether every zone answers, and there is one; or why not. */
-function readiness(zones: readonly { readonly origin: string; readonly ready: boolean }[]): true | string {
-  if (zones.length === 0)
-    return "no zone is served yet; zones are those of ZoneDelegations, which DNS_ZONES makes";
-  const waiting = zones.filter((zone) => !zone.ready).map((zone) => zone.origin);
-  return waiting.length === 0 || `${waiting.join(", ")}: not all objects are known yet`;
+function startUpProgress({ copies }: Operator): string {
+  const waiting = copies.filter((informer) => !informer.hasSynced).map(({ type }) => type.plural);
+  return waiting.length === 0 ? "starting" : `waiting for the API server to list ${waiting.join(", ")}`;
 }

@@ -21,7 +21,7 @@ import { operatorEndpoint } from "./operator-endpoint.ts";
 /** What one cluster is made of, and where it listens. */
 export interface ClusterOptions extends Pick<
   BalancerOptions,
-  "dnsClient" | "metrics" | "tracer" | "resolveHost" | "openFile" | "openThreads"
+  "dnsClient" | "tracer" | "resolveHost" | "openFile" | "openThreads"
 > {
   /** The truth of this cluster. The caller opens it before and closes it after. */
   readonly storage: Storage;
@@ -37,6 +37,8 @@ export interface ClusterOptions extends Pick<
   readonly peerKey?: string;
   /** The operator's settings under k8gb's names. */
   readonly operatorEnvironment: Readonly<Record<string, string>>;
+  /** Where `/metrics`, `/healthz` and `/readyz` are served over plain HTTP. Absent: nowhere. */
+  readonly metrics?: Endpoint;
   /** Where the metrics of the DNS server and of the operator are added; what is in it is served. Absent: one of its own. */
   readonly registry?: Registry;
 }

@@ -10,6 +10,7 @@ export interface OperatorOptions {
   readonly configPath: string | undefined;
   readonly kubeconfig: string | undefined;
   readonly context: string | undefined;
+  /** Empty: the default port on every address. */
   readonly dns: readonly Endpoint[];
   readonly datapath: Datapath;
   readonly workers: number;
@@ -29,7 +30,7 @@ const placeOptions: readonly OptionDefinition[] = [
     name: "listen",
     value: "ADDR:PORT",
     multiple: true,
-    help: "where the DNS server answers (default 0.0.0.0:5353); may be repeated",
+    help: "where the DNS server answers (default port 5353 on all IPv4 and IPv6 addresses); may be repeated",
   },
   { name: "datapath", value: "auto|mmsg|dgram", help: "how datagrams are answered (default auto)" },
   { name: "workers", value: "N", help: "threads for each address that is listened on (default 1)" },
@@ -48,7 +49,7 @@ export const operatorOptions: readonly OptionDefinition[] = [
 /** @throws MeridianError `Usage` */
 export function parseOperatorOptions(invocation: Invocation): OperatorOptions {
   const reader = new OptionReader();
-  const listen = invocation.text.get("listen") ?? ["0.0.0.0:5353"];
+  const listen = invocation.text.get("listen") ?? [];
   const options = {
     configPath: lastText(invocation, "config"),
     kubeconfig: lastText(invocation, "kubeconfig"),

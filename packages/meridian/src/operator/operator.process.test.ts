@@ -110,7 +110,10 @@ test("a cluster without the definitions is told of with the remedy, which crds i
     /CustomResourceDefinitions are missing.*missing=(\S+) remedy="meridian crds \|/,
   );
   running.push(operator);
-  assert.match(await (await fetch(`http://${metrics}/readyz`)).text(), /^not ready: no zone is served yet; /);
+  assert.match(
+    await (await fetch(`http://${metrics}/readyz`)).text(),
+    /^not ready: waiting for the API server to list gslbs, zonedelegations, dnsendpoints/,
+  );
   const missing = JSON.parse(operator.match[1] ?? "") as readonly string[];
   const { stdout } = spawnSync(process.execPath, [main, "crds"], { encoding: "utf8" });
   const printed = parseAllDocuments(stdout).map((each) => each.toJS() as KubeObject);

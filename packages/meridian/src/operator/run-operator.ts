@@ -15,14 +15,17 @@ import { servedDefinitions } from "../cluster/served-definitions.ts";
 import { watchedFile } from "../cluster/watched-file.ts";
 import { openDatapath } from "../dns/open-datapath.ts";
 import { logFailure } from "../log-failure.ts";
-import { MeridianError, messageOf } from "../meridian-error.ts";
+import { messageOf } from "../meridian-error.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import { openTracer } from "../tracing/open-tracer.ts";
+import { metricsEndpoints, wildcardEndpoints } from "./listen-addresses.ts";
+import { MissingPermissions } from "./missing-permissions.ts";
 import type { OperatorOptions } from "./operator-command-options.ts";
 import { neededRestarts, operatorSettings, type OperatorSettings } from "./operator-settings.ts";
 
 /** How often the file of settings is looked at. */
 const filePeriodMs = 5_000;
+const defaultDnsPort = 5353;
 
 /** Runs the balancer of a cluster until it is told to stop; its log tells of failures. @returns the exit code */
 export async function runOperator(
@@ -63,12 +66,14 @@ async function serve(
   const runtime = nodeRuntime({ dataFolder: "/", log });
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
+  const permissions = new MissingPermissions(runtime);
   const client = closing.use(
     await clientFromEnvironment(
       { clock: runtime.clock, network: meterRequests(runtime, registry) },
       {
         system: nodeLocalSystem(),
         userAgent: "meridian-operator",
+        onResponse: (subject, error) => permissions.observe(subject, error),
         ...(options.kubeconfig === undefined ? {} : { kubeconfig: options.kubeconfig }),
         ...(options.context === undefined ? {} : { context: options.context }),
       },
@@ -76,15 +81,17 @@ async function serve(
   );
   const tracer = await openTracer(config, closing);
   log.info("Starting k8gb");
-  const { host, port } = config.metricsAddress;
+  const { datapath, workers } = options;
+  const { proxies = [], shutdownDelaySeconds = 0 } = config.dnsServer ?? {};
   const balancer = await startBalancer(
     runtime,
     {
-      ...{ client, config, registry, dns: options.dns, resolveHost, openFile: watchedFile },
-      metrics: { address: await addressOf(host, terminal.stopping), port },
+      ...{ client, config, registry, resolveHost, openFile: watchedFile },
+      dns: options.dns.length > 0 ? options.dns : await wildcardEndpoints(runtime.network, defaultDnsPort),
+      metrics: await metricsEndpoints(runtime.network, config.metricsAddress, terminal.stopping),
+      warnings: () => permissions.list().map((permission) => `missing RBAC permission: ${permission}`),
       ...(tracer === undefined ? {} : { tracer }),
-      openThreads: (authority) =>
-        openDatapath(runtime, authority, { datapath: options.datapath, workers: options.workers }),
+      openThreads: (authority) => openDatapath(runtime, authority, { datapath, workers, proxies }),
     },
     closing,
   );
@@ -97,6 +104,9 @@ async function serve(
   if (configPath !== undefined) closing.use(followFile(runtime, configPath, () => void reloading.now()));
   await whenAborted(terminal.stopping);
   reloading.end();
+  // Only Kubernetes and service managers send SIGTERM. Ctrl-C stops at once.
+  if (messageOf(terminal.stopping.reason) === "SIGTERM")
+    await balancer.drain(shutdownDelaySeconds * 1000, terminal.forced);
   await closing.close();
   await reloading.idle;
   log.info("Gracefully finished, bye!");
@@ -140,19 +150,6 @@ function operatorLogger({ log }: OperatorConfig): Logger {
   const level = log.level === "trace" ? "debug" : log.level;
   if (log.format === "simple") return pinoLogger({ format: "pretty", level });
   return pinoLogger({ format: "json", level, fd: 1 });
-}
-
-async function addressOf(host: string, signal: AbortSignal): Promise<string> {
-  const [address] = await resolveHost(host, signal).catch((error: unknown) => {
-    if (signal.aborted) throw error;
-    return [];
-  });
-  if (address === undefined)
-    throw new MeridianError(
-      "StartFailed",
-      `METRICS_ADDRESS names ${host}, which has no address; use an address, for example 0.0.0.0:8080`,
-    );
-  return address;
 }
 
 /** Calls `onChange` when a file is another one. */

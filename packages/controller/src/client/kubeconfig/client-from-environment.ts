@@ -28,13 +28,14 @@ export async function clientFromEnvironment(
   const named =
     path !== undefined || (system.environment["KUBECONFIG"] ?? "") !== "" || options.context !== undefined;
   if (!named && isInCluster(system)) {
-    const { userAgent, deadlineMs, rateLimit, onWarning } = options;
+    const { userAgent, deadlineMs, rateLimit, onWarning, onResponse } = options;
     return new KubeClient(runtime, {
       ...(await inClusterConnection(runtime, system)),
       ...(userAgent === undefined ? {} : { userAgent }),
       ...(deadlineMs === undefined ? {} : { deadlineMs }),
       ...(rateLimit === undefined ? {} : { rateLimit }),
       ...(onWarning === undefined ? {} : { onWarning }),
+      ...(onResponse === undefined ? {} : { onResponse }),
     });
   }
   return clientFromKubeconfig(

@@ -17,7 +17,7 @@ import { oidcCredentialsOf } from "./oidc-credentials.ts";
 /** How to use a kubeconfig. */
 export interface KubeconfigOptions extends Pick<
   KubeClientOptions,
-  "userAgent" | "deadlineMs" | "rateLimit" | "onWarning"
+  "userAgent" | "deadlineMs" | "rateLimit" | "onWarning" | "onResponse"
 > {
   /** Default: the file's `current-context`. */
   readonly context?: string;
@@ -57,7 +57,7 @@ export function connectionFromKubeconfig(
   const proxyUrl = proxyOf(cluster, { origin, system: options.system });
   const credentials = user === undefined ? {} : credentialsOf(runtime, { user, cluster, options });
   const impersonate = user === undefined ? undefined : impersonationOf(user);
-  const { userAgent, deadlineMs, rateLimit, onWarning } = options;
+  const { userAgent, deadlineMs, rateLimit, onWarning, onResponse } = options;
   return {
     origin,
     namespace: context.text("namespace") ?? "default",
@@ -69,6 +69,7 @@ export function connectionFromKubeconfig(
     ...(deadlineMs === undefined ? {} : { deadlineMs }),
     ...(rateLimit === undefined ? {} : { rateLimit }),
     ...(onWarning === undefined ? {} : { onWarning }),
+    ...(onResponse === undefined ? {} : { onResponse }),
   };
 }
 
