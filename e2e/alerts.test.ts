@@ -30,7 +30,7 @@ const cases: readonly (readonly [trouble: Trouble, alert: string, minutes: reado
   ["slow answers", "MeridianSlowConvergence", [40, 59]],
 ];
 const [beginMinute, endMinute, lastMinute] = [20, 60, 80];
-const rules = fileURLToPath(new URL("../../docs/alerts.yaml", import.meta.url));
+const rules = fileURLToPath(new URL("../../deploy/chart/files/alerts.yaml", import.meta.url));
 const zone = "cloud.example.com";
 const metadata = { namespace: "demo", name: "app" };
 const exposed = { targets: { A: ["192.0.2.1"], AAAA: [] }, source: "test" };

@@ -166,9 +166,11 @@ test("Metrics: Prometheus' linter has nothing against any name, label or help, a
     registered.toSorted(),
     "docs/observability.md names each, and no other",
   );
-  const alerts = await readFile(`${docs}alerts.yaml`, "utf8");
-  for (const [, name = ""] of alerts.matchAll(/\b((?:k8gb|meridian)_[a-z0-9_]+)/g))
-    assert.ok(registered.includes(name.replace(/_bucket$/, "")), `docs/alerts.yaml: ${name}`);
+  for (const file of ["alerts.yaml", "dashboard.json"]) {
+    const text = await readFile(`${docs}../deploy/chart/files/${file}`, "utf8");
+    for (const [name] of text.matchAll(/\b(?:k8gb|meridian)_[a-z0-9_]+/g))
+      assert.ok(registry.getSingleMetric(name.replace(/_bucket$/, "")), `${file}: ${name}`);
+  }
   const families = [...(await registry.metrics()).matchAll(/^# TYPE (\S+) /gm)].map(([, name]) => name);
   assert.equal(new Set(families).size, families.length);
   await close(fleet);

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus; the numbers behind them stand in observability.md.
+# Prometheus alert rules. docs/observability.md describes the metrics.
 groups:
   - name: meridian
     rules:

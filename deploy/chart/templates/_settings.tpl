@@ -1,0 +1,77 @@
+{{/* A migration leaves the policy alone, because changing it reconfigures a live load balancer. */}}
+{{- define "meridian.externalTrafficPolicy" -}}
+{{- $isNewLoadBalancer := and (eq .Values.coredns.serviceType "LoadBalancer") (not .Values.meridian.replaceK8gb) -}}
+{{- (.Values.coredns.service).externalTrafficPolicy | default ($isNewLoadBalancer | ternary "Local" "") -}}
+{{- end -}}
+
+{{/* The operator's environment variables, as a YAML map. The Deployment leaves out empty ones. */}}
+{{- define "meridian.settings" -}}
+{{- with .Values.k8gb }}
+{{- $zones := list }}
+{{- range .dnsZones }}
+{{- $zones = append $zones (printf "%s:%s:%d" (trimSuffix "." .parentZone) (trimSuffix "." .loadBalancedZone) (.dnsZoneNegTTL | default 300 | int)) }}
+{{- end }}
+CLUSTER_GEO_TAG: {{ quote .clusterGeoTag }}
+EXT_GSLB_CLUSTERS_GEO_TAGS: {{ join "," .extGslbClustersGeoTags | quote }}
+DNS_ZONES: {{ join ";" $zones | quote }}
+EDGE_DNS_SERVERS: {{ join "," .edgeDNSServers | quote }}
+CLUSTER_EXPOSED_IPS: {{ join "," .clusterExposedIPs | quote }}
+NS_RECORD_TTL: {{ int .nsRecordTTL | quote }}
+RECONCILE_REQUEUE_SECONDS: {{ int .reconcileRequeueSeconds | quote }}
+ZONE_DELEGATION_RECONCILE_REQUEUE_SECONDS: {{ int .zoneDelegationReconcileRequeueSeconds | quote }}
+ZONE_DELEGATION_RECOVERY_SECONDS: {{ int .zoneDelegationRecoverySeconds | quote }}
+LOG_FORMAT: {{ quote .log.format }}
+LOG_LEVEL: {{ quote .log.level }}
+METRICS_ADDRESS: {{ quote .metricsAddress }}
+{{- end }}
+COREDNS_SERVICE_TYPE: {{ quote .Values.coredns.serviceType }}
+
+{{- with .Values.meridian }}
+{{- /* Also with one replica, because a rollout runs two. */}}
+MERIDIAN_LEADER_ELECTION: "true"
+MERIDIAN_SHUTDOWN_DELAY_SECONDS: {{ int .shutdownDelaySeconds | quote }}
+MERIDIAN_DNS_ADDRESSES: {{ join "," .dnsAddresses | quote }}
+MERIDIAN_PEER_PROOF: {{ .requirePeerKey | ternary "required" "" | quote }}
+MERIDIAN_RFC2136_SERVERS: {{ join "," .rfc2136.servers | quote }}
+MERIDIAN_PROXIES: {{ join "," .proxies | quote }}
+{{- /* Behind SNAT all clients share a few addresses, so limits per client would apply to all of them together. */}}
+{{- $isBehindSnat := and (empty .proxies) (ne (include "meridian.externalTrafficPolicy" $) "Local") }}
+{{- if ne (toString .rateLimit) "auto" }}
+MERIDIAN_RATE_LIMIT: {{ quote .rateLimit }}
+{{- else if $isBehindSnat }}
+MERIDIAN_RATE_LIMIT: "off"
+{{- end }}
+{{- $tcp := list .tcp }}
+{{- if and $isBehindSnat (not (contains "connectionsPerClientMax" .tcp)) }}
+{{- $tcp = append $tcp "connectionsPerClientMax=1000000" }}
+{{- end }}
+MERIDIAN_TCP: {{ compact $tcp | join "," | quote }}
+{{- if .geoip.volume }}
+MERIDIAN_GEOIP_DATABASE: {{ printf "/etc/meridian/geoip/%s" .geoip.file | quote }}
+MERIDIAN_GEOIP_FIELDS: {{ join "," .geoip.fields | quote }}
+{{- end }}
+{{- if .infoblox.caConfigMap }}
+MERIDIAN_INFOBLOX_CA_FILE: /etc/meridian/infoblox-ca/ca.crt
+{{- end }}
+{{- end }}
+
+{{- if .Values.extdns.enabled }}
+EXTDNS_ENABLED: "true"
+{{- end }}
+{{- if .Values.infoblox.enabled }}
+INFOBLOX_GRID_HOST: {{ quote .Values.infoblox.gridHost }}
+INFOBLOX_WAPI_VERSION: {{ quote .Values.infoblox.wapiVersion }}
+INFOBLOX_WAPI_PORT: {{ quote .Values.infoblox.wapiPort }}
+INFOBLOX_HTTP_REQUEST_TIMEOUT: {{ quote .Values.infoblox.httpRequestTimeout }}
+INFOBLOX_DNS_VIEW: {{ quote .Values.infoblox.dnsView }}
+{{- end }}
+{{- if .Values.tracing.enabled }}
+TRACING_ENABLED: "true"
+OTEL_EXPORTER_OTLP_ENDPOINT: {{ quote .Values.tracing.endpoint }}
+TRACING_SAMPLING_RATIO: {{ quote .Values.tracing.samplingRatio }}
+{{- end }}
+{{- end -}}
+
+{{- define "meridian.metricsPort" -}}
+{{- splitList ":" .Values.k8gb.metricsAddress | last -}}
+{{- end -}}
