@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { after, before, describe, test } from "node:test";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { customResourceDefinitions } from "@meridian/gslb";
+import { helmAbsence, renderChart } from "./harness/chart.ts";
 import { output } from "./harness/command.ts";
 import { eventually, throughout } from "./harness/eventually.ts";
 import { OperatorOnCluster } from "./harness/operator-on-cluster.ts";
@@ -19,16 +19,20 @@ const examples = path.join(root, "examples");
 const host = "roundrobin.cloud.example.com";
 const addresses = ["192.0.2.1", "192.0.2.2"];
 
-/** Everything that the operator may do, as its README says. */
-const rights = `
-${/^```yaml\n(apiVersion: rbac[\s\S]*?)^```$/m.exec(readFileSync(path.join(root, "packages/gslb/README.md"), "utf8"))?.[1]}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: ClusterRoleBinding
-metadata: { name: gslb-operator }
-roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: gslb-operator }
-subjects: [{ apiGroup: rbac.authorization.k8s.io, kind: User, name: restricted }]
-`;
+/** Installs the chart's roles, and binds them to the user `restricted`. */
+async function grantChartPermissions(): Promise<void> {
+  await kubectl(["apply", "-f", "-"], await renderChart({}, ["--show-only=templates/rbac.yaml"]));
+  for (const kind of ["clusterrole", "role"])
+    await kubectl([
+      "-n",
+      "k8gb",
+      "create",
+      `${kind}binding`,
+      "test",
+      `--${kind}=meridian`,
+      "--user=restricted",
+    ]);
+}
 
 /** A route on a Gateway, with a Service of its own example, and an Ingress that nobody refers to yet. */
 const routed = `
@@ -130,9 +134,13 @@ function setReady(ready: boolean): Promise<string> {
   return kubectl(["-n", "demo", "patch", "endpointslice", "roundrobin", "--type=merge", "-p", patch]);
 }
 
-describe("the Gslb operator on kube-apiserver", { skip: (await realControlPlaneAbsence()) ?? false }, () => {
+const skip = (await realControlPlaneAbsence()) ?? (await helmAbsence()) ?? false;
+
+describe("the Gslb operator on kube-apiserver", { skip }, () => {
   before(async () => {
-    plane = await startRealControlPlane();
+    plane = await startRealControlPlane({
+      apiserverArgs: ["--enable-admission-plugins=OwnerReferencesPermissionEnforcement"],
+    });
     kubeconfig = await plane.kubeconfigFile("admin");
   });
   after(async () => {
@@ -171,7 +179,7 @@ describe("the Gslb operator on kube-apiserver", { skip: (await realControlPlaneA
       "-f",
       path.join(examples, "per-cluster/eu.yaml"),
     ]);
-    await kubectl(["apply", "-f", "-"], rights);
+    await grantChartPermissions();
     running = await OperatorOnCluster.start({
       kubeconfig: plane.kubeconfig("restricted", { by: "token" }),
       dataFolder: plane.folder,

@@ -13,15 +13,18 @@ export const inNamespace: boolean = process.env[marker] !== undefined;
 /**
  * Starts this test file again inside a new namespace and waits for it, unless this already is the second start.
  * Returns true in the inside process: only there the tests are defined.
+ *
+ * @param options.asRealRoot creates no user namespace, in which containers could not change their uid; needs root
  */
-export async function enterNamespace(): Promise<boolean> {
+export async function enterNamespace(options: { readonly asRealRoot?: boolean } = {}): Promise<boolean> {
   if (inNamespace) return true;
-  const probe = await run("unshare", ["-rn", "sh", "-c", "ip link set lo up && nft list ruleset"]).catch(
+  const flags = options.asRealRoot === true ? "-n" : "-rn";
+  const probe = await run("unshare", [flags, "sh", "-c", "ip link set lo up && nft list ruleset"]).catch(
     () => undefined,
   );
   if (probe?.code !== 0) {
     const { test } = await import("node:test");
-    const reason = `needs unshare -rn, ip and nft: ${probe?.stderr.trim() ?? "unshare is not installed"}`;
+    const reason = `needs unshare ${flags}, ip and nft: ${probe?.stderr.trim() ?? "unshare is not installed"}`;
     test("network namespace", (t) => {
       if (process.env["CI"] === "true") throw new Error(reason);
       t.skip(reason);
@@ -31,7 +34,7 @@ export async function enterNamespace(): Promise<boolean> {
   const child = spawn(
     "unshare",
     [
-      "-rn",
+      flags,
       "sh",
       "-c",
       'ip link set lo up && exec "$@"',

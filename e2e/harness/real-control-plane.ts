@@ -18,6 +18,11 @@ export type ControlPlaneUser = "admin" | "restricted";
 export interface RealControlPlaneOptions {
   /** More flags for kube-apiserver; of two of one name the later counts. */
   readonly apiserverArgs?: readonly string[];
+  /**
+   * For a cluster that runs Pods, inside a network namespace: the address at which they reach kube-apiserver. Enables
+   * ServiceAccount admission, so the caller must run kube-controller-manager.
+   */
+  readonly addressForPods?: string;
 }
 
 const address = "127.0.0.1";
@@ -47,6 +52,7 @@ export async function startRealControlPlane(
       folder,
       programs,
       apiserverArgs: options.apiserverArgs ?? [],
+      addressForPods: options.addressForPods,
     });
     try {
       await plane.start();
@@ -63,6 +69,7 @@ interface Parts {
   readonly folder: string;
   readonly programs: { readonly etcd: string; readonly apiserver: string };
   readonly apiserverArgs: readonly string[];
+  readonly addressForPods: string | undefined;
 }
 
 interface Prepared extends Parts {
@@ -97,9 +104,9 @@ export class RealControlPlane implements AsyncDisposable {
 
   /** Makes keys and flags; nothing runs yet. */
   static async prepare(parts: Parts): Promise<RealControlPlane> {
-    const { folder } = parts;
+    const { folder, addressForPods } = parts;
     const authority = await TestAuthority.create(folder);
-    const server = await authority.issueServer("kube-apiserver", [address]);
+    const server = await authority.issueServer("kube-apiserver", [address, addressForPods ?? []].flat());
     const signing = await authority.signingKeys("service-accounts");
     const clientCertificates = {
       admin: await authority.issueClient("admin", ["system:masters"]),
@@ -124,8 +131,10 @@ export class RealControlPlane implements AsyncDisposable {
       `--service-account-key-file=${signing.publicKeyFile}`,
       `--service-account-signing-key-file=${signing.privateKeyFile}`,
       "--service-cluster-ip-range=10.96.0.0/16",
-      // Service accounts are made by a controller, and there are none.
-      "--disable-admission-plugins=ServiceAccount",
+      // ServiceAccounts are created by a controller, and by default there is none.
+      ...(addressForPods === undefined
+        ? ["--disable-admission-plugins=ServiceAccount"]
+        : ["--bind-address=0.0.0.0", `--advertise-address=${addressForPods}`]),
       "--endpoint-reconciler-type=none",
       "--etcd-compaction-interval=0",
       ...parts.apiserverArgs,

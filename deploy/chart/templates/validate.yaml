@@ -34,8 +34,15 @@
   {{- end }}
 {{- end }}
 
-{{- /* The remaining checks read the cluster, so `helm template` skips them. */}}
 {{- $replaceK8gb := .Values.meridian.replaceK8gb }}
+{{- $coredns := .Values.coredns }}
+{{- range $key, $value := dict "nameOverride" $coredns.nameOverride "isClusterService" $coredns.isClusterService "deployment.name" ($coredns.deployment).name }}
+  {{- if and $replaceK8gb $value }}
+    {{- fail (printf "coredns.%s changes the name or selector of CoreDNS's Deployment, so Meridian cannot take it over; remove it from the k8gb release first" $key) }}
+  {{- end }}
+{{- end }}
+
+{{- /* The remaining checks read the cluster, so `helm template` skips them. */}}
 {{- $otherName := include ($replaceK8gb | ternary "meridian.fullname" "meridian.corednsName") . }}
 {{- if include "meridian.owns" (list . (lookup "apps/v1" "Deployment" .Release.Namespace $otherName)) }}
   {{- fail (printf "this upgrade would delete Deployment %s before its replacement is ready; set meridian.replaceK8gb=%t (see docs/from-k8gb.md)" $otherName (not $replaceK8gb)) }}

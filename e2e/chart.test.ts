@@ -1,0 +1,263 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
+import { after, before, describe, test } from "node:test";
+import { customResourceDefinitions, parseOperatorConfig, settingDefinitions } from "@meridian/gslb";
+import { parse, parseAllDocuments } from "yaml";
+import { chartFolder, helmAbsence, renderChart } from "./harness/chart.ts";
+import { output, run } from "./harness/command.ts";
+import { eventually } from "./harness/eventually.ts";
+import {
+  realControlPlaneAbsence,
+  startRealControlPlane,
+  type RealControlPlane,
+} from "./harness/real-control-plane.ts";
+
+// What the chart renders, and that kube-apiserver accepts it. e2e/install runs the Pods.
+
+const skip = (await helmAbsence()) ?? false;
+const keyFile = (name: string) =>
+  `key "${name}" { algorithm hmac-sha256; secret "${btoa("k".repeat(32))}"; };`;
+
+async function render(values: object | string = {}) {
+  const objects = parseAllDocuments(await renderChart(values)).map((document) => document.toJS());
+  const find = (kind: string, name = "meridian") =>
+    objects.find((object) => object.kind === kind && object.metadata.name === name);
+  const env: { name: string; value?: string }[] = find("Deployment").spec.template.spec.containers[0].env;
+  for (const { name } of env)
+    assert.ok(
+      settingDefinitions.some(({ variable }) => variable === name),
+      name,
+    );
+  const { config, problems } = parseOperatorConfig(
+    Object.fromEntries(env.map(({ name, value }) => [name, value ?? "referenced"])),
+  );
+  assert.ok(config, JSON.stringify(problems));
+  const ignored: string[] =
+    find("Deployment").metadata.annotations?.["meridian/ignored-values"].split(", ") ?? [];
+  return { objects, find, config, ignored };
+}
+
+const k8gbValues = `
+k8gb:
+  imageRepo: example.test/k8gb
+  clusterGeoTag: za
+  extGslbClustersGeoTags: "eu, us"
+  glueAPrefix: ""
+  edgeDNSServers: ["192.0.2.53:1053", ns.example.com]
+  dnsZones:
+    - { parentZone: example.com., loadBalancedZone: cloud.example.com., extraPlugins: [log] }
+    - { parentZone: example.org, loadBalancedZone: cloud.example.org, dnsZoneNegTTL: 1000000 }
+  reconcileRequeueSeconds: 0
+  podLabels:
+coredns:
+  image: { tag: v0.5.0 }
+  serviceType: NodePort
+  servers: [{ servicePort: 53, nodePort: 30053, zones: [{ zone: . }], plugins: [] }]
+infoblox: { enabled: true, gridHost: 192.0.2.9, sslVerify: false }
+tracing: { enabled: true, samplingRatio: 0, deployJaeger: true }
+`;
+
+const allOptions = {
+  k8gb: { exposeMetrics: true, installLegacyCrds: true, validatingAdmissionPolicy: { enabled: true } },
+  meridian: {
+    peerKey: keyFile("meridian-peers"),
+    requirePeerKey: true,
+    infoblox: { caConfigMap: "grid-ca" },
+    geoip: { volume: { emptyDir: {} }, map: { networks: { "10.1.0.0/16": "eu" } } },
+    networkPolicy: { enabled: true, egress: [{ ports: [{ port: 443 }] }] },
+    grafanaDashboard: { enabled: true },
+    extraEnv: [{ name: "LOG_LEVEL", value: "warn" }],
+  },
+  coredns: { serviceType: "LoadBalancer", service: { loadBalancerSourceRanges: ["192.0.2.0/24"] } },
+  extdns: {
+    enabled: true,
+    provider: { name: "rfc2136" },
+    extraArgs: { "rfc2136-port": 53, "rfc2136-insecure": null },
+  },
+  openshift: { enabled: true },
+};
+
+describe("the rendered chart", { skip }, () => {
+  test("passes helm lint, and has the package's version", async () => {
+    await output("helm", ["lint", "--strict", chartFolder]);
+    const read = (file: string) => parse(readFileSync(`${chartFolder}/${file}`, "utf8"));
+    assert.equal(read("Chart.yaml").appVersion, read("../../package.json").version);
+  });
+
+  test("runs two replicas with leader election by default, and reads all of its own values", async () => {
+    const { find, config, ignored } = await render();
+    assert.deepEqual([find("Deployment").spec.replicas, config.leaderElection, ignored], [2, true, []]);
+    assert.deepEqual(find("PodDisruptionBudget").spec.selector, find("Deployment").spec.selector);
+  });
+
+  test("has the current CRDs; if not, run node dist/scripts/chart-crds.js", async () => {
+    const { find } = await render(allOptions);
+    for (const { metadata, spec } of customResourceDefinitions)
+      assert.deepEqual(find("CustomResourceDefinition", metadata.name).spec, spec);
+  });
+
+  test("takes a k8gb values file, and reports the keys that it ignores", async () => {
+    const { find, config, ignored } = await render(k8gbValues);
+    assert.deepEqual(
+      [
+        config.geoTag,
+        config.peerGeoTags,
+        config.nameServerPrefix,
+        config.periodSeconds,
+        config.provider.kind,
+        config.tracing.samplingRatio,
+      ],
+      ["za", ["eu", "us"], "", 0, "infoblox", 0],
+    );
+    assert.deepEqual(
+      config.zones.map((zone) => Object.values(zone).join(":")),
+      ["cloud.example.com:example.com:300", "cloud.example.org:example.org:1000000"],
+    );
+    assert.deepEqual(find("Service", "meridian-coredns").spec.ports, [
+      { name: "udp-5353", protocol: "UDP", port: 53, targetPort: 5353, nodePort: 30053 },
+    ]);
+    assert.deepEqual(ignored, [
+      "coredns.image",
+      "coredns.servers[].plugins",
+      "infoblox.sslVerify",
+      "k8gb.dnsZones[].extraPlugins",
+      "k8gb.imageRepo",
+      "tracing.deployJaeger",
+    ]);
+    assert.equal(
+      await renderChart(`\uFEFF${k8gbValues.replaceAll("\n", "\r\n")}`),
+      await renderChart(k8gbValues),
+    );
+  });
+
+  test("takes the values in the installation guide", async () => {
+    const blocks = [
+      ...readFileSync(`${chartFolder}/../../docs/install.md`, "utf8").matchAll(/```yaml\n([^`]*)```/g),
+    ];
+    const examples = blocks.map(([, block]) => block!).filter((block) => !block.startsWith("apiVersion"));
+    assert.notEqual(examples.length, 0);
+    for (const values of examples) assert.deepEqual((await render(values)).ignored, []);
+  });
+
+  test("limits the response rate only where client addresses are preserved", async () => {
+    for (const [values, expected] of [
+      ["{}", "off"],
+      ["coredns: { serviceType: LoadBalancer }", {}],
+      ["coredns: { serviceType: LoadBalancer, service: { externalTrafficPolicy: Cluster } }", "off"],
+      ["meridian: { proxies: [10.0.0.0/24] }", {}],
+      ["meridian: { proxies: [10.0.0.0/24], rateLimit: off }", "off"],
+      ["meridian: { rateLimit: perSecond=9 }", { perSecond: 9 }],
+    ] as const)
+      assert.deepEqual((await render(values)).config.dnsServer?.rateLimit, expected, values);
+  });
+
+  test("passes its options on, and grants no wildcards", async () => {
+    const { objects, find, config } = await render(allOptions);
+    assert.deepEqual(
+      [config.peerProof, config.log.level, config.geo.databasePath, config.provider.kind],
+      ["required", "warn", "/etc/meridian/geoip/geoip.mmdb", "externalDns"],
+    );
+    const { args } = find("Deployment", "meridian-extdns").spec.template.spec.containers[0];
+    for (const flag of [
+      "--domain-filter=example.com",
+      "--txt-owner-id=k8gb-eu",
+      "--managed-record-types=NS",
+      "--rfc2136-port=53",
+      "--rfc2136-insecure",
+    ])
+      assert.ok(args.includes(flag), flag);
+    assert.doesNotMatch(JSON.stringify(objects.map((object) => object.rules)), /\*/);
+  });
+
+  test("monitors the metrics Service, with the alert rules", async () => {
+    const { find } = await render({
+      k8gb: { serviceMonitor: { enabled: true } },
+      meridian: { prometheusRule: { enabled: true } },
+    });
+    const { labels } = find("Service", "meridian-metrics").metadata;
+    assert.deepEqual({ ...labels, ...find("ServiceMonitor").spec.selector.matchLabels }, labels);
+    assert.deepEqual(
+      find("PrometheusRule").spec,
+      parse(readFileSync(`${chartFolder}/files/alerts.yaml`, "utf8")),
+    );
+  });
+
+  for (const [values, message] of [
+    ["k8gb: { clusterGeotag: us }", /k8gb.clusterGeotag is misspelled; write k8gb.clusterGeoTag/],
+    ["k8gb: { clusterGeoTag: no }", /clusterGeoTag.*string/],
+    ["k8gb: { nsRecordTTL: 0 }", /nsRecordTTL/],
+    ["k8gb: { dnsZone: cloud.example.com }", /use k8gb.dnsZones/],
+    [
+      "k8gb: { dnsZones: [{ parentZone: a.test, loadBalancedZone: b.test }] }",
+      /dnsZones\[0\].* must be a subdomain/,
+    ],
+    ["{ meridian: { replaceK8gb: true }, coredns: { nameOverride: dns } }", /coredns.nameOverride changes/],
+    ["route53: { enabled: true }", /configure the provider under extdns/],
+    ["meridian: { replica: 3 }", /replica.* not allowed/],
+    ["meridian: { peerKey: c2VjcmV0 }", /^(?![^]*c2VjcmV0)[^]*pass it with --set-file/],
+    ["{ extdns: { enabled: true }, infoblox: { enabled: true } }", /only one provider/],
+    ["extdns: { enabled: true, txtOwnerId: k8gb-<GEOTAG> }", /txtOwnerId .* must contain the geo tag "eu"/],
+    ["extdns: { enabled: true, domainFilters: [example.org] }", /must include the parent zone "example.com"/],
+  ] as const)
+    test(`refuses ${values}`, () => assert.rejects(renderChart(values), message));
+});
+
+describe("the chart on kube-apiserver", { skip: (await realControlPlaneAbsence()) ?? skip }, () => {
+  let plane: RealControlPlane;
+  let env: NodeJS.ProcessEnv;
+  const kubectl = (args: string, object?: object) =>
+    output("kubectl", args.split(" "), { env, stdin: JSON.stringify(object) });
+
+  before(async () => {
+    plane = await startRealControlPlane();
+    env = { PATH: process.env["PATH"], HOME: plane.folder, KUBECONFIG: await plane.kubeconfigFile() };
+  });
+  after(() => plane[Symbol.asyncDispose]());
+
+  test("installs with all options and no Pod Security warning, beside another owner's DNSEndpoint CRD", async () => {
+    await kubectl("create namespace k8gb");
+    await kubectl("label namespace k8gb pod-security.kubernetes.io/warn=restricted");
+    await kubectl(
+      "create -f -",
+      customResourceDefinitions.find(({ spec }) => spec.names.kind === "DNSEndpoint"),
+    );
+    const { code, stdout, stderr } = await run(
+      "helm",
+      ["install", "meridian", chartFolder, "-n", "k8gb", "-f", "-"],
+      { env, stdin: JSON.stringify(allOptions) },
+    );
+    assert.deepEqual([code, stderr], [0, ""]);
+    assert.match(stdout, /The CRD dnsendpoints.externaldns.k8s.io does not belong to this release/);
+  });
+
+  test("the admission policy rejects only malformed address annotations", async () => {
+    const create = (annotations?: object) =>
+      kubectl("create --dry-run=server -f -", {
+        apiVersion: "k8gb.io/v1beta1",
+        kind: "Gslb",
+        metadata: { name: "app", annotations },
+        spec: { strategy: { type: "roundRobin" } },
+      });
+    await eventually("the policy is enforced", () =>
+      assert.rejects(create({ "k8gb.io/exposed-ip-addresses": "192.0.2.256" }), /must list IP addresses/),
+    );
+    await assert.rejects(create({ "k8gb.io/exposed-hostnames": "a.test,b..test" }), /must list host names/);
+    await create();
+    await create({
+      "k8gb.io/exposed-ip-addresses": "192.0.2.1, 2001:db8::1",
+      "k8gb.io/exposed-hostnames": "a.test, B.test.",
+    });
+  });
+
+  test("the dashboard's queries are valid PromQL", async () => {
+    const { data } = JSON.parse(await kubectl("-n k8gb get configmap meridian-dashboard -o json"));
+    const panels: { id: number; targets: [{ expr: string }] }[] = JSON.parse(data["meridian.json"]).panels;
+    const rules = panels.map(({ id, targets: [{ expr }] }) => ({ record: `panel${id}`, expr }));
+    await writeFile(`${plane.folder}/rules.yaml`, JSON.stringify({ groups: [{ name: "dashboard", rules }] }));
+    assert.match(
+      await output("promtool", ["check", "rules", `${plane.folder}/rules.yaml`]),
+      /SUCCESS: 12 rules/,
+    );
+  });
+});
