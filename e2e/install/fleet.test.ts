@@ -1,0 +1,252 @@
+import assert from "node:assert/strict";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { after, before, describe, test } from "node:test";
+import { output } from "../harness/command.ts";
+import { dig } from "../harness/dig.ts";
+import { DynamicParent } from "../harness/dynamic-parent.ts";
+import { eventually } from "../harness/eventually.ts";
+import { rootResolvers, RunningResolver } from "../harness/root-resolvers.ts";
+import { deployApplication, setHealthy } from "./harness/application.ts";
+import { startCluster, type Cluster } from "./harness/cluster.ts";
+import type { RunningPod } from "./harness/kubelet.ts";
+import { enterPodNetwork, parentAddress, rootAddress } from "./harness/network.ts";
+import { assertAnswers, underLoad } from "./harness/queries.ts";
+
+// Two real control planes with Meridian installed by Helm and running from its image, BIND as the parent, and Unbound as
+// the client's resolver. The tests build on each other.
+
+const zone = "cloud.example.com";
+const hosts = Array.from({ length: 60 }, (_, index) => `app${index}.${zone}`);
+const [euApp, usApp] = ["192.0.2.1", "198.51.100.1"];
+
+let folder: string;
+let parent: DynamicParent;
+let unbound: RunningResolver;
+let eu: Cluster;
+let us: Cluster;
+
+const values = (geoTag: string) => `
+k8gb:
+  clusterGeoTag: ${geoTag}
+  edgeDNSServers: [${parentAddress}]
+  # Frequent polls give a peer many chances to notice a gap.
+  reconcileRequeueSeconds: 2
+coredns: { serviceType: LoadBalancer }
+meridian: { rfc2136: { servers: [${parentAddress}] } }
+`;
+
+const answersAt = (cluster: Cluster, answer: string, prefix = "") =>
+  hosts.map((host) => ({ server: cluster.address, name: prefix + host, answer }));
+/** What clients and k8gb peers get while eu is healthy. */
+const steadyState = () => [
+  ...answersAt(eu, euApp),
+  ...answersAt(us, euApp),
+  ...answersAt(eu, euApp, "localtargets-"),
+];
+
+const upgrade = (cluster: Cluster, flags: string) =>
+  cluster.sh(`helm upgrade meridian deploy/chart -n k8gb --reuse-values --wait ${flags}`);
+
+async function until(what: string, check: () => Promise<unknown>): Promise<void> {
+  await eventually(what, check, { withinMs: 90_000, everyMs: 250 }).catch((error: unknown) => {
+    console.error(eu.logs(), us.logs());
+    throw error;
+  });
+}
+
+function untilResolved(address: string): Promise<void> {
+  return until(`every host resolves to ${address}`, async () => {
+    for (const { sandbox } of [...eu.kubelet.running, ...us.kubelet.running])
+      await assertAnswers(
+        hosts.map((name) => ({ server: `${sandbox.address}:5353`, name, answer: address })),
+      );
+    await assertAnswers([...answersAt(eu, address), ...answersAt(us, address)]);
+    assert.deepEqual((await unbound.ask(hosts[0]!)).addresses, [address]);
+  });
+}
+
+/** The sum of the series that match. */
+async function metric({ sandbox }: RunningPod, series: RegExp): Promise<number> {
+  const text = await (
+    await fetch(`http://${sandbox.address}:8080/metrics`, { headers: { connection: "close" } })
+  ).text();
+  const lines = text.split("\n").filter((line) => series.test(line));
+  return lines.reduce((sum, line) => sum + Number(line.split(" ").at(-1)), 0);
+}
+
+/** Counts even failovers that are too short for the query load to see. */
+async function withoutFailoverAtPeer(action: () => Promise<void>): Promise<void> {
+  const changes = () =>
+    Promise.all(us.kubelet.running.map((pod) => metric(pod, /^meridian_gslb_cluster_changes_total/)));
+  const earlier = await changes();
+  assert.ok(
+    earlier.every((count) => count > 0),
+    "earlier failovers were counted",
+  );
+  await action();
+  assert.deepEqual(await changes(), earlier);
+}
+
+async function rollOut(flags: string, replicas: number): Promise<void> {
+  const old = eu.kubelet.running;
+  await withoutFailoverAtPeer(() =>
+    underLoad(steadyState(), async () => {
+      await upgrade(eu, flags);
+      await eu.settle(replicas);
+    }),
+  );
+  for (const { containers } of old) {
+    assert.equal(containers.at(-1)!.running, false);
+    assert.equal(await containers.at(-1)!.exited, 0);
+  }
+}
+
+if (await enterPodNetwork())
+  describe("two clusters installed by Helm", () => {
+    before(async () => {
+      folder = await mkdtemp(path.join(tmpdir(), "meridian-parent-"));
+      const grant = (geoTag: string) => [`name ${zone} NS`, `name gslb-ns-${geoTag}-${zone} A AAAA`];
+      parent = await DynamicParent.start({
+        zone: "example.com",
+        address: parentAddress,
+        root: rootAddress,
+        folder,
+        grants: { eu: grant("eu"), us: grant("us") },
+      });
+      unbound = await RunningResolver.start(rootResolvers[0]!, {
+        root: rootAddress,
+        known: "ns.example.com",
+      });
+      [eu, us] = await Promise.all([startCluster("198.19.0.1"), startCluster("198.19.0.2")]);
+    });
+    after(async () => {
+      for (const part of [eu, us, unbound, parent]) await part?.[Symbol.asyncDispose]();
+      await rm(folder, { recursive: true, force: true });
+    });
+
+    test("helm install starts two replicas at the restricted Pod Security level, and they delegate the zone", async () => {
+      const install = (cluster: Cluster, geoTag: string) =>
+        cluster.sh(
+          `kubectl create namespace k8gb
+           kubectl label namespace k8gb pod-security.kubernetes.io/enforce=restricted
+           helm install meridian deploy/chart -n k8gb -f - --set-file meridian.rfc2136.key=${parent.keyFile(geoTag)} --wait`,
+          values(geoTag),
+        );
+      await Promise.all([install(eu, "eu"), install(us, "us")]);
+      await Promise.all([
+        eu.settle(2),
+        us.settle(2),
+        deployApplication(eu, hosts, euApp),
+        deployApplication(us, hosts, usApp),
+      ]);
+      await untilResolved(euApp);
+      assert.deepEqual(await parent.delegation(zone), [`gslb-ns-eu-${zone}`, `gslb-ns-us-${zone}`]);
+    });
+
+    test("DNS is served over TCP, and DNS and the probes over IPv6", async () => {
+      const { addresses } = await dig({ server: eu.address, port: 53, name: hosts[0]!, options: ["+tcp"] });
+      assert.deepEqual(addresses, [euApp]);
+      const inPod = `nsenter --net=${eu.kubelet.running[0]!.sandbox.networkNamespace}`;
+      assert.equal(await eu.sh(`${inPod} dig @::1 -p 5353 +short ${hosts[0]}`), `${euApp}\n`);
+      assert.equal(await eu.sh(`${inPod} curl -s 'http://[::1]:8080/readyz'`), "ok\n");
+    });
+
+    test("Unbound sees a failover and a failback", async () => {
+      await setHealthy(eu, false);
+      await untilResolved(usApp);
+      await setHealthy(eu, true);
+      await untilResolved(euApp);
+    });
+
+    test("a rolling upgrade loses and changes no answer", () => rollOut("--set k8gb.log.format=json", 2));
+
+    test("the peer key switches the clusters to zone transfers without a restart", async () => {
+      await writeFile(`${folder}/peers.key`, await output("tsig-keygen", ["meridian-peers"]));
+      const pods = [...eu.kubelet.running, ...us.kubelet.running];
+      await underLoad(steadyState(), async () => {
+        for (const cluster of [eu, us])
+          await upgrade(cluster, `--set-file meridian.peerKey=${folder}/peers.key`);
+        await until("every replica uses transfers", async () => {
+          for (const pod of pods) assert.equal(await metric(pod, /^meridian_peer_mode.*"copy"/), 1);
+        });
+      });
+    });
+
+    test("after kill -9 of the leader, failover works and a new leader writes the status", async () => {
+      const pods = eu.kubelet.running;
+      const leading = await Promise.all(pods.map((pod) => metric(pod, /^meridian_operator_leading/)));
+      assert.deepEqual(
+        leading.toSorted((a, b) => a - b),
+        [0, 1],
+      );
+      const leader = pods[leading.indexOf(1)]!;
+      await withoutFailoverAtPeer(async () => {
+        await leader.containers[0]!.signal("SIGKILL");
+        await until("the container is restarted", async () => assert.equal(leader.containers.length, 2));
+        await untilResolved(euApp);
+      });
+      await setHealthy(eu, false);
+      await untilResolved(usApp);
+      await until("the status is written", async () =>
+        assert.match(
+          await eu.sh("kubectl -n demo get gslb app0 -o jsonpath={.status.serviceHealth}"),
+          /Unhealthy/,
+        ),
+      );
+      await setHealthy(eu, true);
+      await untilResolved(euApp);
+    });
+
+    test("a cluster keeps answering and failing over while its API server restarts", async () => {
+      await underLoad(answersAt(us, usApp, "localtargets-"), () =>
+        us.restartApiServer(async () => {
+          await setHealthy(eu, false);
+          await untilResolved(usApp);
+        }),
+      );
+      await setHealthy(us, false);
+      await until("changes are seen again", () => assertAnswers(answersAt(eu, "ENODATA")));
+      await Promise.all([setHealthy(eu, true), setHealthy(us, true)]);
+      await untilResolved(euApp);
+    });
+
+    test("a rolling upgrade to a single replica, with the peer key, loses and changes no answer", () =>
+      rollOut("--set k8gb.log.format=simple,meridian.replicas=1", 1));
+
+    test("a peer fails back although nginx pinned its flows to a frozen Pod", async () => {
+      const frozen = eu.kubelet.running[0]!.containers[0]!;
+      await frozen.signal("SIGSTOP");
+      await until("us fails over", () => assertAnswers(answersAt(us, usApp)));
+      await eu.sh("kubectl -n k8gb scale deployment meridian --replicas=2");
+      await until("us fails back", () => assertAnswers(answersAt(us, euApp)));
+      assert.ok(frozen.running);
+      await frozen.signal("SIGCONT");
+    });
+
+    test("no request was forbidden, and only the killed container was restarted", async () => {
+      for (const cluster of [eu, us]) {
+        const requests = await cluster.auditedRequests();
+        assert.ok(requests.some((request) => /^201 create .*\/dnsendpoints/.test(request)));
+        assert.deepEqual(
+          requests.filter((request) => request.startsWith("403")),
+          [],
+        );
+      }
+      const restarts = [...eu.kubelet.pods, ...us.kubelet.pods].flatMap(({ containers }) =>
+        containers.slice(1),
+      );
+      assert.equal(restarts.length, 1);
+    });
+
+    test("helm uninstall keeps the CRDs and the Gslbs, and a new installation adopts them", async () => {
+      await eu.sh("helm uninstall meridian -n k8gb");
+      const notes = await eu.sh(
+        "helm install meridian deploy/chart -n k8gb -f - --set meridian.replicas=0",
+        values("eu"),
+      );
+      assert.doesNotMatch(notes, /does not belong/);
+      assert.equal(Number(await eu.sh("kubectl -n demo get gslb -o name | wc -l")), hosts.length);
+    });
+  });

@@ -1,0 +1,3 @@
+coredns:
+  rollingUpdate:
+    maxUnavailable: 1
