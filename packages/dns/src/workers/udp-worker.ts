@@ -72,6 +72,7 @@ function answerUntilEnd(): void {
   };
   const options = { wait: true, onReceived, defer };
   tell({ kind: "ready" });
+  if (start.paused !== undefined) waitWhilePaused(start.paused);
   for (;;) {
     const how = control.ending;
     if (how === ending.now) return;
@@ -84,6 +85,12 @@ function answerUntilEnd(): void {
     readMail();
     if (how === ending.drained && count === 0) return;
   }
+}
+
+function waitWhilePaused(paused: Int32Array): void {
+  const endCheckMs = 50;
+  while (Atomics.load(paused, 0) !== 0 && control.ending === ending.none)
+    Atomics.wait(paused, 0, 1, endCheckMs);
 }
 
 function isWarm(): boolean {

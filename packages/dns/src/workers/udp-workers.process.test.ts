@@ -92,6 +92,17 @@ for (const shared of [address, "::1"])
     assert.deepEqual([answered === received, unsendable, deferredLost], [true, 0, 0]);
   });
 
+test("a query that arrives while paused is answered from the zones loaded meanwhile", { skip }, async () => {
+  const authority = new Authority(runtime);
+  const workers = new UdpWorkers(runtime, { authority, threads: 1, paused: true });
+  await using server = await workers.serveUdp({ address, port: 0, answer: authority.answer });
+  const answer = ask(server.local, question("www.p.test"));
+  await runtime.clock.sleep(200);
+  authority.setZone(loadZone(caseZoneText));
+  workers.resume();
+  assert.equal((await answer).answers.length, 2);
+});
+
 test("threads see the end of the lease on local targets by themselves", { skip }, async () => {
   await using serving = await serve(1);
   const rcode = async (): Promise<number> =>

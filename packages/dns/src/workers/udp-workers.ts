@@ -36,6 +36,8 @@ export interface UdpWorkersOptions {
   readonly proxies?: readonly string[];
   /** Notes what the threads answer; what comes to the main thread is noted by the function given to `serveUdp`. */
   readonly queryLog?: QueryLog;
+  /** Binds the sockets but leaves queries in their receive buffers until `resume`. Default false. */
+  readonly paused?: boolean;
 }
 
 /** What only one thread at a time may write. */
@@ -59,6 +61,7 @@ export class UdpWorkers {
   readonly #workers = new Set<SocketWorker>();
   readonly #signings = new Map<string, ZoneSigning>();
   readonly #slots = new Set<number>();
+  readonly #paused = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   #past: WorkerCounters = sumCounters([]);
 
   /** Follows the authority's `onShareChanged` from now on; who set it before is still called. */
@@ -66,6 +69,7 @@ export class UdpWorkers {
     const { authority } = options;
     this.#runtime = runtime;
     this.#options = options;
+    if (options.paused === true) Atomics.store(this.#paused, 0, 1);
     const before = authority.onShareChanged;
     authority.onShareChanged = () => {
       before?.();
@@ -100,6 +104,12 @@ export class UdpWorkers {
       [Symbol.asyncDispose]: () => (closing ??= close()),
     };
   };
+
+  /** Starts to answer, beginning with the queries that arrived while paused. */
+  resume(): void {
+    Atomics.store(this.#paused, 0, 0);
+    Atomics.notify(this.#paused, 0);
+  }
 
   /** Numbers of all threads since the start. */
   get counters(): WorkerCounters {
@@ -170,6 +180,7 @@ export class UdpWorkers {
           signings: [...this.#signings.values()],
           slot,
           proxies,
+          paused: this.#paused,
           ...(ring === undefined ? {} : { queryLog: ring.shared }),
         };
       },

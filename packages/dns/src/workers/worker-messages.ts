@@ -15,6 +15,8 @@ export interface WorkerStart {
   readonly slot: number;
   /** Whether another thread answers until this one is ready. */
   readonly replaces: boolean;
+  /** One shared word. The thread starts to read its socket once it is 0. */
+  readonly paused?: Int32Array;
   readonly proxies: readonly string[];
   readonly queryLog?: SharedQueryLogRing;
 }

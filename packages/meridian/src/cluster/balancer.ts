@@ -53,7 +53,10 @@ export interface BalancerOptions {
   readonly resolveHost?: ResolveHost;
   /** Opens files that the settings name. Absent in the simulator. */
   readonly openFile?: (path: string) => WatchedFile;
-  /** Opens the threads that answer datagrams. Absent, or where it opens none: the main thread answers. */
+  /**
+   * Opens the threads that answer datagrams. Absent, or where it opens none: the main thread answers. Threads that start
+   * paused are resumed when the operator is ready.
+   */
   readonly openThreads?: (authority: Authority) => UdpWorkers | undefined;
 }
 
@@ -163,8 +166,13 @@ export async function startBalancer(
     return operator;
   };
   operator = run(config);
+  // A peer fails over at once on REFUSED, but waits for a slow answer. Holding queries back hides a quick restart from it.
+  const resume = (): void => threads?.resume();
+  operator.ready.then(resume, () => {});
+  const cancelResume = threads && runtime.clock.after(startUpPauseMsMax, resume);
   let isClosed = false;
   closing.defer(() => {
+    cancelResume?.();
     isClosed = true;
     return operator.stop();
   });
@@ -208,6 +216,9 @@ export async function startBalancer(
     },
   };
 }
+
+/** Twice the default peer timeout. After that, peers have given up and REFUSED sends resolvers elsewhere sooner. */
+const startUpPauseMsMax = 4_000;
 
 const notReadyAgain =
   "the operator was started with other settings and is not ready yet; nobody vouches for what is said of the cluster";

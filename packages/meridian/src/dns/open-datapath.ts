@@ -6,7 +6,7 @@ import type { Datapath } from "../fleet/child-protocol.ts";
 import { MeridianError } from "../meridian-error.ts";
 
 /** How datagrams are answered, and what the threads that do it need. */
-export interface DatapathOptions extends Pick<UdpWorkersOptions, "proxies" | "queryLog"> {
+export interface DatapathOptions extends Pick<UdpWorkersOptions, "proxies" | "queryLog" | "paused"> {
   readonly datapath: Datapath;
   /** Threads for each address that is listened on. */
   readonly workers: number;

@@ -91,7 +91,8 @@ async function serve(
       metrics: await metricsEndpoints(runtime.network, config.metricsAddress, terminal.stopping),
       warnings: () => permissions.list().map((permission) => `missing RBAC permission: ${permission}`),
       ...(tracer === undefined ? {} : { tracer }),
-      openThreads: (authority) => openDatapath(runtime, authority, { datapath, workers, proxies }),
+      openThreads: (authority) =>
+        openDatapath(runtime, authority, { datapath, workers, proxies, paused: true }),
     },
     closing,
   );
