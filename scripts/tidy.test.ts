@@ -213,3 +213,17 @@ test("each dependency is explained in docs/dependencies.md, with an exact versio
 test("the lockfile names no registry host", () => {
   assert.doesNotMatch(read("package-lock.json"), /"resolved": "http/);
 });
+
+test("the root package has the version and the dependencies of the workspaces that it ships", () => {
+  const manifestOf = (folder: string) =>
+    JSON.parse(read(`${folder}/package.json`)) as { version: string; dependencies: Record<string, string> };
+  const requirements = (folder: string): string[] => {
+    const { version, dependencies } = manifestOf(folder);
+    const external = Object.entries(dependencies).filter(([name]) => !name.startsWith("@meridian/"));
+    return [version, ...external.map((entry) => entry.join("@"))];
+  };
+  assert.deepEqual(
+    new Set(requirements(".")),
+    new Set(packages.flatMap((name) => requirements(`packages/${name}`))),
+  );
+});

@@ -1,0 +1,122 @@
+import assert from "node:assert/strict";
+import { mkdir, mkdtemp, readFile, readdir, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import path from "node:path";
+import { after, before, describe, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { output } from "./harness/command.ts";
+import { Terminal } from "./harness/terminal.ts";
+
+// Each way of installing Meridian, into an empty project outside the repository.
+
+const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
+const scratch = await mkdtemp(path.join(tmpdir(), "meridian-package-"));
+after(() => rm(scratch, { recursive: true }));
+
+// `npm run` exports this repository's `ignore-scripts`, which a user's project does not have.
+const env = { ...process.env, npm_config_ignore_scripts: "false", npm_config_prefer_offline: "true" };
+const meridian = "node_modules/.bin/meridian";
+
+async function pack(folder: string, ...args: string[]): Promise<string[]> {
+  const names = await output("npm", ["pack", "--silent", `--pack-destination=${folder}`, ...args], {
+    cwd: root,
+    timeoutMs: 300_000,
+  });
+  return names
+    .trim()
+    .split("\n")
+    .map((name) => `./${name}`);
+}
+
+/** Commits the working tree to a new repository, so that uncommitted changes are tested too. */
+async function gitUrl(): Promise<string[]> {
+  const repository = path.join(scratch, "meridian.git");
+  await output("git", ["init", "--bare", repository]);
+  const git = [
+    `--git-dir=${repository}`,
+    `--work-tree=${root}`,
+    "-c",
+    "user.name=test",
+    "-c",
+    "user.email=test@example.com",
+  ];
+  await output("git", [...git, "add", "--all"], { cwd: root });
+  await output("git", [...git, "commit", "--no-gpg-sign", "--message=test"], { cwd: root });
+  return [`git+file://${repository}`];
+}
+
+/** Every entry point of every workspace, such as `dns/workers`. */
+const entryPoints: string[] = [];
+for (const name of await readdir(path.join(root, "packages"))) {
+  const manifest = await readFile(path.join(root, "packages", name, "package.json"), "utf8");
+  for (const key of Object.keys((JSON.parse(manifest) as { exports: object }).exports))
+    entryPoints.push(name + key.slice(1));
+}
+
+const routes = [
+  { name: "the root tarball", scope: "meridian", sources: (folder: string) => pack(folder) },
+  { name: "git", scope: "meridian", sources: gitUrl },
+  {
+    name: "the workspace tarballs",
+    scope: "@meridian",
+    sources: (folder: string) => pack(folder, "--workspace=packages"),
+  },
+];
+
+for (const [index, { name, scope, sources }] of routes.entries()) {
+  describe(`installed from ${name}`, () => {
+    const folder = path.join(scratch, `project-${index}`);
+    const inProject = { cwd: folder, env, timeoutMs: 600_000 };
+    const start = (args: string): Terminal =>
+      new Terminal({ folder, environment: env, command: `${meridian} ${args}` });
+
+    before(async () => {
+      await mkdir(folder);
+      await writeFile(path.join(folder, "package.json"), JSON.stringify({ type: "module" }));
+      await output("npm", ["install", "--no-audit", ...(await sources(folder))], inProject);
+    });
+
+    test("the playground starts, and the failover demo runs as it is printed", async () => {
+      await using up = start("up");
+      await up.read(/meridian demo failover.*\n/, 120_000);
+      await output("sh", ["-c", /^.*meridian demo failover.*$/m.exec(up.said)![0]], inProject);
+      assert.equal(await up.interrupt(), 0, up.said);
+    });
+
+    test("the lab serves its page and script", async () => {
+      await using lab = start("lab --listen 127.0.0.1:0");
+      await lab.read(/http:\S+\n/);
+      const url = /http:\S+/.exec(lab.said)![0];
+      const script = /src="([^"]+\.js)"/.exec(await (await fetch(url)).text())![1]!;
+      const response = await fetch(new URL(script, url));
+      assert.equal(response.status, 200, await response.text());
+    });
+
+    test("every library imports, with its types and all its exports", async () => {
+      const specifiers = entryPoints.map((entry) =>
+        `${scope}/${entry}`.replace(/^meridian\/meridian$/, "meridian"),
+      );
+      const program = [
+        ...specifiers.map((specifier) => `console.log(Object.keys(await import("${specifier}")).join());`),
+        `import type { Authority } from "${scope}/dns";`,
+        "// @ts-expect-error: would compile if a type from another library had become `any`",
+        `export const random: ConstructorParameters<typeof Authority>[0]["random"] = 1;`,
+      ];
+      await writeFile(path.join(folder, "main.ts"), program.join("\n"));
+      const flags = [
+        "--strict",
+        "--module",
+        "nodenext",
+        "--types",
+        "node",
+        "--typeRoots",
+        `${root}/node_modules/@types`,
+      ];
+      await output(`${root}/node_modules/.bin/tsc`, [...flags, "main.ts"], inProject);
+      const expected = await Promise.all(
+        entryPoints.map(async (entry) => Object.keys((await import(`@meridian/${entry}`)) as object).join()),
+      );
+      assert.deepEqual((await output(process.execPath, ["main.js"], inProject)).trim().split("\n"), expected);
+    });
+  });
+}
