@@ -67,8 +67,16 @@ async function bundleCommand(): Promise<void> {
       cwd: root,
       platform: "node",
       external: ["koffi", "lmdb"],
-      // V8 keeps source text in memory. Names and lines stay, for readable stack traces.
-      output: { dir, chunkFileNames: "chunks/[name].js", comments: false },
+      output: {
+        dir,
+        chunkFileNames: "chunks/[name].js",
+        // An ES import of a built-in module evaluates its lazy exports: `node:http` would load all of undici, per thread.
+        format: "cjs",
+        strict: true,
+        // V8 keeps source text, at two bytes per character unless it is all ASCII. Names and lines stay for stack traces.
+        comments: false,
+        minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
+      },
     });
     modules.push(...output.flatMap((chunk) => (chunk.type === "chunk" ? chunk.moduleIds : [])));
   }
@@ -109,10 +117,7 @@ if (stamp !== (await readFile(stampFile, "utf8").catch(() => ""))) {
   await Promise.all([bundleCommand(), ...workspaces.map(copyLibrary)]);
   const { version } = JSON.parse(await readFile(at("package.json"), "utf8")) as { version: string };
   // `programVersion` reads these.
-  for (const folder of ["cli", "lib/meridian"])
-    await write(
-      path.join(target, folder, "package.json"),
-      JSON.stringify({ type: "module", version, gitHead }),
-    );
+  for (const [folder, type] of Object.entries({ cli: "commonjs", "lib/meridian": "module" }))
+    await write(path.join(target, folder, "package.json"), JSON.stringify({ type, version, gitHead }));
   await writeFile(stampFile, stamp);
 }
