@@ -32,6 +32,12 @@ interface Round {
   readonly ending: Ending;
 }
 
+/** The A and AAAA queries for one host. */
+interface HostQuery extends Record<"isThere" | "isWhole", Promise<boolean>> {
+  readonly order: number;
+  readonly key: TsigKey | undefined;
+}
+
 /** Whom to ask, and who takes the answers. */
 export interface HostQuestionsOptions {
   readonly dnsClient: Pick<DnsClient, "query">;
@@ -76,6 +82,9 @@ export class HostQuestions {
   readonly #due = new Set<string>();
   /** When each host of a round was asked whose answers are awaited, the oldest first. */
   readonly #awaitedSinceMs: number[] = [];
+  /** The latest query per host by the running `askNow` calls; empty while none runs. */
+  readonly #latest = new Map<string, HostQuery>();
+  #runningCalls = 0;
 
   constructor(options: HostQuestionsOptions) {
     this.#options = options;
@@ -93,7 +102,11 @@ export class HostQuestions {
         isWhole = false;
         this.#giveUp(host, order);
       } else {
-        const asked = this.#ask(host, key);
+        // Calls overlap, at a start above all. A query sent since this call began is as fresh as one of its own.
+        const latest = this.#latest.get(host);
+        const isFresh = latest !== undefined && latest.order > order && latest.key === key;
+        const asked = isFresh ? latest : this.#ask(host, key);
+        this.#latest.set(host, asked);
         const counted = asked.isThere.then((isThere) => (failuresInARow = isThere ? 0 : failuresInARow + 1));
         const [isAnswered] = await Promise.all([asked.isWhole, counted]);
         isWhole &&= isAnswered;
@@ -101,8 +114,13 @@ export class HostQuestions {
     };
     // One that does not answer may be starting or overloaded, and all its peers ask it at the same moment: a few go ahead.
     const ahead = this.#isThere ? hosts.length : failuresMax;
-    await forEachParallel(hosts.slice(0, ahead), hostsAtOnce, ask);
-    await forEachParallel(hosts.slice(ahead), hostsAtOnce, ask);
+    this.#runningCalls++;
+    try {
+      await forEachParallel(hosts.slice(0, ahead), hostsAtOnce, ask);
+      await forEachParallel(hosts.slice(ahead), hostsAtOnce, ask);
+    } finally {
+      if (--this.#runningCalls === 0) this.#latest.clear();
+    }
     return isWhole;
   }
 
@@ -194,7 +212,7 @@ export class HostQuestions {
   }
 
   /** @returns whether the peer is there, by A alone, since some never answer AAAA; and whether both were answered */
-  #ask(host: string, key: TsigKey | undefined): Record<"isThere" | "isWhole", Promise<boolean>> {
+  #ask(host: string, key: TsigKey | undefined): HostQuery {
     const { dnsClient, deadlineMs, clock, tasks, servers, onServer, nextOrder, onAnswer } = this.#options;
     const order = nextOrder();
     const asked = servers();
@@ -217,6 +235,8 @@ export class HostQuestions {
     };
     const [a, aaaa] = [askFor("A"), askFor("AAAA")];
     return {
+      order,
+      key,
       isThere: a.then((isAnswered) => this.#count(isAnswered, { order, askedAtMs })),
       isWhole: Promise.all([a, aaaa]).then((both) => both.every(Boolean)),
     };

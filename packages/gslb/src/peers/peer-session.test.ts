@@ -166,3 +166,17 @@ test("a closed session asks nobody", async () => {
   await simulation.run({ untilMs: 100_000 });
   assert.deepEqual(peer.asked, []);
 });
+
+test("hosts that are added while the peer's address becomes known are not all queried twice", async () => {
+  const hosts = Array.from({ length: 1_000 }, (_, index) => `h${index}.x`);
+  const { simulation, peer, session, views } = talk(hosts);
+  for (const host of hosts) peer.targets.set(`localtargets-${host}`, ["192.0.2.1"]);
+  session.setServers([server]);
+  for (const host of hosts) session.ask(host);
+  await simulation.run({ untilMs: 100 });
+  assert.equal(new Set(peer.asked).size, 2 * hosts.length);
+  assert.ok(hosts.every((host) => views.of(host)[0]?.state === "fresh"));
+  // Beyond A and AAAA per host: the hosts queried before the second call began, and the periodic round.
+  assert.ok(peer.asked.length < 2_100, `${peer.asked.length} queries`);
+  session.close();
+});
