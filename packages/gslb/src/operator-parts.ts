@@ -241,8 +241,16 @@ export function assembleOperator(
 export function enqueueGslbs(
   copies: ClusterCopies,
   gslbs: GslbController,
-  isMeant: (gslb: Gslb) => boolean = () => true,
+  isMeant?: (gslb: Gslb) => boolean,
 ): void {
-  for (const gslb of copies.gslbs.lister.list())
-    if (isMeant(gslb)) gslbs.controller.enqueue(objectKey(gslb.metadata));
+  const { lister } = copies.gslbs;
+  // Unlike `list`, `keys` decodes no object.
+  const keys =
+    isMeant === undefined
+      ? lister.keys()
+      : lister
+          .list()
+          .filter(isMeant)
+          .map(({ metadata }) => objectKey(metadata));
+  for (const key of keys) gslbs.controller.enqueue(key);
 }

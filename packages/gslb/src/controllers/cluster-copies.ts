@@ -1,4 +1,4 @@
-import { Informer, type KubeClient, type SourceInformer } from "@meridian/controller";
+import { dropManagedFields, Informer, type KubeClient, type SourceInformer } from "@meridian/controller";
 import {
   endpointSliceType,
   ingressType,
@@ -45,12 +45,24 @@ export class ClusterCopies implements ReferenceSource {
     { client, tasks }: { readonly client: KubeClient; readonly tasks: TaskScope },
   ) {
     this.optional = new OptionalCopies(runtime, { client, tasks });
-    this.canonicalGslbs = new Informer<Gslb>(runtime, { client, type: gslbType });
+    this.canonicalGslbs = new Informer<Gslb>(runtime, {
+      client,
+      type: gslbType,
+      transform: dropManagedFields,
+    });
     this.legacyGslbs = this.optional.of(legacyGslbs);
     this.gslbs = new EffectiveGslbs({ canonical: this.canonicalGslbs, legacy: this.legacyGslbs });
     this.zones = new Informer<ZoneDelegation>(runtime, { client, type: zoneDelegationType });
-    this.endpoints = new Informer<DnsEndpoint>(runtime, { client, type: dnsEndpointType });
-    this.ingresses = new Informer<Ingress>(runtime, { client, type: ingressType });
+    this.endpoints = new Informer<DnsEndpoint>(runtime, {
+      client,
+      type: dnsEndpointType,
+      transform: dropManagedFields,
+    });
+    this.ingresses = new Informer<Ingress>(runtime, {
+      client,
+      type: ingressType,
+      transform: dropManagedFields,
+    });
     this.services = new Informer<Service>(runtime, {
       client,
       type: serviceType,

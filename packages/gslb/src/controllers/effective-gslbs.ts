@@ -27,15 +27,16 @@ export class EffectiveGslbs {
       ...canonical.lister.list(namespace),
       ...this.#legacy(namespace),
     ];
+    const legacyInEffect = (): readonly Gslb[] => this.#legacy();
     this.lister = {
       get: (key) => canonical.lister.get(key) ?? inEffect(legacy.get(key)),
       list,
       *keys() {
         yield* canonical.lister.keys();
-        for (const { metadata } of list().slice(canonical.lister.size)) yield objectKey(metadata);
+        for (const { metadata } of legacyInEffect()) yield objectKey(metadata);
       },
       get size() {
-        return list().length;
+        return canonical.lister.size + legacyInEffect().length;
       },
     };
     this.#followLegacy();

@@ -1,4 +1,10 @@
-import { createOrUpdate, type EventRecorder, type KubeClient, type Lister } from "@meridian/controller";
+import {
+  createOrUpdate,
+  dropManagedFields,
+  type EventRecorder,
+  type KubeClient,
+  type Lister,
+} from "@meridian/controller";
 import { deepEqual, isConflict, isNotFound, objectKey } from "@meridian/kube";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbStatus } from "../resources/gslb.ts";
@@ -63,7 +69,7 @@ export class GslbObjects {
         { ...gslb, status: wanted },
         { signal },
       );
-      if (copy !== undefined) this.#written.set(key, { gslb: written, copy });
+      if (copy !== undefined) this.#written.set(key, { gslb: dropManagedFields(written), copy });
       this.#kept.set(key, wanted, written);
     } catch (error) {
       if (!isConflict(error) && !isNotFound(error)) throw error;

@@ -23,7 +23,9 @@ export class KeptStatuses<S> {
 
   /** Takes note of a status that was written, by the object that the server answered. */
   set(key: string, wanted: S, { metadata, status }: KubeObject & { readonly status?: S }): void {
-    this.#kept.set(key, { uid: metadata.uid, wanted, stored: status });
+    // A status that was stored whole is in the informer cache already.
+    if (deepEqual(wanted, status)) this.#kept.delete(key);
+    else this.#kept.set(key, { uid: metadata.uid, wanted, stored: status });
   }
 
   /** The object is gone. */
