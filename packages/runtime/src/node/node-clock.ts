@@ -37,7 +37,8 @@ function after(ms: number, callback: () => void): () => void {
   const dueMs = performance.now() + (ms > 0 ? ms : 0);
   let timer: ReturnType<typeof setTimeout>;
   const arm = (): void => {
-    const restMs = Math.ceil(dueMs - performance.now());
+    // Node prints a warning for a negative delay, which a pause of the thread can cause.
+    const restMs = Math.max(0, Math.ceil(dueMs - performance.now()));
     timer = setTimeout(() => (performance.now() < dueMs ? arm() : callback()), Math.min(restMs, timerMsMax));
   };
   arm();
