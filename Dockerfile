@@ -24,6 +24,8 @@ LABEL org.opencontainers.image.title="Meridian" \
 COPY --from=native /src/node_modules /app/node_modules
 COPY --from=build /src/dist/package/cli /app
 WORKDIR /app
+# Makes glibc return the large temporary allocations of V8's compiler threads to the kernel.
+ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=32768
 # Numeric, so that the kubelet can verify runAsNonRoot. Any other uid works too.
 USER 65532:65532
 EXPOSE 5353/udp 5353/tcp 8080/tcp

@@ -30,10 +30,12 @@ let receivedMs = runtime.clock.now();
 const clock: Clock = { ...runtime.clock, now: () => receivedMs };
 
 // Lets V8 compile an answer as one piece of code; by default it stops inlining half-way. For the whole process: there is no
-// such setting for one thread.
-setFlagsFromString("--max-inlined-bytecode-size=2000");
-setFlagsFromString("--max-inlined-bytecode-size-cumulative=10000");
-setFlagsFromString("--max-inlined-bytecode-size-absolute=10000");
+// such setting for one thread. Such a compilation briefly takes about 30 MiB, which a small container cannot spare.
+if ((process.constrainedMemory() || Infinity) >= 256 * 2 ** 20) {
+  setFlagsFromString("--max-inlined-bytecode-size=2000");
+  setFlagsFromString("--max-inlined-bytecode-size-cumulative=10000");
+  setFlagsFromString("--max-inlined-bytecode-size-absolute=10000");
+}
 
 let warmUp: WarmUp | undefined;
 // Who replaces another has time: that one still answers.
