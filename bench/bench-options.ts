@@ -6,12 +6,15 @@ import type { ControllerSectionName } from "./controller/section-names.ts";
 import type { BenchSettings } from "./dns/bench-run.ts";
 import { sectionNames } from "./dns/section-names.ts";
 import type { SectionName } from "./dns/section-names.ts";
+import type { FootprintSettings } from "./footprint/footprint-bench.ts";
 import type { GslbSettings } from "./gslb/gslb-bench.ts";
 import type { FleetCase } from "./gslb/measure-fleet.ts";
 
 export interface BenchOptions {
   /** Absent: the balancer is not measured. */
   readonly gslbSettings?: GslbSettings;
+  /** Absent: the operator's footprint is not measured. */
+  readonly footprintSettings?: FootprintSettings;
   readonly dnsSections: readonly SectionName[];
   readonly dnsSettings: BenchSettings;
   /** Names of the servers to measure; all where it is absent. */
@@ -33,29 +36,33 @@ export const benchUsage: string = `usage: npm run bench -- [options]
 
 Measures Meridian beside its peers and writes bench/results/.
 
-  --only NAME      a part, several times for several: gslb; dns (all of the following),
+  --only NAME      a part, several times for several: gslb; footprint; dns (all of the following),
                    ${sectionNames.join(", ")};
                    controller (all of the following), ${controllerSectionNames.join(", ")}
   --smoke          a short cut that shows that the benches work; writes to .cache/bench-smoke only
   --resume         go on with the run that was aborted, with the same options
-  --sizes N,N      numbers of hosts in the zone (dns; default 10,10000,1000000), of objects (controller; default 20000,100000)
+  --sizes N,N      numbers of hosts in the zone (dns; default 10,10000,1000000), of objects (controller; default 20000,100000),
+                   of Gslbs (footprint; default 10,100,1000)
+  --memory MIB     the container's memory limit (footprint; default 128)
   --servers A,B    only these servers (dns; Meridian, "Meridian (dgram)", gdnsd, NSD, Knot, BIND, CoreDNS)
   --clients "A;B"  only these informers (controller; Meridian, "client-go, JSON", "client-node 2.0.1", …)
   --fleets CxN,…   numbers of clusters and of Gslbs in each (gslb; default
                    ${defaultFleets})
-  --rounds N       rounds over all (dns; default 5; controller; default 3)
+  --rounds N       rounds over all (dns; default 5; controller and footprint; default 3)
   --seconds N      length of one load (dns; default 2), of live updates (controller; default 60)
   --help           this text
 
 Needs Debian's bind9, nsd, knot, gdnsd and dnsperf, and Go for CoreDNS, kube-apiserver, etcd and client-go; other clients come from npm. What is missing is skipped and said so, and is a
-failure with CI=true. Run it on a quiet machine.`;
+failure with CI=true. The footprint part needs root, buildah and runc. Run it on a quiet machine.`;
 
 /** @throws BenchUsageError */
 export function parseBenchOptions(args: readonly string[]): BenchOptions | "help" {
   const values = parsed(args);
   if (values.help) return "help";
-  const known = ["gslb", "dns", ...sectionNames, "controller", ...controllerSectionNames];
-  const only = (values.only ?? ["gslb", "dns", "controller"]).flatMap((names) => names.split(","));
+  const known = ["gslb", "footprint", "dns", ...sectionNames, "controller", ...controllerSectionNames];
+  const only = (values.only ?? ["gslb", "footprint", "dns", "controller"]).flatMap((names) =>
+    names.split(","),
+  );
   for (const name of only) {
     if (!known.includes(name))
       throw new BenchUsageError(`--only ${name}: there is no such part; the parts are ${known.join(", ")}`);
@@ -63,6 +70,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | "help
   const { smoke } = values;
   return {
     ...(only.includes("gslb") ? { gslbSettings: gslbSettings(values) } : {}),
+    ...(only.includes("footprint") ? { footprintSettings: footprintSettings(values) } : {}),
     dnsSections: sectionNames.filter((name) => only.includes("dns") || only.includes(name)),
     dnsSettings: {
       sizes: numbers("sizes", values.sizes) ?? (smoke ? [1000] : [10, 10_000, 1_000_000]),
@@ -80,6 +88,16 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | "help
     ...(values.clients === undefined ? {} : { controllerClients: values.clients.split(";") }),
     smoke,
     resume: values.resume,
+  };
+}
+
+function footprintSettings({ smoke, sizes, rounds, memory }: Values): FootprintSettings {
+  return {
+    sizes: numbers("sizes", sizes) ?? (smoke ? [10] : [10, 100, 1_000]),
+    rounds: numbers("rounds", rounds)?.[0] ?? (smoke ? 1 : 3),
+    memoryLimitMiB: numbers("memory", memory)?.[0] ?? 128,
+    settleMs: smoke ? 0 : 3_000,
+    idleMs: smoke ? 200 : 30_000,
   };
 }
 
@@ -133,6 +151,7 @@ interface Values {
   readonly smoke: boolean;
   readonly resume: boolean;
   readonly only?: string[];
+  readonly memory?: string;
   readonly sizes?: string;
   readonly servers?: string;
   readonly clients?: string;
@@ -150,6 +169,7 @@ function parsed(args: readonly string[]): Values {
         smoke: { type: "boolean", default: false },
         resume: { type: "boolean", default: false },
         only: { type: "string", multiple: true },
+        memory: { type: "string" },
         sizes: { type: "string" },
         servers: { type: "string" },
         clients: { type: "string" },

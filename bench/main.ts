@@ -5,6 +5,7 @@ import { benchUsage, parseBenchOptions } from "./bench-options.ts";
 import { BenchUsageError } from "./bench-usage-error.ts";
 import { runControllerBench } from "./controller/controller-bench.ts";
 import { runDnsBench } from "./dns/dns-bench.ts";
+import { runFootprintBench } from "./footprint/footprint-bench.ts";
 import { runGslbBench } from "./gslb/gslb-bench.ts";
 
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
@@ -56,6 +57,15 @@ async function main(args: readonly string[]): Promise<number> {
     });
     failures.push(...found);
     console.error(`results: ${path.join(resultFolder, "gslb.md")}`);
+  }
+  if (options.footprintSettings !== undefined) {
+    const found = await runFootprintBench({
+      ...shared,
+      settings: options.footprintSettings,
+      journalFile: journalFile("footprint"),
+    });
+    failures.push(...found);
+    console.error(`results: ${path.join(resultFolder, "footprint.md")}`);
   }
   if (options.dnsSections.length > 0) {
     const found = await runDnsBench({

@@ -1,0 +1,114 @@
+import { output } from "../../e2e/harness/command.ts";
+import { buildImage, imageAbsence, type Image } from "../../e2e/harness/image.ts";
+import { realControlPlaneAbsence, startRealControlPlane } from "../../e2e/harness/real-control-plane.ts";
+import type { BenchRunOptions } from "../report/bench-run-options.ts";
+import { writeSection } from "../report/result-files.ts";
+import { SampleJournal } from "../report/sample-journal.ts";
+import { reportedCases } from "../report/section-report.ts";
+import { FootprintFleet } from "./footprint-fleet.ts";
+import { measureBareNode, measureStart, startFigures as figures } from "./measure-start.ts";
+
+export interface FootprintSettings {
+  /** Numbers of Gslbs. */
+  readonly sizes: readonly number[];
+  readonly rounds: number;
+  readonly memoryLimitMiB: number;
+  readonly settleMs: number;
+  readonly idleMs: number;
+}
+
+const section = "footprint";
+const references = [{ server: "bare Node", sign: "/n" }];
+
+/** Measures the operator's start, memory and idle CPU in its image. Returns what failed, an OOM kill included. */
+export async function runFootprintBench(
+  options: BenchRunOptions<FootprintSettings>,
+): Promise<readonly string[]> {
+  const absence = (await imageAbsence()) ?? (await realControlPlaneAbsence());
+  if (absence !== undefined) {
+    console.error(`footprint is skipped: ${absence}`);
+    return process.env["CI"] === "true" ? [absence] : [];
+  }
+  const { settings, resume, resultFolder, machine, command } = options;
+  const image = await buildImage();
+  const journal = await SampleJournal.open(options.journalFile, {
+    settings: JSON.stringify(settings),
+    resume,
+  });
+  const failures: string[] = [];
+  for (const gslbs of settings.sizes) {
+    const name = `${gslbs.toLocaleString("en-US")} Gslbs`;
+    if (journal.samples.some((sample) => sample.case === name)) continue;
+    try {
+      for (const [server, values] of await measureSize(image, gslbs, settings))
+        await journal.add({ section, case: name, server, round: 0, values });
+    } catch (error) {
+      failures.push(`${name}: ${String(error)}`);
+    }
+  }
+  const node = (await output(`${image.rootfs}/bin/node`, ["--version"])).trim();
+  const reading = [
+    `${machine}. \`/n\` is the ratio to a bare Node process in the same image.`,
+    "The method is in [docs/performance.md](../../docs/performance.md#operator-footprint).",
+  ];
+  await writeSection(
+    {
+      resultFolder,
+      machine,
+      name: section,
+      order: [section],
+      frame: { title: "Operator footprint", reading },
+      sectionOf: () => ({ title: "Start, memory and idle CPU", subject: "run", figures, references }),
+    },
+    section,
+    {
+      command,
+      measured: new Date().toISOString(),
+      complete: true,
+      conditions: `Node ${node} in the image, memory limit ${settings.memoryLimitMiB} MiB`,
+      versions: { node },
+      remarks: failures,
+      cases: reportedCases(journal.samples, { section, figures, references }),
+    },
+  );
+  return failures;
+}
+
+type Run = readonly [name: string, values: Record<string, number>];
+
+async function measureSize(
+  image: Image,
+  gslbs: number,
+  { rounds, memoryLimitMiB, settleMs, idleMs }: FootprintSettings,
+): Promise<Run[]> {
+  await using plane = await startRealControlPlane();
+  await using fleet = new FootprintFleet(plane, gslbs);
+  const container = { ...(await fleet.prepare()), memoryLimitBytes: memoryLimitMiB * 2 ** 20 };
+  const plan = { image, container, settleMs };
+  const runs: Run[] = [];
+  const record = (...run: Run): void => {
+    console.error(`${gslbs} Gslbs, ${run[0]}: ${JSON.stringify(run[1])}`);
+    runs.push(run);
+  };
+  const restarts = async (name: string): Promise<void> => {
+    for (let round = 1; round <= rounds; round++) {
+      record(name, await measureStart(fleet, round === rounds ? { ...plan, idleMs } : plan));
+      record("bare Node", await measureBareNode(fleet, image));
+    }
+  };
+  const node = `if=${image.rootfs}/bin/node`;
+  // Cached pages are charged to the cgroup that read them first: here the bench's, as after an image pull the runtime's.
+  await output("dd", [node, "of=/dev/null", "bs=1M"]);
+  record("first start, no peer key", await measureStart(fleet, plan));
+  await restarts("restart, no peer key");
+  await fleet.shareKey();
+  await restarts("restart");
+  record(
+    "restart, CPU limit 500m",
+    await measureStart(fleet, { ...plan, container: { ...container, cpuLimit: 0.5 } }),
+  );
+  // Evicted, Node's executable counts against the container's limit.
+  await output("dd", [node, "iflag=nocache", "count=0"]);
+  record("restart, cold page cache", await measureStart(fleet, plan));
+  return runs;
+}

@@ -1,0 +1,125 @@
+import { chmod } from "node:fs/promises";
+import { connectionFromKubeconfig, KubeClient } from "@meridian/controller";
+import { customResourceDefinitions, dnsKeysLabel } from "@meridian/gslb";
+import { customResourceDefinitionType } from "@meridian/kube";
+import { silentLogger } from "@meridian/runtime";
+import { nodeRuntime } from "@meridian/runtime/node";
+import type { ContainerOptions } from "../../e2e/harness/container.ts";
+import { eventually } from "../../e2e/harness/eventually.ts";
+import type { RealControlPlane } from "../../e2e/harness/real-control-plane.ts";
+import {
+  gslb,
+  ingress,
+  namespaceName,
+  service,
+  slice,
+  types,
+  type GslbObject,
+} from "../../test/simulation/fleet/application.ts";
+import { ClusterProcess } from "../gslb/cluster-process.ts";
+import {
+  appName,
+  benchParentZone,
+  benchZone,
+  dnsPort,
+  fleetKeyText,
+  freeNetwork,
+  hostName,
+  placeOf,
+  targetOf,
+} from "../gslb/fleet-place.ts";
+
+/** The peer is the primary of every host. */
+export const peerTag = "c1";
+const ownTag = "c2";
+const operatorNamespace = "k8gb";
+
+/** What surrounds the measured operator: its control plane with the Gslbs, and one peer cluster. */
+export class FootprintFleet implements AsyncDisposable {
+  readonly #network = freeNetwork();
+  /** Where the operator answers. */
+  readonly address: string = placeOf(this.#network, ownTag).dns.address;
+  readonly gslbs: number;
+  readonly #peer = new ClusterProcess(peerTag, "meridian-cluster");
+  readonly #plane: RealControlPlane;
+  readonly #client: KubeClient;
+
+  constructor(plane: RealControlPlane, gslbs: number) {
+    const runtime = nodeRuntime({ dataFolder: plane.folder, log: silentLogger });
+    this.#client = new KubeClient(runtime, connectionFromKubeconfig(runtime, plane.kubeconfig()));
+    this.#plane = plane;
+    this.gslbs = gslbs;
+  }
+
+  /** Creates the objects and starts the peer. Returns how to run the operator. */
+  async prepare(): Promise<ContainerOptions> {
+    const { address, gslbs } = this;
+    const [client, network, tags] = [this.#client, this.#network, [peerTag, ownTag]];
+    for (const definition of customResourceDefinitions)
+      await client.create(customResourceDefinitionType, definition);
+    await this.#peer.call("prepare", {
+      tag: peerTag,
+      tags,
+      network,
+      applications: gslbs,
+      gslbs,
+      periodSeconds: 30,
+    });
+    await this.#peer.call("start");
+    for (const name of [namespaceName, operatorNamespace])
+      await client.create(types.namespace, { apiVersion: "v1", kind: "Namespace", metadata: { name } });
+    await eventually("the CRDs are served", () => client.list(types.gslb));
+    for (let index = 0; index < gslbs; index++) {
+      const name = appName(index);
+      await Promise.all([
+        client.create(types.service, service(name)),
+        client.create(types.slice, slice(name, true)),
+        client.create(types.ingress, ingress(name, hostName(index))),
+        client.create(types.gslb, gslb(name, { type: "failover", primaryGeoTag: peerTag, dnsTtlSeconds: 5 })),
+      ]);
+    }
+    const kubeconfig = await this.#plane.kubeconfigFile();
+    await chmod(kubeconfig, 0o644);
+    return {
+      args: ["operator", "--kubeconfig=/kubeconfig", `--listen=${address}:${dnsPort}`],
+      mounts: [{ source: kubeconfig, destination: "/kubeconfig" }],
+      env: {
+        CLUSTER_GEO_TAG: ownTag,
+        EXT_GSLB_CLUSTERS_GEO_TAGS: peerTag,
+        DNS_ZONES: `${benchParentZone}:${benchZone}:30`,
+        CLUSTER_EXPOSED_IPS: targetOf(ownTag),
+        MERIDIAN_DNS_ADDRESSES: address,
+        MERIDIAN_PEERS: `${peerTag}=${placeOf(network, peerTag).dns.address}:${dnsPort}`,
+        MERIDIAN_SHUTDOWN_DELAY_SECONDS: "0",
+        METRICS_ADDRESS: `${address}:8080`,
+        POD_NAMESPACE: operatorNamespace,
+      },
+    };
+  }
+
+  /** Gives the operator the peer's TSIG key, so that one zone transfer replaces the queries for each host. */
+  async shareKey(): Promise<void> {
+    const metadata = { namespace: operatorNamespace, name: "peers", labels: { [dnsKeysLabel]: "tsig" } };
+    const secret = { apiVersion: "v1", kind: "Secret", metadata, stringData: { "peers.key": fleetKeyText } };
+    await this.#client.create(types.secret, secret);
+  }
+
+  async hasAllStatuses(): Promise<boolean> {
+    const { items } = await this.#client.list<GslbObject>(types.gslb);
+    return items.every(({ status }) => status !== undefined);
+  }
+
+  /** Scrapes the operator's metrics, as Prometheus would. */
+  async scrape(): Promise<string> {
+    return (await fetch(`http://${this.address}:8080/metrics`)).text();
+  }
+
+  async peerQueries(): Promise<number> {
+    return (await this.#peer.call("counts")).dnsMessages;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#peer.kill();
+    await this.#client[Symbol.asyncDispose]();
+  }
+}

@@ -1,0 +1,99 @@
+import { readFile } from "node:fs/promises";
+import { setTimeout as sleep } from "node:timers/promises";
+import { startContainer, type Container, type ContainerOptions } from "../../e2e/harness/container.ts";
+import type { Image } from "../../e2e/harness/image.ts";
+import { AnswerProbe } from "../gslb/answer-probe.ts";
+import { machineMs } from "../gslb/cluster-protocol.ts";
+import { dnsPort, targetOf } from "../gslb/fleet-place.ts";
+import type { Figure } from "../report/sample.ts";
+import { peerTag, type FootprintFleet } from "./footprint-fleet.ts";
+
+export const startFigures: readonly Figure[] = [
+  { key: "answerMs", title: "first correct answer, ms", digits: 0, compared: true },
+  { key: "startCpuSeconds", title: "CPU s until then", digits: 2, compared: false },
+  { key: "peerQueries", title: "peer queries until then", digits: 0, compared: false },
+  { key: "peakMiB", title: "cgroup peak, MiB", digits: 0, compared: false },
+  { key: "peakRssMiB", title: "peak RSS, MiB", digits: 0, compared: true },
+  { key: "anonymousMiB", title: "anonymous at the end, MiB", digits: 0, compared: false },
+  { key: "idleMillicores", title: "idle CPU, millicores", digits: 0, compared: false },
+];
+
+export interface StartPlan {
+  readonly image: Image;
+  readonly container: ContainerOptions;
+  /** How long the operator runs on after it has written every status. */
+  readonly settleMs: number;
+  /** How long idle CPU is measured after that. Absent: it is not. */
+  readonly idleMs?: number;
+}
+
+const mebibyte = 2 ** 20;
+const timeoutMs = 120_000;
+
+/** Starts the operator, waits until it answers every host and has written every status, and stops it. */
+export async function measureStart(fleet: FootprintFleet, plan: StartPlan): Promise<Record<string, number>> {
+  const queriesBefore = await fleet.peerQueries();
+  await using container = await startContainer(plan.image, plan.container);
+  try {
+    const values = await firstAnswer(fleet, container);
+    values["peerQueries"] = (await fleet.peerQueries()) - queriesBefore;
+    await untilAnswered(fleet, [...Array(fleet.gslbs).keys()]);
+    for (const deadline = machineMs() + timeoutMs; !(await fleet.hasAllStatuses()); await sleep(2_000))
+      if (!container.running || machineMs() > deadline) throw new Error("some Gslbs got no status");
+    await fleet.scrape();
+    await sleep(plan.settleMs);
+    if (plan.idleMs !== undefined) {
+      const before = await cpuSeconds(container);
+      await fleet.scrape();
+      await sleep(plan.idleMs);
+      values["idleMillicores"] = (((await cpuSeconds(container)) - before) * 1e6) / plan.idleMs;
+    }
+    return { ...values, ...(await memoryFigures(container)) };
+  } catch (error) {
+    const reason = (await container.memory()).oomKills > 0 ? "killed at its memory limit" : String(error);
+    throw new Error(`${reason}\n${container.log().slice(-1_000)}`, { cause: error });
+  } finally {
+    await container.stop();
+  }
+}
+
+/** The floor for any Node program in this image: one socket that returns a fixed answer. */
+export async function measureBareNode(fleet: FootprintFleet, image: Image): Promise<Record<string, number>> {
+  const script = `const socket = dgram.createSocket("udp4", (query, { port, address }) => {
+    query[7] = 1;
+    socket.send([query, Buffer.from("${targetOf(peerTag)}".split("."))], port, address);
+  }).bind(${dnsPort}, "${fleet.address}")`;
+  await using container = await startContainer(image, { command: ["node", "-e", script] });
+  return { ...(await firstAnswer(fleet, container)), ...(await memoryFigures(container)) };
+}
+
+async function firstAnswer(fleet: FootprintFleet, container: Container): Promise<Record<string, number>> {
+  const startedMs = machineMs();
+  const [answeredMs] = await untilAnswered(fleet, [fleet.gslbs - 1]);
+  return { answerMs: answeredMs! - startedMs, startCpuSeconds: await cpuSeconds(container) };
+}
+
+async function untilAnswered(
+  { address }: FootprintFleet,
+  hosts: readonly number[],
+): Promise<readonly number[]> {
+  using probe = new AnswerProbe();
+  const wanted = hosts.map((index) => ({ address, index, target: targetOf(peerTag), isPrimaryReady: true }));
+  return await probe.until(wanted, { everyMs: 10, withinMs: timeoutMs / 2 });
+}
+
+async function cpuSeconds({ pid }: Container): Promise<number> {
+  // utime and stime, in ticks of 10 ms: see proc_pid_stat(5).
+  const fields = (await readFile(`/proc/${pid}/stat`, "utf8")).split(") ")[1]!.split(" ");
+  return (Number(fields[11]) + Number(fields[12])) / 100;
+}
+
+async function memoryFigures(container: Container): Promise<Record<string, number>> {
+  const { peakBytes, anonymousBytes } = await container.memory();
+  const status = await readFile(`/proc/${container.pid}/status`, "utf8");
+  return {
+    peakMiB: peakBytes / mebibyte,
+    anonymousMiB: anonymousBytes / mebibyte,
+    peakRssMiB: Number(/^VmHWM:\s+(\d+)/m.exec(status)?.[1]) / 1024,
+  };
+}
