@@ -46,7 +46,7 @@ jobs:
 
       - name: Package the chart, with this release's image as its default
         run: |
-          yq -i '.image.repository = strenv(IMAGE)' deploy/chart/values.yaml
+          yq -i '.meridian.image.repository = strenv(IMAGE)' deploy/chart/values.yaml
           helm package deploy/chart --version "$VERSION" --app-version "$VERSION" --destination chart
           mv chart/*.tgz "release/meridian-chart-$VERSION.tgz"
 
