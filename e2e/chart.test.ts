@@ -170,6 +170,15 @@ describe("the rendered chart", { skip }, () => {
     assert.doesNotMatch(JSON.stringify(objects.map((object) => object.rules)), /\*/);
   });
 
+  test("lets a list of external-dns arguments replace a default", async () => {
+    const { find } = await render({ extdns: { enabled: true, extraArgs: ["--interval=1m"] } });
+    const args: string[] = find("Deployment", "meridian-extdns").spec.template.spec.containers[0].args;
+    assert.deepEqual(
+      args.filter((arg) => arg.startsWith("--interval")),
+      ["--interval=1m"],
+    );
+  });
+
   test("monitors the metrics Service, with the alert rules", async () => {
     const { find } = await render({
       k8gb: { serviceMonitor: { enabled: true } },
@@ -193,6 +202,7 @@ describe("the rendered chart", { skip }, () => {
       /dnsZones\[0\].* must be a subdomain/,
     ],
     ["{ meridian: { replaceK8gb: true }, coredns: { nameOverride: dns } }", /coredns.nameOverride changes/],
+    ["{ k8gb: { dnsZones: [] }, extdns: { enabled: true } }", /domainFilters must list the parent zones/],
     ["route53: { enabled: true }", /configure the provider under extdns/],
     ["meridian: { replica: 3 }", /replica.* not allowed/],
     ["meridian: { peerKey: c2VjcmV0 }", /^(?![^]*c2VjcmV0)[^]*pass it with --set-file/],

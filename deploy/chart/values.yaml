@@ -1,5 +1,5 @@
 # Every section except `meridian` uses the keys of k8gb's chart, so a k8gb values file works unchanged.
-# The release notes list any keys that this chart ignores.
+# Helm's NOTES output lists any keys that this chart ignores.
 
 k8gb:
   # This cluster's name in Gslb strategies.
@@ -152,7 +152,7 @@ coredns:
   # loadBalancerClass, loadBalancerIP and loadBalancerSourceRanges.
   # A new LoadBalancer defaults to externalTrafficPolicy Local, which preserves client addresses.
   service: {}
-  # Only the first entry's servicePort, nodePort and use_tcp are read. The peer key needs TCP.
+  # Only the first entry's servicePort (or port), nodePort and use_tcp are read. The peer key needs TCP.
   servers:
     - servicePort: 53
       zones:
@@ -166,7 +166,8 @@ extdns:
   deploy: true
   image:
     repository: registry.k8s.io/external-dns/external-dns
-    tag: v0.20.0
+    # Defaults to the version that Meridian is tested with.
+    tag: ""
   provider:
     name: aws
   # Defaults to the parent zones.

@@ -40,7 +40,7 @@ coredns.service.:
   - loadBalancerClass
   - loadBalancerIP
   - loadBalancerSourceRanges
-coredns.servers[].: [servicePort, nodePort, zones]
+coredns.servers[].: [port, servicePort, nodePort, zones]
 extdns.:
   - enabled
   - deploy

@@ -20,7 +20,7 @@ metadata:
   name: {{ include "meridian.deploymentName" . }}
   namespace: {{ quote .Release.Namespace }}
   labels: {{- include "meridian.labels" (list .) | nindent 4 }}
-  {{- /* GitOps tools do not show the release notes. */}}
+  {{- /* GitOps tools do not show NOTES.txt. */}}
   {{- with include "meridian.ignoredValues" . }}
   annotations:
     meridian/ignored-values: {{ quote . }}

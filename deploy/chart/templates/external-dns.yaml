@@ -24,6 +24,9 @@
     {{- fail (printf "extdns.domainFilters must include the parent zone %q" .parentZone) }}
   {{- end }}
 {{- end }}
+{{- if not (or $parents $extdns.domainFilters) }}
+  {{- fail "extdns.domainFilters must list the parent zones when k8gb.dnsZones is empty" }}
+{{- end }}
 
 {{- if $extdns.serviceAccount.create }}
 apiVersion: v1
@@ -98,7 +101,7 @@ spec:
         {{- end }}
       containers:
         - name: external-dns
-          image: {{ printf "%s:%s" $extdns.image.repository $extdns.image.tag | quote }}
+          image: {{ printf "%s:%s" $extdns.image.repository ($extdns.image.tag | default "v0.20.0") | quote }}
           args:
             {{- $flags := dict
               "source" "crd"
@@ -117,6 +120,9 @@ spec:
             {{- if kindIs "map" $extdns.extraArgs }}
             {{- $_ := set $flags $flag $value }}
             {{- else }}
+            {{- /* external-dns rejects a repeated flag unless it takes a list. */}}
+            {{- $flag = trimPrefix "--" $value | splitList "=" | first }}
+            {{- if not (kindIs "slice" (get $flags $flag)) }}{{ $flags = omit $flags $flag }}{{ end }}
             - {{ quote $value }}
             {{- end }}
             {{- end }}

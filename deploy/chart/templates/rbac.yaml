@@ -24,7 +24,7 @@ rules:
     verbs: [update]
   - apiGroups: [k8gb.absa.oss]
     resources: [gslbs]
-    verbs: [list, watch, patch]
+    verbs: [get, list, watch, patch]
   # OwnerReferencesPermissionEnforcement requires update on an owner's finalizers, and delete on an object whose owners change.
   - apiGroups: [k8gb.io, k8gb.absa.oss]
     resources: [gslbs/status, gslbs/finalizers]
