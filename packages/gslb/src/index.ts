@@ -1,5 +1,5 @@
 export { startOperator } from "./operator.ts";
-export type { Operator } from "./operator.ts";
+export type { Operator, OperatorReplica } from "./operator.ts";
 export type { OperatorOptions } from "./operator-parts.ts";
 export type { ResolveHost } from "./delegation/edge-servers.ts";
 export { parseOperatorConfig } from "./config/operator-config.ts";

@@ -15,6 +15,8 @@ import { enqueueGslbs, type OperatorOptions, type OperatorParts } from "./operat
 const firstRoundMs = 15_000;
 /** How often a start-up step is retried while RBAC forbids it. */
 const forbiddenRetryMs = 15_000;
+/** An API server answers 403 until it has loaded its roles. That must not make a signed zone start unsigned. */
+const forbiddenGraceMs = 2_000;
 /** After so long a configured ZoneDelegation that was deleted is made again; its zone is answered meanwhile. */
 const restoreAfterMs = 1_000;
 
@@ -89,8 +91,9 @@ async function readKeys(
   });
   // Starting without the peer key would trust peers that do not authenticate.
   if (peerProof === "required") return whileWaiting(keys.synced, signal);
-  if ((await whileWaiting(loading, signal)) === "forbidden") return;
-  await atMost(runtime, { ms: firstRoundMs, signal }, Promise.race([keys.synced, keys.forbidden]));
+  if ((await whileWaiting(loading, signal)) === "loaded")
+    await atMost(runtime, { ms: firstRoundMs, signal }, Promise.race([keys.synced, keys.forbidden]));
+  await atMost(runtime, { ms: forbiddenGraceMs, signal }, keys.synced);
 }
 
 /** Takes note of every zone and every claim before the first reconcile: what is decided must not depend on the order. */
@@ -164,7 +167,7 @@ function createZones(
     applyConfiguredZones({ client, zones: config.zones, present, log: runtime.log, signal }).catch(
       (error: unknown) => {
         // A ZoneDelegation that may not be updated is served as it is.
-        if (!isForbidden(error) || !areZonesThere(copies, config)) throw error;
+        if (!isForbidden(error) || !configuredZonesExist(copies, config)) throw error;
       },
     ),
   );
@@ -189,12 +192,12 @@ async function untilZonesAreThere(
   { copies, tasks }: OperatorParts,
   config: OperatorConfig,
 ): Promise<void> {
-  for (let waitedMs = 0; waitedMs < firstRoundMs && !areZonesThere(copies, config); waitedMs += 20) {
+  for (let waitedMs = 0; waitedMs < firstRoundMs && !configuredZonesExist(copies, config); waitedMs += 20) {
     await runtime.clock.sleep(20, tasks.signal);
   }
 }
 
-function areZonesThere(copies: OperatorParts["copies"], config: OperatorConfig): boolean {
+function configuredZonesExist(copies: OperatorParts["copies"], config: OperatorConfig): boolean {
   const names = new Set(
     copies.zones.lister.list().map((zone) => canonicalName(zone.spec?.loadBalancedZone ?? "")),
   );

@@ -32,10 +32,14 @@ export interface Operator {
   lastGoodGeo(): LastGoodGeo;
   /** Why it does not do its work, and is to be started again; `undefined` while it does. */
   readonly problem: string | undefined;
-  /** Flushes pending writes, for two seconds at most, and hands leadership to another replica. DNS answers stay up to date. */
-  resign(): Promise<void>;
   /** Writes what was decided, for two seconds at most, and stops all loops; resolves when none is left. What was published stays. */
   stop(): Promise<void>;
+}
+
+/** An operator that may be one of several replicas. */
+export interface OperatorReplica extends Operator {
+  /** Flushes pending writes, for two seconds at most, and hands leadership to another replica. DNS answers stay up to date. */
+  resign(): Promise<void>;
 }
 
 /**
@@ -47,7 +51,7 @@ export interface Operator {
  *     operator.explain("app.cloud.example.com").decision?.picked; // ["eu"]
  *     await operator.stop();
  */
-export function startOperator(runtime: Runtime, options: OperatorOptions): Operator {
+export function startOperator(runtime: Runtime, options: OperatorOptions): OperatorReplica {
   const tasks = new TaskScope(runtime.log);
   const parts = assembleOperator(runtime, options, tasks);
   const ready = bringUp(runtime, parts, options);

@@ -102,7 +102,7 @@ export class HostQuestions {
         isWhole = false;
         this.#giveUp(host, order);
       } else {
-        // Calls overlap, at a start above all. A query sent since this call began is as fresh as one of its own.
+        // Calls overlap, especially at start-up. A query sent since this call began is as fresh as one of its own.
         const latest = this.#latest.get(host);
         const isFresh = latest !== undefined && latest.order > order && latest.key === key;
         const asked = isFresh ? latest : this.#ask(host, key);

@@ -162,6 +162,7 @@ export class ViewTransfer {
   }
 
   async #follow(serial: number, server: Endpoint, question: ViewQuestion): Promise<ViewCheck> {
+    if (this.#failure !== undefined) this.#retryInBackground(server);
     const have = this.copy.serial;
     const verdict = `serial ${serial} from ${formatEndpoint(server)}`;
     if (have === serial) {
@@ -191,11 +192,8 @@ export class ViewTransfer {
     { serial, server, have, verdict }: SerialToFetch,
     { signal }: ViewQuestion,
   ): Promise<ViewCheck> {
-    const primaries = [{ ...server, ...(this.#key === undefined ? {} : { key: this.#key }) }];
-    if (this.#failure !== undefined) {
-      this.#retryInBackground(primaries);
-      return { kind: "foreign", serial, isProved: true, server };
-    }
+    if (this.#failure !== undefined) return { kind: "foreign", serial, isProved: true, server };
+    const primaries = this.#primaries(server);
     for (const haveSerial of have === undefined ? [undefined] : [have, undefined]) {
       const transfer = await this.#fetchInTime({
         ...{ zone: this.#name, primaries, signal },
@@ -227,17 +225,25 @@ export class ViewTransfer {
    * Tests whether transfers work again while the caller falls back to per-host queries. Where TCP is blocked, waiting for
    * the transfer would delay every change by its timeout. The result is discarded: only `check` updates the view.
    */
-  #retryInBackground(primaries: ZoneTransferQuestion["primaries"]): void {
+  #retryInBackground(server: Endpoint): void {
     if (this.#isRetrying) return;
     this.#isRetrying = true;
     this.#options.tasks.start("peer transfer retry", async (signal) => {
       try {
-        const { kind } = await this.#fetchInTime({ zone: this.#name, primaries, signal });
+        const { kind } = await this.#fetchInTime({
+          zone: this.#name,
+          primaries: this.#primaries(server),
+          signal,
+        });
         if (kind !== "refused" && kind !== "unreachable") this.#setFailure(undefined);
       } finally {
         this.#isRetrying = false;
       }
     });
+  }
+
+  #primaries(server: Endpoint): ZoneTransferQuestion["primaries"] {
+    return [this.#key === undefined ? server : { ...server, key: this.#key }];
   }
 
   #setFailure(failure: string | undefined): void {

@@ -19,6 +19,7 @@ import {
   viewTransferServer,
   type Operator,
   type OperatorConfig,
+  type OperatorReplica,
   type ResolveHost,
 } from "@meridian/gslb";
 import {
@@ -120,7 +121,7 @@ export async function startBalancer(
 
   // A peer that falls silent in the middle is as dead as one that does not answer a question.
   const transfers = new ZoneTransferClient(runtime, { ...leaving, idleMs: config.peerDeadlineMs });
-  const start = (settings: OperatorConfig, before?: Operator): Operator =>
+  const start = (settings: OperatorConfig, before?: Operator): OperatorReplica =>
     startOperator(runtime, {
       ...{
         client,
@@ -145,11 +146,11 @@ export async function startBalancer(
       ...(options.resolveHost === undefined ? {} : { resolveHost: options.resolveHost }),
     });
   const registered = new OwnMetrics(registry);
-  let operator: Operator;
+  let operator: OperatorReplica;
   let isReady = false;
   let wasEverReady = false;
   let isDraining = false;
-  const run = (settings: OperatorConfig, before?: Operator): Operator => {
+  const run = (settings: OperatorConfig, before?: Operator): OperatorReplica => {
     registered.replace(() => {
       isReady = false;
       const started = (operator = start(settings, before));
@@ -191,7 +192,9 @@ export async function startBalancer(
     if (isDraining) return "shutting down";
     if (!wasEverReady) return startUpProgress(operator);
     if (authority.lease?.isOver !== true) return true;
-    return isReady ? (operator.problem ?? "the operator has not renewed its lease") : notReadyAgain;
+    return isReady
+      ? (operator.problem ?? "the operator has been stalled for MERIDIAN_LEASE_SECONDS")
+      : notReadyAgain;
   };
   const health = { registry, ready, warnings: options.warnings, alive: () => operator.problem ?? true };
   for (const listen of [options.metrics ?? []].flat())

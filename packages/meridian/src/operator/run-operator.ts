@@ -116,9 +116,11 @@ async function serve(
 
 /** Without its definitions an operator waits, and all that it could say is that lists fail. */
 async function tellMissingDefinitions(client: KubeClient, log: Logger): Promise<void> {
-  // Where they may not be listed or nobody answers, the log tells of that already.
-  const list = await client.list(customResourceDefinitionType).catch(() => undefined);
-  const names = new Set(list?.items.map(({ metadata }) => metadata.name));
+  // Streamed, because the schemas of a cluster's CRDs can exceed the Pod's memory limit. A failure is logged elsewhere.
+  const names = new Set<string>();
+  const list = await client
+    .listRaw(customResourceDefinitionType, {}, ({ key }) => names.add(key))
+    .catch(() => undefined);
   const missing = servedDefinitions().flatMap(({ metadata: { name = "" } }) =>
     names.has(name) ? [] : [name],
   );
