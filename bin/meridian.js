@@ -1,6 +1,10 @@
 #!/usr/bin/env node
-// Checked in, so that a tarball packed before the build can say what is wrong with it.
-import("../dist/package/cli/dist/main.js").catch((error) => {
+import { existsSync } from "node:fs";
+
+// A clone runs the workspace's command, which sees edits to the examples and needs only `tsc -b`. The package runs the bundle.
+const workspace = new URL("../packages/meridian/dist/main.js", import.meta.url);
+
+import(existsSync(workspace) ? workspace.href : "../dist/package/cli/dist/main.js").catch((error) => {
   if (error.code !== "ERR_MODULE_NOT_FOUND") throw error;
   process.stderr.write(
     'meridian is not built: run "npm ci && npm run build" in a clone, before "npm pack" if you install the tarball\n',
