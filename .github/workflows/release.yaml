@@ -60,7 +60,7 @@ jobs:
           context: .
           platforms: linux/amd64,linux/arm64
           push: true
-          tags: ${{ env.IMAGE }}:${{ env.VERSION }}
+          tags: ${{ env.IMAGE }}:${{ github.sha }}
           build-args: MERIDIAN_COMMIT=${{ github.sha }}
           labels: |
             org.opencontainers.image.source=${{ github.server_url }}/${{ github.repository }}
@@ -70,8 +70,11 @@ jobs:
       - name: Start the image on both architectures
         run: |
           for platform in linux/amd64 linux/arm64; do
-            docker run --rm --read-only --pull always --platform "$platform" "$IMAGE:$VERSION" operator --help
+            docker run --rm --read-only --pull always --platform "$platform" "$IMAGE:$GITHUB_SHA" operator --help
           done
+
+      - name: Tag the image with its version
+        run: docker buildx imagetools create --tag "$IMAGE:$VERSION" "$IMAGE:$GITHUB_SHA"
 
       - name: Publish the package and the chart
         env:
