@@ -142,7 +142,9 @@ if (await enterPodNetwork())
         deployApplication(us, hosts, usApp),
       ]);
       await untilResolved(euApp);
-      assert.deepEqual(await parent.delegation(zone), [`gslb-ns-eu-${zone}`, `gslb-ns-us-${zone}`]);
+      await until("both clusters are delegated", async () =>
+        assert.deepEqual(await parent.delegation(zone), [`gslb-ns-eu-${zone}`, `gslb-ns-us-${zone}`]),
+      );
     });
 
     test("DNS is served over TCP, and DNS and the probes over IPv6", async () => {
@@ -176,12 +178,11 @@ if (await enterPodNetwork())
 
     test("after kill -9 of the leader, failover works and a new leader writes the status", async () => {
       const pods = eu.kubelet.running;
-      const leading = await Promise.all(pods.map((pod) => metric(pod, /^meridian_operator_leading/)));
-      assert.deepEqual(
-        leading.toSorted((a, b) => a - b),
-        [0, 1],
-      );
-      const leader = pods[leading.indexOf(1)]!;
+      const leader = await eventually("exactly one replica leads", async () => {
+        const leading = await Promise.all(pods.map((pod) => metric(pod, /^meridian_operator_leading/)));
+        assert.equal(leading.filter(Boolean).length, 1);
+        return pods[leading.indexOf(1)]!;
+      });
       await withoutFailoverAtPeer(async () => {
         await leader.containers[0]!.signal("SIGKILL");
         await until("the container is restarted", async () => assert.equal(leader.containers.length, 2));
@@ -215,14 +216,14 @@ if (await enterPodNetwork())
     test("a rolling upgrade to a single replica, with the peer key, loses and changes no answer", () =>
       rollOut("--set k8gb.log.format=simple,meridian.replicas=1", 1));
 
-    test("a peer fails back although nginx pinned its flows to a frozen Pod", async () => {
+    test("a peer fails back although nginx pinned its flows to a frozen Pod", async (t) => {
       const frozen = eu.kubelet.running[0]!.containers[0]!;
       await frozen.signal("SIGSTOP");
+      t.after(() => frozen.signal("SIGCONT"));
       await until("us fails over", () => assertAnswers(answersAt(us, usApp)));
       await eu.sh("kubectl -n k8gb scale deployment meridian --replicas=2");
       await until("us fails back", () => assertAnswers(answersAt(us, euApp)));
       assert.ok(frozen.running);
-      await frozen.signal("SIGCONT");
     });
 
     test("no request was forbidden, and only the killed container was restarted", async () => {

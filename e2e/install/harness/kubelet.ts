@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { KubeClient } from "@meridian/controller";
 import { isNotFound, type KubeObject } from "@meridian/kube";
 import { startContainer, type Container } from "../../harness/container.ts";
+import { eventually } from "../../harness/eventually.ts";
 import type { Image } from "../../harness/image.ts";
 import { createSandbox, type PodSandbox } from "./network.ts";
 import { containerOptions, podType, type Pod, type Probe } from "./pod-spec.ts";
@@ -107,11 +108,13 @@ export class Kubelet implements AsyncDisposable {
       lastTransitionTime: new Date().toISOString(),
     };
     const status = { phase: "Running", podIP: sandbox.address, conditions: [ready] };
-    await this.#options.client.patch(podType, pod.metadata, {
-      type: "merge",
-      subresource: "status",
-      body: { status },
-    });
+    const patch = { type: "merge", subresource: "status", body: { status } } as const;
+    // Retried, because the API server may be restarting.
+    await eventually(
+      "the Pod's status is written",
+      () => this.#options.client.patch(podType, pod.metadata, patch).catch(ignoreNotFound),
+      { withinMs: 120_000 },
+    );
   }
 }
 
