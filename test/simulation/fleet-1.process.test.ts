@@ -1,13 +1,16 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { runSeed } from "./run-seed.ts";
-import { testSeeds } from "./seed-blocks.ts";
+import { runThenReport } from "./run-then-report.ts";
+import { seedTests } from "./seed-blocks.ts";
 
-test("the same seed is the same run to the octet, and another seed is another one", async () => {
+async function checkReplay(): Promise<void> {
   const [first, again, other] = [await runSeed(201), await runSeed(201), await runSeed(202)];
   assert.equal(again.traceHash, first.traceHash);
   assert.equal(again.steps, first.steps);
   assert.notEqual(other.traceHash, first.traceHash);
-});
+}
 
-testSeeds(1, 25);
+await runThenReport([
+  { name: "a seed replays exactly, and another seed gives a different run", run: checkReplay },
+  ...seedTests(1, 25),
+]);

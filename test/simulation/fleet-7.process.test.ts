@@ -1,3 +1,4 @@
-import { testSeeds } from "./seed-blocks.ts";
+import { runThenReport } from "./run-then-report.ts";
+import { seedTests } from "./seed-blocks.ts";
 
-testSeeds(151, 25);
+await runThenReport(seedTests(151, 25));

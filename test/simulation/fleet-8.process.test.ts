@@ -1,3 +1,4 @@
-import { testSeeds } from "./seed-blocks.ts";
+import { runThenReport } from "./run-then-report.ts";
+import { seedTests } from "./seed-blocks.ts";
 
-testSeeds(176, 25);
+await runThenReport(seedTests(176, 25));

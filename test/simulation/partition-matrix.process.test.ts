@@ -1,10 +1,14 @@
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
-import { test } from "node:test";
 import { format, resolveConfig } from "prettier";
 import { matrixDocument, matrixPath } from "./matrix/matrix-text.ts";
+import { runThenReport } from "./run-then-report.ts";
 
-test("what is answered under every cut is what docs/partition-matrix.md says", async () => {
+async function checkMatrix(): Promise<void> {
   const options = { ...(await resolveConfig(matrixPath)), parser: "markdown" };
   assert.equal(await format(await matrixDocument(), options), await readFile(matrixPath, "utf8"));
-});
+}
+
+await runThenReport([
+  { name: "answers under every partition match docs/partition-matrix.md", run: checkMatrix },
+]);

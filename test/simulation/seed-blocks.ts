@@ -1,28 +1,36 @@
 import assert from "node:assert/strict";
-import { test } from "node:test";
 import { runSeed } from "./run-seed.ts";
+import type { SimulationTest } from "./run-then-report.ts";
 import { violationText } from "./violation-text.ts";
 
 const blockSize = 5;
-/** A checker that judges less often than this per seed has lost its eyes. */
+/** Fewer checks per seed than this suggest that a checker no longer observes the fleet. */
 const judgedPerSeedMin = 20;
 
-/** Declares the tests over a range of seeds, so that two processes can share the work. */
-export function testSeeds(first: number, count: number): void {
+/** The tests for a range of seeds. Each range has its own file, so that ranges run in parallel. */
+export function seedTests(first: number, count: number): SimulationTest[] {
   const judged = new Map<number, number>();
+  const tests: SimulationTest[] = [];
   for (let start = first; start < first + count; start += blockSize) {
-    test(`the fleet keeps all eight invariants under the seeds ${start} to ${start + blockSize - 1}`, async () => {
-      for (let seed = start; seed < start + blockSize; seed++) {
-        const result = await runSeed(seed);
-        assert.equal(violationText(result), "");
-        for (const [invariant, times] of result.judged)
-          judged.set(invariant, (judged.get(invariant) ?? 0) + times);
-      }
+    tests.push({
+      name: `the fleet keeps all eight invariants under the seeds ${start} to ${start + blockSize - 1}`,
+      async run() {
+        for (let seed = start; seed < start + blockSize; seed++) {
+          const result = await runSeed(seed);
+          assert.equal(violationText(result), "");
+          for (const [invariant, times] of result.judged)
+            judged.set(invariant, (judged.get(invariant) ?? 0) + times);
+        }
+      },
     });
   }
-  test(`under these seeds each of the eight checkers had much to judge`, () => {
-    assert.deepEqual([...judged.keys()], [1, 2, 3, 4, 5, 6, 7, 8]);
-    for (const [invariant, times] of judged)
-      assert(times > judgedPerSeedMin * count, `invariant ${invariant} was judged only ${times} times`);
+  tests.push({
+    name: "these seeds exercise each of the eight checkers",
+    async run() {
+      assert.deepEqual([...judged.keys()], [1, 2, 3, 4, 5, 6, 7, 8]);
+      for (const [invariant, times] of judged)
+        assert(times > judgedPerSeedMin * count, `invariant ${invariant} was judged only ${times} times`);
+    },
   });
+  return tests;
 }
