@@ -96,10 +96,11 @@ test(`over TCP (${zones.length} zones, seed ${seed})`, { skip }, async (t) => {
     for (const name of zone.names) {
       for (const type of zone === handWritten ? everyType : fewTypes) {
         const question = { name, type, class: 1 };
-        const mine = await served.ours().overTcp(question);
-        const theirs: string[] = [];
-        for (const { exchange } of served.references)
-          theirs.push(answerText(await exchange.overTcp(question), zone));
+        const [mine, ...others] = await Promise.all([
+          served.ours().overTcp(question),
+          ...served.references.map(({ exchange }) => exchange.overTcp(question)),
+        ]);
+        const theirs = others.map((answer) => answerText(answer, zone));
         comparison.add({ question, mine: answerText(mine, zone), theirs });
       }
     }

@@ -77,9 +77,10 @@ interface Round {
 async function ask(question: Question, edns: Edns): Promise<Round> {
   const answer = async (exchange: DnsExchange): Promise<string> =>
     answerText(await exchange.overTcp(question, edns));
-  const mine = await answer(served.ours());
-  const theirs: string[] = [];
-  for (const { exchange } of served.references) theirs.push(await answer(exchange));
+  const [mine, ...theirs] = await Promise.all([
+    answer(served.ours()),
+    ...served.references.map(({ exchange }) => answer(exchange)),
+  ]);
   return { question, mine, theirs };
 }
 
