@@ -1,8 +1,10 @@
 import assert from "node:assert/strict";
 import { execFile, spawn, type ChildProcess } from "node:child_process";
 import { createSocket } from "node:dgram";
+import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { mkdtemp, readFile, rm, stat } from "node:fs/promises";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -12,6 +14,7 @@ import { parseTsigKeyFile, ZoneTransferClient } from "@meridian/dns";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { silentLogger } from "@meridian/runtime";
 import type { FleetFile } from "./fleet/fleet-file.ts";
+import { fleetLayout } from "./fleet/fleet-layout.ts";
 import { clusterClient } from "./fleet/open-fleet.ts";
 
 const main = fileURLToPath(new URL("./main.js", import.meta.url));
@@ -103,10 +106,30 @@ async function allGone(pids: readonly number[]): Promise<void> {
   await eventually("all processes are gone", async () => assert.deepEqual(pids.filter(alive), []));
 }
 
+/**
+ * Claims the loopback networks that `meridian up` tries first. A fleet started meanwhile gets a higher one, which the
+ * fleet of a concurrent test will not take over while this one restarts.
+ */
+async function claimFirstNetworks(): Promise<Disposable> {
+  const servers = Array.from({ length: 10 }, (_, index) => {
+    const addressing = { kind: "own-addresses", network: 10 + index } as const;
+    const { claim } = fleetLayout(addressing, { clusterCount: 1, dnsPort: 5300 });
+    return createServer().listen(claim.port, claim.address);
+  });
+  // Listening fails where another fleet holds the claim, or where loopback has only one address.
+  await Promise.allSettled(servers.map((server) => once(server, "listening")));
+  return {
+    [Symbol.dispose]() {
+      for (const server of servers) server.close();
+    },
+  };
+}
+
 describe("a running fleet", () => {
   let up: Up;
   let fleet: FleetFile;
   before(async () => {
+    using _claims = await claimFirstNetworks();
     up = new Up(join(root, "first"));
     fleet = await up.ready();
   });
@@ -213,6 +236,7 @@ describe("a running fleet", () => {
   });
 
   test("leaves room for a second fleet at other addresses", { skip: !linux }, async () => {
+    using _claims = await claimFirstNetworks();
     const other = new Up(join(root, "second"), ["--clusters", "1", "--ephemeral"]);
     const second = await other.ready();
     assert.notEqual(second.clusters[0]?.dns.address, fleet.clusters[0]?.dns.address);
