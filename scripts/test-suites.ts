@@ -20,6 +20,12 @@ export const startFirst: readonly string[] = [
   "test/conformance",
   "packages/gslb",
   "packages/dns",
+  "test/conformance/controller/our-server.process.test.ts",
+  "packages/meridian/src/up.process.test.ts",
+  "test/conformance/presigned-zones.process.test.ts",
+  "e2e/controller-conformance-configurations.test.ts",
+  "e2e/controller-conformance.test.ts",
+  "e2e/zone-delegations.test.ts",
   "e2e/copy-soak.test.ts",
 ];
 
