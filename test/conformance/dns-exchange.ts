@@ -62,8 +62,14 @@ export class DnsExchange implements AsyncDisposable {
     );
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  /** Closes the TCP connection; the next query over TCP opens a new one. */
+  closeTcp(): void {
     this.#tcp?.connection.destroy();
+    this.#tcp = undefined;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.closeTcp();
     await this.#udp?.socket[Symbol.asyncDispose]();
   }
 

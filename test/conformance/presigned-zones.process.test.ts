@@ -102,6 +102,8 @@ test(`${randomZones.length} random zones over TCP, with DO (seed ${seed})`, { sk
 
 for (const datapath of datapaths)
   test(`over UDP as over TCP, or truncated (${datapath})`, { skip }, async (t) => {
+    // A connection left by an earlier test may have reached the server's 30 s idle timeout.
+    served.ours(datapath).closeTcp();
     const counts = { whole: 0, truncated: 0 };
     for (const origin of Object.keys(signings)) {
       for (const question of questionsOf(origin)) {
