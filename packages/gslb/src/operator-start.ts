@@ -35,6 +35,10 @@ export async function bringUp(
     runtime.log.warn("a deprecated setting is in use", { setting: message });
   await readCluster(runtime, parts, options);
   await readKeys(runtime, parts, config);
+  if (config.peerProof === "required" && parts.peers.key === undefined)
+    runtime.log.warn(
+      "MERIDIAN_PEER_PROOF=required has no effect until a Secret holds the key meridian-peers",
+    );
   await observeCluster(runtime, parts, options);
   startReconciling(runtime, parts, options);
   await untilDecided(runtime, parts, config);

@@ -31,7 +31,7 @@ test("a permission is logged once, and listed until the request is authorized or
   assert.deepEqual(permissions.list(), logged);
   fail(get, "", 404);
   assert.deepEqual(permissions.list(), ["list nodes"]);
-  time.ms += 11 * 60_000;
+  time.ms += 91_000;
   assert.deepEqual(permissions.list(), []);
 });
 

@@ -1,8 +1,8 @@
 import type { ApiError, RequestSubject } from "@meridian/controller";
 import type { Clock, Logger } from "@meridian/runtime";
 
-/** Denied requests are retried well within this time, so one that is not repeated is no longer needed. */
-const expiryMs = 10 * 60_000;
+/** Denied requests are retried within a minute, so one that is not repeated for this long is no longer needed. */
+const expiryMs = 90_000;
 
 interface Denial {
   readonly permission: string;
