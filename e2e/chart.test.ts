@@ -203,6 +203,8 @@ describe("the rendered chart", { skip }, () => {
     ],
     ["{ meridian: { replaceK8gb: true }, coredns: { nameOverride: dns } }", /coredns.nameOverride changes/],
     ["{ k8gb: { dnsZones: [] }, extdns: { enabled: true } }", /domainFilters must list the parent zones/],
+    ["meridian: { rateLimit: persecond=5 }", /rateLimit[^]*perSecond/],
+    ["k8gb: { resources: { limits: { memory: 100Mi } } }", /100Mi is below the request/],
     ["route53: { enabled: true }", /configure the provider under extdns/],
     ["meridian: { replica: 3 }", /replica.* not allowed/],
     ["meridian: { peerKey: c2VjcmV0 }", /^(?![^]*c2VjcmV0)[^]*pass it with --set-file/],
@@ -239,6 +241,17 @@ describe("the chart on kube-apiserver", { skip: (await realControlPlaneAbsence()
     );
     assert.deepEqual([code, stderr], [0, ""]);
     assert.match(stdout, /The CRD dnsendpoints.externaldns.k8s.io does not belong to this release/);
+  });
+
+  test("refuses a second release, and an upgrade that looks like a forgotten values file", async () => {
+    const helm = (...args: string[]) => output("helm", [...args, chartFolder, "--dry-run=server"], { env });
+    await assert.rejects(helm("install", "second"), /meridian is running in namespace k8gb/);
+    const upgrade = ["upgrade", "meridian", "--namespace=k8gb", "--set=k8gb.clusterGeoTag=us"];
+    await assert.rejects(
+      helm(...upgrade),
+      /from eu to us and coredns.serviceType from LoadBalancer to ClusterIP/,
+    );
+    await helm(...upgrade, "--set=meridian.allowDisruptiveUpgrade=true");
   });
 
   test("the admission policy rejects only malformed address annotations", async () => {

@@ -71,6 +71,8 @@ meridian:
     pullPolicy: IfNotPresent
   # Set when upgrading a k8gb release to this chart, and keep it set: docs/from-k8gb.md.
   replaceK8gb: false
+  # Let an upgrade change the geo tag or remove the load balancer. Otherwise the chart assumes that a values file is missing.
+  allowDisruptiveUpgrade: false
   # Every replica answers DNS. The elected leader also writes Gslb statuses and DNSEndpoints.
   replicas: 2
   # How long a terminating Pod keeps answering. Must exceed the time your load balancer needs to stop using it.
@@ -84,7 +86,7 @@ meridian:
   dnsAddresses: []
   # Contents of the TSIG key file "meridian-peers" that all clusters share. Pass it with --set-file.
   peerKey: ""
-  # Ignore peers that do not authenticate with the key, which includes every k8gb cluster.
+  # Ignore peers that do not authenticate with the key, which includes every k8gb cluster. Has no effect without a key.
   requirePeerKey: false
   # Response rate limiting: auto, off, or options such as "perSecond=5000,slip=2".
   # auto enables it only if client addresses reach the Pods: with externalTrafficPolicy Local, or proxies.

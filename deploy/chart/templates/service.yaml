@@ -1,6 +1,7 @@
 {{- $service := .Values.coredns.service | default dict }}
 {{- $server := first .Values.coredns.servers }}
-{{- $protocols := list "UDP" }}
+{{- /* As in CoreDNS's chart, a server with a port or zones gets TCP only with use_tcp. */}}
+{{- $protocols := or $server.port $server.zones | empty | ternary (list "UDP" "TCP") (list "UDP") }}
 {{- range $server.zones }}
 {{- if .use_tcp }}{{ $protocols = list "UDP" "TCP" }}{{ end }}
 {{- end -}}

@@ -22,10 +22,17 @@
   {{- fail "only one provider can write the delegation; set one of extdns.enabled, infoblox.enabled and meridian.rfc2136.servers" }}
 {{- end }}
 
+{{- /* A limit chosen for k8gb can be below this chart's default request, which would fail halfway through an upgrade. */}}
+{{- $request := ((.Values.k8gb.resources).requests).memory | toString }}
+{{- $limit := ((.Values.k8gb.resources).limits).memory | toString }}
+{{- if and (hasSuffix "Mi" $request) (hasSuffix "Mi" $limit) (gt (trimSuffix "Mi" $request | float64) (trimSuffix "Mi" $limit | float64)) }}
+  {{- fail (printf "k8gb.resources.limits.memory %s is below the request of %s; raise it, or set requests.memory too" $limit $request) }}
+{{- end }}
+
 {{- /* Checked here because a schema error would print the key. */}}
 {{- with .Values.meridian.peerKey }}
   {{- if not (regexMatch `(?i)key\s+"?meridian-peers\.?"?\s*\{` .) }}
-    {{- fail "meridian.peerKey must be the contents of a TSIG key file with a key named meridian-peers; create it with `tsig-keygen meridian-peers` and pass it with --set-file" }}
+    {{- fail "meridian.peerKey must be the contents of a TSIG key file with a key named meridian-peers; create it with `meridian dns keygen --tsig meridian-peers` and pass it with --set-file" }}
   {{- end }}
 {{- end }}
 {{- with .Values.meridian.rfc2136.key }}
@@ -47,8 +54,29 @@
 {{- if include "meridian.owns" (list . (lookup "apps/v1" "Deployment" .Release.Namespace $otherName)) }}
   {{- fail (printf "this upgrade would delete Deployment %s before its replacement is ready; set meridian.replaceK8gb=%t (see docs/from-k8gb.md)" $otherName (not $replaceK8gb)) }}
 {{- end }}
-{{- with lookup "apps/v1" "Deployment" .Release.Namespace "k8gb" }}
-  {{- if and .spec.replicas (not (include "meridian.owns" (list $ .))) }}
-    {{- fail (printf "k8gb is running in namespace %s, and two operators would overwrite each other's records; upgrade its release to this chart instead (see docs/from-k8gb.md)" $.Release.Namespace) }}
+
+{{- /* A forgotten values file resets the geo tag and the Service type to their defaults. */}}
+{{- $disruptions := list }}
+{{- /* A user who may not create ClusterRoles may not be able to list other namespaces either. */}}
+{{- range $deployment := (lookup "apps/v1" "Deployment" (.Values.k8gb.deployRbac | ternary "" .Release.Namespace) "").items }}
+  {{- $container := first .spec.template.spec.containers }}
+  {{- range $container.env }}
+    {{- if and (has $container.name (list "k8gb" "meridian")) (eq .name "CLUSTER_GEO_TAG") }}
+      {{- if include "meridian.owns" (list $ $deployment) }}
+        {{- if and .value (ne .value $.Values.k8gb.clusterGeoTag) }}
+          {{- $disruptions = append $disruptions (printf "k8gb.clusterGeoTag from %s to %s" .value $.Values.k8gb.clusterGeoTag) }}
+        {{- end }}
+      {{- else if $deployment.spec.replicas }}
+        {{- fail (printf "%s is running in namespace %s as Deployment %s, and two operators would overwrite each other's records; upgrade its release instead (see docs/from-k8gb.md)" $container.name $deployment.metadata.namespace $deployment.metadata.name) }}
+      {{- end }}
+    {{- end }}
   {{- end }}
+{{- end }}
+{{- with lookup "v1" "Service" .Release.Namespace (include "meridian.serviceName" .) }}
+  {{- if and (ne .spec.type "ClusterIP") (eq $coredns.serviceType "ClusterIP") }}
+    {{- $disruptions = append $disruptions (printf "coredns.serviceType from %s to ClusterIP" .spec.type) }}
+  {{- end }}
+{{- end }}
+{{- if and $disruptions (not .Values.meridian.allowDisruptiveUpgrade) }}
+  {{- fail (printf "this upgrade changes %s; pass all your values files, or set meridian.allowDisruptiveUpgrade=true" (join " and " $disruptions)) }}
 {{- end }}

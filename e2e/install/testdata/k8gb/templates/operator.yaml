@@ -9,7 +9,11 @@ spec:
     spec:
       serviceAccountName: k8gb
       terminationGracePeriodSeconds: 1
-      containers: [{ name: k8gb, image: k8gb, command: [node, -e, "setInterval(() => {}, 1e6)"] }]
+      containers:
+        - name: k8gb
+          image: k8gb
+          command: [node, -e, "setInterval(() => {}, 1e6)"]
+          env: [{ name: CLUSTER_GEO_TAG, value: {{ quote .Values.k8gb.clusterGeoTag }} }]
 ---
 apiVersion: v1
 kind: ServiceAccount
