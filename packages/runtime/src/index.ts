@@ -50,6 +50,8 @@ export type {
   StreamSink,
   StreamTls,
 } from "./stream-server.ts";
+export { decodeText, TextEncodingError, toUtf8 } from "./text-encoding.ts";
+export type { DecodeTextOptions } from "./text-encoding.ts";
 export { silentTracer, traced, tracedNow } from "./tracer.ts";
 export type { Span, SpanAttributes, Tracer } from "./tracer.ts";
 export { whileWaiting } from "./while-waiting.ts";
