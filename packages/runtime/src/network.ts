@@ -181,6 +181,11 @@ export interface HttpClientOptions {
     readonly privateKeyPem?: string;
     readonly serverName?: string;
     readonly insecureSkipVerify?: boolean;
+    /**
+     * SHA-256 fingerprints in hex, with or without colons. The server's certificate must have one of them; its issuer,
+     * names and validity period are then not checked.
+     */
+    readonly pinnedSha256?: readonly string[];
   };
 }
 

@@ -35,7 +35,8 @@ export class Http1Connections implements Carrier {
       probe === undefined
         ? new PlainAgent(pooling)
         : new TlsAgent({ ...pooling, ...tlsOptions(options), ALPNProtocols: ["http/1.1"] });
-    if (options.proxyUrl !== undefined) this.#goThroughProxy(probe !== undefined);
+    const isPinned = probe !== undefined && options.tls?.pinnedSha256 !== undefined;
+    if (options.proxyUrl !== undefined || isPinned) this.#useOwnDialer(probe !== undefined);
   }
 
   async exchange(request: HttpClientRequest): Promise<HttpClientResponse | "declined"> {
@@ -95,8 +96,8 @@ export class Http1Connections implements Carrier {
     socket.on("error", () => {});
   }
 
-  /** The pool stays Node's; only how a connection is made is ours. */
-  #goThroughProxy(secure: boolean): void {
+  /** Keeps Node's pool, but opens its connections here: Node's agent supports neither proxies nor pins. */
+  #useOwnDialer(secure: boolean): void {
     const { signal } = this.#closing;
     const createConnection = (_: unknown, done: (error: unknown, socket?: Socket) => void): void => {
       const connecting: Promise<Socket> = secure

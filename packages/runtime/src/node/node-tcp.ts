@@ -1,5 +1,5 @@
-import { type Socket, connect, createServer, isIP } from "node:net";
-import { checkServerIdentity, connect as connectTls, TLSSocket, type ConnectionOptions } from "node:tls";
+import { type Socket, connect, createServer } from "node:net";
+import { connect as connectTls, TLSSocket, type ConnectionOptions } from "node:tls";
 
 import type { Logger } from "../logger.ts";
 import type { Endpoint, TcpConnection, TcpListener, TlsClientOptions } from "../network.ts";
@@ -8,6 +8,7 @@ import { formatEndpoint } from "../endpoint-text.ts";
 import { listenOn } from "./listening.ts";
 import { networkFailure } from "./network-failure.ts";
 import { copyOctets, plainOctets } from "./octets.ts";
+import { tlsClientOptions } from "./tls-client-options.ts";
 
 const keepAliveMs = 30_000;
 /** Chunks read ahead of the reader stay below this. */
@@ -89,18 +90,9 @@ export async function connectNodeTcp(options: {
   });
 }
 
-/** The trust of a client, in Node's terms. Without a name, the certificate must have the address connected to. */
-function tlsOptions(
-  to: Endpoint,
-  { caPem, serverName, insecureSkipVerify, protocols }: TlsClientOptions,
-): ConnectionOptions {
+function tlsOptions(to: Endpoint, { protocols, ...tls }: TlsClientOptions): ConnectionOptions {
   return {
-    minVersion: "TLSv1.2",
-    rejectUnauthorized: insecureSkipVerify !== true,
-    checkServerIdentity: (_host, certificate) => checkServerIdentity(serverName ?? to.address, certificate),
-    // An address is no name that a server could choose its certificate by (RFC 6066 §3).
-    ...(serverName === undefined || isIP(serverName) !== 0 ? {} : { servername: serverName }),
-    ...(caPem === undefined ? {} : { ca: caPem }),
+    ...tlsClientOptions(to.address, tls),
     ...(protocols === undefined ? {} : { ALPNProtocols: [...protocols] }),
   };
 }

@@ -97,6 +97,16 @@ describe("a client behind a proxy", () => {
     assert.deepEqual(await ask(options, ["/a"]), ["at /a"]);
   });
 
+  it("verifies a TLS proxy by its own name, not by the target's", async () => {
+    await using proxy = await startConnectProxy({ tls: certificates.server, login: "me:required" });
+    const options = {
+      origin: "https://target.localhost",
+      proxyUrl: `https://127.0.0.1:${proxy.port}`,
+      tls: { caPem: certificates.caPem },
+    };
+    await assert.rejects(ask(options, ["/a"]), /HTTP 407/);
+  });
+
   it("says that there is no proxy", async () => {
     const options = { origin: "https://127.0.0.1:2", proxyUrl: "http://127.0.0.1:1" };
     await assert.rejects(ask(options, ["/a"]), { name: "NetworkError", code: "Refused" });

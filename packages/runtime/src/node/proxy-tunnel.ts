@@ -2,10 +2,11 @@ import { request as requestPlain } from "node:http";
 import { request as requestTls } from "node:https";
 import type { Socket } from "node:net";
 import { connect, isIP } from "node:net";
-import { rootCertificates } from "node:tls";
+import type { ConnectionOptions } from "node:tls";
 
 import { ipv4FromText, ipv6FromText } from "../ip-address.ts";
 import { NetworkError } from "../network.ts";
+import { systemCertificates } from "./system-certificates.ts";
 
 /** Where a tunnel ends, and who may vouch for a proxy on the way, beside those whom the system trusts. */
 export interface TunnelEnd {
@@ -38,7 +39,7 @@ function openByConnect(proxy: URL, to: TunnelEnd, signal: AbortSignal): Promise<
   return new Promise((resolve, reject) => {
     const outgoing = send({
       agent: false,
-      ...(to.caPem === undefined ? {} : { ca: [...rootCertificates, to.caPem] }),
+      ...(proxy.protocol === "https:" ? proxyTlsOptions(proxy, to) : {}),
       host: hostOf(proxy),
       port: portOf(proxy),
       method: "CONNECT",
@@ -63,6 +64,12 @@ function openByConnect(proxy: URL, to: TunnelEnd, signal: AbortSignal): Promise<
     outgoing.on("error", (error) => reject(signal.aborted ? signal.reason : error));
     outgoing.end();
   });
+}
+
+/** Without `servername`, Node would verify the proxy's certificate against the `Host` header, which names the target. */
+function proxyTlsOptions(proxy: URL, { caPem }: TunnelEnd): ConnectionOptions {
+  const host = hostOf(proxy);
+  return { ca: systemCertificates().concat(caPem ?? []), servername: isIP(host) === 0 ? host : "" };
 }
 
 const socksVersion = 5;

@@ -1,11 +1,11 @@
 import type { Socket } from "node:net";
-import { isIP } from "node:net";
 import type { ConnectionOptions, TLSSocket } from "node:tls";
 import { connect } from "node:tls";
 
 import type { HttpClientOptions } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { openTunnel } from "./proxy-tunnel.ts";
+import { tlsClientOptions } from "./tls-client-options.ts";
 
 /** Long enough for any network that works; a connection that opened later than this is of no use to a watch. */
 const connectTimeoutMs = 10_000;
@@ -73,7 +73,11 @@ function shakeHands(
     const onError = (error: Error): void => fail(error);
     signal.addEventListener("abort", onAbort, { once: true });
     socket.once("error", onError);
-    socket.once("secureConnect", () => finish(() => resolve(socket)));
+    socket.once("secureConnect", () => {
+      const mismatch = pinMismatch(options, socket);
+      if (mismatch === undefined) finish(() => resolve(socket));
+      else fail(mismatch);
+    });
   });
 }
 
@@ -99,18 +103,24 @@ async function withinTime<T>(
   }
 }
 
-/** The trust and identity of a client, in Node's terms. */
+/** Node's TLS options for the origin. With pinned certificates, only `connectTls` may use them: it checks the pins. */
 export function tlsOptions({ origin, tls }: HttpClientOptions): ConnectionOptions {
-  const { hostname } = hostAndPort(origin);
-  const serverName = tls?.serverName ?? (isIP(hostname) === 0 ? hostname : undefined);
-  return {
-    minVersion: "TLSv1.2",
-    rejectUnauthorized: tls?.insecureSkipVerify !== true,
-    ...(serverName === undefined ? {} : { servername: serverName }),
-    ...(tls?.caPem === undefined ? {} : { ca: tls.caPem }),
-    ...(tls?.certificatePem === undefined ? {} : { cert: tls.certificatePem }),
-    ...(tls?.privateKeyPem === undefined ? {} : { key: tls.privateKeyPem }),
-  };
+  const isPinned = tls?.pinnedSha256 !== undefined;
+  return tlsClientOptions(
+    hostAndPort(origin).hostname,
+    isPinned ? { ...tls, insecureSkipVerify: true } : tls,
+  );
+}
+
+function pinMismatch({ origin, tls }: HttpClientOptions, socket: TLSSocket): NetworkError | undefined {
+  if (tls?.pinnedSha256 === undefined) return undefined;
+  const fingerprint = socket.getPeerX509Certificate()?.fingerprint256;
+  const hex = (text: string): string => text.replaceAll(":", "").toLowerCase();
+  if (fingerprint !== undefined && tls.pinnedSha256.map(hex).includes(hex(fingerprint))) return undefined;
+  return new NetworkError(
+    "Broken",
+    `cannot connect to ${origin}: the certificate was not accepted; its SHA-256 fingerprint ${fingerprint} is not pinned`,
+  );
 }
 
 /** Where an origin is, without the brackets of an IPv6 address. */

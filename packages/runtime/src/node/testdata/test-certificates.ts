@@ -21,8 +21,8 @@ export interface PemIdentity {
 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 
-export async function createTestCertificates(): Promise<TestCertificates> {
-  const authority = await createAuthority("CN=test CA");
+export async function createTestCertificates(caName = "test CA"): Promise<TestCertificates> {
+  const authority = await createAuthority(`CN=${caName}`);
   const otherAuthority = await createAuthority("CN=other CA");
   const names = new x509.SubjectAlternativeNameExtension([
     { type: "ip", value: "127.0.0.1" },
