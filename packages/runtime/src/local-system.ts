@@ -9,6 +9,10 @@ export interface Command {
   readonly timeoutMs: number;
   /** Kills it. */
   readonly signal?: AbortSignal;
+  /** Also copies its standard error to this process's, as it is written. */
+  readonly forwardStderr?: boolean;
+  /** Connects its standard input and standard error to this process's, so it can prompt. `stderr` is then not captured. */
+  readonly interactive?: boolean;
 }
 
 /** What a command did. */
@@ -28,6 +32,8 @@ export interface LocalSystem {
   readonly homeFolder: string;
   /** What separates the paths in a variable like `PATH`. */
   readonly pathListSeparator: ":" | ";";
+  /** Whether standard input is a terminal. Default false. */
+  readonly hasTerminal?: boolean;
   /** Rejects with an error whose `code` is `ENOENT` where there is no such file. */
   readFile(path: string): Promise<Uint8Array>;
   /** Replaces a file that exists, keeping its mode, so that a reader sees the old or the new content. */
@@ -39,7 +45,7 @@ export interface LocalSystem {
   /**
    * Resolves when the command has ended and its output is read; processes that it leaves behind with its output open are
    * not waited for. Rejects (`code` `ENOENT`) where there is no such command, and when it takes too long or writes over
-   * 1 MiB.
+   * 1 MiB to standard output. Of standard error, the last 1 MiB is kept.
    */
   runCommand(command: Command): Promise<CommandResult>;
 }

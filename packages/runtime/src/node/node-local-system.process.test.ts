@@ -1,4 +1,6 @@
 import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { chmod, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -58,6 +60,28 @@ describe("this machine", () => {
       process.kill(Number(pid), "SIGKILL");
       assert.deepEqual([result.exitCode, said === written], [exitCode, true]);
     }
+  });
+
+  for (const [option, expected] of [
+    ["forwardStderr", { exitCode: 0, stdout: "\n", stderr: "enter code ABC\n" }],
+    ["interactive", { exitCode: 0, stdout: "typed\n", stderr: "" }],
+  ] as const) {
+    it(`shows a command's standard error while it runs, with ${option}`, async () => {
+      const done = join(folder, option);
+      const script = `echo enter code ABC >&2; until [ -e ${done} ]; do sleep 0.05; done; read line; echo $line`;
+      const program = `const { nodeLocalSystem } = await import("${new URL("node-local-system.js", import.meta.url).href}");
+        console.log(JSON.stringify(await nodeLocalSystem().runCommand(${JSON.stringify(command(script, { [option]: true }))})));`;
+      const parent = spawn(process.execPath, ["--input-type=module", "-e", program]);
+      assert.equal(String(await once(parent.stderr, "data")), "enter code ABC\n");
+      parent.stdin.end("typed\n");
+      await writeFile(done, "");
+      assert.deepEqual(JSON.parse(String(await once(parent.stdout, "data"))), expected);
+    });
+  }
+
+  it("keeps the end of a long standard error", async () => {
+    const { stderr } = await system.runCommand(command("head -c 2000000 /dev/zero >&2; echo last >&2"));
+    assert.deepEqual([stderr.length, stderr.slice(-5)], [1024 * 1024, "last\n"]);
   });
 
   it("says that there is no such command", async () => {

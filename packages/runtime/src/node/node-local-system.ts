@@ -1,8 +1,8 @@
-import type { ExecFileException } from "node:child_process";
-import { execFile } from "node:child_process";
+import { spawn } from "node:child_process";
 import { open, readFile, realpath, rename, rm, stat, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { delimiter } from "node:path";
+import { isatty } from "node:tty";
 
 import type { Command, CommandResult, LocalSystem } from "../local-system.ts";
 
@@ -16,6 +16,7 @@ export function nodeLocalSystem(environment: LocalSystem["environment"] = { ...p
     environment,
     homeFolder: environment["HOME"] ?? homedir(),
     pathListSeparator: delimiter,
+    hasTerminal: isatty(0),
     readFile: async (path) => new Uint8Array(await readFile(path)),
     replaceFile,
     createFile,
@@ -49,46 +50,56 @@ async function createFile(path: string): Promise<boolean> {
 }
 
 function runCommand(command: Command): Promise<CommandResult> {
+  const { file, timeoutMs, signal, interactive } = command;
   return new Promise((resolve, reject) => {
-    const child = execFile(
-      command.file,
-      command.args,
-      {
-        env: command.environment,
-        timeout: command.timeoutMs,
-        killSignal: "SIGKILL",
-        maxBuffer: outputBytesMax,
-        ...(command.signal === undefined ? {} : { signal: command.signal }),
-      },
-      (error, stdout, stderr) => {
-        if (error === null) resolve({ exitCode: 0, stdout, stderr });
-        else if (typeof error.code === "number") resolve({ exitCode: error.code, stdout, stderr });
-        else if (command.signal?.aborted === true) reject(command.signal.reason);
-        else reject(failureOf(command, error));
-      },
+    signal?.throwIfAborted();
+    const child = spawn(file, command.args, {
+      env: command.environment,
+      stdio: interactive === true ? ["inherit", "pipe", "inherit"] : ["ignore", "pipe", "pipe"],
+    });
+    let stdout = Buffer.alloc(0);
+    let stderr = Buffer.alloc(0);
+    const closePipes = (): void => {
+      child.stdout?.destroy();
+      child.stderr?.destroy();
+    };
+    // Errors name only the file: the arguments and the output may hold secrets.
+    const fail = (reason: unknown): void => {
+      reject(reason);
+      child.kill("SIGKILL");
+      closePipes();
+    };
+    const onAbort = (): void => fail(signal?.reason);
+    signal?.addEventListener("abort", onAbort, { once: true });
+    const onTimeout = (): void => fail(new Error(`${file} did not end within ${timeoutMs} ms`));
+    let timer = timeoutMs > 0 ? setTimeout(onTimeout, timeoutMs) : undefined;
+    child.stdout?.on("data", (chunk: Buffer) => {
+      stdout = Buffer.concat([stdout, chunk]);
+      if (stdout.length > outputBytesMax)
+        fail(
+          Object.assign(new Error(`${file} stdout maxBuffer length exceeded`), {
+            code: "ERR_CHILD_PROCESS_STDIO_MAXBUFFER",
+          }),
+        );
+    });
+    child.stderr?.on("data", (chunk: Buffer) => {
+      stderr = Buffer.concat([stderr, chunk]).subarray(-outputBytesMax);
+      if (command.forwardStderr === true) process.stderr.write(chunk);
+    });
+    child.on("error", ({ code }: NodeJS.ErrnoException) =>
+      fail(Object.assign(new Error(`${file} cannot be started: ${code}`), { code })),
     );
-    child.stdin?.end();
     child.once("exit", () => {
-      const stop = (): void => {
-        child.stdout?.destroy();
-        child.stderr?.destroy();
-      };
-      // After a turn of the event loop in which what the command has written is read, however late the timer is.
-      const timer = setTimeout(() => setImmediate(stop), heldOutputMs);
-      child.once("close", () => clearTimeout(timer));
+      clearTimeout(timer);
+      // setImmediate lets pending output be read first, however late the timer fires.
+      timer = setTimeout(() => setImmediate(closePipes), heldOutputMs);
+    });
+    child.once("close", (exitCode, endedBy) => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", onAbort);
+      const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
+      if (exitCode === null) reject(new Error(`${file} was ended by ${endedBy}`));
+      else resolve({ exitCode, stdout: text(stdout), stderr: text(stderr) });
     });
   });
-}
-
-/** Node's own errors hold the arguments and what the command printed, either of which may be a secret. */
-function failureOf({ file, timeoutMs }: Command, error: ExecFileException): Error {
-  const { code, killed, signal } = error;
-  if (typeof code === "string") {
-    // Of a command that did not start, or printed too much.
-    const what = code.startsWith("ERR_") ? error.message : `cannot be started: ${code}`;
-    return Object.assign(new Error(`${file} ${what}`), { code });
-  }
-  return new Error(
-    killed === true ? `${file} did not end within ${timeoutMs} ms` : `${file} was ended by ${signal}`,
-  );
 }

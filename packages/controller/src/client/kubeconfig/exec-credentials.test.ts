@@ -21,15 +21,21 @@ interface World extends ScriptedWorld {
   readonly sent: () => readonly string[];
 }
 
-function world(run: FakeSystemOptions["run"], options: { script?: Script; exec?: string } = {}): World {
+function world(
+  run: FakeSystemOptions["run"],
+  options: { script?: Script; exec?: string; mode?: string; hasTerminal?: boolean } = {},
+): World {
   const scripted = scriptedWorld(options.script ?? (() => ok));
-  const system = fakeSystem({ environment: { PATH: "/bin" }, ...(run === undefined ? {} : { run }) });
+  const system = {
+    ...fakeSystem({ environment: { PATH: "/bin" }, ...(run === undefined ? {} : { run }) }),
+    hasTerminal: options.hasTerminal ?? false,
+  };
   const text = `
 current-context: c
 contexts: [{name: c, context: {cluster: c, user: u}}]
 clusters: [{name: c, cluster: {server: "https://10.0.0.2:6443", certificate-authority-data: Q0E=,
   extensions: [{name: client.authentication.k8s.io/exec, extension: {audience: x}}]}}]
-users: [{name: u, user: {exec: {command: login, args: [get-token], apiVersion: ${apiVersion}, interactiveMode: IfAvailable,
+users: [{name: u, user: {exec: {command: login, args: [get-token], apiVersion: ${apiVersion}, interactiveMode: ${options.mode ?? "IfAvailable"},
   installHint: "get it from example.org", env: [{name: PROFILE, value: p}], ${options.exec ?? ""}}}}]`;
   const kubeconfig = parseKubeconfig(text, { path: "/home/ada/.kube/config" });
   const client = clientFromKubeconfig(scripted.runtime, kubeconfig, { system });
@@ -212,5 +218,40 @@ test("a plugin that fails when its token is due leaves the token in use", async 
   await made.pass(95_000);
   await made.get();
   assert.deepEqual(made.sent(), ["Bearer t", "Bearer t"]);
+  assert.equal(made.system.ran.length, 2);
+});
+
+for (const [mode, hasTerminal, interactive] of [
+  ["Never", true, false],
+  ["IfAvailable", false, false],
+  ["IfAvailable", true, true],
+  ["", true, true],
+  ["Always", true, true],
+] as const) {
+  test(`interactiveMode "${mode}" ${hasTerminal ? "with" : "without"} a terminal`, async () => {
+    const { get, system } = world(async () => printed({ token: "t" }), { mode, hasTerminal });
+    await get();
+    const [command] = system.ran;
+    const { spec } = JSON.parse(command?.environment["KUBERNETES_EXEC_INFO"] ?? "");
+    assert.deepEqual(
+      [spec, command?.interactive, command?.forwardStderr],
+      [{ interactive }, interactive, true],
+    );
+  });
+}
+
+test("a 15-minute login outlasts the request that started it, and its renewal blocks no request", async () => {
+  const loginMs = 15 * 60_000;
+  const made = world(async ({ timeoutMs }, count) => {
+    assert.ok(timeoutMs > loginMs);
+    await made.runtime.clock.sleep(loginMs);
+    return printed({ token: `t${count}`, expirationTimestamp: wallTime(made.runtime, 20 * loginMs) });
+  });
+  await assert.rejects(made.get(), { reason: "DeadlineExceeded" });
+  for (const waitMs of [loginMs, 18 * loginMs, loginMs + 1]) {
+    await made.pass(waitMs);
+    await made.get();
+  }
+  assert.deepEqual(made.sent(), ["Bearer t0", "Bearer t0", "Bearer t1"]);
   assert.equal(made.system.ran.length, 2);
 });

@@ -15,6 +15,8 @@ export interface ExecPlugin {
   readonly apiVersion: string;
   /** What its author says to somebody who does not have it. */
   readonly installHint?: string;
+  /** Whether the plugin may prompt on the terminal. */
+  readonly interactive?: boolean;
   /** Told to the plugin where it wants to know the cluster. */
   readonly cluster?: () => Promise<object>;
 }
@@ -23,10 +25,11 @@ interface Held {
   readonly credential: Credential;
   /** By the wall clock: ask for another one from now on. Absent: it lasts until the server refuses it. */
   readonly renewAtMs?: number;
+  readonly expiresAtMs?: number;
 }
 
-/** A plugin may ask a cloud, but not for ever. */
-const timeoutMs = 60_000;
+/** Long enough for a person to complete a device code login. client-go has no limit, so a hung plugin blocks it forever. */
+const timeoutMs = 30 * 60_000;
 /** A plugin that has just failed, or just been asked again, is not run for the next request: it would say the same. */
 const pauseMs = 1000;
 /** Longest piece of what a plugin complains about that goes into an error's message. */
@@ -62,10 +65,15 @@ export class ExecCredentials implements CredentialSource {
     const held = this.#held;
     const due = held?.renewAtMs !== undefined && this.#clock.now() >= held.renewAtMs;
     if (held !== undefined && !due) return held.credential;
+    if (held?.expiresAtMs !== undefined && this.#clock.now() < held.expiresAtMs) {
+      // Renew in the background, since a login can take minutes. A failure is retried by a later request.
+      this.#run().catch(() => {});
+      return held.credential;
+    }
     try {
       return (await whileWaiting(this.#run(), signal)).credential;
     } catch (error) {
-      // What is due to be renewed is still good for a while.
+      // The server may still accept it, for example if the clocks differ.
       if (held !== undefined && !signal.aborted) return held.credential;
       throw error;
     }
@@ -113,8 +121,8 @@ export class ExecCredentials implements CredentialSource {
   }
 
   async #ask(): Promise<Held> {
-    const { command, args, apiVersion, cluster } = this.#plugin;
-    const spec = { interactive: false, ...(cluster === undefined ? {} : { cluster: await cluster() }) };
+    const { command, args, apiVersion, cluster, interactive = false } = this.#plugin;
+    const spec = { interactive, ...(cluster === undefined ? {} : { cluster: await cluster() }) };
     const question = JSON.stringify({ apiVersion, kind: "ExecCredential", spec });
     const inherited = Object.entries(this.#system.environment).filter(([, value]) => value !== undefined);
     let result: CommandResult;
@@ -128,6 +136,8 @@ export class ExecCredentials implements CredentialSource {
           KUBERNETES_EXEC_INFO: question,
         },
         timeoutMs,
+        interactive,
+        forwardStderr: true,
         signal: this.#closing.signal,
       });
     } catch (cause) {
@@ -177,7 +187,7 @@ export class ExecCredentials implements CredentialSource {
       typeof expirationTimestamp === "string" ? Date.parse(expirationTimestamp) : Number.NaN;
     if (Number.isNaN(expiresAtMs)) throw this.#failed("its expirationTimestamp is no time");
     const nowMs = this.#clock.now();
-    return { credential, renewAtMs: nowMs + (expiresAtMs - nowMs) * 0.9 };
+    return { credential, expiresAtMs, renewAtMs: nowMs + (expiresAtMs - nowMs) * 0.9 };
   }
 
   #failed(

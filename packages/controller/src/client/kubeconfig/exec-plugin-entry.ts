@@ -24,10 +24,12 @@ export function execCredentialsOf(
       `apiVersion is ${JSON.stringify(apiVersion)}; it must be one of ${apiVersions.join(", ")}`,
     );
   }
-  if (exec.text("interactiveMode") === "Always") {
+  const mode = exec.text("interactiveMode");
+  const interactive = mode !== "Never" && system.hasTerminal === true;
+  if (mode === "Always" && !interactive) {
     throw new ControllerError(
       "UnsupportedCredential",
-      `${exec.place.label} of the kubeconfig must talk to a person (interactiveMode: Always), and there is none here`,
+      `${exec.place.label} of the kubeconfig must talk to a person (interactiveMode: Always), but standard input is not a terminal`,
     );
   }
   const installHint = exec.text("installHint");
@@ -40,6 +42,7 @@ export function execCredentialsOf(
       exec.items("env").map((item) => [item.text("name") ?? "", item.text("value") ?? ""]),
     ),
     apiVersion,
+    interactive,
     ...(installHint === undefined ? {} : { installHint }),
     ...(exec.flag("provideClusterInfo") ? { cluster: () => clusterInfo(system, cluster) } : {}),
   });
