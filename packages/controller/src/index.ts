@@ -13,6 +13,7 @@ export {
   connectionFromKubeconfig,
 } from "./client/kubeconfig/connection-from-kubeconfig.ts";
 export type { KubeconfigOptions } from "./client/kubeconfig/connection-from-kubeconfig.ts";
+export { environmentProxy } from "./client/kubeconfig/environment-proxy.ts";
 export { inClusterConnection, isInCluster } from "./client/kubeconfig/in-cluster.ts";
 export { loadKubeconfig } from "./client/kubeconfig/load-kubeconfig.ts";
 export { mergeKubeconfigs, parseKubeconfig } from "./client/kubeconfig/kubeconfig.ts";

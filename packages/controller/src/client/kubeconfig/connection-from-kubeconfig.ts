@@ -1,7 +1,7 @@
 import type { LocalSystem, Runtime } from "@meridian/runtime";
 import { ControllerError } from "../../controller-error.ts";
 import type { Impersonation, KubeClientOptions } from "../client-options.ts";
-import { fixedCredential } from "../credential.ts";
+import { fixedCredential, type CredentialSource } from "../credential.ts";
 import { KubeClient } from "../kube-client.ts";
 import { TlsFiles } from "../tls-source.ts";
 import type { TlsSettings, TlsSource } from "../tls-source.ts";
@@ -39,7 +39,7 @@ export function clientFromKubeconfig(
  * token, as in client-go. Files are read, and plugins run, when the first request needs them.
  *
  * @throws ControllerError `InvalidKubeconfig`, or `UnsupportedCredential` for an auth provider other than `oidc` and for
- * a plugin that must talk to a person
+ * a plugin that needs a terminal when there is none
  */
 export function connectionFromKubeconfig(
   runtime: Pick<Runtime, "clock" | "network">,
@@ -139,8 +139,12 @@ function tlsOf(
     else if (file !== undefined) files[setting] = file;
   }
   const found = { ...texts, ...files };
-  if ((found.certificatePem === undefined) !== (found.privateKeyPem === undefined)) {
-    throw from.user?.invalid("it has a client certificate without its key, or the key without it");
+  if (found.certificatePem === undefined) {
+    // client-go ignores a key without a certificate.
+    delete texts.privateKeyPem;
+    delete files.privateKeyPem;
+  } else if (found.privateKeyPem === undefined) {
+    throw from.user?.invalid("it has a client certificate without its key");
   }
   const serverName = from.cluster.text("tls-server-name");
   const settings: TlsSettings = {
@@ -155,7 +159,10 @@ function tlsOf(
   return Object.keys(settings).length === 0 ? undefined : settings;
 }
 
-/** The first way to log in that the user has, in client-go's order. Two at once are a mistake that nobody may guess at. */
+/**
+ * Selects the user's credentials as client-go does. A token or a password takes precedence over an exec plugin and an
+ * auth provider; a client certificate takes precedence over an exec plugin.
+ */
 function credentialsOf(
   runtime: Pick<Runtime, "clock" | "network">,
   from: {
@@ -169,17 +176,14 @@ function credentialsOf(
   const tokenFile = user.file("tokenFile");
   const token = user.text("token");
   const userName = user.text("username");
-  const ways = [
-    tokenFile !== undefined || token !== undefined ? "a token" : undefined,
-    userName === undefined ? undefined : "a name and a password",
-    user.has("exec") ? "an exec plugin" : undefined,
-    user.has("auth-provider") ? "an auth provider" : undefined,
-  ].filter((way) => way !== undefined);
-  if (ways.length > 1) throw user.invalid(`it logs in with ${ways.join(" and with ")}; keep one of them`);
+  if ((tokenFile ?? token) !== undefined && userName !== undefined)
+    throw user.invalid("it logs in with a token and with a name and a password; keep one of them");
+  if (user.has("exec") && user.has("auth-provider"))
+    throw user.invalid("it logs in with an exec plugin and with an auth provider; keep one of them");
 
   if (tokenFile !== undefined) {
-    const files = systemFor(system, `the file ${tokenFile}`);
-    return { credentials: new TokenFile(runtime.clock, files, tokenFile) };
+    const file = new TokenFile(runtime.clock, systemFor(system, `the file ${tokenFile}`), tokenFile);
+    return { credentials: token === undefined ? file : withFallbackToken(file, token) };
   }
   if (token !== undefined) return { token };
   if (userName !== undefined) {
@@ -188,6 +192,7 @@ function credentialsOf(
   }
   const exec = user.entry("exec");
   if (exec !== undefined) {
+    if (user.has("client-certificate") || user.has("client-certificate-data")) return {};
     const machine = systemFor(system, "an exec plugin");
     return { credentials: execCredentialsOf(runtime, machine, { exec, cluster }) };
   }
@@ -202,6 +207,14 @@ function credentialsOf(
     "UnsupportedCredential",
     `${user.place.label} of the kubeconfig logs in with the auth provider ${JSON.stringify(name)}, which Kubernetes has dropped; use its exec plugin`,
   );
+}
+
+/** Uses the inline token while the token file is unreadable. */
+function withFallbackToken(file: TokenFile, token: string): CredentialSource {
+  return {
+    current: () => file.current().catch(() => ({ authorization: `Bearer ${token}` })),
+    renew: (refused) => file.renew(refused),
+  };
 }
 
 function impersonationOf(user: KubeconfigEntry): Impersonation | undefined {

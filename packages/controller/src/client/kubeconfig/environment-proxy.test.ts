@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { inspect } from "node:util";
 import { environmentProxy } from "./environment-proxy.ts";
 
 const proxy = "http://proxy:3128";
@@ -8,7 +9,12 @@ const cases: readonly (readonly [string, Record<string, string>, string, string 
   ["https", { HTTPS_PROXY: proxy }, "https://api:6443", proxy],
   ["https has no say over http", { HTTPS_PROXY: proxy }, "http://api", undefined],
   ["http", { http_proxy: proxy }, "http://api", proxy],
-  ["lower case first", { https_proxy: "http://a:1", HTTPS_PROXY: proxy }, "https://api", "http://a:1"],
+  ["upper case first", { https_proxy: "http://a:1", HTTPS_PROXY: proxy }, "https://api", proxy],
+  ["empty lower case", { https_proxy: "", HTTPS_PROXY: proxy }, "https://api", proxy],
+  ["empty upper case", { https_proxy: proxy, HTTPS_PROXY: "" }, "https://api", proxy],
+  ["NO_PROXY before no_proxy", { HTTPS_PROXY: proxy, NO_PROXY: "x", no_proxy: "api" }, "https://api", proxy],
+  ["empty NO_PROXY", { HTTPS_PROXY: proxy, NO_PROXY: "", no_proxy: "api" }, "https://api", undefined],
+  ["ALL_PROXY is not read", { ALL_PROXY: proxy }, "https://api", undefined],
   ["without a scheme", { HTTPS_PROXY: "proxy:3128" }, "https://api", proxy],
   ["this machine", { HTTPS_PROXY: proxy }, "https://127.0.1.1:6443", undefined],
   ["this machine by name", { HTTPS_PROXY: proxy }, "https://localhost:6443", undefined],
@@ -41,3 +47,45 @@ for (const [name, environment, origin, expected] of cases) {
     assert.equal(environmentProxy(environment, origin), expected);
   });
 }
+
+for (const [noProxy, host, isProxied] of [
+  ["*.example.org", "example.org", true],
+  ["*example.org", "a.example.org", true],
+  ["*.example.org:443", "a.example.org", false],
+  ["localhost", "a.localhost", false],
+  ["", "a.localhost", true],
+  ["", "[::ffff:127.0.0.1]", false],
+  ["0.1", "10.0.0.1", true],
+  [".0.0.1", "10.0.0.1", true],
+  ["10.0.0.1/33", "10.0.0.1", true],
+  ["10.0.0.9/24", "10.0.0.1", false],
+  ["::/0", "10.0.0.1", true],
+  ["::ffff:10.0.0.1", "10.0.0.1", false],
+  ["10.0.0.0/8", "[::ffff:10.0.0.1]", false],
+  ["FD12:0:0::1", "[fd12::1]", false],
+  ["[fd12::1]:443", "[fd12::1]", false],
+  ["[fd12::1]", "[fd12::1]", true],
+  ["api:", "api", false],
+  [":443,,", "api.", true],
+  ["bücher.example", "xn--bcher-kva.example", false],
+  [".bücher.example", "a.xn--bcher-kva.example", false],
+] as const) {
+  test(`NO_PROXY=${noProxy}: ${host} is ${isProxied ? "proxied" : "direct"}`, () => {
+    const found = environmentProxy({ HTTPS_PROXY: proxy, NO_PROXY: noProxy }, `https://${host}`);
+    assert.equal(found, isProxied ? proxy : undefined);
+  });
+}
+
+test("an invalid proxy URL is reported without its password, and only if it applies", () => {
+  for (const HTTPS_PROXY of [
+    "http://me:s3cret#@proxy:3128",
+    "me:s3cret%@proxy",
+    "http://me:s3cret@proxy:x",
+  ]) {
+    assert.throws(
+      () => environmentProxy({ HTTPS_PROXY }, "https://api"),
+      (error) => /HTTPS_PROXY is not a proxy URL/.test(String(error)) && !inspect(error).includes("s3cret"),
+    );
+    assert.equal(environmentProxy({ HTTPS_PROXY, NO_PROXY: "api" }, "https://api"), undefined);
+  }
+});

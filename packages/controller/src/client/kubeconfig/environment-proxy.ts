@@ -1,64 +1,85 @@
 import { ipv4FromText, ipv6FromText } from "@meridian/runtime";
+import { ControllerError } from "../../controller-error.ts";
 
-/** Variables that name proxies come in both cases; the lower one is asked first. */
 type Environment = Readonly<Record<string, string | undefined>>;
 
+/** The server to connect to. `address` is set if the host is an IP address. */
+interface Target {
+  readonly host: string;
+  readonly port: string;
+  readonly address: Uint8Array | undefined;
+}
+
 /**
- * The proxy that the environment names for a server: `HTTPS_PROXY` (or `HTTP_PROXY` for an `http:` server), unless
- * `NO_PROXY` excepts it. The machine itself is never reached through a proxy.
+ * The proxy URL for a server, by the rules of Go's `http.ProxyFromEnvironment`, which kubectl uses: `HTTPS_PROXY`, or
+ * `HTTP_PROXY` for an `http:` server, unless `NO_PROXY` matches. A lower-case variable applies if the upper-case one is
+ * unset or empty. `localhost` and loopback addresses are never proxied. The result may contain a password.
  *
- * `NO_PROXY` lists names (with all below them), `.example.org` (only those below), addresses, ranges like `10.0.0.0/8`,
- * each with a port or without; `*` excepts everything. These are the rules of Go's programs, kubectl among them.
+ * `NO_PROXY` lists CIDR ranges and, with an optional port, IP addresses, `example.org` (with its subdomains), and
+ * `.example.org` or `*.example.org` (subdomains only). `*` matches everything.
+ *
+ * @throws ControllerError `InvalidKubeconfig` if the applicable variable is not a URL. The message omits the value.
  */
 export function environmentProxy(environment: Environment, origin: string): string | undefined {
+  const read = (name: string): string => environment[name] || environment[name.toLowerCase()] || "";
   const url = new URL(origin);
-  const variable = url.protocol === "https:" ? "https_proxy" : "http_proxy";
-  const proxy = valueOf(environment, variable);
-  if (proxy === undefined) return undefined;
-  const host = url.hostname.replace(/^\[|\]$/g, "").toLowerCase();
-  const port = url.port === "" ? (url.protocol === "https:" ? "443" : "80") : url.port;
-  if (isThisMachine(host)) return undefined;
-  const exceptions = (valueOf(environment, "no_proxy") ?? "").split(",").map((part) => part.trim());
-  if (exceptions.some((exception) => covers(exception.toLowerCase(), host, port))) return undefined;
-  return proxy.includes("://") ? proxy : `http://${proxy}`;
+  const [variable, defaultPort] = url.protocol === "https:" ? ["HTTPS_PROXY", "443"] : ["HTTP_PROXY", "80"];
+  const proxy = read(variable).trim();
+  const host = url.hostname.replace(/^\[|\]$/g, "");
+  const target = { host, port: url.port || defaultPort, address: parseAddress(host) };
+  const exceptions = ["127.0.0.0/8", "::1", ...read("NO_PROXY").toLowerCase().split(",")];
+  if (proxy === "" || host === "localhost" || exceptions.some((entry) => matches(entry.trim(), target)))
+    return undefined;
+  const proxyUrl = proxy.includes("://") ? proxy : `http://${proxy}`;
+  if (isProxyUrl(proxyUrl)) return proxyUrl;
+  throw new ControllerError(
+    "InvalidKubeconfig",
+    `${variable} is not a proxy URL like http://user:password@proxy:3128; percent-encode special characters in the password`,
+  );
 }
 
-function valueOf(environment: Environment, name: string): string | undefined {
-  const value = environment[name] ?? environment[name.toUpperCase()];
-  return value === undefined || value === "" ? undefined : value;
+/** Checked in advance, because the error of `new URL` would contain the password. */
+function isProxyUrl(text: string): boolean {
+  try {
+    const { username, password, hostname } = new URL(text);
+    decodeURIComponent(`${username}:${password}`);
+    return hostname !== "";
+  } catch {
+    return false;
+  }
 }
 
-const isThisMachine = (host: string): boolean =>
-  host === "localhost" || host === "::1" || /^127(\.\d{1,3}){3}$/.test(host);
-
-function covers(exception: string, host: string, port: string): boolean {
-  if (exception === "*") return true;
-  if (exception === "") return false;
-  const range = /^(.+)\/(\d{1,3})$/.exec(exception);
-  if (range !== null) return isInRange(host, range[1] ?? "", Number(range[2]));
-  const { name, onlyPort } = splitPort(exception);
-  if (onlyPort !== undefined && onlyPort !== port) return false;
-  if (name.startsWith(".")) return host.endsWith(name);
-  const bare = name.replace(/^\*\./, "");
-  return host === bare || host.endsWith(`.${bare}`);
+function matches(entry: string, { host, port, address }: Target): boolean {
+  if (entry === "*") return true;
+  const [, network, prefixBits] = /^(.+)\/(\d{1,3})$/.exec(entry) ?? [];
+  if (network !== undefined) return isInRange(address, network, Number(prefixBits));
+  const [, name = entry, onlyPort] = /^\[(.*)\]:(\d*)$/.exec(entry) ?? /^([^:]*):(\d*)$/.exec(entry) ?? [];
+  if (name === "" || (onlyPort && onlyPort !== port)) return false;
+  if (address !== undefined) return isInRange(address, name);
+  const domain = toAscii(name.replace(/^\*\./, "."));
+  return domain.startsWith(".") ? host.endsWith(domain) : host === domain || host.endsWith(`.${domain}`);
 }
 
-/** `name:port`, `[address]:port`, or an address with colons of its own. */
-function splitPort(exception: string): { readonly name: string; readonly onlyPort?: string } {
-  const bracketed = /^\[(.*)\](?::(\d+))?$/.exec(exception) ?? /^([^:]*)(?::(\d+))?$/.exec(exception);
-  const [, name = exception, onlyPort] = bracketed ?? [];
-  return { name, ...(onlyPort === undefined ? {} : { onlyPort }) };
+/** Punycode, which `URL` also applies to the server's host. */
+function toAscii(name: string): string {
+  const url = `http://${name}`;
+  return /\P{ASCII}/u.test(name) && URL.canParse(url) ? new URL(url).hostname : name;
 }
 
-function isInRange(host: string, network: string, prefixBits: number): boolean {
-  const address = octetsOf(host);
-  const base = octetsOf(splitPort(network).name);
+/** Without `prefixBits`, compares the whole address. */
+function isInRange(address: Uint8Array | undefined, network: string, prefixBits?: number): boolean {
+  const base = parseAddress(network);
   if (address === undefined || base?.length !== address.length) return false;
-  return base.every((octet, index) => {
-    const bits = Math.min(8, Math.max(0, prefixBits - index * 8));
-    const mask = (0xff << (8 - bits)) & 0xff;
-    return (octet & mask) === ((address[index] ?? 0) & mask);
-  });
+  const hostBits = prefixBits === undefined ? 0 : (network.includes(":") ? 128 : 32) - prefixBits;
+  const prefixOf = (bytes: Uint8Array): bigint =>
+    bytes.reduce((value, byte) => (value << 8n) | BigInt(byte), 0n) >> BigInt(hostBits);
+  return hostBits >= 0 && prefixOf(address) === prefixOf(base);
 }
 
-const octetsOf = (text: string): Uint8Array | undefined => ipv4FromText(text) ?? ipv6FromText(text);
+/** An IPv4-mapped IPv6 address counts as its IPv4 address. */
+function parseAddress(text: string): Uint8Array | undefined {
+  const bytes = ipv4FromText(text) ?? ipv6FromText(text);
+  const isMapped =
+    bytes?.length === 16 && bytes.subarray(0, 12).every((byte, index) => byte === (index < 10 ? 0 : 0xff));
+  return isMapped ? bytes.subarray(12) : bytes;
+}

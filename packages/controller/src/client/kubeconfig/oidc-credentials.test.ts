@@ -34,6 +34,7 @@ function world(options: { readonly idTokenEndsMs?: number } = {}): World {
   const scripted = scriptedWorld((request) => answer(request));
   const { simulation, runtime } = scripted;
   const system = fakeSystem({
+    environment: { HTTPS_PROXY: "http://proxy:3128", NO_PROXY: "10.0.0.2" },
     files: {
       [path]: `# kept
 current-context: c
@@ -91,6 +92,15 @@ test("a token is used until it ends, and is then renewed once for all requests (
   assert.match(kept, /^# kept\n/);
   assert.match(kept, /refresh-token: r1\n/);
   assert.equal(system.files.has(`${path}.lock`), false);
+});
+
+test("the provider is reached through the environment's proxy", async () => {
+  const { open, ask, clientOptions } = world({ idTokenEndsMs: 0 });
+  await ask(await open());
+  assert.deepEqual(
+    [...new Set(clientOptions.map(({ origin, proxyUrl }) => `${origin} ${proxyUrl}`))],
+    ["https://idp http://proxy:3128", "https://10.0.0.2:6443 undefined"],
+  );
 });
 
 test("processes with one kubeconfig never use a refresh token twice (kubernetes-client/javascript#399)", async () => {

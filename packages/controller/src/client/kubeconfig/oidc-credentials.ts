@@ -4,6 +4,7 @@ import { parseDocument } from "yaml";
 import { ControllerError } from "../../controller-error.ts";
 import type { Credential, CredentialSource } from "../credential.ts";
 import { sameCredential } from "../credential.ts";
+import { environmentProxy } from "./environment-proxy.ts";
 import { invalidKubeconfig } from "./invalid-kubeconfig.ts";
 import type { KubeconfigEntry } from "./kubeconfig-entry.ts";
 import { refreshIdToken } from "./oidc-refresh.ts";
@@ -40,6 +41,7 @@ export function oidcCredentialsOf(
     issuer: {
       url,
       clientId,
+      proxyFor: (target) => environmentProxy(system.environment, target),
       ...(clientSecret === undefined ? {} : { clientSecret }),
       ...(caPem === undefined ? {} : { caPem }),
     },

@@ -13,6 +13,8 @@ export interface OidcIssuer {
   readonly clientId: string;
   readonly clientSecret?: string;
   readonly caPem?: string;
+  /** Selects the proxy for a URL of the provider. */
+  readonly proxyFor?: (url: string) => string | undefined;
 }
 
 const deadlineMs = 30_000;
@@ -37,7 +39,7 @@ export async function refreshIdToken(
   const { signal } = deadline;
   const base = issuer.url.replace(/\/$/, "");
   const ask = (url: string, request: Partial<HttpClientRequest>): Promise<Record<string, unknown>> =>
-    askJson(runtime, { url, caPem: issuer.caPem }, { signal, ...request });
+    askJson(runtime, { url, caPem: issuer.caPem, proxyUrl: issuer.proxyFor?.(url) }, { signal, ...request });
 
   const { token_endpoint: endpoint } = await ask(`${base}/.well-known/openid-configuration`, {});
   if (typeof endpoint !== "string") throw new Error(`${issuer.url} names no token_endpoint`);
@@ -59,12 +61,13 @@ export async function refreshIdToken(
 
 async function askJson(
   runtime: Pick<Runtime, "network">,
-  server: { readonly url: string; readonly caPem: string | undefined },
+  server: { readonly url: string; readonly caPem: string | undefined; readonly proxyUrl: string | undefined },
   request: Partial<HttpClientRequest>,
 ): Promise<Record<string, unknown>> {
   const { origin, pathname, search } = new URL(server.url);
   await using http = runtime.network.httpClient({
     origin,
+    ...(server.proxyUrl === undefined ? {} : { proxyUrl: server.proxyUrl }),
     ...(server.caPem === undefined ? {} : { tls: { caPem: server.caPem } }),
   });
   const response = await http.request({ method: "GET", target: pathname + search, ...request });
