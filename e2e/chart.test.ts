@@ -131,10 +131,19 @@ describe("the rendered chart", { skip }, () => {
     );
   });
 
-  test("takes the values in the installation guide", async () => {
-    const blocks = [
-      ...readFileSync(`${chartFolder}/../../docs/install.md`, "utf8").matchAll(/```yaml\n([^`]*)```/g),
-    ];
+  test("passes the Infoblox certificate and view values to the operator", async () => {
+    const certSha256 = ["ab".repeat(32), "12".repeat(32)];
+    const infoblox = { serverName: "www.infoblox.com", certSha256, ignoreOtherViews: true };
+    const { provider } = (await render({ infoblox: { enabled: true }, meridian: { infoblox } })).config;
+    assert.ok(provider.kind === "infoblox");
+    const { serverName, pinnedSha256, ignoreOtherViews } = provider.infoblox;
+    assert.deepEqual({ serverName, certSha256: pinnedSha256, ignoreOtherViews }, infoblox);
+  });
+
+  test("takes the values in the installation and Infoblox guides", async () => {
+    const blocks = ["install", "infoblox"].flatMap((page) => [
+      ...readFileSync(`${chartFolder}/../../docs/${page}.md`, "utf8").matchAll(/```yaml\n([^`]*)```/g),
+    ]);
     const examples = blocks.map(([, block]) => block!).filter((block) => !block.startsWith("apiVersion"));
     assert.notEqual(examples.length, 0);
     for (const values of examples) assert.deepEqual((await render(values)).ignored, []);
@@ -209,6 +218,8 @@ describe("the rendered chart", { skip }, () => {
     ["meridian: { replica: 3 }", /replica.* not allowed/],
     ["meridian: { peerKey: c2VjcmV0 }", /^(?![^]*c2VjcmV0)[^]*pass it with --set-file/],
     ["{ extdns: { enabled: true }, infoblox: { enabled: true } }", /only one provider/],
+    ["meridian: { infoblox: { certSha256: [abc] } }", /certSha256/],
+    [`meridian: { infoblox: { caConfigMap: ca, certSha256: [${"ab".repeat(32)}] } }`, /set either it or/],
     ["extdns: { enabled: true, txtOwnerId: k8gb-<GEOTAG> }", /txtOwnerId .* must contain the geo tag "eu"/],
     ["extdns: { enabled: true, domainFilters: [example.org] }", /must include the parent zone "example.com"/],
   ] as const)

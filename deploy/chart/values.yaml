@@ -104,6 +104,12 @@ meridian:
   infoblox:
     # A ConfigMap with the grid's CA certificates under the key ca.crt.
     caConfigMap: ""
+    # The name to verify in the grid's certificate instead of infoblox.gridHost. The factory certificate has www.infoblox.com.
+    serverName: ""
+    # Accept only certificates with these SHA-256 fingerprints, whatever their issuer, name and expiry. Excludes caConfigMap.
+    certSha256: []
+    # Allow views other than infoblox.dnsView to hold a different delegation to these clusters (split-horizon DNS).
+    ignoreOtherViews: false
   geoip:
     # The source of a volume named geoip that holds a MaxMind database, for example
     # { persistentVolumeClaim: { claimName: geoip } }. The database is reloaded when it changes.

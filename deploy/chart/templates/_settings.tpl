@@ -53,6 +53,9 @@ MERIDIAN_GEOIP_FIELDS: {{ join "," .geoip.fields | quote }}
 {{- if .infoblox.caConfigMap }}
 MERIDIAN_INFOBLOX_CA_FILE: /etc/meridian/infoblox-ca/ca.crt
 {{- end }}
+MERIDIAN_INFOBLOX_SERVER_NAME: {{ quote .infoblox.serverName }}
+MERIDIAN_INFOBLOX_CERT_SHA256: {{ join "," .infoblox.certSha256 | quote }}
+MERIDIAN_INFOBLOX_IGNORE_OTHER_VIEWS: {{ .infoblox.ignoreOtherViews | default "" | quote }}
 {{- end }}
 
 {{- if .Values.extdns.enabled }}

@@ -18,6 +18,9 @@
   {{- end }}
 {{- end }}
 
+{{- if and .Values.meridian.infoblox.caConfigMap .Values.meridian.infoblox.certSha256 }}
+  {{- fail "meridian.infoblox.certSha256 replaces CA verification; set either it or meridian.infoblox.caConfigMap" }}
+{{- end }}
 {{- if gt (list .Values.extdns.enabled .Values.infoblox.enabled .Values.meridian.rfc2136.servers | compact | len) 1 }}
   {{- fail "only one provider can write the delegation; set one of extdns.enabled, infoblox.enabled and meridian.rfc2136.servers" }}
 {{- end }}

@@ -43,6 +43,7 @@ export interface DelegatingOptions {
   readonly tasks: TaskScope;
   /** Opens the file of keys that sign updates of parent zones. */
   readonly openFile?: (path: string) => WatchedFile;
+  readonly proxyFor?: (origin: string) => string | undefined;
   /** The set of zones is another now. */
   readonly onZonesChanged: () => void;
 }
@@ -84,6 +85,7 @@ export function assembleDelegating(runtime: Runtime, options: DelegatingOptions)
   });
   const chosen = chooseProvider({
     onWapiCall: options.observing.onWapiCall,
+    proxyFor: options.proxyFor,
     ...{ runtime, config, client, dnsClient, updateKeys, endpoints: copies.endpoints.lister },
     ...(options.openFile === undefined ? {} : { openFile: options.openFile }),
     edgeServers: () => edgeServers.endpoints,

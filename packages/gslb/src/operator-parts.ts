@@ -50,6 +50,8 @@ export interface OperatorOptions {
   readonly resolveHost?: ResolveHost;
   /** Opens the files that the settings name. Absent: there are none, as in the simulator. */
   readonly openFile?: (path: string) => WatchedFile;
+  /** Selects the proxy for the Infoblox grid, for example with `environmentProxy`. Default: no proxy. */
+  readonly proxyFor?: (origin: string) => string | undefined;
   /** What the operator before this one knew of geography: it stands in for sources that cannot be used. */
   readonly lastGoodGeo?: LastGoodGeo;
 }
@@ -174,6 +176,7 @@ export function assembleOperator(
     ...{ config, client, dnsClient, authority, copies, peers, feeder, members, edgeServers },
     ...{ addresses, events, tasks, observing, ...metered },
     ...(options.openFile === undefined ? {} : { openFile: options.openFile }),
+    ...(options.proxyFor === undefined ? {} : { proxyFor: options.proxyFor }),
     onZonesChanged: () => {
       enqueueGslbs(copies, gslbs);
       fleetHosts.touchAll();

@@ -9,14 +9,20 @@ export interface InfobloxConfig {
   readonly version: string;
   readonly requestTimeoutSeconds: number;
   readonly dnsView: string;
-  /** `MERIDIAN_INFOBLOX_CA_FILE`: path of the CAs that vouch for the grid, in PEM; the system's otherwise. */
+  /** `MERIDIAN_INFOBLOX_CA_FILE`: a PEM file of CAs to trust instead of the system's. */
   readonly caFile: string | undefined;
+  /** `MERIDIAN_INFOBLOX_SERVER_NAME`: the name to verify in the grid's certificate instead of `host`. */
+  readonly serverName?: string;
+  /** `MERIDIAN_INFOBLOX_CERT_SHA256`: fingerprints of the accepted certificates. Replaces all other verification. */
+  readonly pinnedSha256?: readonly string[];
+  /** `MERIDIAN_INFOBLOX_IGNORE_OTHER_VIEWS`: do not check other views for a delegation of the same zone. */
+  readonly ignoreOtherViews?: boolean;
 }
 
 /** Reads the `INFOBLOX_` variables; only called where the host is set. */
 export function parseInfobloxConfig(reader: EnvironmentReader): InfobloxConfig {
   const host = reader.text("INFOBLOX_GRID_HOST");
-  if (host.includes(":") || parseServerAddress(host, 443) === undefined)
+  if (!isHost(host))
     reader.refuse("INFOBLOX_GRID_HOST", "be a host name or an IPv4 address, for example 10.0.0.1");
   for (const variable of ["INFOBLOX_WAPI_USERNAME", "INFOBLOX_WAPI_PASSWORD"])
     if (!reader.isSet(variable)) reader.refuse(variable, "be set where INFOBLOX_GRID_HOST is");
@@ -29,5 +35,28 @@ export function parseInfobloxConfig(reader: EnvironmentReader): InfobloxConfig {
     requestTimeoutSeconds: reader.integer("INFOBLOX_HTTP_REQUEST_TIMEOUT", { fallback: 20, min: 1 }),
     dnsView: reader.text("INFOBLOX_DNS_VIEW", "default"),
     caFile: reader.isSet("MERIDIAN_INFOBLOX_CA_FILE") ? reader.text("MERIDIAN_INFOBLOX_CA_FILE") : undefined,
+    ...parseVerification(reader),
+    ...(reader.flag("MERIDIAN_INFOBLOX_IGNORE_OTHER_VIEWS", false) ? { ignoreOtherViews: true } : {}),
+  };
+}
+
+function isHost(text: string): boolean {
+  return !text.includes(":") && parseServerAddress(text, 443) !== undefined;
+}
+
+function parseVerification(reader: EnvironmentReader): Pick<InfobloxConfig, "serverName" | "pinnedSha256"> {
+  const serverName = reader.text("MERIDIAN_INFOBLOX_SERVER_NAME");
+  if (serverName !== "" && !isHost(serverName))
+    reader.refuse("MERIDIAN_INFOBLOX_SERVER_NAME", "be a host name, for example www.infoblox.com");
+  const variable = "MERIDIAN_INFOBLOX_CERT_SHA256";
+  // The output of `openssl x509 -fingerprint -sha256` can be pasted whole.
+  const pins = reader.list(variable, "3F:0A:...").map((pin) => pin.replace(/^sha256 fingerprint=|:/gi, ""));
+  if (!pins.every((pin) => /^[0-9a-f]{64}$/i.test(pin)))
+    reader.refuse(variable, "hold SHA-256 fingerprints of 64 hex digits, with or without colons");
+  if (pins.length > 0 && reader.isSet("MERIDIAN_INFOBLOX_CA_FILE"))
+    reader.refuse("MERIDIAN_INFOBLOX_CA_FILE", `be unset when ${variable} is set, which replaces it`);
+  return {
+    ...(serverName === "" ? {} : { serverName }),
+    ...(pins.length === 0 ? {} : { pinnedSha256: pins }),
   };
 }

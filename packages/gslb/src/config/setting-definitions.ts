@@ -106,7 +106,7 @@ const rows: readonly Row[] = [
     "OTEL_EXPORTER_OTLP_ENDPOINT",
     "otel-exporter-otlp-endpoint",
     "ADDR:PORT",
-    "where spans go, by OTLP over HTTP (default localhost:4318)",
+    "OTLP/HTTP collector (default localhost:4318); other OTEL_* variables apply too",
   ],
   ["LOG_LEVEL", "log-level", "LEVEL", "debug, info (default), warn, error or trace"],
   [
@@ -122,7 +122,25 @@ const rows: readonly Row[] = [
     "where the own DNS server is reached from outside",
   ],
   ["MERIDIAN_GEO_TAGS", "geo-tags", "MODE", "static: only listed clusters take part; dynamic: others join"],
-  ["MERIDIAN_INFOBLOX_CA_FILE", "infoblox-ca-file", "PATH", "CAs that vouch for the grid, in PEM"],
+  ["MERIDIAN_INFOBLOX_CA_FILE", "infoblox-ca-file", "PATH", "PEM file of CAs to verify the grid with"],
+  [
+    "MERIDIAN_INFOBLOX_SERVER_NAME",
+    "infoblox-server-name",
+    "HOST",
+    "name to verify in the grid's certificate",
+  ],
+  [
+    "MERIDIAN_INFOBLOX_CERT_SHA256",
+    "infoblox-cert-sha256",
+    "HASHES",
+    "accept only grid certificates with these fingerprints",
+  ],
+  [
+    "MERIDIAN_INFOBLOX_IGNORE_OTHER_VIEWS",
+    "infoblox-ignore-other-views",
+    "BOOL",
+    "allow other delegations of the zone in other views",
+  ],
   ["MERIDIAN_PEERS", "peers", "PEERS", "geotag=address:port,...: where to ask peers, where glue cannot tell"],
   ["MERIDIAN_NOTIFY", "notify", "BOOL", "tell peers of changes, and listen to them (default true)"],
   [

@@ -1,6 +1,6 @@
 import type { KubeClient, Lister } from "@meridian/controller";
 import type { DnsClient, WatchedFile } from "@meridian/dns";
-import type { Endpoint, Runtime } from "@meridian/runtime";
+import { decodeText, type Endpoint, type Runtime } from "@meridian/runtime";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { DelegationProvider } from "./delegation-provider.ts";
@@ -8,17 +8,21 @@ import { ExternalDnsProvider } from "./external-dns-provider.ts";
 import { InfobloxProvider } from "./infoblox-provider.ts";
 import { Rfc2136Provider } from "./rfc2136-provider.ts";
 import type { UpdateKeys } from "./update-keys.ts";
-import { WapiClient, type WapiCall } from "./wapi-client.ts";
+import { WapiClient, type WapiCall, type WapiClientOptions } from "./wapi-client.ts";
 
 /** What providers are made from. */
 export interface ProviderParts {
-  readonly config: Pick<OperatorConfig, "provider" | "podNamespace" | "nameServerTtlSeconds">;
+  readonly config: Pick<
+    OperatorConfig,
+    "provider" | "podNamespace" | "nameServerTtlSeconds" | "nameServerPrefix"
+  >;
   readonly client: Pick<KubeClient, "get" | "create" | "update" | "delete">;
   readonly endpoints: Pick<Lister<DnsEndpoint>, "get">;
   readonly dnsClient: DnsClient;
   readonly edgeServers: () => readonly Endpoint[];
-  readonly runtime: Pick<Runtime, "clock" | "network">;
+  readonly runtime: Pick<Runtime, "clock" | "network" | "log">;
   readonly openFile?: (path: string) => WatchedFile;
+  readonly proxyFor?: WapiClientOptions["proxyFor"];
   /** Told of each call to an Infoblox grid. */
   readonly onWapiCall?: (call: WapiCall) => void;
   /** The keys of parent zones. */
@@ -43,10 +47,17 @@ export function chooseProvider(parts: ProviderParts): DelegationProvider | undef
         clock: parts.runtime.clock,
         network: parts.runtime.network,
         config: infoblox,
+        proxyFor: parts.proxyFor,
         readCa: caReader(parts, infoblox.caFile),
         ...(parts.onWapiCall === undefined ? {} : { onCall: parts.onWapiCall }),
       });
-      return new InfobloxProvider({ client: wapi, dnsView: infoblox.dnsView });
+      return new InfobloxProvider({
+        client: wapi,
+        dnsView: infoblox.dnsView,
+        ignoreOtherViews: infoblox.ignoreOtherViews ?? false,
+        nameServerPrefix: config.nameServerPrefix,
+        log: parts.runtime.log,
+      });
     }
   }
 }
@@ -56,6 +67,12 @@ function caReader({ openFile }: ProviderParts, path: string | undefined): () => 
   if (path === undefined) return async () => undefined;
   return async () => {
     if (openFile === undefined) throw new Error(`MERIDIAN_INFOBLOX_CA_FILE ${path} cannot be read here`);
-    return new TextDecoder().decode(await openFile(path).read());
+    const pem = decodeText(await openFile(path).read(), { lossy: true });
+    // Node would ignore anything else, and for an empty file fall back to its built-in CAs.
+    if (!/-----BEGIN (\w+ )?CERTIFICATE-----/.test(pem))
+      throw new Error(
+        `MERIDIAN_INFOBLOX_CA_FILE ${path} has no PEM certificate; convert a DER file with openssl x509 -inform der`,
+      );
+    return pem;
   };
 }

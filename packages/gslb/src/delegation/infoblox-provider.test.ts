@@ -31,6 +31,7 @@ const stored = (...delegateTo: GridZone["delegate_to"]): GridZone => ({
 function provided(settings: Readonly<Record<string, string>> = {}): {
   readonly grid: FakeGrid;
   readonly provider: InfobloxProvider;
+  readonly warnings: readonly unknown[];
   readonly entries: () => readonly string[] | undefined;
 } {
   const { config, problems } = parseOperatorConfig({
@@ -52,9 +53,12 @@ function provided(settings: Readonly<Record<string, string>> = {}): {
     config: infoblox,
     readCa: async () => undefined,
   });
+  const warnings: unknown[] = [];
+  const log = { warn: (_: string, fields?: object) => void warnings.push(fields) };
   return {
     grid,
-    provider: new InfobloxProvider({ client, dnsView: infoblox.dnsView }),
+    warnings,
+    provider: new InfobloxProvider({ ...infoblox, client, log }),
     entries: () =>
       [...grid.zones.values()][0]?.delegate_to.map(({ name, address }) => `${name.slice(8, 10)} ${address}`),
   };
@@ -152,8 +156,8 @@ test("D33: withdrawing a zone that is not there, or goes meanwhile, is a success
   assert.equal(await provider.withdraw(zone, signal), "withdrawn");
 });
 
-test("D32: another view's zone is nobody's business, and the own view is created in", async () => {
-  const { grid, provider } = provided({ INFOBLOX_DNS_VIEW: "internal" });
+test("D32: a delegation is created in an explicitly chosen view, with a warning about the other view's", async () => {
+  const { grid, provider, warnings } = provided({ INFOBLOX_DNS_VIEW: "internal" });
   grid.views.add("internal");
   grid.add(stored(entry("us", "198.51.100.1")));
   await provider.ensure(zone, signal);
@@ -161,6 +165,62 @@ test("D32: another view's zone is nobody's business, and the own view is created
     [...grid.zones.values()].map(({ view, delegate_to }) => `${view} ${delegate_to.length}`),
     ["default 1", "internal 2"],
   );
+  assert.deepEqual(warnings, [{ zone: "cloud.example.com", view: "internal", otherViews: ["default"] }]);
+});
+
+const external = (...delegateTo: GridZone["delegate_to"]): GridZone => ({
+  ...stored(...delegateTo),
+  view: "external",
+});
+const wrongView = /delegated in view "external", but only view "\w+" is updated; correct INFOBLOX_DNS_VIEW/;
+
+for (const [name, view, other, isCreated] of [
+  ["lists this cluster", "default", external(entry("EU", "192.0.2.9")), false],
+  ["lists this cluster", "internal", external(entry("eu", "192.0.2.9")), false],
+  ["lists only a peer", "default", external(entry("us", "198.51.100.1")), false],
+  ["lists unrelated servers", "default", external({ name: "ns.example.net", address: "192.0.2.9" }), true],
+  ["is disabled", "default", { ...external(entry("eu", "192.0.2.9")), disable: true }, true],
+] as const)
+  test(`Infoblox: ${isCreated ? "a" : "no"} delegation is created in view ${view} if another view's ${name}`, async () => {
+    const { grid, provider } = provided({ INFOBLOX_DNS_VIEW: view });
+    grid.views.add(view);
+    const ref = grid.add(structuredClone(other));
+    if (isCreated) await provider.ensure(zone, signal);
+    else await assert.rejects(provider.ensure(zone, signal), wrongView);
+    assert.deepEqual([grid.zones.size, grid.zones.get(ref)], [isCreated ? 2 : 1, other]);
+  });
+
+test("Infoblox: this cluster's entries in another view are reported once they are stale", async () => {
+  const { grid, provider, entries } = provided();
+  grid.add(stored());
+  grid.add(external(entry("eu", "192.0.2.1"), entry("eu", "192.0.2.2")));
+  await provider.ensure(zone, signal);
+  const moved = { ...zone, ownAddresses: { A: ["192.0.2.9"], AAAA: [] } };
+  await assert.rejects(provider.ensure(moved, signal), wrongView);
+  assert.deepEqual(entries(), ["eu 192.0.2.9"]);
+  await assert.rejects(provider.withdraw(moved, signal), wrongView);
+  assert.deepEqual([...grid.zones.values()], [external(entry("eu", "192.0.2.1"), entry("eu", "192.0.2.2"))]);
+});
+
+test("Infoblox: MERIDIAN_INFOBLOX_IGNORE_OTHER_VIEWS allows split-horizon delegations", async () => {
+  const { grid, provider, warnings } = provided({ MERIDIAN_INFOBLOX_IGNORE_OTHER_VIEWS: "true" });
+  grid.add(external(entry("eu", "192.0.2.9")));
+  await provider.ensure(zone, signal);
+  assert.equal(grid.zones.size, 2);
+  await provider.withdraw(zone, signal);
+  assert.deepEqual([[...grid.zones.values()], warnings], [[external(entry("eu", "192.0.2.9"))], []]);
+});
+
+test("Infoblox: a disabled delegation is updated and reported, and stays disabled", async () => {
+  const { grid, provider, entries } = provided();
+  const ref = grid.add({ ...stored(entry("us", "198.51.100.1")), disable: true });
+  for (let reconciles = 0; reconciles < 2; reconciles += 1)
+    await assert.rejects(provider.ensure(zone, signal), /in view "default" is disabled; enable it/);
+  assert.deepEqual(entries(), ["eu 192.0.2.1", "eu 192.0.2.2", "us 198.51.100.1"]);
+  assert.equal(await provider.withdraw(zone, signal), "withdrawn");
+  assert.deepEqual([entries(), grid.zones.get(ref)?.["disable"]], [["us 198.51.100.1"], true]);
+  grid.zones.set(ref, { ...stored(), disable: false });
+  await provider.ensure(zone, signal);
 });
 
 const text = (status: number, body: string): ReturnType<NonNullable<FakeGrid["override"]>> => ({

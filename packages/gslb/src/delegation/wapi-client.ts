@@ -1,4 +1,5 @@
 import {
+  NetworkError,
   readBody,
   type Clock,
   type HttpClient,
@@ -20,8 +21,10 @@ export interface WapiClientOptions {
   readonly clock: Pick<Clock, "after" | "monotonicMs">;
   readonly network: Pick<Network, "httpClient">;
   readonly config: InfobloxConfig;
-  /** PEM of the CAs that may vouch for the grid; the system's where it gives none. */
+  /** Reads the CAs to trust, in PEM; `undefined` selects the system's. */
   readonly readCa: () => Promise<string | undefined>;
+  /** Selects the proxy URL, which may contain a password. Default: no proxy. */
+  readonly proxyFor?: ((origin: string) => string | undefined) | undefined;
   /** Told of each call that has ended, logging out excepted. */
   readonly onCall?: (call: WapiCall) => void;
 }
@@ -71,11 +74,19 @@ export class WapiClient {
 
   /** Runs some requests as one session. @throws WapiError, NetworkError, or the signal's reason */
   async session<T>(signal: AbortSignal, work: (send: WapiSession) => Promise<T>): Promise<T> {
-    const { network, config, readCa } = this.#options;
+    const { network, config, readCa, proxyFor } = this.#options;
+    const { serverName, pinnedSha256 } = config;
+    const origin = `https://${config.host}:${config.port}`;
+    const proxyUrl = proxyFor?.(origin);
     const caPem = await readCa();
     await using client = network.httpClient({
-      origin: `https://${config.host}:${config.port}`,
-      ...(caPem === undefined ? {} : { tls: { caPem } }),
+      origin,
+      ...(proxyUrl === undefined ? {} : { proxyUrl }),
+      tls: {
+        ...(caPem === undefined ? {} : { caPem }),
+        ...(serverName === undefined ? {} : { serverName }),
+        ...(pinnedSha256 === undefined ? {} : { pinnedSha256 }),
+      },
     });
     let cookie: string | undefined;
     const send: WapiSession = async (request) => {
@@ -85,6 +96,8 @@ export class WapiClient {
     };
     try {
       return await work(send);
+    } catch (error) {
+      throw withCertificateHint(error);
     } finally {
       // What the work came to counts; a session that stays open ends by itself.
       if (cookie !== undefined) await send({ method: "POST", path: "logout" }).catch(() => {});
@@ -154,6 +167,14 @@ export class WapiClient {
       ...(body === undefined ? {} : { body: new TextEncoder().encode(JSON.stringify(body)) }),
     };
   }
+}
+
+/** k8gb never verifies the grid's certificate, so this is a likely first error after a migration. */
+function withCertificateHint(error: unknown): unknown {
+  if (!(error instanceof NetworkError) || !error.message.includes("certificate")) return error;
+  const hint =
+    "set MERIDIAN_INFOBLOX_CA_FILE and MERIDIAN_INFOBLOX_SERVER_NAME, or MERIDIAN_INFOBLOX_CERT_SHA256";
+  return new NetworkError(error.code, `${error.message}; ${hint}`, { cause: error });
 }
 
 /** An answer that ends too early is no shorter answer: it is none. */

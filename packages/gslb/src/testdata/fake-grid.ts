@@ -106,7 +106,10 @@ export class FakeGrid {
   #find(query: URLSearchParams): readonly unknown[] {
     const isMeant = (zone: GridZone): boolean =>
       zone.fqdn === query.get("fqdn") && (query.get("view") ?? zone.view) === zone.view;
-    return [...this.zones].filter(([, zone]) => isMeant(zone)).map(([ref, zone]) => ({ _ref: ref, ...zone }));
+    const fields = (query.get("_return_fields") ?? "delegate_to,fqdn,view").split(",");
+    return [...this.zones]
+      .filter(([, zone]) => isMeant(zone))
+      .map(([ref, zone]) => ({ _ref: ref, ...Object.fromEntries(fields.map((name) => [name, zone[name]])) }));
   }
 
   #create(given: Partial<GridZone>): HttpResponse {

@@ -54,6 +54,8 @@ export interface BalancerOptions {
   readonly resolveHost?: ResolveHost;
   /** Opens files that the settings name. Absent in the simulator. */
   readonly openFile?: (path: string) => WatchedFile;
+  /** Selects the proxy for the Infoblox grid, for example with `environmentProxy`. Default: no proxy. */
+  readonly proxyFor?: (origin: string) => string | undefined;
   /**
    * Opens the threads that answer datagrams. Absent, or where it opens none: the main thread answers. Threads that start
    * paused are resumed when the operator is ready.
@@ -143,6 +145,7 @@ export async function startBalancer(
       ...(before === undefined ? {} : { lastGoodGeo: before.lastGoodGeo() }),
       ...(options.tracer === undefined ? {} : { tracer: options.tracer }),
       ...(options.openFile === undefined ? {} : { openFile: options.openFile }),
+      ...(options.proxyFor === undefined ? {} : { proxyFor: options.proxyFor }),
       ...(options.resolveHost === undefined ? {} : { resolveHost: options.resolveHost }),
     });
   const registered = new OwnMetrics(registry);

@@ -250,6 +250,12 @@ test("D48, D52, O-06: meridian operator answers, tells and traces, takes setting
   const cluster = await clusterWithExamples();
   const collector = new Collector();
   const endpoint = await collector.listen();
+  const tunnels = new Set<string>();
+  const proxy = createServer().on("connect", ({ url, headers }, socket) => {
+    tunnels.add(`${url} ${headers["proxy-authorization"]}`);
+    socket.on("error", () => {}).end("HTTP/1.1 403 Forbidden\r\n\r\n");
+  });
+  await once(proxy.listen(0, "127.0.0.1").unref(), "listening");
   const metrics = `127.0.0.1:${await freePort()}`;
   const file = join(root, "settings.yaml");
   const settings = (negativeTtl: number): string =>
@@ -271,7 +277,9 @@ test("D48, D52, O-06: meridian operator answers, tells and traces, takes setting
       LOG_LEVEL: "debug",
       TRACING_ENABLED: "true",
       OTEL_EXPORTER_OTLP_ENDPOINT: endpoint,
-      INFOBLOX_GRID_HOST: "127.0.0.1",
+      HTTPS_PROXY: `http://me:hunter2-of-the-proxy@127.0.0.1:${(proxy.address() as AddressInfo).port}`,
+      NO_PROXY: "other.localhost",
+      INFOBLOX_GRID_HOST: "grid.localhost",
       INFOBLOX_WAPI_PORT: "9",
       INFOBLOX_WAPI_USERNAME: "operator",
       INFOBLOX_WAPI_PASSWORD: "hunter2-of-the-grid",
@@ -322,6 +330,9 @@ test("D48, D52, O-06: meridian operator answers, tells and traces, takes setting
     (await get("/metrics")) ?? "",
     /^k8gb_gslb_healthy_records\{namespace="demo",name="roundrobin"\} 2$/m,
   );
+
+  await until("a connection to the grid", async () => [...tunnels][0]);
+  assert.deepEqual([...tunnels], [`grid.localhost:9 Basic ${btoa("me:hunter2-of-the-proxy")}`]);
 
   assert.equal(await operator.stop(), 0);
   await cluster.client[Symbol.asyncDispose]();

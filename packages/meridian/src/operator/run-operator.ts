@@ -1,5 +1,10 @@
 import { readFile } from "node:fs/promises";
-import { clientFromEnvironment, meterRequests, type KubeClient } from "@meridian/controller";
+import {
+  clientFromEnvironment,
+  environmentProxy,
+  meterRequests,
+  type KubeClient,
+} from "@meridian/controller";
 import type { OperatorConfig } from "@meridian/gslb";
 import { customResourceDefinitionType } from "@meridian/kube";
 import { formatEndpoint, type Logger } from "@meridian/runtime";
@@ -87,6 +92,7 @@ async function serve(
     runtime,
     {
       ...{ client, config, registry, resolveHost, openFile: watchedFile },
+      proxyFor: (origin) => environmentProxy(terminal.environment, origin),
       dns: options.dns.length > 0 ? options.dns : await wildcardEndpoints(runtime.network, defaultDnsPort),
       metrics: await metricsEndpoints(runtime.network, config.metricsAddress, terminal.stopping),
       warnings: () => permissions.list().map((permission) => `missing RBAC permission: ${permission}`),
