@@ -23,7 +23,13 @@ function parseEndpoint(reader: EnvironmentReader): string {
   const text = reader.text("OTEL_EXPORTER_OTLP_ENDPOINT", "localhost:4318").trim();
   const url = /^https?:\/\//.test(text) ? text : `http://${text}`;
   const server = parseServerAddress(url.replace(/^https?:\/\//, "").replace(/\/.*$/, ""), 4318);
-  if (server === undefined)
+  if (server === undefined && text.includes("@"))
+    reader.refuse(
+      "OTEL_EXPORTER_OTLP_ENDPOINT",
+      "not contain credentials; put them in OTEL_EXPORTER_OTLP_HEADERS",
+      "[hidden]",
+    );
+  else if (server === undefined)
     reader.refuse("OTEL_EXPORTER_OTLP_ENDPOINT", "be host:port or a URL, for example localhost:4318");
   return url.replace(/\/+$/, "");
 }

@@ -26,7 +26,7 @@ export async function startClusterProcess(
   try {
     const storage = closing.use(await openStorage(runtime, { kind: role.storage, folder: role.folder }));
     const environment = operatorEnvironment(role);
-    const tracer = await openTracer(parseOperatorConfig(environment).config, closing);
+    const tracer = await openTracer(parseOperatorConfig(environment).config, closing, log);
     const cluster = await startCluster(runtime, {
       storage,
       token,

@@ -84,7 +84,7 @@ async function serve(
       },
     ),
   );
-  const tracer = await openTracer(config, closing);
+  const tracer = await openTracer(config, closing, log);
   log.info("Starting k8gb");
   const { datapath, workers } = options;
   const { proxies = [], shutdownDelaySeconds = 0 } = config.dnsServer ?? {};

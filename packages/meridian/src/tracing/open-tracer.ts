@@ -1,15 +1,25 @@
 import type { OperatorConfig } from "@meridian/gslb";
-import type { Tracer } from "@meridian/runtime";
+import type { Logger, Tracer } from "@meridian/runtime";
 import type { ClosingStack } from "../cluster/closing-stack.ts";
 import { programVersion } from "../cluster/program-version.ts";
+import { readOtelEnvironment } from "./otel-environment.ts";
 
-/** The tracer that the settings ask for; it sends what waits when `closing` closes. The exporter is loaded only here: it is large. */
+/** The configured tracer, if any; closing `closing` flushes it. The SDK is large, so it is loaded only when needed. */
 export async function openTracer(
   config: Pick<OperatorConfig, "tracing" | "geoTag"> | undefined,
   closing: ClosingStack,
+  log: Logger,
 ): Promise<Tracer | undefined> {
   if (config?.tracing.enabled !== true) return undefined;
-  const { otlpTracer } = await import("./otlp-tracer.ts");
   const { tracing, geoTag } = config;
-  return closing.use(otlpTracer({ ...tracing, version: programVersion.commit, geoTag }));
+  // The SDK reads process.env, so the same source is used here.
+  const { disabled, ignored, ...exporter } = readOtelEnvironment(process.env, tracing);
+  if (disabled) {
+    log.info("tracing is disabled by OTEL_SDK_DISABLED or OTEL_TRACES_EXPORTER");
+    return undefined;
+  }
+  for (const fields of ignored) log.warn("ignoring an OpenTelemetry variable", fields);
+  const { otlpTracer } = await import("./otlp-tracer.ts");
+  const { samplingRatio } = tracing;
+  return closing.use(otlpTracer({ ...exporter, samplingRatio, version: programVersion.commit, geoTag, log }));
 }

@@ -1,28 +1,32 @@
 import {
   context,
+  diag,
+  DiagLogLevel,
   SpanStatusCode,
   trace,
   type Span as OtelSpan,
   type Tracer as OtelTracer,
 } from "@opentelemetry/api";
-import { OTLPTraceExporter } from "@opentelemetry/exporter-trace-otlp-http";
-import { resourceFromAttributes } from "@opentelemetry/resources";
+import { OTLPTraceExporter as JsonExporter } from "@opentelemetry/exporter-trace-otlp-http";
+import { OTLPTraceExporter as ProtobufExporter } from "@opentelemetry/exporter-trace-otlp-proto";
+import { detectResources, envDetector, resourceFromAttributes } from "@opentelemetry/resources";
 import {
   BasicTracerProvider,
   BatchSpanProcessor,
   ParentBasedSampler,
   TraceIdRatioBasedSampler,
+  type SpanExporter,
 } from "@opentelemetry/sdk-trace-base";
-import type { Span, SpanAttributes, Tracer } from "@meridian/runtime";
+import type { Logger, Span, SpanAttributes, Tracer } from "@meridian/runtime";
+import type { OtelEnvironment } from "./otel-environment.ts";
 
-/** Where spans are exported, and what is told of the process. */
-export interface OtlpTracerOptions {
-  /** The collector's URL without the path. */
-  readonly endpoint: string;
-  /** The share of traces that is kept, 0 to 1. */
+/** Where spans are exported, and the resource attributes of this process. */
+export interface OtlpTracerOptions extends Pick<OtelEnvironment, "url" | "protocol" | "hasTimeout"> {
+  /** The fraction of traces to keep. At 1, `OTEL_TRACES_SAMPLER` applies. */
   readonly samplingRatio: number;
   readonly version: string;
   readonly geoTag: string;
+  readonly log: Logger;
 }
 
 /** A tracer that exports; closing it sends what waits. */
@@ -32,20 +36,20 @@ export interface OtlpTracer extends Tracer, AsyncDisposable {}
 const serviceName = "k8gb";
 const scope = "meridian";
 
-/** Exports spans by OTLP over HTTP as JSON, in batches. Load this module only where spans are wanted. */
+/** Exports spans in batches with OTLP over HTTP. Import this module only when tracing is enabled. */
 export function otlpTracer(options: OtlpTracerOptions): OtlpTracer {
+  using _warnings = logConfigurationWarnings(options.log);
+  const { samplingRatio } = options;
   const provider = new BasicTracerProvider({
     resource: resourceFromAttributes({
       "service.name": serviceName,
       "service.version": options.version,
       "meridian.geo_tag": options.geoTag,
-    }),
-    sampler: new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(options.samplingRatio) }),
-    spanProcessors: [
-      new BatchSpanProcessor(
-        new OTLPTraceExporter({ url: `${options.endpoint}/v1/traces`, timeoutMillis: 5_000 }),
-      ),
-    ],
+    }).merge(detectResources({ detectors: [envDetector] })),
+    ...(samplingRatio < 1
+      ? { sampler: new ParentBasedSampler({ root: new TraceIdRatioBasedSampler(samplingRatio) }) }
+      : {}),
+    spanProcessors: [new BatchSpanProcessor(createExporter(options))],
   });
   const tracer = provider.getTracer(scope, options.version);
   return {
@@ -54,6 +58,43 @@ export function otlpTracer(options: OtlpTracerOptions): OtlpTracer {
       // A collector that is not there must not keep the process.
       await provider.shutdown().catch(() => {});
     },
+  };
+}
+
+/** Logs the variables that the SDK rejects. Its later diagnostics stay off, because they can quote secrets. */
+function logConfigurationWarnings(log: Logger): Disposable {
+  const report = (reason: string): void => {
+    // The endpoint is passed in, so the SDK's own attempt to parse it does not matter.
+    if (!reason.includes("URL")) log.warn("ignoring an OpenTelemetry variable", { reason });
+  };
+  const debug = (message: string): void => {
+    if (message.startsWith("EnvDetector failed"))
+      report(
+        "OTEL_RESOURCE_ATTRIBUTES must be key=value pairs, percent-encoded and at most 255 characters each",
+      );
+  };
+  const ignore = (): void => {};
+  diag.setLogger({ error: report, warn: report, info: ignore, debug, verbose: ignore }, DiagLogLevel.DEBUG);
+  return { [Symbol.dispose]: () => diag.disable() };
+}
+
+/** An exporter that logs a failure once, until an export succeeds or fails differently. */
+function createExporter({ url, protocol, hasTimeout, log }: OtlpTracerOptions): SpanExporter {
+  const Exporter = protocol === "http/json" ? JsonExporter : ProtobufExporter;
+  // Half of the SDK's default, because an unreachable collector delays shutdown by this much.
+  const exporter = new Exporter({ url, ...(hasTimeout ? {} : { timeoutMillis: 5_000 }) });
+  let lastReason: unknown;
+  return {
+    export: (spans, done) =>
+      exporter.export(spans, (result) => {
+        // The message of an error with a code can quote a header.
+        const reason = result.error && ((result.error as { code?: unknown }).code ?? result.error.message);
+        if (reason !== undefined && reason !== lastReason)
+          log.warn("cannot export spans", { collector: new URL(url).origin, protocol, reason });
+        lastReason = reason;
+        done(result);
+      }),
+    shutdown: () => exporter.shutdown(),
   };
 }
 
