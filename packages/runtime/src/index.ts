@@ -12,6 +12,15 @@ export type { Command, CommandResult, LocalSystem } from "./local-system.ts";
 export { silentLogger } from "./logger.ts";
 export type { LogFields, Logger } from "./logger.ts";
 export { formatEndpoint } from "./endpoint-text.ts";
+export {
+  hideUserInfo,
+  parseBoolean,
+  parseChoice,
+  parseNumber,
+  splitList,
+  trimPassword,
+} from "./setting-value.ts";
+export type { NumberRange } from "./setting-value.ts";
 export { ipv4FromText, ipv4ToText, ipv6FromText, ipv6ToText } from "./ip-address.ts";
 export { ReusedClient } from "./reused-client.ts";
 export { metricsHandler, serveMetrics } from "./metrics-listener.ts";

@@ -34,7 +34,7 @@ export interface DecodeTextOptions {
 }
 
 /**
- * Decodes a text file in UTF-8 or UTF-16, with or without a byte order mark. CRLF becomes LF.
+ * Decodes a text file in UTF-8 or UTF-16, with or without a byte order mark. CRLF and CR become LF.
  *
  * @throws TextEncodingError if the file is in another encoding or contains NUL bytes.
  */
@@ -42,7 +42,7 @@ export function decodeText(bytes: Uint8Array, options: DecodeTextOptions = {}): 
   const utf8 = toUtf8(bytes);
   const text = options.lossy === true ? new TextDecoder().decode(utf8) : decodeStrictly(utf8, "utf-8");
   if (text === undefined || (options.lossy !== true && text.includes("\0"))) throw locateInvalidBytes(utf8);
-  return text.replaceAll("\r\n", "\n");
+  return text.replace(/\r\n?/g, "\n");
 }
 
 /** Without a byte order mark, an ASCII first character shows the byte order, as in YAML 1.2 section 5.2. */

@@ -1,8 +1,7 @@
 import { badRequest, requestEntityTooLarge, unsupportedMediaType } from "@meridian/kube";
 import type { HttpRequest } from "@meridian/runtime";
-import { parseDocument } from "yaml";
+import { readYaml, YamlError, yamlToJson } from "@meridian/runtime/yaml";
 import { type DecodedJson, decodeJson, encodeJson, JsonTextError } from "../json/json-text.ts";
-import { isYamlDeeperThan } from "../json/yaml-depth.ts";
 import { decodeProtobufObject, UnknownMessageError } from "../protobuf/decode-object.ts";
 import { WireError } from "../protobuf/wire-reader.ts";
 import { parseMediaType } from "./media-type.ts";
@@ -12,9 +11,6 @@ const bodyBytesMax = 3 * 1024 * 1024;
 
 /** What the HTTP server should read of a body: more than the largest one, so that a larger one is refused by a Status. */
 export const requestBodyBytesMax: number = 2 * bodyBytesMax;
-
-/** Well below what the parser's recursion can bear. */
-const yamlDepthMax = 250;
 
 const bodyTypes = ["application/json", "application/yaml"];
 
@@ -81,25 +77,11 @@ export function decodeYamlText(text: string): DecodedJson {
       if (!(error instanceof JsonTextError)) throw error;
     }
   }
-  if (isYamlDeeperThan(text, yamlDepthMax)) {
-    throw badRequest(`error decoding YAML: collections are nested deeper than ${yamlDepthMax} levels`);
-  }
-  const document = parseDocument(text, {
-    intAsBigInt: true,
-    uniqueKeys: false,
-    merge: true,
-    logLevel: "error",
-  });
-  const problem = document.errors[0];
-  if (problem !== undefined) throw badRequest(`error decoding YAML: ${problem.message.split("\n")[0] ?? ""}`);
-  let json: string;
   try {
-    // An alias may stand inside of what it names; then it has no JSON.
-    json = encodeJson(document.toJS({ maxAliasCount: 100 }) ?? null);
+    // Decoding the JSON form applies the same limits as for a JSON body.
+    return decodeJsonText(encodeJson(yamlToJson(readYaml(text, { keepDuplicateKeys: true }))));
   } catch (error) {
-    const message = error instanceof Error ? error.message : String(error);
-    throw badRequest(`error decoding YAML: ${message.split("\n")[0] ?? ""}`);
+    if (error instanceof YamlError) throw badRequest(`error decoding YAML: ${error.message}`);
+    throw error;
   }
-  // Through JSON once more: it applies the limits, and turns what only YAML has (dates, sets) into JSON.
-  return decodeJsonText(json);
 }

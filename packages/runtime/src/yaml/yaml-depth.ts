@@ -1,16 +1,20 @@
 import { Lexer } from "yaml";
 
+/** Well below what the parser's recursion can bear. */
+export const depthMax = 250;
+
 const blank = /^[ \t\r\n]*$/;
 /** What the lexer puts in front of a scalar, a document and a flow error. */
 const scalarMark = "\u001f";
 const otherMarks: ReadonlySet<string> = new Set(["\u0002", "\u0018", "\ufeff"]);
 
 /**
- * Whether collections in a YAML text are nested deeper than `depthMax`, at most (the count errs upwards, to twice the
- * depth). It must be asked before the text is parsed: the parser recurses, and V8 ends the whole process, not the
- * call, where the stack is used up while it compiles a regular expression.
+ * The first line at which collections may be nested deeper than `limit`; the estimate can be up to twice the real depth.
+ * This must run before parsing: the parser recurses, and V8 aborts the whole process if the stack overflows while it
+ * compiles a regular expression.
  */
-export function isYamlDeeperThan(text: string, depthMax: number): boolean {
+export function findYamlDeeperThan(text: string, limit: number): number | undefined {
+  let line = 1;
   /** Columns at which block collections may be open, from left to right. */
   const columns: number[] = [];
   let column = 0;
@@ -36,16 +40,17 @@ export function isYamlDeeperThan(text: string, depthMax: number): boolean {
       isLineStart = false;
     }
     // A sequence may stand at the column of the mapping that holds it: two levels.
-    if (2 * columns.length + flow + strays > depthMax) return true;
+    if (2 * columns.length + flow + strays > limit) return line;
 
     const lineEnd = token.lastIndexOf("\n");
     if (lineEnd < 0) {
       column += token.length;
     } else {
       column = token.length - lineEnd - 1;
+      line += token.split("\n").length - 1;
       isLineStart = true;
     }
     isScalar = false;
   }
-  return false;
+  return undefined;
 }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { isYamlDeeperThan } from "./yaml-depth.ts";
+import { findYamlDeeperThan } from "./yaml-depth.ts";
 
 const deep: readonly { readonly name: string; readonly text: string }[] = [
   { name: "flow sequences", text: "[".repeat(100_000) },
@@ -23,7 +23,7 @@ const deep: readonly { readonly name: string; readonly text: string }[] = [
 
 for (const { name, text } of deep) {
   test(`deep ${name} are too deep`, () => {
-    assert.equal(isYamlDeeperThan(text, 250), true);
+    assert.equal(typeof findYamlDeeperThan(text, 250), "number");
   });
 }
 
@@ -44,6 +44,6 @@ const shallow: readonly { readonly name: string; readonly text: string }[] = [
 
 for (const { name, text } of shallow) {
   test(`${name} is not deep`, () => {
-    assert.equal(isYamlDeeperThan(text, 30), false);
+    assert.equal(findYamlDeeperThan(text, 30), undefined);
   });
 }
