@@ -1,4 +1,4 @@
-import type { Clock, LocalSystem } from "@meridian/runtime";
+import { decodeText, type Clock, type LocalSystem } from "@meridian/runtime";
 
 /** Which files to follow. */
 export interface RotatedFilesOptions {
@@ -95,7 +95,7 @@ export class RotatedFiles {
 
   async #read(): Promise<readonly string[]> {
     const octets = await Promise.all(this.#paths.map((path) => this.#system.readFile(path)));
-    return octets.map((content) => new TextDecoder().decode(content));
+    return octets.map((content) => decodeText(content, { lossy: true }));
   }
 }
 

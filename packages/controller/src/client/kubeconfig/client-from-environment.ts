@@ -26,7 +26,9 @@ export async function clientFromEnvironment(
 ): Promise<KubeClient> {
   const { system, kubeconfig: path } = options;
   const named =
-    path !== undefined || (system.environment["KUBECONFIG"] ?? "") !== "" || options.context !== undefined;
+    path !== undefined ||
+    (system.environment["KUBECONFIG"]?.trim() ?? "") !== "" ||
+    options.context !== undefined;
   if (!named && isInCluster(system)) {
     const { userAgent, deadlineMs, rateLimit, onWarning, onResponse } = options;
     return new KubeClient(runtime, {

@@ -1,4 +1,4 @@
-import type { LocalSystem, Runtime } from "@meridian/runtime";
+import { decodeText, type LocalSystem, type Runtime } from "@meridian/runtime";
 import type { KubeClientOptions } from "../client-options.ts";
 import { ControllerError } from "../../controller-error.ts";
 import { TlsFiles } from "../tls-source.ts";
@@ -31,7 +31,7 @@ export async function inClusterConnection(
   }
   const namespace = await system
     .readFile(`${accountFolder}/namespace`)
-    .then((content) => new TextDecoder().decode(content).trim())
+    .then((content) => decodeText(content).trim())
     .catch(() => "");
   return {
     origin,
@@ -42,8 +42,8 @@ export async function inClusterConnection(
 }
 
 function serverOf({ environment }: Pick<LocalSystem, "environment">): string | undefined {
-  const host = environment["KUBERNETES_SERVICE_HOST"] ?? "";
-  const port = environment["KUBERNETES_SERVICE_PORT"] ?? "";
+  const host = environment["KUBERNETES_SERVICE_HOST"]?.trim() ?? "";
+  const port = environment["KUBERNETES_SERVICE_PORT"]?.trim() ?? "";
   if (host === "" || port === "") return undefined;
   return `https://${host.includes(":") ? `[${host}]` : host}:${port}`;
 }

@@ -1,3 +1,4 @@
+import { decodeText, parseBoolean, trimPassword } from "@meridian/runtime";
 import { invalidKubeconfig } from "./invalid-kubeconfig.ts";
 import { resolvePath } from "./kubeconfig-path.ts";
 
@@ -34,15 +35,17 @@ export class KubeconfigEntry {
     const value = this.#fields[field];
     if (value === undefined || value === null || value === "") return undefined;
     if (typeof value !== "string") throw this.invalid(`${field} is no text; put it in quotes`);
-    return value;
+    if (value.includes("\ufffd")) throw this.invalid(`${field} has invalid UTF-8; save the file as UTF-8`);
+    // The value of an exec plugin's environment variable may be a password too.
+    if (field === "value") return value;
+    return (field === "password" ? trimPassword(value) : value.trim()) || undefined;
   }
 
   flag(field: string): boolean {
-    const value = this.#fields[field];
-    if (value !== undefined && value !== null && typeof value !== "boolean") {
-      throw this.invalid(`${field} is neither true nor false`);
-    }
-    return value === true;
+    const value = this.#fields[field] ?? false;
+    const flag = typeof value === "string" ? parseBoolean(value) : value;
+    if (typeof flag !== "boolean") throw this.invalid(`${field} is neither true nor false`);
+    return flag;
   }
 
   texts(field: string): readonly string[] {
@@ -62,7 +65,7 @@ export class KubeconfigEntry {
   /** The text behind a base64 field. */
   decoded(field: string): string | undefined {
     const value = this.text(field);
-    return value === undefined ? undefined : Buffer.from(value, "base64").toString("utf8");
+    return value === undefined ? undefined : decodeText(Buffer.from(value, "base64"), { lossy: true });
   }
 
   /** A mapping inside. */

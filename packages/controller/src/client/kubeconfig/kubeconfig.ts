@@ -1,4 +1,4 @@
-import { parse } from "yaml";
+import { readYaml, YamlError, yamlToJson } from "@meridian/runtime/yaml";
 import { invalidKubeconfig } from "./invalid-kubeconfig.ts";
 import { folderOf } from "./kubeconfig-path.ts";
 import { KubeconfigEntry } from "./kubeconfig-entry.ts";
@@ -28,20 +28,17 @@ export interface KubeconfigSource {
 export function parseKubeconfig(text: string, source: KubeconfigSource = {}): Kubeconfig {
   let config: unknown;
   try {
-    // Its warnings would go to the console, with the line that they are about.
-    config = parse(text, { logLevel: "error" });
-  } catch (cause) {
-    // The parser quotes the line at fault, which may hold a token or a key: its words stay out of the message.
-    const line = (cause as { readonly linePos?: readonly { readonly line: number }[] }).linePos?.[0]?.line;
-    throw invalidKubeconfig(`it is not YAML${line === undefined ? "" : ` (line ${line})`}`, source);
+    config = yamlToJson(readYaml(text)) ?? {};
+  } catch (error) {
+    throw error instanceof YamlError ? invalidKubeconfig(error.message, source) : error;
   }
-  if (config === null || config === undefined) config = {};
-  if (typeof config !== "object" || Array.isArray(config)) {
+  if (typeof config !== "object" || config === null || Array.isArray(config)) {
     throw invalidKubeconfig("it is no YAML mapping", source);
   }
   const fields = config as Readonly<Record<string, unknown>>;
   const current = fields["current-context"] ?? "";
-  if (typeof current !== "string") throw invalidKubeconfig("current-context is no text", source);
+  if (typeof current !== "string")
+    throw invalidKubeconfig("current-context must be a string; put it in quotes", source);
   return {
     currentContext: current === "" ? undefined : current,
     contexts: entries(fields, "context", source),
@@ -73,6 +70,9 @@ function entries(
   const found = new Map<string, KubeconfigEntry>();
   for (const item of items as readonly unknown[]) {
     const { name, [field]: value } = (item ?? {}) as Readonly<Record<string, unknown>>;
+    if (typeof name === "number" || typeof name === "boolean") {
+      throw invalidKubeconfig(`the name ${name} in ${list} must be a string; put it in quotes`, source);
+    }
     if (typeof name !== "string" || name === "") {
       throw invalidKubeconfig(`an item of ${list} has no name`, source);
     }

@@ -1,4 +1,4 @@
-import type { LocalSystem } from "@meridian/runtime";
+import { decodeText, splitList, type LocalSystem } from "@meridian/runtime";
 import { invalidKubeconfig } from "./invalid-kubeconfig.ts";
 import { mergeKubeconfigs, parseKubeconfig } from "./kubeconfig.ts";
 import type { Kubeconfig } from "./kubeconfig.ts";
@@ -19,9 +19,7 @@ export async function loadKubeconfig(
     if (config === undefined) throw invalidKubeconfig("there is no such file", { path: options.path });
     return config;
   }
-  const named = (system.environment["KUBECONFIG"] ?? "")
-    .split(system.pathListSeparator)
-    .filter((path) => path !== "");
+  const named = splitList(system.environment["KUBECONFIG"] ?? "", system.pathListSeparator);
   const paths = named.length > 0 ? [...new Set(named)] : [resolvePath(system.homeFolder, ".kube/config")];
   const configs = (await Promise.all(paths.map((path) => readOne(system, path)))).filter(
     (config) => config !== undefined,
@@ -40,5 +38,6 @@ async function readOne(system: Pick<LocalSystem, "readFile">, path: string): Pro
     if ((cause as { readonly code?: unknown }).code === "ENOENT") return undefined;
     throw invalidKubeconfig("it cannot be read", { path, cause });
   }
-  return parseKubeconfig(new TextDecoder().decode(content), { path });
+  // Invalid bytes matter only in the fields that are used, and `KubeconfigEntry` rejects them there.
+  return parseKubeconfig(decodeText(content, { lossy: true }), { path });
 }

@@ -1,6 +1,7 @@
 import { whileWaiting } from "@meridian/runtime";
 import type { LocalSystem, Runtime } from "@meridian/runtime";
-import { parseDocument } from "yaml";
+import { decodeText } from "@meridian/runtime";
+import { readYaml, updateYaml, yamlToJson } from "@meridian/runtime/yaml";
 import { ControllerError } from "../../controller-error.ts";
 import type { Credential, CredentialSource } from "../credential.ts";
 import { sameCredential } from "../credential.ts";
@@ -127,10 +128,10 @@ class OidcCredentials implements CredentialSource {
     }
     const unlock = await this.#lock(`${path}.lock`);
     try {
-      const text = new TextDecoder().decode(await this.#system.readFile(path));
-      const document = parseDocument(text);
-      const at = this.#pathInside(document.toJS());
-      const before = tokensIn(document.getIn(at, true));
+      const text = decodeText(await this.#system.readFile(path), { lossy: true });
+      const config = yamlToJson(readYaml(text));
+      const at = this.#pathInside(config);
+      const before = tokensAt(config, at);
       const renewedByOthers = before.idToken !== this.#tokens.idToken && this.#isGood(before);
       if (renewedByOthers) {
         this.#unwritten = undefined;
@@ -141,11 +142,13 @@ class OidcCredentials implements CredentialSource {
         throw this.#failed("it is over, and there is no refresh-token; log in again");
       }
       const fresh = await this.#askIssuer(refreshToken);
-      document.setIn([...at, "id-token"], fresh.idToken);
-      document.setIn([...at, "refresh-token"], fresh.refreshToken ?? refreshToken);
+      const updated = updateYaml(text, at, {
+        "id-token": fresh.idToken,
+        "refresh-token": fresh.refreshToken ?? refreshToken,
+      });
       this.#tokens = fresh;
       this.#unwritten = fresh.refreshToken;
-      await this.#system.replaceFile(path, new TextEncoder().encode(document.toString()));
+      await this.#system.replaceFile(path, new TextEncoder().encode(updated));
       this.#unwritten = undefined;
       return fresh;
     } catch (cause) {
@@ -160,7 +163,7 @@ class OidcCredentials implements CredentialSource {
     const { issuer, caFile } = this.#options;
     const caPem =
       issuer.caPem ??
-      (caFile === undefined ? undefined : new TextDecoder().decode(await this.#system.readFile(caFile)));
+      (caFile === undefined ? undefined : decodeText(await this.#system.readFile(caFile), { lossy: true }));
     return refreshIdToken(
       this.#runtime,
       { ...issuer, ...(caPem === undefined ? {} : { caPem }) },
@@ -212,10 +215,10 @@ function tokensOf(config: KubeconfigEntry): OidcTokens {
   };
 }
 
-/** The same from a part of a YAML document. */
-function tokensIn(node: unknown): OidcTokens {
-  const toJson = (node as { readonly toJSON?: () => unknown } | undefined)?.toJSON;
-  const fields = (toJson?.call(node) ?? {}) as Readonly<Record<string, unknown>>;
+/** The tokens at a path in a parsed kubeconfig. */
+function tokensAt(config: unknown, path: readonly (string | number)[]): OidcTokens {
+  type Fields = Readonly<Record<string | number, unknown>>;
+  const fields = path.reduce<Fields>((parent, key) => (parent[key] ?? {}) as Fields, config as Fields);
   const { "id-token": idToken, "refresh-token": refreshToken } = fields;
   return {
     ...(typeof idToken === "string" ? { idToken } : {}),
