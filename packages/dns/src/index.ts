@@ -46,7 +46,7 @@ export type { GeoInputs } from "./geo/compile-geo.ts";
 export { MmdbFile } from "./geo/mmdb-file.ts";
 export { readGeoSettings } from "./geo/geo-settings.ts";
 export type { GeoSettings, ReadGeoSettings } from "./geo/geo-settings.ts";
-export { parseGeoMap } from "./geo/geo-map.ts";
+export { geoMapTags, parseGeoMap } from "./geo/geo-map.ts";
 export type { GeoMap, GeoMapProblem, GeoMapResult, MappedNetwork } from "./geo/geo-map.ts";
 export type { GeoNetwork } from "./geo/geo-network.ts";
 export { parseZoneFile, ZoneFileReader } from "./zone/zone-file.ts";

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseGeoMap } from "./geo-map.ts";
+import { geoTagId } from "./geo-tag.ts";
 
 test("a map in YAML, and the same in JSON", () => {
   const yaml = parseGeoMap(`
@@ -59,7 +60,9 @@ const broken: readonly (readonly [string, number, RegExp])[] = [
   ["networks:\n  10.0.0.0/8:\n    datacenter: [a]\n", 3, /datacenter must be a text/],
   ["networks:\n  10.0.0.0/8:\n", 2, /must be a geo tag or a list/],
   ["networks: 5\n", 1, /networks must be a list/],
-  ["countries:\n  de: eu\n", 2, /de is no ISO 3166 code in capitals/],
+  ["countries:\n  DEU: eu\n", 2, /DEU is not an ISO 3166 code/],
+  ["countries:\n  DE: eu\n  de: us\n", 3, /de is there twice/],
+  ["unknown: eu\nunknown: us\n", 2, /unknown is there twice/],
   ["countries:\n  DE: eu\n  DE: us\n", 3, /DE is there twice/],
   ["continents:\n  XX: eu\n", 2, /none of the continents/],
   ["unknown: { a: b }\n", 1, /unknown must be a geo tag/],
@@ -72,6 +75,19 @@ for (const [text, line, message] of broken)
     assert.equal(problems[0]?.line, line, JSON.stringify(problems));
     assert.match(problems[0].message, message);
   });
+
+test("comma lists, lower-case codes, aliases and UTF-16 give the same map as the plain form", () => {
+  const plain = parseGeoMap("countries: { DE: [eu, us], FR: [eu, us] }\ncontinents: { NA: [us] }\n");
+  assert.deepEqual(plain.map?.countries.get("DE"), ["eu", "us"]);
+  const typed =
+    "\ufeffcountries:\r\n  de: &near eu, us,\r\n  FR: *near\r\ncontinents: { na: [' us', ''] }\r\n---\r\n";
+  assert.deepEqual(parseGeoMap(Buffer.from(typed, "utf16le")), plain);
+});
+
+test("geo tags match in any case", () => {
+  assert.equal(geoTagId("EU"), geoTagId("eu"));
+  assert.notEqual(geoTagId("EU"), geoTagId("us"));
+});
 
 test("an empty text is an empty map", () => {
   assert.deepEqual(parseGeoMap("").problems, undefined);

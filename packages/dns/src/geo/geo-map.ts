@@ -1,4 +1,5 @@
-import { isMap, isScalar, isSeq, LineCounter, parseDocument, type Node } from "yaml";
+import { splitList } from "@meridian/runtime";
+import { isYamlNull, readYaml, YamlError, type YamlEntry, type YamlNode } from "@meridian/runtime/yaml";
 import { networkFromText, type GeoNetwork } from "./geo-network.ts";
 
 /** Where addresses are, as people write it: what a database does not know, or what must win over it. */
@@ -37,7 +38,7 @@ const problemsMax = 100;
 const continentCodes: readonly string[] = ["AF", "AN", "AS", "EU", "NA", "OC", "SA"];
 
 /**
- * Reads a map from YAML or JSON.
+ * Reads a map from YAML or JSON, given as text or as the bytes of a file.
  *
  *     networks:
  *       10.2.0.0/16: us                                    # a geo tag, or several in order
@@ -46,134 +47,109 @@ const continentCodes: readonly string[] = ["AF", "AN", "AS", "EU", "NA", "OC", "
  *     continents: { EU: eu }
  *     unknown: [eu, us]
  */
-export function parseGeoMap(text: string): GeoMapResult {
-  const reading = new MapReading(text);
-  const map = reading.read();
-  return reading.problems.length === 0 ? { map } : { problems: reading.problems };
+export function parseGeoMap(text: string | Uint8Array): GeoMapResult {
+  try {
+    const reader = new MapReader();
+    const map = reader.read(readYaml(text, { keepDuplicateKeys: true }));
+    return reader.problems.length === 0 ? { map } : { problems: reader.problems };
+  } catch (error) {
+    if (error instanceof YamlError) return { problems: [{ line: error.line, message: error.reason }] };
+    throw error;
+  }
 }
 
-class MapReading {
+/** Every geo tag that a map assigns, once. */
+export function geoMapTags({ networks, countries, continents, unknown }: GeoMap): readonly string[] {
+  const lists = [...networks.map(({ tags }) => tags), ...countries.values(), ...continents.values(), unknown];
+  return [...new Set(lists.flat())];
+}
+
+class MapReader {
   readonly problems: GeoMapProblem[] = [];
-  readonly #lines = new LineCounter();
-  readonly #document: ReturnType<typeof parseDocument>;
 
-  constructor(text: string) {
-    this.#document = parseDocument(text, {
-      lineCounter: this.#lines,
-      prettyErrors: false,
-      uniqueKeys: false,
-    });
-  }
-
-  read(): GeoMap {
-    const networks: MappedNetwork[] = [];
+  read(root: YamlNode): GeoMap {
+    const networks = new Map<string, MappedNetwork>();
     const countries = new Map<string, readonly string[]>();
     const continents = new Map<string, readonly string[]>();
     let unknown: readonly string[] = [];
-    for (const error of this.#document.errors) this.#report(error.pos[0], `not YAML: ${error.message}`);
-    const { contents } = this.#document;
-    if (this.problems.length === 0 && contents !== null && !isMap(contents))
-      this.#report(0, "the map must have the keys networks, countries, continents or unknown");
-    if (this.problems.length === 0 && isMap(contents)) {
-      for (const { key, value, at } of this.#entries(contents)) {
-        if (key === "unknown") unknown = this.#tags(value, { at, field: key });
-        else if (key === "networks") this.#readNetworks(value, networks);
-        else if (key === "countries") this.#readPlaces(value, countries, /^[A-Z]{2}(-[A-Z0-9]{1,3})?$/);
-        else if (key === "continents") this.#readPlaces(value, continents, continentCodes);
-        else this.#report(at, `${key} is none of networks, countries, continents and unknown`);
-      }
+    if (root.kind !== "map" && !isYamlNull(root))
+      this.#report(root, "the map must have the keys networks, countries, continents or unknown");
+    // A repeated section adds to the earlier one.
+    for (const entry of root.kind === "map" ? root.entries : []) {
+      const { key } = entry;
+      if (key === "networks") this.#readNetworks(entry, networks);
+      else if (key === "countries") this.#readPlaces(entry, countries);
+      else if (key === "continents") this.#readPlaces(entry, continents);
+      else if (key !== "unknown")
+        this.#report(entry, `${entry.label} is none of networks, countries, continents and unknown`);
+      else if (!isYamlNull(entry.value)) unknown = this.#once(entry, unknown, this.#tags(entry));
     }
-    return { networks, countries, continents, unknown };
+    return { networks: [...networks.values()], countries, continents, unknown };
   }
 
-  #readNetworks(node: unknown, networks: MappedNetwork[]): void {
-    const seen = new Set<string>();
-    for (const { key, value, at } of this.#entries(node, "networks")) {
-      const network = networkFromText(key);
+  #readNetworks(section: YamlEntry, networks: Map<string, MappedNetwork>): void {
+    for (const entry of this.#entries(section)) {
+      const network = networkFromText(entry.key.trim());
       if (typeof network === "string") {
-        this.#report(at, `networks: ${network}`);
+        this.#report(entry, `networks: ${network}`);
         continue;
       }
       const id = `${network.octets.join(".")}/${network.prefix}`;
-      if (seen.has(id)) this.#report(at, `networks: ${key} is there twice; keep one`);
-      seen.add(id);
-      if (!isMap(value)) {
-        networks.push({ ...network, values: new Map(), tags: this.#tags(value, { at, field: key }) });
-        continue;
-      }
-      const values = new Map<string, string>();
-      let tags: readonly string[] = [];
-      for (const entry of this.#entries(value, key)) {
-        if (entry.key === "tags") tags = this.#tags(entry.value, { at: entry.at, field: `${key} tags` });
-        else {
-          const text = textOf(entry.value);
-          if (text === undefined) this.#report(entry.at, `${key} ${entry.key} must be a text, such as eu`);
-          else values.set(entry.key, text);
-        }
-      }
-      networks.push({ ...network, values, tags });
+      if (networks.has(id)) this.#report(entry, `networks: ${entry.key} is there twice; keep one`);
+      networks.set(id, { ...network, ...this.#readLocation(entry) });
     }
   }
 
-  #readPlaces(
-    node: unknown,
-    places: Map<string, readonly string[]>,
-    codes: RegExp | readonly string[],
-  ): void {
-    for (const { key, value, at } of this.#entries(node, "places")) {
-      const isCode = codes instanceof RegExp ? codes.test(key) : codes.includes(key);
-      if (places.has(key)) this.#report(at, `${key} is there twice; keep one`);
-      else if (!isCode && codes instanceof RegExp)
-        this.#report(at, `${key} is no ISO 3166 code in capitals, such as DE or US-CA`);
-      else if (!isCode) this.#report(at, `${key} is none of the continents ${continentCodes.join(", ")}`);
-      else places.set(key, this.#tags(value, { at, field: key }));
+  #readLocation(network: YamlEntry): Pick<MappedNetwork, "values" | "tags"> {
+    const values = new Map<string, string>();
+    if (network.value.kind !== "map") return { values, tags: this.#tags(network) };
+    let tags: readonly string[] = [];
+    for (const entry of network.value.entries) {
+      const field = `${network.key} ${entry.key}`;
+      const text = entry.value.kind === "scalar" ? entry.value.text.trim() : "";
+      if (entry.key === "tags") tags = this.#once(entry, tags, this.#tags(entry, field));
+      else if (text === "") this.#report(entry, `${field} must be a text, such as eu`);
+      else values.set(entry.key, this.#once(entry, values.get(entry.key) ?? "", text));
+    }
+    return { values, tags };
+  }
+
+  #readPlaces(section: YamlEntry, places: Map<string, readonly string[]>): void {
+    for (const entry of this.#entries(section)) {
+      const { key } = entry;
+      const code = key.trim().toUpperCase();
+      if (places.has(code)) this.#report(entry, `${key} is there twice; keep one`);
+      else if (section.key === "countries" && !/^[A-Z]{2}(-[A-Z0-9]{1,3})?$/.test(code))
+        this.#report(entry, `${key} is not an ISO 3166 code, such as DE or US-CA`);
+      else if (section.key === "continents" && !continentCodes.includes(code))
+        this.#report(entry, `${key} is none of the continents ${continentCodes.join(", ")}`);
+      else places.set(code, this.#tags(entry));
     }
   }
 
-  #tags(node: unknown, { at, field }: { readonly at: number; readonly field: string }): readonly string[] {
-    const items = isSeq(node) ? node.items : [node];
-    const tags = items.map(textOf);
-    if (tags.length > 0 && tags.every((tag) => tag !== undefined)) return tags;
-    this.#report(at, `${field} must be a geo tag or a list of geo tags, such as [eu, us]`);
+  /** Reads `eu`, `[eu, us]` or `eu, us`. */
+  #tags(entry: YamlEntry, field = entry.key): readonly string[] {
+    const items = entry.value.kind === "list" ? entry.value.items : [entry.value];
+    const tags = items.flatMap((item) => (item.kind === "scalar" ? splitList(item.text) : []));
+    if (tags.length > 0 && items.every(({ kind }) => kind === "scalar")) return tags;
+    this.#report(entry, `${field} must be a geo tag or a list of geo tags, such as [eu, us]`);
     return [];
   }
 
-  *#entries(node: unknown, field?: string): IterableIterator<Entry> {
-    if (!isMap(node)) {
-      const empty = node === null || (isScalar(node) && node.value === null);
-      if (field !== undefined && !empty)
-        this.#report(placeOf(node), `${field} must be a list of names and values`);
-      return;
-    }
-    for (const pair of node.items) {
-      const at = placeOf(pair.key);
-      const key = textOf(pair.key);
-      if (key === undefined) this.#report(at, "a key must be a text");
-      else yield { key, value: pair.value, at };
-    }
+  /** Returns `value`, and reports a key that was already set to something else. */
+  #once<T extends string | readonly string[]>(entry: YamlEntry, earlier: T, value: T): T {
+    if (earlier.length > 0 && String(earlier) !== String(value))
+      this.#report(entry, `${entry.key} is there twice; keep one`);
+    return value;
   }
 
-  #report(at: number, message: string): void {
-    if (this.problems.length < problemsMax)
-      this.problems.push({ line: this.#lines.linePos(at).line, message });
+  #entries({ key, value }: YamlEntry): readonly YamlEntry[] {
+    if (value.kind === "map") return value.entries;
+    if (!isYamlNull(value)) this.#report(value, `${key} must be a list of names and values`);
+    return [];
   }
-}
 
-interface Entry {
-  readonly key: string;
-  readonly value: unknown;
-  /** Offset in the text. */
-  readonly at: number;
-}
-
-function placeOf(node: unknown): number {
-  return (node as Node | null | undefined)?.range?.[0] ?? 0;
-}
-
-/** A scalar that people take for a text: `eu`, and `64500`, too. */
-function textOf(node: unknown): string | undefined {
-  if (!isScalar(node)) return undefined;
-  const { value } = node;
-  if (typeof value === "string") return value === "" ? undefined : value;
-  return typeof value === "number" ? (node.source ?? String(value)) : undefined;
+  #report({ line }: { readonly line: number }, message: string): void {
+    if (this.problems.length < problemsMax) this.problems.push({ line, message });
+  }
 }

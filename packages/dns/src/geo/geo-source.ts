@@ -130,7 +130,7 @@ export class GeoSource {
   }
 
   #takeMap(octets: Uint8Array): boolean {
-    const { map, problems = [] } = parseGeoMap(new TextDecoder().decode(octets));
+    const { map, problems = [] } = parseGeoMap(octets);
     const lines = problems
       .slice(0, 5)
       .map(({ line, message }) => (line === 0 ? message : `line ${line}: ${message}`));

@@ -1,4 +1,4 @@
-import type { Runtime, TlsServerIdentity } from "@meridian/runtime";
+import { decodeText, type Runtime, type TlsServerIdentity } from "@meridian/runtime";
 import type { WatchedFile } from "../geo/geo-source.ts";
 
 /** Where a certificate and its key are, and who wants to know when they change. */
@@ -55,8 +55,8 @@ export class TlsIdentityFiles implements AsyncDisposable {
     const { certificate, privateKey, onIdentity } = this.#options;
     try {
       const identity = {
-        certificatePem: textFrom(await certificate.read()),
-        privateKeyPem: textFrom(await privateKey.read()),
+        certificatePem: decodeText(await certificate.read(), { lossy: true }),
+        privateKeyPem: decodeText(await privateKey.read(), { lossy: true }),
       };
       if (this.#closed || textOf(identity) === this.#served) return;
       onIdentity(identity);
@@ -73,10 +73,6 @@ export class TlsIdentityFiles implements AsyncDisposable {
       });
     }
   }
-}
-
-function textFrom(octets: Uint8Array): string {
-  return new TextDecoder().decode(octets);
 }
 
 function textOf({ certificatePem, privateKeyPem }: TlsServerIdentity): string {

@@ -1,30 +1,48 @@
+import { decodeText, parseChoice } from "@meridian/runtime";
 import { DnsError } from "../dns-error.ts";
 import { parseTsigKey, type TsigKey } from "./tsig-key.ts";
+
+interface Token {
+  readonly text: string;
+  readonly line: number;
+}
 
 /**
  * Reads the keys of a file in BIND's form, as `tsig-keygen` writes it: `key "x" { algorithm hmac-sha256; secret "…"; };`,
  * any number of them, with `#`, `//` and `/* *\/` comments.
  *
- * @throws DnsError `BadKey`
+ * @param content the text, or the bytes of the file
+ * @param onWarning called for a key that sets a field twice; the last value is used
+ * @throws DnsError `BadKey`, with the line and without the secret
  */
-export function parseTsigKeyFile(text: string): readonly TsigKey[] {
-  const words = wordsOf(text);
+export function parseTsigKeyFile(
+  content: string | Uint8Array,
+  onWarning?: (message: string) => void,
+): readonly TsigKey[] {
+  const tokens = tokenize(typeof content === "string" ? content : decodeText(content, { lossy: true }));
   const keys: TsigKey[] = [];
   let at = 0;
-  const next = (): string => words[at++] ?? "";
-  const expect = (word: string): void => {
-    const found = next();
-    if (found !== word) throw bad(`${found === "" ? "the end" : found} stands where ${word} should be`);
+  let line = 1;
+  const next = (): string => {
+    const token = tokens[at++];
+    line = token?.line ?? line;
+    return token?.text ?? "";
   };
-  while (at < words.length) {
+  // The token that was found instead is not quoted: it may be the secret.
+  const expect = (...words: readonly string[]): string => {
+    const word = parseChoice(next(), words);
+    if (word !== undefined) return word;
+    throw syntaxError(line, `expected ${words.map((each) => `"${each}"`).join(" or ")}`);
+  };
+  while (at < tokens.length) {
     expect("key");
+    const keyLine = line;
     const name = next();
     expect("{");
     const fields = new Map<string, string>();
-    while (words[at] !== "}") {
-      const field = next();
-      if (field !== "algorithm" && field !== "secret")
-        throw bad(`${field === "" ? "the end" : field} stands where algorithm or secret should be`);
+    while (tokens[at]?.text !== "}") {
+      const field = expect("algorithm", "secret");
+      if (fields.has(field)) onWarning?.(`line ${line}: duplicate ${field}; the last one is used`);
       fields.set(field, next());
       expect(";");
     }
@@ -33,25 +51,32 @@ export function parseTsigKeyFile(text: string): readonly TsigKey[] {
     const algorithm = fields.get("algorithm");
     const secret = fields.get("secret");
     if (algorithm === undefined || secret === undefined)
-      throw bad(`key ${name} has no ${algorithm === undefined ? "algorithm" : "secret"}`);
-    keys.push(parseTsigKey({ name, algorithm, secret }));
+      throw syntaxError(keyLine, `the key has no ${algorithm === undefined ? "algorithm" : "secret"}`);
+    try {
+      keys.push(parseTsigKey({ name, algorithm, secret }));
+    } catch (error) {
+      throw error instanceof DnsError ? new DnsError("BadKey", `line ${keyLine}: ${error.message}`) : error;
+    }
   }
   return keys;
 }
 
-/** Punctuation, quoted texts without their quotes, and bare words; comments are left out. */
-function wordsOf(text: string): string[] {
+/** Punctuation, quoted strings without their quotes, and bare words. Comments are dropped. */
+function tokenize(text: string): readonly Token[] {
   const plain = text.replace(/"[^"\n]*"|\/\*[\s\S]*?\*\/|(?:#|\/\/)[^\n]*/g, (found) =>
-    found.startsWith('"') ? found : " ",
+    found.startsWith('"') ? found : found.replace(/[^\n]+/g, " "),
   );
-  return [...plain.matchAll(/"([^"\n]*)"|([{};])|([^\s{};"]+)/g)].map(
-    ([, quoted, mark, word]) => quoted ?? mark ?? word!,
+  return plain.split("\n").flatMap((content, index) =>
+    [...content.matchAll(/"([^"]*)"|[{};]|[^\s{};"]+/g)].map(([word, quoted]) => ({
+      text: quoted ?? word,
+      line: index + 1,
+    })),
   );
 }
 
-function bad(problem: string): DnsError {
+function syntaxError(line: number, problem: string): DnsError {
   return new DnsError(
     "BadKey",
-    `${problem}; write keys as: key "name" { algorithm hmac-sha256; secret "base64"; };`,
+    `line ${line}: ${problem}; write keys as: key "name" { algorithm hmac-sha256; secret "base64"; };`,
   );
 }

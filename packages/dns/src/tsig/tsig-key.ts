@@ -39,15 +39,12 @@ const secretOctetsMin = 8;
 export function parseTsigKey({ name, algorithm, secret }: TsigKeyText): TsigKey {
   let folded: string;
   try {
-    folded = nameToText(foldName(nameFromText(name)));
-  } catch (cause) {
-    throw new DnsError(
-      "BadKey",
-      `the name of a key, ${JSON.stringify(name)}, is no domain name; write it as both sides have it`,
-      { cause },
-    );
+    folded = nameToText(foldName(nameFromText(name.trim())));
+  } catch {
+    // Not quoted: it may be a whole `algorithm:name:secret` in the wrong field.
+    throw new DnsError("BadKey", "the name of a key is no domain name; write it as both sides have it");
   }
-  const known = readAlgorithm(algorithm, folded);
+  const known = readAlgorithm(algorithm.trim(), folded);
   const octets = readBase64(secret);
   if (octets === undefined) {
     throw new DnsError("BadKey", `the secret of key ${folded} is not base64; copy it again`);
@@ -70,9 +67,11 @@ function readAlgorithm(text: string, key: string): Pick<TsigKey, "algorithm" | "
   const [, base = "", bits] = /^(.*?)(?:-(\d+))?\.?$/.exec(text.toLowerCase()) ?? [];
   const algorithm = algorithmsByName.get(base);
   if (algorithm === undefined) {
+    // Anything else may be a secret in the wrong field.
+    const shown = /^(hmac|gss|md5|sha)[\w.-]{0,24}$/i.test(text) ? `algorithm "${text}"` : "the algorithm";
     throw new DnsError(
       "BadKey",
-      `algorithm ${JSON.stringify(text)} of key ${key} is not taken; use one of ${[...algorithmsByName.keys()].join(", ")}`,
+      `${shown} of key ${key} is not taken; use one of ${[...algorithmsByName.keys()].join(", ")}`,
     );
   }
   if (bits === undefined) return { algorithm };

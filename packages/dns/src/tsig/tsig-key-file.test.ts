@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { inspect } from "node:util";
+import { parseTsigKeyFile } from "./tsig-key-file.ts";
+
+const secret = "c2VjcmV0IHNlY3JldCBzZWNyZXQ=";
+const key = {
+  name: "ci",
+  algorithm: "hmac-sha256",
+  secret: new TextEncoder().encode("secret secret secret"),
+};
+
+test("a key file may be UTF-16 or Latin-1, with CRLF and capitals", () => {
+  const text = `# Zürich\r\nKEY "CI." {\r\n Algorithm HMAC-SHA256;\r\n Secret "${secret}";\r\n};\r\n`;
+  for (const bytes of [Buffer.from(`\ufeff${text}`, "utf16le"), Buffer.from(text, "latin1")])
+    assert.deepEqual(parseTsigKeyFile(bytes), [key]);
+});
+
+test("a repeated field is a warning", () => {
+  const warnings: string[] = [];
+  const text = `key ci { algorithm hmac-sha256; secret "old";\nsecret "${secret}"; };`;
+  assert.deepEqual(
+    parseTsigKeyFile(text, (message) => warnings.push(message)),
+    [key],
+  );
+  assert.deepEqual(warnings, ["line 2: duplicate secret; the last one is used"]);
+});
+
+for (const [text, message] of [
+  [`hmac-sha256:ci:${secret}`, /^line 1: expected "key"/],
+  [`/* a\nb */ key ci {\n"${secret}"; };`, /^line 3: expected "algorithm" or "secret"/],
+  [`key ci { algorithm hmac-sha256; secret = "${secret}"; };`, /^line 1: expected ";"/],
+  [`\nkey ci { algorithm "${secret}"; secret hmac-sha256; };`, /^line 2: the algorithm of key ci/],
+  [`key "${secret}" { algorithm hmac-sha256; };`, /^line 1: the key has no secret/],
+  [`key "${secret.repeat(3)}" { algorithm hmac-sha256; secret "${secret}"; };`, /no domain name/],
+] as const)
+  test(`a key file error has no secret: ${message.source}`, () => {
+    assert.throws(() => parseTsigKeyFile(text), { code: "BadKey", message });
+    assert.throws(
+      () => parseTsigKeyFile(text),
+      (error) => !/c2VjcmV0/i.test(inspect(error)),
+    );
+  });
