@@ -6,6 +6,7 @@ import { AnnotatedIngressController } from "./controllers/annotated-ingress-cont
 import { watchCluster } from "./controllers/cluster-triggers.ts";
 import { observeAll } from "./controllers/observe-all.ts";
 import { ensureNamespace } from "./controllers/own-namespace.ts";
+import { withStoredSpelling } from "./config/dns-zones.ts";
 import { applyConfiguredZones } from "./controllers/zone-bootstrap.ts";
 import { canonicalName } from "./decide/dns-name.ts";
 import { atMost } from "./tasks/at-most.ts";
@@ -167,8 +168,13 @@ function createZones(
   { client, config }: Pick<OperatorOptions, "client" | "config">,
 ): Promise<void> {
   const present = () => copies.zones.lister.list();
+  const zones = () =>
+    withStoredSpelling(
+      config.zones,
+      present().map(({ spec }) => spec?.loadBalancedZone ?? ""),
+    );
   return retrying(runtime, signal, () =>
-    applyConfiguredZones({ client, zones: config.zones, present, log: runtime.log, signal }).catch(
+    applyConfiguredZones({ client, zones: zones(), present, log: runtime.log, signal }).catch(
       (error: unknown) => {
         // A ZoneDelegation that may not be updated is served as it is.
         if (!isForbidden(error) || !configuredZonesExist(copies, config)) throw error;

@@ -6,6 +6,7 @@ import {
   type RateLimitOptions,
   type TcpLimits,
 } from "@meridian/dns";
+import { parseBoolean, parseChoice, parseNumber } from "@meridian/runtime";
 import type { EnvironmentReader } from "./environment-reader.ts";
 
 /** Settings of the operator's DNS server. They are read once, at start-up. */
@@ -23,7 +24,7 @@ export interface DnsServerConfig {
 /** Reads the variables that configure the DNS server. */
 export function parseDnsServerConfig(reader: EnvironmentReader): DnsServerConfig {
   // YAML 1.1 parsers, Helm's among them, turn an unquoted `off` into `false`.
-  const isUnlimited = /^(off|false)$/i.test(reader.text("MERIDIAN_RATE_LIMIT").trim());
+  const isUnlimited = parseChoice(reader.text("MERIDIAN_RATE_LIMIT"), ["off", "false", "no"]) !== undefined;
   const proxies = reader.list("MERIDIAN_PROXIES", "10.0.0.0/24");
   for (const proxy of proxies.filter((text) => typeof networkFromText(text) === "string"))
     reader.refuse("MERIDIAN_PROXIES", "hold networks, for example 10.0.0.0/24", proxy);
@@ -48,18 +49,17 @@ function parseOptions(
   const names = Object.keys(ranges);
   const options: Record<string, number | boolean> = {};
   for (const item of reader.list(variable, `${names[0]}=5000`)) {
-    const [, name = "", value = ""] = /^(\w+)\s*=\s*(.*)$/.exec(item) ?? [];
-    const range = names.includes(name) ? ranges[name] : undefined;
-    if (range === undefined) {
+    const [, given = "", text = ""] = /^(\w+)\s*=(.*)$/s.exec(item) ?? [];
+    const name = parseChoice(given, names);
+    if (name === undefined) {
       reader.refuse(variable, `hold name=value pairs with these names: ${names.join(", ")}`, item);
-    } else if (range === "boolean") {
-      if (value === "true" || value === "false") options[name] = value === "true";
-      else reader.refuse(variable, `set ${name} to true or false`, item);
-    } else if (/^\d+$/.test(value) && Number(value) >= range.min && Number(value) <= range.max) {
-      options[name] = Number(value);
-    } else {
-      reader.refuse(variable, `set ${name} to a whole number from ${range.min} to ${range.max}`, item);
+      continue;
     }
+    const range = ranges[name]!;
+    const value = range === "boolean" ? parseBoolean(text) : parseNumber(text, range);
+    if (value !== undefined) options[name] = value;
+    else if (range === "boolean") reader.refuse(variable, `set ${name} to true or false`, item);
+    else reader.refuse(variable, `set ${name} to a whole number from ${range.min} to ${range.max}`, item);
   }
   return options;
 }

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { nameServerName } from "../decide/zone-names.ts";
+import { withStoredSpelling } from "./dns-zones.ts";
 import { parseOperatorConfig } from "./operator-config.ts";
 
 const base = { CLUSTER_GEO_TAG: "us", EXT_GSLB_CLUSTERS_GEO_TAGS: "eu", EDGE_DNS_SERVERS: "192.0.2.53" };
@@ -103,6 +104,14 @@ for (const { name, zones, prefix = "gslb-ns-", expect } of cases)
     );
     assert.deepEqual(found, expect);
   });
+
+test("a configured zone takes the spelling of its stored ZoneDelegation", () => {
+  const zone = { loadBalancedZone: "cloud.example.com", parentZone: "example.com", negativeTtlSeconds: 30 };
+  assert.deepEqual(withStoredSpelling([zone], ["other.example.com."]), [zone]);
+  assert.deepEqual(withStoredSpelling([zone], ["Cloud.Example.com."]), [
+    { loadBalancedZone: "Cloud.Example.com.", parentZone: "Example.com.", negativeTtlSeconds: 30 },
+  ]);
+});
 
 const infoblox = {
   INFOBLOX_GRID_HOST: "grid.example.net",

@@ -1,5 +1,13 @@
-import { hostNameProblem } from "../decide/dns-name.ts";
+import { canonicalName, hostNameProblem } from "../decide/dns-name.ts";
 import { isIpv4, isIpv6 } from "@meridian/kube";
+import {
+  hideUserInfo,
+  parseBoolean,
+  parseChoice,
+  parseNumber,
+  splitList,
+  trimPassword,
+} from "@meridian/runtime";
 import { settingDefinitions } from "./setting-definitions.ts";
 
 const secretVariables = new Set(
@@ -40,18 +48,19 @@ export class EnvironmentReader {
   /** Reports a problem of a variable's value. `rule` reads on after "must ". */
   refuse(variable: string, rule: string, value: string = this.text(variable)): void {
     const isSecret = secretVariables.has(variable);
-    const shown = isSecret ? "[hidden]" : JSON.stringify(value);
+    const shown = isSecret ? "[hidden]" : JSON.stringify(hideUserInfo(value));
     const name = this.#origins.get(variable) ?? variable;
     this.problems.push({
       variable,
-      value: isSecret ? "" : value,
+      value: isSecret ? "" : hideUserInfo(value),
       message: `${name} is ${shown}; it must ${rule}`,
     });
   }
 
+  /** The value without surrounding whitespace, or `fallback` if that leaves nothing. */
   text(variable: string, fallback = ""): string {
-    const value = this.#environment[variable];
-    return value === undefined || value === "" ? fallback : value;
+    const value = this.#environment[variable] ?? "";
+    return (secretVariables.has(variable) ? trimPassword(value) : value.trim()) || fallback;
   }
 
   isSet(variable: string): boolean {
@@ -61,8 +70,8 @@ export class EnvironmentReader {
   integer(variable: string, range: { fallback: number; min: number; max?: number }): number {
     const value = this.text(variable);
     if (value === "") return range.fallback;
-    const number = /^-?\d+$/.test(value) ? Number(value) : Number.NaN;
-    if (number >= range.min && number <= (range.max ?? Number.MAX_SAFE_INTEGER)) return number;
+    const number = parseNumber(value, { min: range.min, max: range.max ?? Number.MAX_SAFE_INTEGER });
+    if (number !== undefined) return number;
     const limits = range.max === undefined ? `of ${range.min} or more` : `from ${range.min} to ${range.max}`;
     this.refuse(variable, `be a whole number ${limits}, for example ${range.fallback}`);
     return range.fallback;
@@ -70,43 +79,40 @@ export class EnvironmentReader {
 
   /** A number with a fraction. */
   ratio(variable: string, fallback: number): number {
-    const value = this.text(variable).trim();
+    const value = this.text(variable);
     if (value === "") return fallback;
-    const number = /^\d*\.?\d+$/.test(value) ? Number(value) : Number.NaN;
-    if (number >= 0 && number <= 1) return number;
+    const number = parseNumber(value, { min: 0, max: 1, whole: false });
+    if (number !== undefined) return number;
     this.refuse(variable, "be a number from 0 to 1, for example 0.1");
     return fallback;
   }
 
   flag(variable: string, fallback: boolean): boolean {
-    const value = this.text(variable).toLowerCase();
+    const value = this.text(variable);
     if (value === "") return fallback;
-    if (["true", "1", "yes", "on", "t"].includes(value)) return true;
-    if (!["false", "0", "no", "off", "f"].includes(value)) this.refuse(variable, "be true or false");
-    return false;
+    const flag = parseBoolean(value);
+    if (flag === undefined) this.refuse(variable, "be true or false");
+    return flag ?? false;
   }
 
   choice<T extends string>(variable: string, choices: readonly T[], fallback: T): T {
     const value = this.text(variable);
     if (value === "") return fallback;
-    const found = choices.find((choice) => choice === value);
+    const found = parseChoice(value, choices);
     if (found === undefined) this.refuse(variable, `be one of ${choices.join(", ")}`);
     return found ?? fallback;
   }
 
-  /** The items of a comma list, trimmed. Empty items and repeated ones are problems. */
+  /** The items of a comma list, trimmed and without empty ones. A repeated item is a problem. */
   list(variable: string, example: string): readonly string[] {
-    const value = this.text(variable).trim();
-    if (value === "") return [];
-    const items = value.split(",").map((item) => item.trim());
-    if (items.includes("")) this.refuse(variable, `have no empty item, for example ${example}`);
+    const items = splitList(this.text(variable));
     if (new Set(items).size < items.length)
       this.refuse(variable, `name each item once, for example ${example}`);
-    return items.filter((item) => item !== "");
+    return items;
   }
 }
 
-/** Reads `host`, `host:port` or `[v6]:port`; `undefined` where it is none. */
+/** Reads `host`, `host:port` or `[v6]:port`; `undefined` where it is none. A host name is returned in canonical form. */
 export function parseServerAddress(text: string, portDefault: number): ServerAddress | undefined {
   const bracketed = /^\[([^\]]+)\](?::(\d+))?$/.exec(text);
   const plain = /^([^:]+)(?::(\d+))?$/.exec(text);
@@ -117,6 +123,6 @@ export function parseServerAddress(text: string, portDefault: number): ServerAdd
   if (port < 1 || port > 65_535) return undefined;
   if (bracketed !== null) return isIpv6(host) ? { host, port } : undefined;
   const looksNumeric = /^[\d.]+$/.test(host);
-  const valid = looksNumeric ? isIpv4(host) : !host.endsWith(".") && hostNameProblem(host) === undefined;
-  return valid ? { host, port } : undefined;
+  const valid = looksNumeric ? isIpv4(host) : hostNameProblem(host) === undefined;
+  return valid ? { host: canonicalName(host), port } : undefined;
 }

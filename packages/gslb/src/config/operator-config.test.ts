@@ -260,6 +260,7 @@ const refused: readonly {
     environment: { EXT_GSLB_CLUSTERS_GEO_TAGS: "us,us" },
     variables: ["EXT_GSLB_CLUSTERS_GEO_TAGS"],
   },
+  { name: "an invalid namespace", environment: { POD_NAMESPACE: '"k8gb"' }, variables: ["POD_NAMESPACE"] },
   {
     name: "a port over the limit",
     environment: { EDGE_DNS_SERVERS: "local.test:500353" },
@@ -339,7 +340,7 @@ const refused: readonly {
   },
   {
     name: "a service type that is none",
-    environment: { COREDNS_SERVICE_TYPE: "Loadbalancer" },
+    environment: { COREDNS_SERVICE_TYPE: "Balancer" },
     variables: ["COREDNS_SERVICE_TYPE"],
   },
   {
@@ -376,6 +377,62 @@ test("Configuration: the deprecated edge server is used, and each deprecated var
   assert.deepEqual([both.edgeDnsServers, both.deprecations.length], [[{ host: "x.test", port: 1053 }], 2]);
   const one = config({ EDGE_DNS_SERVERS: "", EDGE_DNS_SERVER: "x.test" });
   assert.deepEqual([one.edgeDnsServers, one.deprecations.length], [[{ host: "x.test", port: 53 }], 1]);
+});
+
+/** Each row: settings as people type them, and the clean settings that must give the same configuration. */
+const spellings: readonly (readonly [Environment, Environment])[] = [
+  [{ DNS_ZONES: "example.com.:cloud.example.com.:30" }, {}],
+  [{ DNS_ZONES: "example.com:Cloud.Example.com.:30;;" }, {}],
+  [{ DNS_ZONES: "EXAMPLE.COM:CLOUD.EXAMPLE.COM:30" }, {}],
+  [{ EDGE_DNS_SERVERS: "Local.test.," }, {}],
+  [{ EXT_GSLB_CLUSTERS_GEO_TAGS: "eu,,za," }, { EXT_GSLB_CLUSTERS_GEO_TAGS: "eu,za" }],
+  [
+    { CLUSTER_GEO_TAG: "US", EXT_GSLB_CLUSTERS_GEO_TAGS: "us,eu,EU", MERIDIAN_PEERS: "EU = 192.0.2.1" },
+    { EXT_GSLB_CLUSTERS_GEO_TAGS: "eu", MERIDIAN_PEERS: "eu=192.0.2.1" },
+  ],
+  [
+    { LOG_LEVEL: "WARN", LOG_FORMAT: "JSON" },
+    { LOG_LEVEL: "warn", LOG_FORMAT: "json" },
+  ],
+  [{ COREDNS_SERVICE_TYPE: "Loadbalancer" }, { COREDNS_SERVICE_TYPE: "LoadBalancer" }],
+  [{ METRICS_ADDRESS: ":9090" }, { METRICS_ADDRESS: "0.0.0.0:9090" }],
+  [
+    { MERIDIAN_RATE_LIMIT: "PerSecond = 1e+06, logOnly=True" },
+    { MERIDIAN_RATE_LIMIT: "perSecond=1000000,logOnly=true" },
+  ],
+];
+
+for (const [typed, clean] of spellings)
+  test(`Configuration, normalized: ${JSON.stringify(typed)}`, () => {
+    assert.deepEqual(config(typed), config(clean));
+  });
+
+test("whitespace around any setting is ignored", () => {
+  const more = { POD_NAMESPACE: "gslb", GLUEA_PREFIX: "ns-", NS_RECORD_TTL: "5", MERIDIAN_NOTIFY: "false" };
+  for (const environment of [more, ...accepted.map((each) => each.environment)]) {
+    const padded = Object.entries({ ...minimal, ...environment }).map(([name, value]) => [
+      name,
+      name === "INFOBLOX_WAPI_PASSWORD" ? `${value}\r\n` : ` ${value} \r\n`,
+    ]);
+    assert.deepEqual(config(Object.fromEntries(padded) as Environment), config(environment));
+  }
+});
+
+test("a password keeps its spaces", () => {
+  const { provider } = config({
+    ...{ EXTDNS_ENABLED: "", INFOBLOX_GRID_HOST: "grid.test" },
+    ...{ INFOBLOX_WAPI_USERNAME: "u", INFOBLOX_WAPI_PASSWORD: " a b \n" },
+  });
+  assert.equal(provider.kind === "infoblox" && provider.infoblox.password, " a b ");
+});
+
+test("a credential inside a refused setting is hidden", () => {
+  const { problems = [] } = parseOperatorConfig({
+    ...{ ...minimal, EXTDNS_ENABLED: "", EDGE_DNS_SERVERS: "https://me:hunter2@dns.test" },
+    ...{ MERIDIAN_RFC2136_SERVERS: "soa", MERIDIAN_RFC2136_KEYS: "example.com=hmac-sha256:ci:hunter2" },
+  });
+  assert.equal(problems.length, 2);
+  assert.doesNotMatch(JSON.stringify(problems), /hunter2/);
 });
 
 test("explicit peers make edge servers optional", () => {

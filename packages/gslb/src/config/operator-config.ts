@@ -1,4 +1,4 @@
-import type { Endpoint } from "@meridian/runtime";
+import { parseChoice, type Endpoint } from "@meridian/runtime";
 import { isIpv4, isIpv6 } from "@meridian/kube";
 import { familyOf } from "../decide/address-family.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
@@ -111,8 +111,8 @@ export function parseOperatorConfig(
 ): ParsedOperatorConfig {
   const reader = new EnvironmentReader(environment, origins);
   const deprecations: string[] = [];
-  const geoTag = reader.text("CLUSTER_GEO_TAG");
-  if (!isGeoTag(geoTag))
+  const givenTag = reader.text("CLUSTER_GEO_TAG");
+  if (!isGeoTag(givenTag))
     reader.refuse("CLUSTER_GEO_TAG", "be this cluster's geo tag: letters, digits and -, for example eu");
   const tags = reader.list("EXT_GSLB_CLUSTERS_GEO_TAGS", "eu,us");
   for (const tag of tags.filter((each) => !isGeoTag(each)))
@@ -121,9 +121,13 @@ export function parseOperatorConfig(
       "hold geo tags: letters, digits and -, for example eu,us",
       tag,
     );
-  const peerGeoTags = tags.filter((tag) => tag !== geoTag && isGeoTag(tag)).sort();
+  // Tags that differ only in case have the same name server, so they are one cluster. Peers know it by the list's spelling.
+  const geoTag = tags.includes(givenTag) ? givenTag : (parseChoice(givenTag, tags) ?? givenTag);
+  const peerGeoTags = tags
+    .filter((tag) => isGeoTag(tag) && tag !== geoTag && parseChoice(tag, [geoTag, ...tags]) === tag)
+    .sort();
   const peers = parsePeers(reader, peerGeoTags);
-  const prefix = environment["GLUEA_PREFIX"] ?? defaultNameServerPrefix;
+  const prefix = environment["GLUEA_PREFIX"]?.trim() ?? defaultNameServerPrefix;
   const provider = parseProvider(reader);
 
   const config: OperatorConfig = {
@@ -150,7 +154,7 @@ export function parseOperatorConfig(
     zonePeriodSeconds: reader.integer("ZONE_DELEGATION_RECONCILE_REQUEUE_SECONDS", { fallback: 300, min: 0 }),
     zoneRetrySeconds:
       reader.integer("ZONE_DELEGATION_RECOVERY_SECONDS", { fallback: 30, min: 0 }) || zoneRetrySecondsDefault,
-    podNamespace: reader.text("POD_NAMESPACE", "k8gb"),
+    podNamespace: parseNamespace(reader),
     notify: reader.flag("MERIDIAN_NOTIFY", true),
     addressGraceSeconds: reader.integer("MERIDIAN_ADDRESS_GRACE_SECONDS", {
       fallback: 300,
@@ -185,6 +189,13 @@ function isGeoTag(text: string): boolean {
   return /^[\p{L}\p{N}-]+$/u.test(text);
 }
 
+function parseNamespace(reader: EnvironmentReader): string {
+  const namespace = reader.text("POD_NAMESPACE", "k8gb");
+  if (!/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(namespace))
+    reader.refuse("POD_NAMESPACE", "be a namespace name: lower-case letters, digits and -, for example k8gb");
+  return namespace;
+}
+
 function parsePeers(
   reader: EnvironmentReader,
   peerGeoTags: readonly string[],
@@ -193,11 +204,11 @@ function parsePeers(
   const rule = "hold geotag=address:port, for example us=127.0.1.2:5300";
   for (const item of reader.list("MERIDIAN_PEERS", "us=127.0.1.2:5300,za=127.0.1.3:5300")) {
     const equals = item.indexOf("=");
-    const tag = item.slice(0, Math.max(0, equals));
-    const server = parseServerAddress(item.slice(equals + 1), 53);
+    const tag = parseChoice(item.slice(0, Math.max(0, equals)), peerGeoTags);
+    const server = parseServerAddress(item.slice(equals + 1).trim(), 53);
     if (server === undefined || !(isIpv4(server.host) || isIpv6(server.host))) {
       reader.refuse("MERIDIAN_PEERS", rule, item);
-    } else if (!peerGeoTags.includes(tag)) {
+    } else if (tag === undefined) {
       reader.refuse("MERIDIAN_PEERS", "name only peers that EXT_GSLB_CLUSTERS_GEO_TAGS lists", item);
     } else peers.set(tag, [...(peers.get(tag) ?? []), { address: server.host, port: server.port }]);
   }
@@ -285,7 +296,9 @@ function parseProvider(reader: EnvironmentReader): OperatorConfig["provider"] {
 }
 
 function parseMetricsAddress(reader: EnvironmentReader): ServerAddress {
-  const server = parseServerAddress(reader.text("METRICS_ADDRESS", "0.0.0.0:8080"), 8080);
+  // As in Go, `:8080` means every address.
+  const text = reader.text("METRICS_ADDRESS", ":8080").replace(/^:(?=\d+$)/, "0.0.0.0:");
+  const server = parseServerAddress(text, 8080);
   if (server === undefined) reader.refuse("METRICS_ADDRESS", "be host:port, for example 0.0.0.0:8080");
   return server ?? { host: "0.0.0.0", port: 8080 };
 }

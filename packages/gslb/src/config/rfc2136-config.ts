@@ -46,10 +46,10 @@ export function parseRfc2136Config(reader: EnvironmentReader): Rfc2136Config | u
 
 function parseServers(reader: EnvironmentReader): readonly ServerAddress[] {
   const items = reader.list("MERIDIAN_RFC2136_SERVERS", "10.0.0.53,[2001:db8::53]:5353");
-  if (items.length === 1 && items[0] === soaWord) return [];
+  if (items.length === 1 && items[0]?.toLowerCase() === soaWord) return [];
   return items.flatMap((item) => {
     const server = parseServerAddress(item, 53);
-    if (server === undefined || item === soaWord)
+    if (server === undefined || item.toLowerCase() === soaWord)
       reader.refuse(
         "MERIDIAN_RFC2136_SERVERS",
         `hold servers as host or host:port, or be ${soaWord}, for example 10.0.0.53,[2001:db8::53]:5353`,
@@ -62,12 +62,13 @@ function parseServers(reader: EnvironmentReader): readonly ServerAddress[] {
 function parseKeyNames(reader: EnvironmentReader): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
   for (const item of reader.list("MERIDIAN_RFC2136_KEYS", "example.com=eu-key,example.org=other-key")) {
-    const [zone = "", key = "", ...more] = item.split("=");
+    const [zone = "", key = "", ...more] = item.split("=").map((part) => part.trim());
     if (more.length > 0 || hostNameProblem(zone) !== undefined || hostNameProblem(key) !== undefined)
       reader.refuse(
         "MERIDIAN_RFC2136_KEYS",
         "hold zone=key, for example example.com=eu-key,example.org=other-key",
-        item,
+        // A key pasted as algorithm:name:secret must not reach the log.
+        item.replace(/:.*/s, ":[hidden]"),
       );
     else names.set(canonicalName(zone), canonicalName(key));
   }

@@ -67,12 +67,16 @@ export class UpdateKeys {
       const stamp = await this.#file.stamp();
       if (stamp === this.#stamp) return;
       this.#stamp = stamp;
-      if (stamp === undefined) throw new DnsError("BadKey", "it is not there");
-      this.#ofFile = parseTsigKeyFile(new TextDecoder().decode(await this.#file.read()));
+      if (stamp === undefined) throw new Error("no such file");
+      const file = this.#file.path;
+      this.#ofFile = parseTsigKeyFile(await this.#file.read(), (problem) =>
+        this.#log.warn("ambiguous TSIG key file", { file, problem }),
+      );
     } catch (error) {
-      // What a DnsError says of the text may be in words of the text, and the text is secret.
       const problem =
-        error instanceof DnsError ? "it holds no keys as tsig-keygen writes them" : String(error);
+        error instanceof DnsError
+          ? `it holds no keys as tsig-keygen writes them: ${error.message}`
+          : String(error);
       this.#log.error("the key file of updates cannot be used", { file: this.#file.path, problem });
     }
   }

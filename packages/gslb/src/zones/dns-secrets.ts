@@ -7,6 +7,8 @@ import {
   type TsigKey,
 } from "@meridian/dns";
 import type { Secret } from "@meridian/kube";
+import { decodeText } from "@meridian/runtime";
+import { canonicalName } from "../decide/dns-name.ts";
 
 /** The label of Secrets in the operator's namespace that hold keys of the DNS server; its value says of which kind. */
 export const dnsKeysLabel = "meridian/dns-keys";
@@ -40,7 +42,7 @@ export function readDnsSecret(secret: Secret): DnsKeys | string {
   const texts = new Map(
     Object.entries(secret.data ?? {}).map(([key, value]) => [
       key,
-      Buffer.from(value, "base64").toString("utf8"),
+      decodeText(Buffer.from(value, "base64"), { lossy: true }),
     ]),
   );
   try {
@@ -87,8 +89,10 @@ function readTsigKeys([name, text]: readonly [string, string]): readonly TsigKey
     return parseTsigKeyFile(text);
   } catch (error) {
     if (!(error instanceof DnsError)) throw error;
-    // What is wrong may be told in words of the text, and the text is secret.
-    throw new DnsError("BadKey", `${name} holds no keys of HMAC-SHA-2 as tsig-keygen writes them`);
+    throw new DnsError(
+      "BadKey",
+      `${name} holds no keys of HMAC-SHA-2 as tsig-keygen writes them: ${error.message}`,
+    );
   }
 }
 
@@ -103,7 +107,7 @@ function readCookieSecrets(texts: ReadonlyMap<string, string>): CookieSecretOcte
 
 function readDigits(text = ""): readonly Uint8Array[] {
   return text
-    .split(/\s+/)
+    .split(/[\s,]+/)
     .filter((line) => line !== "")
     .map((line) => {
       if (!/^[0-9a-fA-F]{32}$/.test(line))
@@ -124,7 +128,7 @@ function readSigningKeys(texts: ReadonlyMap<string, string>): ReadonlyMap<string
     if (publicText === undefined) throw new DnsError("BadKey", `${name} has no ${publicName} beside it`);
     const zone = /^([^;\s]\S*)\s+(?:\d+\s+)?(?:IN\s+)?DNSKEY\s/im.exec(publicText)?.[1];
     if (zone === undefined) throw new DnsError("BadKey", `${publicName} has no DNSKEY record`);
-    const folded = foldZone(zone);
+    const folded = canonicalName(zone);
     signing.set(folded, [...(signing.get(folded) ?? []), keyFromFiles(zone, { publicText, privateText })]);
   }
   if (signing.size === 0) throw new DnsError("BadKey", "it holds no pair of .key and .private");
@@ -132,11 +136,7 @@ function readSigningKeys(texts: ReadonlyMap<string, string>): ReadonlyMap<string
 }
 
 function readZoneNames(text = ""): readonly string[] {
-  const zones = text.split(/\s+/).filter((name) => name !== "");
+  const zones = text.split(/[\s,]+/).filter((name) => name !== "");
   if (zones.length === 0) throw new DnsError("BadKey", "zones must name at least one zone");
-  return zones.map(foldZone);
-}
-
-function foldZone(name: string): string {
-  return name.toLowerCase().replace(/\.$/, "");
+  return zones.map(canonicalName);
 }

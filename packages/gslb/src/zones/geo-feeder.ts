@@ -1,5 +1,12 @@
 import { Informer, type CollectionClient } from "@meridian/controller";
-import { GeoSource, type Authority, type GeoStatus, type LastGoodGeo, type WatchedFile } from "@meridian/dns";
+import {
+  geoMapTags,
+  GeoSource,
+  type Authority,
+  type GeoStatus,
+  type LastGoodGeo,
+  type WatchedFile,
+} from "@meridian/dns";
 import { configMapType, deepEqual, isForbidden, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { GeoConfig } from "../config/geo-config.ts";
@@ -67,6 +74,10 @@ export class GeoFeeder {
       ...(config.trusted === undefined ? {} : { trusted: config.trusted }),
       onState: (state) => {
         authority.setGeo(state);
+        const { map } = this.#source.lastGood;
+        const tags = map === undefined ? [] : geoMapTags(map).filter((tag) => /[\s;]/.test(tag));
+        if (tags.length > 0)
+          runtime.log.warn("the geo map has tags that look like lists; use commas", { tags });
         if (this.#knowledge !== undefined) this.#note();
       },
       onProblems: (problems) => {
