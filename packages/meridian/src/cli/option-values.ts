@@ -1,3 +1,4 @@
+import { parseChoice, parseNumber } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 
 /** Collects everything wrong with a command line, so that a person corrects it once and not mistake by mistake. */
@@ -10,8 +11,8 @@ export class OptionReader {
     rule: { readonly option: string; readonly min: number; readonly max: number; readonly fallback: number },
   ): number {
     if (text === undefined) return rule.fallback;
-    const value = Number(text);
-    if (/^\d+$/.test(text) && value >= rule.min && value <= rule.max) return value;
+    const value = parseNumber(text, rule);
+    if (value !== undefined) return value;
     this.problem(`${rule.option} ${text}: must be a whole number from ${rule.min} to ${rule.max}`);
     return rule.fallback;
   }
@@ -22,7 +23,7 @@ export class OptionReader {
     rule: { readonly option: string; readonly values: readonly T[]; readonly fallback: T },
   ): T {
     if (text === undefined) return rule.fallback;
-    const value = rule.values.find((candidate) => candidate === text);
+    const value = parseChoice(text, rule.values);
     if (value !== undefined) return value;
     this.problem(`${rule.option} ${text}: must be one of ${rule.values.join(", ")}`);
     return rule.fallback;

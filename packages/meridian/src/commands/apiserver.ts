@@ -25,7 +25,7 @@ export const apiserverCommand: Command = {
     {
       name: "token-file",
       value: "FILE",
-      help: "file with the bearer token (default: a new one, kept in DIR/token)",
+      help: "one bearer token, or kube-apiserver's token CSV (default: a new token, kept in DIR/token)",
     },
     {
       name: "disable-controller",

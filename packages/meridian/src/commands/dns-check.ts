@@ -13,9 +13,9 @@ export const dnsCheckCommand: Command = {
   ],
   options: zoneOptions,
   async run(invocation, terminal) {
-    const readSettings = parseDnsOptions(invocation, { listen: false });
-    for (const line of await DnsService.check(dnsRuntime(terminal), await readSettings()))
-      terminal.print(line);
+    const runtime = dnsRuntime(terminal);
+    const readSettings = parseDnsOptions(invocation, { listen: false, network: runtime.network });
+    for (const line of await DnsService.check(runtime, await readSettings())) terminal.print(line);
     return 0;
   },
 };

@@ -1,10 +1,11 @@
 import { readFile } from "node:fs/promises";
 import { availableParallelism } from "node:os";
 import { dirname, resolve } from "node:path";
-import type { Endpoint } from "@meridian/runtime";
+import type { Endpoint, Network } from "@meridian/runtime";
 import { lastText, type Invocation, type OptionDefinition } from "../cli/command.ts";
 import { parseEndpoint } from "../cli/endpoint-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
+import { expandWildcards } from "../cluster/listen-endpoint.ts";
 import type { DnsSettings, FileZoneSettings } from "../dns/dns-settings.ts";
 import { readDnsConfig, type DnsConfig } from "../dns/read-dns-config.ts";
 import { systemCodeOf } from "../fleet/private-file.ts";
@@ -54,7 +55,7 @@ export type ReadDnsSettings = () => Promise<DnsSettings>;
 /** Understands the command line. @throws MeridianError `Usage` */
 export function parseDnsOptions(
   invocation: Invocation,
-  needs: { readonly listen: boolean },
+  needs: { readonly listen: boolean; readonly network: Pick<Network, "bindUdp"> },
 ): ReadDnsSettings {
   const reader = new OptionReader();
   const path = lastText(invocation, "config");
@@ -69,7 +70,11 @@ export function parseDnsOptions(
   reader.finish();
   return async () => {
     const config = path === undefined ? { zones } : await readConfigFile(path);
-    const settings = withDefaults({ ...config, ...flags });
+    const given: DnsConfig = { ...config, ...flags };
+    const settings = withDefaults({
+      ...given,
+      listen: await expandWildcards(needs.network, given.listen ?? []),
+    });
     if (needs.listen && settings.listen.length === 0)
       throw new MeridianError("BadFile", `${path}: has no listen; add it, or use --listen ADDR:PORT`);
     return settings;
@@ -85,7 +90,7 @@ function parseZoneFiles(invocation: Invocation, reader: OptionReader): readonly 
     kind: "file",
     at: "--zone-file",
     file: { path, at: "--zone-file" },
-    ...(origins[at] === undefined ? {} : { origin: origins[at] }),
+    ...(origins[at] === undefined ? {} : { origin: origins[at].trim() }),
     choices: [],
     transfers: [],
     notify: [],
@@ -100,10 +105,15 @@ function parseServing(
   const workers = lastText(invocation, "workers");
   const datapath = lastText(invocation, "datapath");
   const metrics = lastText(invocation, "metrics");
-  const metricsAt = metrics === undefined ? undefined : parseEndpoint(metrics, reader, "--metrics");
+  const metricsAt =
+    metrics === undefined
+      ? undefined
+      : parseEndpoint(metrics, reader, { option: "--metrics", wildcard: true });
   const queryLog = lastText(invocation, "query-log");
   return {
-    ...(listen === undefined ? {} : { listen: listen.flatMap((text) => parseEndpoint(text, reader) ?? []) }),
+    ...(listen === undefined
+      ? {}
+      : { listen: listen.flatMap((text) => parseEndpoint(text, reader, { wildcard: true }) ?? []) }),
     ...(workers === undefined
       ? {}
       : {
@@ -137,9 +147,9 @@ function threadsFor(endpoints: number): number {
 }
 
 async function readConfigFile(path: string): Promise<DnsConfig> {
-  let text: string;
+  let text: Uint8Array;
   try {
-    text = await readFile(path, "utf8");
+    text = await readFile(path);
   } catch (error) {
     throw new MeridianError("BadFile", `cannot read ${path} (${systemCodeOf(error)}); check --config`, {
       cause: error,

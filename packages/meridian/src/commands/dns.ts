@@ -22,8 +22,8 @@ export const dnsCommand: Command = {
   options: [...zoneOptions, ...servingOptions],
   server: true,
   async run(invocation, terminal) {
-    const readSettings = parseDnsOptions(invocation, { listen: true });
     const runtime = dnsRuntime(terminal);
+    const readSettings = parseDnsOptions(invocation, { listen: true, network: runtime.network });
     const settings = await readSettings();
     await using service = await started(runtime, settings, terminal.stopping);
     if (service === undefined) return 0;

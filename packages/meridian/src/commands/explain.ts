@@ -3,6 +3,7 @@ import { silentLogger, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { DnsClient } from "@meridian/dns";
 import type { Explanation } from "@meridian/gslb";
+import { canonicalName } from "@meridian/gslb/decide";
 import { lastText, type Command } from "../cli/command.ts";
 import { dataFolder, dataOption } from "../cli/data-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
@@ -52,7 +53,7 @@ export const explainCommand: Command = {
     const client = lastText(invocation, "client");
     if (client !== undefined && isIP(client) === 0)
       reader.problem(`--client ${client}: must be an address, for example 192.0.2.77`);
-    const host = (invocation.positionals[0] ?? "").replace(/\.$/, "").toLowerCase();
+    const host = canonicalName(invocation.positionals[0]?.trim() ?? "");
     if (/[/:@\s]/.test(host))
       reader.problem(`HOST ${host}: must be a name alone, for example app.cloud.example.com`);
     reader.finish();

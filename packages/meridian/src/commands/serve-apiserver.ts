@@ -9,12 +9,11 @@ import { whenAborted } from "../cli/when-aborted.ts";
 import type { ClosingStack } from "../cluster/closing-stack.ts";
 import { prepareAuthority, prepareClusterFolder } from "../fleet/cluster-folder.ts";
 import { FolderLock } from "../fleet/folder-lock.ts";
-import { readTextIfPresent } from "../fleet/private-file.ts";
-import { MeridianError } from "../meridian-error.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import type { ApiserverOptions } from "./apiserver-options.ts";
 import { choosePort, type ChosenPort } from "./choose-port.ts";
 import { openStorage } from "./open-storage.ts";
+import { administrator, mastersGroup, readTokenFile } from "./token-file.ts";
 
 /** Runs an API server until the terminal says stop; everything opened goes onto `closing`. @throws MeridianError */
 export async function serveApiserver(
@@ -26,7 +25,8 @@ export async function serveApiserver(
   closing.use(await FolderLock.acquire(folder, "meridian apiserver"));
   const log = pinoLogger({ format: terminal.interactive ? "pretty" : "json", level: "info" });
   const runtime = nodeRuntime({ dataFolder: folder, log });
-  const givenToken = options.tokenFile === undefined ? undefined : await readToken(options.tokenFile);
+  const given = options.tokenFile === undefined ? [] : await readTokenFile(options.tokenFile);
+  const givenToken = given.find(({ groups }) => groups?.includes(mastersGroup))?.token;
   const authority = await prepareAuthority(runtime, folder);
 
   const storage = closing.use(await openStorage(runtime, { kind: options.storage, folder }));
@@ -42,11 +42,12 @@ export async function serveApiserver(
     authority,
     ...(givenToken === undefined ? {} : { token: givenToken }),
   });
-  const identity = { token: prepared.token, username: "admin", groups: ["system:masters"] };
+  // The kubeconfig needs an administrator. If the token file has none, it gets a generated token.
+  const tokens = givenToken === undefined ? [...given, administrator(prepared.token)] : given;
   const apiServer = closing.use(
     createApiServer(runtime, {
       storage,
-      tokens: [identity],
+      tokens,
       disabledControllers: options.disabledControllers,
     }),
   );
@@ -71,15 +72,6 @@ async function temporaryFolder(closing: ClosingStack): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), "meridian-apiserver-"));
   closing.defer(() => rm(folder, { recursive: true, force: true }));
   return folder;
-}
-
-async function readToken(path: string): Promise<string> {
-  const token = (await readTextIfPresent(path))?.trim();
-  if (token !== undefined && /^[\x21-\x7e]+$/.test(token)) return token;
-  throw new MeridianError(
-    "BadFile",
-    `${path} holds no token: write one line of printable ASCII without spaces into it`,
-  );
 }
 
 function lastPortText({ port, outcome }: NonNullable<ChosenPort["last"]>): string {

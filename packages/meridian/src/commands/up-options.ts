@@ -58,5 +58,5 @@ function parseLab(invocation: Invocation, reader: OptionReader): LabListen {
   const off = invocation.switches.has("no-lab");
   if (off && text !== undefined) reader.problem("give either --lab ADDR:PORT or --no-lab");
   if (off) return "off";
-  return text === undefined ? "default" : (parseEndpoint(text, reader, "--lab") ?? "off");
+  return text === undefined ? "default" : (parseEndpoint(text, reader, { option: "--lab" }) ?? "off");
 }

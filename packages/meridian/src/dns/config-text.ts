@@ -1,8 +1,9 @@
-import { isIP } from "node:net";
 import { resolve } from "node:path";
 import { networkFromText } from "@meridian/dns";
-import type { Endpoint } from "@meridian/runtime";
-import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, type Document, type Node } from "yaml";
+import { canonicalName } from "@meridian/gslb/decide";
+import { parseBoolean, parseChoice, parseNumber, type Endpoint, type NumberRange } from "@meridian/runtime";
+import { isYamlNull, readYaml, YamlError, type YamlNode } from "@meridian/runtime/yaml";
+import { endpointFromText } from "../cluster/listen-endpoint.ts";
 import type { NamedFile } from "./dns-settings.ts";
 
 const problemsMax = 100;
@@ -17,63 +18,46 @@ export class ConfigText {
   /** What paths in the file are relative to. */
   readonly folder: string;
   readonly #file: string;
-  readonly #lines = new LineCounter();
-  readonly #document: Document;
 
   /** @param options.file how messages call the file */
-  constructor(text: string, options: { readonly file: string; readonly folder: string }) {
+  constructor(text: string | Uint8Array, options: { readonly file: string; readonly folder: string }) {
     this.#file = options.file;
     this.folder = options.folder;
-    const document = parseDocument(text, {
-      lineCounter: this.#lines,
-      prettyErrors: false,
-      uniqueKeys: false,
-    });
-    this.#document = document;
-    // What follows a colon may be a piece of the text.
-    for (const { message, pos } of document.errors)
-      this.report(this.place("", pos[0]), `this is not YAML: ${message.split(":")[0]}`);
-    this.root = new ConfigValue(this, { node: document.contents, path: "", offset: 0 });
+    let root: YamlNode = { kind: "map", line: 1, entries: [] };
+    try {
+      root = readYaml(text, { keepDuplicateKeys: true });
+    } catch (error) {
+      if (!(error instanceof YamlError)) throw error;
+      this.report(this.place("", error.line), error.reason);
+    }
+    this.root = new ConfigValue(this, root, "");
   }
 
   /** Where something is, as messages begin: `dns.yaml:12: zones[0].file`. */
-  place(path: string, offset: number): string {
-    const { line } = this.#lines.linePos(offset);
-    return `${this.#file}:${Math.max(1, line)}${path === "" ? "" : `: ${path}`}`;
+  place(path: string, line: number): string {
+    return `${this.#file}:${line}${path === "" ? "" : `: ${path}`}`;
   }
 
   report(place: string, message: string): void {
     if (this.problems.length < problemsMax) this.problems.push(`${place}: ${message}`);
   }
-
-  resolve(node: unknown): unknown {
-    return isAlias(node) ? node.resolve(this.#document) : node;
-  }
-}
-
-interface ConfigPlace {
-  readonly node: unknown;
-  readonly path: string;
-  readonly offset: number;
 }
 
 /** One value of the file. Each reader returns `undefined`, or nothing, where the value is not of its kind, and says so. */
 export class ConfigValue {
   readonly #source: ConfigText;
-  readonly #node: unknown;
+  readonly #node: YamlNode;
   readonly #path: string;
-  readonly #offset: number;
 
-  constructor(source: ConfigText, { node, path, offset }: ConfigPlace) {
+  constructor(source: ConfigText, node: YamlNode, path: string) {
     this.#source = source;
-    this.#node = source.resolve(node);
+    this.#node = node;
     this.#path = path;
-    this.#offset = (node as Node | null | undefined)?.range?.[0] ?? offset;
   }
 
   /** How messages about this value begin. */
   get at(): string {
-    return this.#source.place(this.#path, this.#offset);
+    return this.#source.place(this.#path, this.#node.line);
   }
 
   /** Says what is wrong with it and what to do. */
@@ -82,43 +66,42 @@ export class ConfigValue {
     return undefined;
   }
 
-  /** Whether it is just this word, or `false`. */
+  /** Whether it turns a feature off. */
   isOff(): boolean {
-    return isScalar(this.#node) && (this.#node.value === "off" || this.#node.value === false);
+    return parseChoice(this.#scalar(), ["off", "false", "no"]) !== undefined;
   }
 
   /** The values by key; keys that are not known are problems. */
   fields(known: readonly string[]): ReadonlyMap<string, ConfigValue> {
     const found = new Map<string, ConfigValue>();
-    if (!isMap(this.#node)) {
+    if (this.#node.kind !== "map") {
       this.problem(`must have keys and values; known are ${known.join(", ")}`);
       return found;
     }
-    for (const { key, value } of this.#node.items) {
-      const name = isScalar(key) ? String(key.value) : "";
-      const offset = (key as Node | null)?.range?.[0] ?? this.#offset;
-      const path = this.#path === "" ? name : `${this.#path}.${name}`;
-      const field = new ConfigValue(this.#source, { node: value, path, offset });
-      const place = this.#source.place(path, offset);
+    for (const { key: name, label, line, value } of this.#node.entries) {
+      const path = this.#path === "" ? label : `${this.#path}.${label}`;
+      const place = this.#source.place(path, line);
       if (!known.includes(name))
         this.#source.report(place, `there is no such key; known are ${known.join(", ")}`);
       else if (found.has(name)) this.#source.report(place, "is there twice; keep one");
       // An empty value is as if the key were not there, so that a line can be emptied.
-      else if (!field.#isEmpty()) found.set(name, field);
+      else if (!isYamlNull(value)) found.set(name, new ConfigValue(this.#source, value, path));
     }
     return found;
   }
 
-  /** The values of a list. */
+  /** The values of a list, without empty ones. */
   items(): readonly ConfigValue[] {
-    if (!isSeq(this.#node)) {
+    if (this.#node.kind !== "list") {
       this.problem("must be a list; begin each entry with - or write [ ] around them");
       return [];
     }
-    return this.#node.items.map(
-      (node, index) =>
-        new ConfigValue(this.#source, { node, path: `${this.#path}[${index}]`, offset: this.#offset }),
+    const items = this.#node.items.map(
+      (node, index) => new ConfigValue(this.#source, node, `${this.#path}[${index}]`),
     );
+    const filled = items.filter((item) => item.#node.kind !== "scalar" || item.#scalar() !== "");
+    // An empty list can mean "no restriction", so a list of nothing but empty values is left to be reported.
+    return filled.length > 0 ? filled : items;
   }
 
   /** The texts of a list. */
@@ -126,36 +109,32 @@ export class ConfigValue {
     return this.items().flatMap((item) => item.text() ?? []);
   }
 
-  /** A text that is not empty; a number counts as written. */
+  /** A non-empty string without surrounding whitespace. Numbers and booleans are taken as written. */
   text(): string | undefined {
-    const node = this.#node;
-    if (isScalar(node)) {
-      if (typeof node.value === "string" && node.value !== "") return node.value;
-      if (typeof node.value === "number") return node.source ?? String(node.value);
-    }
-    return this.problem("must be a text");
+    const text = this.#scalar();
+    return text.trim() || text || this.problem("must be a text");
   }
 
-  number(bounds: {
-    readonly min: number;
-    readonly max: number;
-    readonly whole?: boolean;
-  }): number | undefined {
-    const { min, max, whole = true } = bounds;
-    const value = isScalar(this.#node) ? this.#node.value : undefined;
-    if (typeof value === "number" && value >= min && value <= max && (!whole || Number.isInteger(value)))
-      return value;
-    return this.problem(`must be a ${whole ? "whole " : ""}number from ${min} to ${max}`);
+  /** A host name in lower case, without the trailing dot. */
+  hostName(): string | undefined {
+    const text = this.text();
+    return text && canonicalName(text);
+  }
+
+  number(range: NumberRange): number | undefined {
+    const { min, max, whole = true } = range;
+    return (
+      parseNumber(this.#scalar(), range) ??
+      this.problem(`must be a ${whole ? "whole " : ""}number from ${min} to ${max}`)
+    );
   }
 
   boolean(): boolean | undefined {
-    const value = isScalar(this.#node) ? this.#node.value : undefined;
-    return typeof value === "boolean" ? value : this.problem("must be true or false");
+    return parseBoolean(this.#scalar()) ?? this.problem("must be true or false");
   }
 
   oneOf<T extends string>(values: readonly T[]): T | undefined {
-    const value = isScalar(this.#node) ? this.#node.value : undefined;
-    return values.find((one) => one === value) ?? this.problem(`must be one of ${values.join(", ")}`);
+    return parseChoice(this.#scalar(), values) ?? this.problem(`must be one of ${values.join(", ")}`);
   }
 
   /** The path of a file or folder, made absolute. */
@@ -164,13 +143,12 @@ export class ConfigValue {
     return path === undefined ? undefined : { path: resolve(this.#source.folder, path), at: this.at };
   }
 
-  /** `192.0.2.1:53` or `[2001:db8::1]:53`. */
-  endpoint(): Endpoint | undefined {
-    const value = isScalar(this.#node) ? String(this.#node.value) : "";
-    const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:]+)):(\d+)$/.exec(value) ?? [];
-    const address = bracketed ?? plain ?? "";
-    if (isIP(address) !== 0 && Number(port) <= 65_535) return { address, port: Number(port) };
-    return this.problem("must be an address and a port, for example 192.0.2.1:53 or [2001:db8::1]:53");
+  /** `192.0.2.1:53`, `[2001:db8::1]:53` or, for a listener with `wildcard`, `:53`. */
+  endpoint(options?: { readonly wildcard: boolean }): Endpoint | undefined {
+    return (
+      endpointFromText(this.#scalar(), options) ??
+      this.problem("must be an address and a port, for example 192.0.2.1:53 or [2001:db8::1]:53")
+    );
   }
 
   /** A network or one address, as text. */
@@ -181,7 +159,8 @@ export class ConfigValue {
     return typeof network === "string" ? this.problem(network) : text;
   }
 
-  #isEmpty(): boolean {
-    return this.#node === null || (isScalar(this.#node) && this.#node.value === null);
+  /** The value as written; empty for a list or mapping. */
+  #scalar(): string {
+    return this.#node.kind === "scalar" ? this.#node.text : "";
   }
 }

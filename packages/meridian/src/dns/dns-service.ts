@@ -24,6 +24,7 @@ import type { UdpWorkers } from "@meridian/dns/workers";
 import { formatEndpoint, serveMetrics, type Runtime } from "@meridian/runtime";
 import { collectDefaultMetrics, Registry } from "prom-client";
 import { ClosingStack } from "../cluster/closing-stack.ts";
+import { expandWildcards } from "../cluster/listen-endpoint.ts";
 import { watchedFile } from "../cluster/watched-file.ts";
 import { MeridianError } from "../meridian-error.ts";
 import type { DnsSettings } from "./dns-settings.ts";
@@ -107,7 +108,7 @@ export class DnsService implements AsyncDisposable {
       const problems: string[] = [];
       const torn = await service.#zones.checkJournals(zones, problems);
       if (problems.length > 0) throw new MeridianError("BadFile", problems.join("\n"));
-      const geoProblems = await service.#geo.check(settings.geo);
+      const geoProblems = await service.#geo.check(settings);
       const damaged = geoProblems.filter(({ reason }) => reason.endsWith("Unusable"));
       if (damaged.length > 0) throw new MeridianError("BadFile", damaged.map(geoLine).join("\n"));
       return [
@@ -178,14 +179,19 @@ export class DnsService implements AsyncDisposable {
     await this.#apply(prepared, stopping);
     this.#closing.defer(async () => this.#identityFiles?.[Symbol.asyncDispose]());
     const { identity } = prepared.materials;
+    const { network } = this.#runtime;
+    const tlsListen = await expandWildcards(network, tls?.listen ?? []);
+    const httpsListen = await expandWildcards(network, https?.listen ?? []);
     // Threads start on another core meanwhile.
     const takesUpdates = settings.zones.some((zone) => zone.kind === "file" && zone.updates !== undefined);
     const [server] = await Promise.all([
       serveDns(this.#runtime, {
         authority: this.#authority,
         ...{ listen: settings.listen, tcp: settings.tcp, proxies },
-        ...(identity === undefined || tls === undefined ? {} : { tls: { listen: tls.listen, identity } }),
-        ...(identity === undefined || https === undefined ? {} : { https: { ...https, identity } }),
+        ...(identity === undefined || tls === undefined ? {} : { tls: { listen: tlsListen, identity } }),
+        ...(identity === undefined || https === undefined
+          ? {}
+          : { https: { ...https, listen: httpsListen, identity } }),
         ...(log === undefined ? {} : { answer: log.noting(this.#authority.answer) }),
         ...(workers === undefined ? {} : { serveUdp: workers.serveUdp }),
       }),
@@ -233,7 +239,7 @@ export class DnsService implements AsyncDisposable {
 
   async #prepare(settings: DnsSettings): Promise<Prepared> {
     const problems: string[] = [];
-    const materials = await readMaterials(settings, problems);
+    const materials = await readMaterials(settings, problems, this.#runtime.log);
     const zones = await this.#zones.prepare(settings, materials, problems);
     if (problems.length > 0) throw new MeridianError("BadFile", problems.join("\n"));
     return { settings, materials, zones };
@@ -245,7 +251,7 @@ export class DnsService implements AsyncDisposable {
     if (problems.length > 0) throw new MeridianError("BadFile", problems.join("\n"));
     this.#keyring.replace(materials.keys.values());
     if (materials.cookies !== undefined) this.#authority.cookieSecrets.set(materials.cookies);
-    await this.#geo.follow(settings.geo);
+    await this.#geo.follow(settings);
     await this.#zones.apply(zones);
     if (this.#server !== undefined) this.#followIdentity(settings, materials);
   }
@@ -293,8 +299,12 @@ export class DnsService implements AsyncDisposable {
       if (waiting.length === 0) return true;
       return `no content yet, or expired, of ${shortList(waiting)}; the log says why`;
     };
-    const served = this.#closing.use(await serveMetrics(this.#runtime, { listen: listen!, registry, ready }));
-    this.#metricsAt = `http://${formatEndpoint(served.local)}/metrics`;
+    for (const endpoint of await expandWildcards(this.#runtime.network, [listen!])) {
+      const served = this.#closing.use(
+        await serveMetrics(this.#runtime, { listen: endpoint, registry, ready }),
+      );
+      this.#metricsAt ??= `http://${formatEndpoint(served.local)}/metrics`;
+    }
   }
 }
 

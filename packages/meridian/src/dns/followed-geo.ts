@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import {
+  geoMapTags,
   GeoSource,
   readGeoSettings,
   type Authority,
@@ -8,9 +9,10 @@ import {
   type GeoSourceOptions,
   type GeoStatus,
 } from "@meridian/dns";
-import type { Runtime } from "@meridian/runtime";
+import { parseChoice, type Runtime } from "@meridian/runtime";
 import { watchedFile } from "../cluster/watched-file.ts";
 import { MeridianError } from "../meridian-error.ts";
+import type { DnsSettings } from "./dns-settings.ts";
 
 const nothingKnown: GeoStatus = {
   problems: [],
@@ -24,6 +26,7 @@ export class FollowedGeo implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #authority: Pick<Authority, "setGeo">;
   #settings: GeoSettings | undefined;
+  #zones: DnsSettings["zones"] = [];
   #source: GeoSource | undefined;
   #stop = new AbortController();
   #running: Promise<void> = Promise.resolve();
@@ -41,16 +44,23 @@ export class FollowedGeo implements AsyncDisposable {
    * Goes by these settings from now on; resolves when their files were looked at. Files that are missing or broken are
    * logged, and cost only what they would have told.
    */
-  async follow(settings: GeoSettings | undefined): Promise<void> {
-    if (this.#source !== undefined && isDeepStrictEqual(settings, this.#settings)) return this.#source.wake();
+  async follow({ geo: settings, zones }: Pick<DnsSettings, "geo" | "zones">): Promise<void> {
+    this.#zones = zones;
+    if (this.#source !== undefined && isDeepStrictEqual(settings, this.#settings)) {
+      this.#warnOfUnmatchedTags(this.#source, zones);
+      return this.#source.wake();
+    }
     await this[Symbol.asyncDispose]();
     this.#settings = settings;
     if (settings === undefined) return;
     const options = optionsOf(settings);
     const { log } = this.#runtime;
-    const source = new GeoSource(this.#runtime, {
+    const source: GeoSource = new GeoSource(this.#runtime, {
       ...options,
-      onState: (state) => this.#authority.setGeo(state),
+      onState: (state) => {
+        this.#authority.setGeo(state);
+        this.#warnOfUnmatchedTags(source, this.#zones);
+      },
       onProblems: (found) => {
         for (const { reason, message } of found)
           log.error("a geo source is not as it should be", { reason, problem: message });
@@ -64,7 +74,7 @@ export class FollowedGeo implements AsyncDisposable {
   }
 
   /** What is wrong with the files that the settings name; nothing goes by them. */
-  async check(settings: GeoSettings | undefined): Promise<readonly GeoProblem[]> {
+  async check({ geo: settings, zones }: Pick<DnsSettings, "geo" | "zones">): Promise<readonly GeoProblem[]> {
     if (settings === undefined) return [];
     const source = new GeoSource(this.#runtime, {
       ...optionsOf(settings),
@@ -72,6 +82,7 @@ export class FollowedGeo implements AsyncDisposable {
       onProblems: () => {},
     });
     await source.refresh();
+    this.#warnOfUnmatchedTags(source, zones);
     return source.status.problems;
   }
 
@@ -79,6 +90,19 @@ export class FollowedGeo implements AsyncDisposable {
     this.#stop.abort();
     await this.#running;
     this.#source = undefined;
+  }
+
+  /** A tag that no group has is probably misspelled, and its clients get the addresses of every group. */
+  #warnOfUnmatchedTags({ lastGood: { map } }: GeoSource, zones: DnsSettings["zones"]): void {
+    const policies = zones
+      .flatMap((zone) => (zone.kind === "file" ? zone.choices : []))
+      .flatMap(({ set: { policy } }) => (policy?.kind === "geo" ? policy : []));
+    // Without groups, tags are compared with those of the records' own addresses.
+    if (map === undefined || policies.length === 0 || policies.some(({ groups }) => groups === undefined))
+      return;
+    const known = [...new Set(policies.flatMap(({ groups = [] }) => groups.map(({ tag }) => tag)))];
+    const tags = geoMapTags(map).filter((tag) => parseChoice(tag, known) === undefined);
+    if (tags.length > 0) this.#runtime.log.warn("the geo map has tags that match no group", { tags, known });
   }
 }
 

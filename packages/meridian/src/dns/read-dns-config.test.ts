@@ -97,6 +97,17 @@ const mistakes: readonly (readonly [name: string, text: string, ...lines: RegExp
     /^dns\.yaml:7: zones\[0\]\.choices\[3\]\.groups\[0\]: needs tag/,
   ],
   [
+    "a secret without a space after the colon",
+    `${zones}keys: [{ file: f, secret:${secret} }]\n`,
+    /^dns\.yaml:2: keys\[0\]\.secret:\[hidden\]: there is no such key/,
+  ],
+  [
+    "a restriction with nothing but an empty item, and a server without an address",
+    'zones: [{ file: f, journal: j, updates: [{ key: k, types: [""] }], notify: [{ server: ":53" }] }]\n',
+    /^dns\.yaml:1: zones\[0\]\.notify\[0\]\.server: must be an address and a port/,
+    /^dns\.yaml:1: zones\[0\]\.updates\[0\]\.types\[0\]: must be a text/,
+  ],
+  [
     "grants and servers",
     "zones:\n  - file: f\n    transfers: [{}, { clients: everybody }]\n    notify: [{ key: k }]\n",
     /^dns\.yaml:3: zones\[0\]\.transfers\[0\]: names nobody/,
@@ -125,5 +136,22 @@ test("paths are relative to the file, an empty value is none, and off is off", (
   assert.deepEqual(
     config.zones.map((zone) => zone.kind === "file" && zone.file),
     [{ path: "/etc/dns/a.zone", at: "dns.yaml:1: zones[0].file" }],
+  );
+});
+
+test("quotes, capitals, padding, merge keys and empty items do not change the configuration", () => {
+  const read = (text: string): unknown => {
+    const { config, problems } = readDnsConfig(text, { file: "dns.yaml", folder: "/etc/dns" });
+    assert.equal(problems, undefined);
+    return config;
+  };
+  assert.deepEqual(
+    read(
+      `${zones}listen: [" 127.0.0.1:53", ""]\ndatapath: DGRAM\nednsSubnet: yes\n` +
+        `rateLimit: { <<: { perSecond: "1000", slip: 1 }, slip: 2 }\n---\n`,
+    ),
+    read(
+      `${zones}listen: ["127.0.0.1:53"]\ndatapath: dgram\nednsSubnet: true\nrateLimit: { perSecond: 1000, slip: 2 }\n`,
+    ),
   );
 });

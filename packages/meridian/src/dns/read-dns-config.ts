@@ -38,7 +38,7 @@ const threadsMax = 64;
 
 /** Understands a configuration file. Paths in it are relative to `folder`, the file's own. */
 export function readDnsConfig(
-  text: string,
+  text: string | Uint8Array,
   { file, folder }: { readonly file: string; readonly folder: string },
 ): DnsConfigResult {
   const source = new ConfigText(text, { file, folder });
@@ -79,7 +79,9 @@ function readRoot(root: ConfigValue): DnsConfig {
     https,
     metrics: read("metrics", (value) => {
       const listen = value.fields(["listen"]).get("listen");
-      return listen === undefined ? value.problem("needs listen, such as 127.0.0.1:9153") : listen.endpoint();
+      return listen === undefined
+        ? value.problem("needs listen, such as 127.0.0.1:9153")
+        : listen.endpoint({ wildcard: true });
     }),
     queryLog: read("queryLog", readQueryLog),
     geo: read("geo", readGeo),
@@ -98,7 +100,7 @@ function defined<T extends object>(fields: T): { [Key in keyof T]?: Exclude<T[Ke
 }
 
 function readEndpoints(value: ConfigValue): readonly Endpoint[] {
-  return value.items().flatMap((item) => item.endpoint() ?? []);
+  return value.items().flatMap((item) => item.endpoint({ wildcard: true }) ?? []);
 }
 
 function readTcp(value: ConfigValue): TcpLimits {

@@ -12,7 +12,8 @@ import {
   type SigningKeys,
   type TsigKey,
 } from "@meridian/dns";
-import type { TlsServerIdentity } from "@meridian/runtime";
+import { canonicalName } from "@meridian/gslb/decide";
+import { decodeText, type Logger, type TlsServerIdentity } from "@meridian/runtime";
 import { systemCodeOf } from "../fleet/private-file.ts";
 import { messageOf } from "../meridian-error.ts";
 import type { DnsSettings, KeyReference, KeySettings, NamedFile, SigningSettings } from "./dns-settings.ts";
@@ -33,14 +34,18 @@ const cookieSecretsMax = 3;
  * Reads keys, certificates and cookie secrets, and checks that every key that is named is there. What is wrong is added to
  * `problems`, without a word of a secret.
  */
-export async function readMaterials(settings: DnsSettings, problems: string[]): Promise<DnsMaterials> {
+export async function readMaterials(
+  settings: DnsSettings,
+  problems: string[],
+  log: Logger,
+): Promise<DnsMaterials> {
   const keys = new Map<string, TsigKey>();
   const unread: KeySettings[] = [];
   // A key that is listed but could not be read is one problem, not one more for each place that names it.
   const mayBeUnread = (name: string): boolean =>
-    unread.some((each) => each.kind === "named" && foldNameText(each.name) === foldNameText(name));
+    unread.some((each) => each.kind === "named" && canonicalName(each.name) === canonicalName(name));
   for (const each of settings.keys) {
-    const read = await readKeys(each, problems);
+    const read = await readKeys(each, problems, log);
     if (read.length === 0) unread.push(each);
     for (const key of read) {
       const at = each.kind === "named" ? each.at : each.file.at;
@@ -70,7 +75,7 @@ export async function readMaterials(settings: DnsSettings, problems: string[]): 
 /** The text of a file; where it cannot be read that is a problem. */
 async function readNamed(file: NamedFile, problems: string[]): Promise<string | undefined> {
   try {
-    return await readFile(file.path, "utf8");
+    return decodeText(await readFile(file.path), { lossy: true });
   } catch (error) {
     problems.push(unreadable(file, error));
     return undefined;
@@ -91,18 +96,19 @@ function* keyReferences({ zones }: DnsSettings): Generator<KeyReference> {
   }
 }
 
-async function readKeys(settings: KeySettings, problems: string[]): Promise<readonly TsigKey[]> {
+async function readKeys(settings: KeySettings, problems: string[], log: Logger): Promise<readonly TsigKey[]> {
   if (settings.kind === "file") {
     const text = await readNamed(settings.file, problems);
     if (text === undefined) return [];
     try {
-      const keys = parseTsigKeyFile(text);
+      const keys = parseTsigKeyFile(text, (problem) =>
+        log.warn("ambiguous TSIG key file", { file: settings.file.path, problem }),
+      );
       if (keys.length === 0) problems.push(`${settings.file.at}: ${settings.file.path} holds no key`);
       return keys;
-    } catch {
-      // The cause may quote a piece of the text.
+    } catch (error) {
       problems.push(
-        `${settings.file.at}: ${settings.file.path} holds no keys of HMAC-SHA-2 as tsig-keygen writes them`,
+        `${settings.file.at}: ${settings.file.path} holds no keys of HMAC-SHA-2 as tsig-keygen writes them: ${messageOf(error)}`,
       );
       return [];
     }

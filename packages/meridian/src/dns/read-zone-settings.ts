@@ -144,7 +144,7 @@ function readPrimary(value: ConfigValue): SecondaryZoneSettings["primaries"][num
   const tls = fields.get("tls");
   if (server === undefined || tls === undefined) return server;
   const tlsFields = tls.fields(["serverName", "ca"]);
-  const serverName = tlsFields.get("serverName")?.text();
+  const serverName = tlsFields.get("serverName")?.hostName();
   const caName = tlsFields.get("ca");
   const ca = caName?.file();
   return {

@@ -65,7 +65,7 @@ async function manifestFiles(folder: string, part: string): Promise<readonly Man
   return Promise.all(
     names.map(async (name) => ({
       path: `${part}/${name}`,
-      text: await readFile(join(folder, part, name), "utf8"),
+      text: await readFile(join(folder, part, name)),
     })),
   );
 }

@@ -1,12 +1,12 @@
 import { objectKey, type KubeObject } from "@meridian/kube";
-import { parseAllDocuments } from "yaml";
+import { readYamlDocuments, YamlError, yamlToJson } from "@meridian/runtime/yaml";
 import { MeridianError } from "../meridian-error.ts";
 
 /** A file with manifests, as it stands in the examples' folder. */
 export interface ManifestFile {
   /** Path within the folder, for messages. */
   readonly path: string;
-  readonly text: string;
+  readonly text: string | Uint8Array;
 }
 
 /** An object of a manifest, with the status that only the playground sets. */
@@ -17,20 +17,18 @@ export interface Manifest extends KubeObject {
 
 /** Reads the objects of a file, in their order. @throws MeridianError `BadFile` with file and line */
 export function parseManifests(file: ManifestFile): readonly Manifest[] {
-  const manifests: Manifest[] = [];
-  for (const document of parseAllDocuments(file.text)) {
-    if ("errors" in document && document.errors.length > 0) {
-      const at = document.errors[0];
-      throw new MeridianError("BadFile", `${file.path}: ${at?.message.replaceAll("\n", " ") ?? "not YAML"}`);
-    }
-    const value: unknown = document.toJS();
-    if (value === null) continue;
-    if (!isManifest(value)) {
-      throw new MeridianError("BadFile", `${file.path}: a document lacks apiVersion, kind or metadata.name`);
-    }
-    manifests.push(value);
+  try {
+    return readYamlDocuments(file.text).map((document) => {
+      const value = yamlToJson(document);
+      if (isManifest(value)) return value;
+      throw new MeridianError(
+        "BadFile",
+        `${file.path}: a document lacks apiVersion, kind or metadata.name (line ${document.line})`,
+      );
+    });
+  } catch (error) {
+    throw error instanceof YamlError ? new MeridianError("BadFile", `${file.path}: ${error.message}`) : error;
   }
-  return manifests;
 }
 
 /** Names an object as kubectl's users do: `Gslb demo/failover`. */

@@ -1,4 +1,4 @@
-import type { Endpoint } from "@meridian/runtime";
+import { decodeText, type Endpoint } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 import type { Addressing } from "./fleet-layout.ts";
 
@@ -39,7 +39,7 @@ export function encodeFleetFile(fleet: FleetFile): Uint8Array {
 /** @throws MeridianError `BadFile` */
 export function decodeFleetFile(content: Uint8Array, path: string): FleetFile {
   try {
-    const value: unknown = JSON.parse(new TextDecoder().decode(content));
+    const value: unknown = JSON.parse(decodeText(content));
     if (typeof value === "object" && value !== null && "clusters" in value && "parent" in value) {
       return value as FleetFile; // written by ourselves, whole or not at all
     }

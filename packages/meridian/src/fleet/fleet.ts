@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { formatEndpoint, type Runtime } from "@meridian/runtime";
+import { formatEndpoint, parseChoice, type Runtime } from "@meridian/runtime";
 import { operatorSettings } from "../cluster/operator-environment.ts";
 import { messageOf } from "../meridian-error.ts";
 import { makePrivateFolder } from "./make-folder.ts";
@@ -125,7 +125,7 @@ export class Fleet {
 
   #roles(): (readonly [string, ChildRole])[] {
     const { layout, folder, storage, datapaths, environment } = this.#options;
-    const logLevel = environment["LOG_LEVEL"] === "debug" ? "debug" : "info";
+    const logLevel = parseChoice(environment["LOG_LEVEL"] ?? "", ["debug"]) ?? "info";
     const parent: ChildRole = {
       kind: "parent",
       zoneText: parentZoneText(layout),

@@ -1,4 +1,5 @@
-import { parse, stringify } from "yaml";
+import { readYaml, yamlToJson } from "@meridian/runtime/yaml";
+import { stringify } from "yaml";
 
 /** What a kubeconfig says of one cluster. */
 export interface KubeconfigContent {
@@ -33,7 +34,7 @@ export function kubeconfigText(content: KubeconfigContent): string {
 /** The port that a kubeconfig of ours names; `undefined` where somebody made something else of it. */
 export function portOfKubeconfig(text: string): number | undefined {
   try {
-    const { clusters } = parse(text) as {
+    const { clusters } = yamlToJson(readYaml(text)) as {
       readonly clusters: readonly { readonly cluster: { server: string } }[];
     };
     const port = Number(new URL(clusters[0]!.cluster.server).port);

@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { KubeClient, clientFromKubeconfig, connectionFromKubeconfig } from "@meridian/controller";
-import type { HttpClient, Runtime } from "@meridian/runtime";
+import { decodeText, type HttpClient, type Runtime } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 import { decodeFleetFile, fleetFileName, type FleetFile, type FleetFileCluster } from "./fleet-file.ts";
 import { lockHolder } from "./folder-lock.ts";
@@ -23,7 +23,7 @@ export async function openFleet(folder: string): Promise<FleetFile> {
 
 /** A client of a cluster's API server. */
 export async function clusterClient(runtime: Runtime, cluster: FleetFileCluster): Promise<KubeClient> {
-  return clientFromKubeconfig(runtime, await readFile(cluster.kubeconfig, "utf8"));
+  return clientFromKubeconfig(runtime, decodeText(await readFile(cluster.kubeconfig)));
 }
 
 /** A client of the operator's own endpoint, and the token that it asks for. */
@@ -31,7 +31,10 @@ export async function operatorClient(
   runtime: Runtime,
   cluster: FleetFileCluster,
 ): Promise<{ readonly http: HttpClient; readonly token: string }> {
-  const { tls, token = "" } = connectionFromKubeconfig(runtime, await readFile(cluster.kubeconfig, "utf8"));
+  const { tls, token = "" } = connectionFromKubeconfig(
+    runtime,
+    decodeText(await readFile(cluster.kubeconfig)),
+  );
   const settings = tls !== undefined && "current" in tls ? await tls.current() : tls;
   const http = runtime.network.httpClient({
     origin: cluster.operator,

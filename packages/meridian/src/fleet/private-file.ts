@@ -1,5 +1,6 @@
 import { open, readFile, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
+import { decodeText } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 
 /** How systems say that there is no such file; ESRCH: no such process, for files of `/proc`. */
@@ -8,7 +9,7 @@ const absent: readonly string[] = ["ENOENT", "ENOTDIR", "ESRCH"];
 /** The text of a file, or `undefined` where there is none. @throws MeridianError `BadFile` */
 export async function readTextIfPresent(path: string): Promise<string | undefined> {
   try {
-    return await readFile(path, "utf8");
+    return decodeText(await readFile(path), { lossy: true });
   } catch (error) {
     const code = systemCodeOf(error);
     if (absent.includes(code)) return undefined;

@@ -54,7 +54,7 @@ export function parseOperatorOptions(invocation: Invocation): OperatorOptions {
     configPath: lastText(invocation, "config"),
     kubeconfig: lastText(invocation, "kubeconfig"),
     context: lastText(invocation, "context"),
-    dns: listen.flatMap((text) => parseEndpoint(text, reader) ?? []),
+    dns: listen.flatMap((text) => parseEndpoint(text, reader, { wildcard: true }) ?? []),
     datapath: reader.oneOf<Datapath>(lastText(invocation, "datapath"), {
       option: "--datapath",
       values: ["auto", "mmsg", "dgram"],

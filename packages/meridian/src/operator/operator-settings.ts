@@ -1,4 +1,5 @@
 import { parseOperatorConfig, settingDefinitions, settingKey, type OperatorConfig } from "@meridian/gslb";
+import { hideUserInfo } from "@meridian/runtime";
 import { readSettings, type GivenSettings } from "./read-settings.ts";
 
 /** The operator's settings of all sources, or everything that is wrong with them. */
@@ -7,13 +8,14 @@ export type OperatorSettings =
       readonly config: OperatorConfig;
       /** What was given, for a log: by key, with secrets hidden. */
       readonly shown: Readonly<Record<string, string>>;
+      readonly warnings: readonly string[];
       readonly problems?: undefined;
     }
   | { readonly config?: undefined; readonly problems: readonly string[] };
 
 /** Reads settings from flags, the environment and a file, and checks them as a whole. */
 export function operatorSettings(given: GivenSettings): OperatorSettings {
-  const { values, origins, problems, isUnreadable } = readSettings(given);
+  const { values, origins, problems, warnings, isUnreadable } = readSettings(given);
   // What it does not say would be told as missing.
   if (isUnreadable) return { problems };
   const parsed = parseOperatorConfig(values, origins);
@@ -23,9 +25,9 @@ export function operatorSettings(given: GivenSettings): OperatorSettings {
     const value = values[definition.variable];
     return value === undefined
       ? []
-      : [[settingKey(definition), definition.isSecret ? "[hidden]" : value] as const];
+      : [[settingKey(definition), definition.isSecret ? "[hidden]" : hideUserInfo(value)] as const];
   });
-  return { config: parsed.config, shown: Object.fromEntries(shown) };
+  return { config: parsed.config, shown: Object.fromEntries(shown), warnings };
 }
 
 /** The settings, by key, that are read once at the start: where they differ, a restart is needed. */

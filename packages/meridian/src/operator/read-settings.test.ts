@@ -62,6 +62,33 @@ test("a file gives the DNS server's limits as `meridian dns` takes them", () => 
   });
 });
 
+test("values are read as written, also through aliases", () => {
+  const { values, problems } = read({
+    file: "infobloxWapiPassword: 007123\ninfobloxWapiVersion: 2.10\ndnsAddresses: &own [192.0.2.1]\nclusterExposedIps: *own\n---\n",
+  });
+  assert.deepEqual(problems, []);
+  assert.deepEqual(values, {
+    INFOBLOX_WAPI_PASSWORD: "007123",
+    INFOBLOX_WAPI_VERSION: "2.10",
+    MERIDIAN_DNS_ADDRESSES: "192.0.2.1",
+    CLUSTER_EXPOSED_IPS: "192.0.2.1",
+  });
+});
+
+test("a blank variable does not override the file", () => {
+  assert.deepEqual(read({ environment: { LOG_LEVEL: "\n" }, file: "logLevel: warn" }).values, {
+    LOG_LEVEL: "warn",
+  });
+});
+
+test("a setting under two spellings is a warning", () => {
+  const { values, warnings } = read({ file: "edgeDnsServers: a.test\nedgeDNSServers: b.test\n" });
+  assert.deepEqual(values, { EDGE_DNS_SERVERS: "b.test" });
+  assert.deepEqual(warnings, [
+    "settings.yaml:2 edgeDNSServers overrides settings.yaml:1 edgeDnsServers; keep one",
+  ]);
+});
+
 const broken: readonly (readonly [string, string, RegExp])[] = [
   [
     "an unknown key",
@@ -74,6 +101,11 @@ const broken: readonly (readonly [string, string, RegExp])[] = [
     "a map where a value is meant",
     "clusterGeoTag: { a: b }\n",
     /^settings\.yaml:1 clusterGeoTag: must be one value/,
+  ],
+  [
+    "a password in brackets",
+    "infobloxWapiPassword: [abc]\n",
+    /^settings\.yaml:1 \w+: must be a string; put it in quotes$/,
   ],
   ["a key twice", "logLevel: info\nlogLevel: warn\n", /^settings\.yaml:2: /],
 ];
@@ -94,7 +126,13 @@ test("of a file that is no YAML nothing else is told: what it would have set is 
 
 test("an empty file gives nothing", () => {
   for (const file of ["", "# nothing yet\n", "---\n"])
-    assert.deepEqual(read({ file }), { values: {}, origins: new Map(), problems: [], isUnreadable: false });
+    assert.deepEqual(read({ file }), {
+      values: {},
+      origins: new Map(),
+      problems: [],
+      warnings: [],
+      isUnreadable: false,
+    });
 });
 
 test("Configuration: every problem is told at once, each by the flag, the variable or the place in the file", () => {

@@ -1,12 +1,18 @@
 import { settingDefinitions, settingKey, type SettingDefinition } from "@meridian/gslb";
-import { isMap, isScalar, isSeq, LineCounter, parseDocument, type Document, type Pair } from "yaml";
+import { parseChoice } from "@meridian/runtime";
+import { isYamlNull, readYaml, YamlError, type YamlNode } from "@meridian/runtime/yaml";
 
 /** Where settings may be given, the first before the others. */
 export interface GivenSettings {
   /** By flag, without `--`. */
   readonly flags: ReadonlyMap<string, string>;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  readonly file?: { readonly path: string; readonly text: string };
+  readonly file?: SettingsFile;
+}
+
+interface SettingsFile {
+  readonly path: string;
+  readonly text: string | Uint8Array;
 }
 
 /** Settings of all sources under the names of environment variables. */
@@ -16,7 +22,9 @@ export interface ReadSettings {
   readonly origins: ReadonlyMap<string, string>;
   /** What is wrong with the file. */
   readonly problems: readonly string[];
-  /** The file is no YAML, so nobody knows what it was meant to set. */
+  /** Ambiguities in the file that do not prevent a start. */
+  readonly warnings: readonly string[];
+  /** The file is not valid YAML, so its settings are unknown. */
   readonly isUnreadable: boolean;
 }
 
@@ -25,15 +33,18 @@ export function readSettings({ flags, environment, file }: GivenSettings): ReadS
   const values: Record<string, string> = {};
   const origins = new Map<string, string>();
   const problems: string[] = [];
+  const warnings: string[] = [];
   const inFile = file === undefined ? [] : fileSettings(file, problems);
   for (const { definition, value, origin } of inFile ?? []) {
+    const earlier = origins.get(definition.variable);
+    if (earlier !== undefined) warnings.push(`${origin} overrides ${earlier}; keep one`);
     values[definition.variable] = value;
     origins.set(definition.variable, origin);
   }
   for (const definition of settingDefinitions) {
     const { variable, flag } = definition;
     const fromEnvironment = environment[variable];
-    if (fromEnvironment !== undefined && (fromEnvironment !== "" || variable === "GLUEA_PREFIX")) {
+    if (fromEnvironment !== undefined && (fromEnvironment.trim() !== "" || variable === "GLUEA_PREFIX")) {
       values[variable] = fromEnvironment;
       origins.delete(variable);
     }
@@ -42,7 +53,7 @@ export function readSettings({ flags, environment, file }: GivenSettings): ReadS
     values[variable] = fromFlag;
     origins.set(variable, `--${flag}`);
   }
-  return { values, origins, problems, isUnreadable: inFile === undefined };
+  return { values, origins, problems, warnings, isUnreadable: inFile === undefined };
 }
 
 interface FileSetting {
@@ -56,52 +67,53 @@ const byKey: ReadonlyMap<string, SettingDefinition> = new Map(
   settingDefinitions.map((definition) => [settingKey(definition).toLowerCase(), definition]),
 );
 
-/** `undefined` where the file is no YAML. */
-function fileSettings(
-  { path, text }: { readonly path: string; readonly text: string },
-  problems: string[],
-): readonly FileSetting[] | undefined {
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false });
-  const at = (offset: number | undefined): string => `${path}:${lines.linePos(offset ?? 0).line}`;
-  for (const { message, pos } of document.errors) problems.push(`${at(pos[0])}: ${message}`);
-  if (document.errors.length > 0) return undefined;
-  if (isEmpty(document)) return [];
-  if (!isMap(document.contents)) {
-    problems.push(`${at(0)}: must hold settings as "key: value", for example clusterGeoTag: eu`);
+/** `undefined` if the file is not valid YAML. */
+function fileSettings({ path, text }: SettingsFile, problems: string[]): readonly FileSetting[] | undefined {
+  let root: YamlNode;
+  try {
+    root = readYaml(text);
+  } catch (error) {
+    if (!(error instanceof YamlError)) throw error;
+    problems.push(`${path}:${error.line}: ${error.reason}`);
+    return undefined;
+  }
+  if (root.kind !== "map") {
+    if (!isYamlNull(root))
+      problems.push(
+        `${path}:${root.line}: must hold settings as "key: value", for example clusterGeoTag: eu`,
+      );
     return [];
   }
-  return document.contents.items.flatMap((pair) => {
-    const key = String(isScalar(pair.key) ? pair.key.value : pair.key);
-    const origin = `${at(isScalar(pair.key) ? pair.key.range?.[0] : undefined)} ${key}`;
+  return root.entries.flatMap(({ key, label, line, value: node }) => {
+    const origin = `${path}:${line} ${label}`;
     const definition = byKey.get(key.toLowerCase());
     if (definition === undefined) {
       problems.push(`${origin}: there is no such setting; see meridian operator --help`);
       return [];
     }
-    const value = valueText(definition, pair);
+    const value = valueText(definition, node);
     if (typeof value === "string") return [{ definition, value, origin }];
     problems.push(`${origin}: must be ${value.must}`);
     return [];
   });
 }
 
-function isEmpty({ contents }: Document): boolean {
-  return contents === null || (isScalar(contents) && contents.value === null);
-}
+const zoneFields = ["parentZone", "loadBalancedZone", "dnsZoneNegTTL"];
 
-/** Lists and maps of options are joined as the variable has them. */
-function valueText(definition: SettingDefinition, { value }: Pair): string | { readonly must: string } {
-  if (isScalar(value)) return scalarText(value.value);
-  if (isMap(value) && definition.value === "OPTIONS")
-    return value.items.map(({ key }) => `${String(key)}=${scalarText(value.get(key))}`).join(",");
+/** The value as the environment variable would have it: scalars as written, lists and option maps joined. */
+function valueText(definition: SettingDefinition, node: YamlNode): string | { readonly must: string } {
+  if (node.kind === "scalar") return node.text;
+  if (definition.isSecret) return { must: "a string; put it in quotes" };
+  if (node.kind === "map") {
+    if (definition.value !== "OPTIONS") return { must: "one value or a list" };
+    return node.entries.map(({ key, value }) => `${key}=${scalarText(value)}`).join(",");
+  }
   const isZones = definition.variable === "DNS_ZONES";
-  if (!isSeq(value)) return { must: "one value or a list" };
-  const items = value.items.map((item) => {
-    if (isScalar(item)) return scalarText(item.value);
-    if (!isZones || !isMap(item)) return undefined;
-    const part = (name: string): string => scalarText(item.get(name));
-    return [part("parentZone"), part("loadBalancedZone"), part("dnsZoneNegTTL")].join(":");
+  const items = node.items.map((item) => {
+    if (item.kind === "scalar") return item.text;
+    if (!isZones || item.kind !== "map") return undefined;
+    const fields = new Map(item.entries.map(({ key, value }) => [parseChoice(key, zoneFields), value]));
+    return zoneFields.map((name) => scalarText(fields.get(name))).join(":");
   });
   if (items.includes(undefined))
     return {
@@ -110,8 +122,6 @@ function valueText(definition: SettingDefinition, { value }: Pair): string | { r
   return items.join(isZones ? ";" : ",");
 }
 
-function scalarText(value: unknown): string {
-  return typeof value === "string" || typeof value === "number" || typeof value === "boolean"
-    ? String(value)
-    : "";
+function scalarText(node: YamlNode | undefined): string {
+  return node?.kind === "scalar" ? node.text : "";
 }

@@ -14,6 +14,7 @@ import type { Terminal } from "../cli/terminal.ts";
 import { whenAborted } from "../cli/when-aborted.ts";
 import { startBalancer, type Balancer } from "../cluster/balancer.ts";
 import type { ClosingStack } from "../cluster/closing-stack.ts";
+import { everyAddress, expandWildcards } from "../cluster/listen-endpoint.ts";
 import { programVersion } from "../cluster/program-version.ts";
 import { resolveHost } from "../cluster/resolve-host.ts";
 import { servedDefinitions } from "../cluster/served-definitions.ts";
@@ -23,14 +24,14 @@ import { logFailure } from "../log-failure.ts";
 import { messageOf } from "../meridian-error.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import { openTracer } from "../tracing/open-tracer.ts";
-import { metricsEndpoints, wildcardEndpoints } from "./listen-addresses.ts";
+import { metricsEndpoints } from "./listen-addresses.ts";
 import { MissingPermissions } from "./missing-permissions.ts";
 import type { OperatorOptions } from "./operator-command-options.ts";
 import { neededRestarts, operatorSettings, type OperatorSettings } from "./operator-settings.ts";
 
 /** How often the file of settings is looked at. */
 const filePeriodMs = 5_000;
-const defaultDnsPort = 5353;
+const defaultDns = { address: everyAddress, port: 5353 };
 
 /** Runs the balancer of a cluster until it is told to stop; its log tells of failures. @returns the exit code */
 export async function runOperator(
@@ -68,6 +69,7 @@ async function serve(
   const { version, commit } = programVersion;
   log.info("k8gb info", { version, commit: commit.slice(0, 7), geoTag: config.geoTag });
   log.debug("configuration", settings.shown);
+  logWarnings(log, settings.warnings);
   const runtime = nodeRuntime({ dataFolder: "/", log });
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
@@ -93,7 +95,7 @@ async function serve(
     {
       ...{ client, config, registry, resolveHost, openFile: watchedFile },
       proxyFor: (origin) => environmentProxy(terminal.environment, origin),
-      dns: options.dns.length > 0 ? options.dns : await wildcardEndpoints(runtime.network, defaultDnsPort),
+      dns: await expandWildcards(runtime.network, options.dns.length > 0 ? options.dns : [defaultDns]),
       metrics: await metricsEndpoints(runtime.network, config.metricsAddress, terminal.stopping),
       warnings: () => permissions.list().map((permission) => `missing RBAC permission: ${permission}`),
       ...(tracer === undefined ? {} : { tracer }),
@@ -147,11 +149,15 @@ async function read(terminal: Terminal, { configPath, flags }: OperatorOptions):
   const given = { flags, environment: terminal.environment };
   if (configPath === undefined) return operatorSettings(given);
   try {
-    const text = await readFile(configPath, "utf8");
+    const text = await readFile(configPath);
     return operatorSettings({ ...given, file: { path: configPath, text } });
   } catch (error) {
     return { problems: [`--config ${configPath} cannot be read: ${messageOf(error)}`] };
   }
+}
+
+function logWarnings(log: Logger, warnings: readonly string[]): void {
+  for (const problem of warnings) log.warn("ambiguous configuration", { problem });
 }
 
 /** As k8gb: text for people on standard error, JSON for machines on standard output. */
@@ -222,12 +228,14 @@ class Reloading {
   async #reload(): Promise<void> {
     if (this.#isEnded) return;
     try {
-      const { config, problems } = await this.#read();
-      if (config === undefined) {
-        for (const problem of problems)
+      const given = await this.#read();
+      if (given.config === undefined) {
+        for (const problem of given.problems)
           this.#log.error("settings are refused; all stays as it was", { problem });
         return;
       }
+      const { config, warnings } = given;
+      logWarnings(this.#log, warnings);
       const settings = neededRestarts(this.#config, config);
       if (settings.length > 0) this.#log.warn("a restart is needed for some settings", { settings });
       if (isSame(this.#config, config)) return;
