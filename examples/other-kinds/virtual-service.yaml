@@ -16,11 +16,11 @@ addressType: IPv4
 ports: [{ name: http, port: 80 }]
 endpoints: [{ addresses: [10.244.8.2], conditions: { ready: true } }]
 ---
-# The addresses are those of the one Service with these labels, in any namespace.
+# The addresses are those of the one Service, in any namespace, that has these labels or selects Pods by them.
 apiVersion: networking.istio.io/v1
 kind: Gateway
 metadata:
-  name: mesh
+  name: public
   namespace: demo
 spec:
   selector: { app: istio-ingressgateway }
@@ -35,7 +35,7 @@ metadata:
   namespace: demo
 spec:
   hosts: [mesh.cloud.example.com]
-  gateways: [mesh]
+  gateways: [public]
   http:
     - route: [{ destination: { host: mesh.demo.svc.cluster.local, port: { number: 80 } } }]
 ---

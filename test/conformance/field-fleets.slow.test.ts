@@ -382,3 +382,24 @@ test("C-03: with 1,000 hosts, 7 clusters all answer right within 2 s of a Pod th
   }
   await fleet.close();
 });
+
+for (const hasKey of [false, true])
+  test(`the zone apex fails over ${hasKey ? "with" : "without"} the peer key, and keeps its SOA and NS records`, async () => {
+    const fleet = await ReferenceFleet.open(3);
+    if (hasKey) await shareKey(fleet);
+    // With the key, a cluster without the Gslb answers too.
+    const declaring = hasKey ? fleet.tags.slice(0, 2) : fleet.tags;
+    for (const tag of declaring) {
+      const world = fleet.at(tag);
+      await world.serve(name);
+      await world.ingress(name, { [zone]: name });
+      const annotations = { "k8gb.io/exposed-ip-addresses": addressesOf(tag).join() };
+      const ref = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name };
+      await world.gslb(name, ref, { annotations, spec: { strategy: failover } });
+    }
+    for (const tag of fleet.tags) await becomes(fleet, [tag, "A", zone], answerOf("eu"));
+    await fleet.at("eu").setReady(name, false);
+    for (const tag of fleet.tags) await becomes(fleet, [tag, "A", zone], answerOf(...declaring.slice(1)));
+    for (const type of ["SOA", "NS"]) assert.match(await fleet.at("eu").dig(zone, type), /^data gslb-ns-/);
+    await fleet.close();
+  });

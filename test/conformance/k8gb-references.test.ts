@@ -117,7 +117,7 @@ for (const [number, { kind, apiVersion }] of references.entries())
       await assertServed(world, name, address);
     });
 
-test("D17: a Gateway vanishes and its address is withdrawn, where the Gslb does not state one itself", async () => {
+test("D17: a Gateway vanishes and its hosts are withdrawn, wherever their addresses come from", async () => {
   await world.create(gateways, "apart", { spec: { gatewayClassName: "x", listeners: [] } });
   await world.patchStatus(gateways, "apart", { addresses: [{ value: "192.0.2.2" }] });
   for (const name of ["via", "stated"]) {
@@ -143,6 +143,11 @@ test("D17: a Gateway vanishes and its address is withdrawn, where the Gslb does 
       /^Gslb ExposedIPResolutionError: .*default\/apart/.test(event),
     ),
   );
+  assert.equal(await world.dig(hostOf("stated")), "nodata");
+  assert.equal(await world.condition("stated", "ResolvedRefs"), "False DataPlaneUnavailable");
+  const annotations = { "meridian/ignore-data-plane-status": "true" };
+  await world.patch(gslbType, "stated", { metadata: { annotations } });
+  await world.settle();
   await assertServed(world, "stated", "192.0.2.3");
 });
 

@@ -145,6 +145,9 @@ export function assembleOperator(
     ...{ authority, dnsClient, store, peers, events, tasks, geoTag, geoTags },
     ...{ nameServerPrefix, nameServerTtlSeconds, notify, read, answerModes: config.answerModes },
     onServed: (key) => observing.convergence.served(key),
+    onRefusals: (key) => {
+      if (gslbs.latest(key) !== undefined) gslbs.controller.enqueue(key);
+    },
   });
   const geo = new GeoFeeder(runtime, {
     ...{ config: config.geo, client, namespace: config.podNamespace, authority },
@@ -218,6 +221,7 @@ export function assembleOperator(
     addressGraceSeconds: config.addressGraceSeconds,
     zones: () => zones.zones,
     geo: () => geo.knowledge,
+    recordRefusals: (key) => feeder.refusals(key),
     onRecords(key) {
       fleetHosts.handOver(gslbs.latest(key)?.plan.records ?? []);
       feeder.touch(key);

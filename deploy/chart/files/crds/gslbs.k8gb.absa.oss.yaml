@@ -28,6 +28,9 @@ spec:
           type: string
           jsonPath: .status.hosts
           priority: 1
+        - name: Healthy
+          type: string
+          jsonPath: .status.conditions[?(@.type=="Healthy")].status
       subresources:
         status: {}
       schema:

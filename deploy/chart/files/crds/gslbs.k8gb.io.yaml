@@ -39,7 +39,6 @@ spec:
         - name: Healthy
           type: string
           jsonPath: .status.conditions[?(@.type=="Healthy")].status
-          priority: 1
       subresources:
         status: {}
       schema:

@@ -28,6 +28,7 @@ test("a Gslb that the API server refuses is made when it takes it, also where no
         if (tries === 1) throw unprocessable("a quota");
         return object as T;
       },
+      patch: () => assert.fail("no field is removed"),
       delete: async (_type, { name }) => ({ apiVersion: "v1", kind: "Status", metadata: { name } }),
     },
     copies: world.copies,

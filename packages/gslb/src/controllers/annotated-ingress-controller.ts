@@ -7,12 +7,13 @@ import {
 } from "@meridian/controller";
 import { controllerOf, isNotFound, objectKey, parseObjectKey, type Ingress } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { annotatedIngress, saysMoreThanAsked, saysWhatIsAsked } from "../references/annotated-ingress.ts";
 import {
-  exposedAddressesAnnotation,
-  ingressAnnotations,
-  strategyAnnotation,
-} from "../resources/gslb-annotations.ts";
+  annotatedIngress,
+  isAdoptable,
+  saysWhatIsAsked,
+  unaskedFields,
+} from "../references/annotated-ingress.ts";
+import { ingressAnnotations, strategyAnnotation } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { gslbType } from "../resources/resource-types.ts";
 import type { ClusterCopies } from "./cluster-copies.ts";
@@ -20,7 +21,7 @@ import { isRefusal, refusedMs } from "./refusal.ts";
 
 /** What Gslbs are made of and with. */
 export interface AnnotatedIngressOptions {
-  readonly client: Pick<KubeClient, "get" | "apply" | "delete">;
+  readonly client: Pick<KubeClient, "get" | "apply" | "patch" | "delete">;
   readonly copies: Pick<ClusterCopies, "ingresses" | "canonicalGslbs">;
   readonly events: Pick<EventRecorder, "record">;
   readonly meter?: ControllerMeter;
@@ -34,7 +35,7 @@ const fieldManager = "meridian-annotated-ingress";
 /**
  * Makes a Gslb of each Ingress with the annotation `k8gb.io/strategy`, as k8gb does, and takes it away with the annotation.
  * Only the fields that the annotations stand for are written, by server-side apply: what users add to the Gslb stays. A Gslb
- * of the name that is not of the Ingress is left alone.
+ * of the same name that a user wrote is left alone.
  */
 export class AnnotatedIngressController {
   readonly controller: Controller;
@@ -100,17 +101,22 @@ export class AnnotatedIngressController {
     const key = objectKey(ingress.metadata);
     // A copy that lags must not make somebody's own Gslb ours.
     const current = gslb ?? (await this.#stored(ingress, signal));
-    if (current !== undefined && controllerOf(current)?.uid !== ingress.metadata.uid) {
+    if (
+      current !== undefined &&
+      controllerOf(current)?.uid !== ingress.metadata.uid &&
+      !isAdoptable(current, asked)
+    ) {
       // That of an Ingress of before is being collected.
       if (controllerOf(current)?.kind === "Ingress") return undefined;
       const message = `Gslb ${key} exists and is not this Ingress'; delete it, or take the annotation ${strategyAnnotation} away`;
       events.record(ingress, { type: "Warning", reason: "GslbNotOwned", message });
       return undefined;
     }
-    const isWanting = current === undefined || !saysWhatIsAsked(current, asked);
-    if (!isWanting && !(saysMoreThanAsked(current, asked) && (await this.#isOurs(ingress, signal))))
-      return undefined;
+    const withdrawn =
+      current === undefined ? [] : await this.#applied(ingress, unaskedFields(current, asked), signal);
+    if (current !== undefined && saysWhatIsAsked(current, asked) && withdrawn.length === 0) return undefined;
     try {
+      if (withdrawn.length > 0) await this.#remove(ingress, withdrawn, signal);
       await client.apply(gslbType, asked, { fieldManager, force: true, signal });
     } catch (error) {
       if (!isRefusal(error)) throw error;
@@ -136,10 +142,23 @@ export class AnnotatedIngressController {
     await this.#options.client.delete(gslbType, ref, { preconditions: { uid, resourceVersion }, signal });
   }
 
-  /** Whether the fields that are not asked for any more are from here. */
-  async #isOurs(ingress: Ingress, signal: AbortSignal): Promise<boolean> {
+  /** Those of the fields that this controller has applied. The others are the user's. */
+  async #applied(
+    ingress: Ingress,
+    fields: readonly string[],
+    signal: AbortSignal,
+  ): Promise<readonly string[]> {
+    if (fields.length === 0) return [];
     const applied = appliedFields(await this.#stored(ingress, signal)) ?? "";
-    return applied.includes('"f:primaryGeoTag"') || applied.includes(`"f:${exposedAddressesAnnotation}"`);
+    return fields.filter((field) => applied.includes(`"f:${field}"`));
+  }
+
+  /** Server-side apply alone would keep these fields in an adopted Gslb, where the restoring tool manages them too. */
+  async #remove(ingress: Ingress, fields: readonly string[], signal: AbortSignal): Promise<void> {
+    const { primaryGeoTag, ...annotations } = Object.fromEntries(fields.map((field) => [field, null]));
+    const body = { metadata: { annotations }, spec: { strategy: { primaryGeoTag } } };
+    const ref = parseObjectKey(objectKey(ingress.metadata));
+    await this.#options.client.patch(gslbType, ref, { type: "merge", body, signal });
   }
 
   async #stored(ingress: Ingress, signal: AbortSignal): Promise<Gslb | undefined> {

@@ -11,6 +11,7 @@ import {
 import type { Runtime } from "@meridian/runtime";
 import { readyEndpoints } from "../decide/health.ts";
 import type { BackendState, ServiceRef } from "../decide/gslb-snapshot.ts";
+import { exposedServiceKeys } from "../references/exposed-services.ts";
 import type { CopyState, ReferenceSource } from "../references/reference-source.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
@@ -25,6 +26,7 @@ import { OptionalCopies } from "./optional-copies.ts";
 import type { OptionalCopy } from "./optional-copy.ts";
 
 const byService = "service";
+const byExposure = "exposure";
 
 /** The copies of everything in the own cluster that the balancer reads. */
 export class ClusterCopies implements ReferenceSource {
@@ -73,6 +75,7 @@ export class ClusterCopies implements ReferenceSource {
       type: endpointSliceType,
       transform: keptSlice,
     });
+    this.services.addIndex(byExposure, exposedServiceKeys);
     this.slices.addIndex(byService, (slice) => serviceKeyOf(slice) ?? []);
   }
 
@@ -102,6 +105,10 @@ export class ClusterCopies implements ReferenceSource {
 
   slicesOf(serviceKey: string): readonly EndpointSlice[] {
     return this.slices.lister.byIndex(byService, serviceKey);
+  }
+
+  exposedServices(indexKey: string): readonly Service[] {
+    return this.services.lister.byIndex(byExposure, indexKey);
   }
 
   state(kind: ObjectKind): CopyState {

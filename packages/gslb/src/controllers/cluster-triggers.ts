@@ -1,6 +1,7 @@
 import type { InformerHandler } from "@meridian/controller";
 import { controllerOf, deepEqual, objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
 import { readyEndpoints, readyNodes } from "../decide/health.ts";
+import type { SlicePart } from "../references/reference-source.ts";
 import { ingressObjects, serviceObjects } from "../resources/core-kinds.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
@@ -86,31 +87,40 @@ function watchEndpoints({ copies, gslbs, feeder }: TriggerTargets): void {
   });
 }
 
-/** Services and their slices; a slice only where it changes whether, or how well, its Service is ready. */
+/** EndpointSlices, where a change affects the readiness of their Service. */
 function watchBackends({ copies, gslbs }: TriggerTargets): void {
   const wakeService = (key: string | undefined): void => {
     if (key !== undefined) for (const gslb of gslbs.index.ofService(key)) gslbs.controller.enqueue(gslb);
   };
-  const wakeSlice = (slice: EndpointSlice): void => wakeService(serviceKeyOf(slice)?.[0]);
+  const wakeReaders = (slice: EndpointSlice, part: SlicePart): void => {
+    for (const key of gslbs.index.ofSlices(serviceKeyOf(slice)?.[0] ?? "", part))
+      gslbs.controller.enqueue(key);
+  };
+  const wakeSlice = (slice: EndpointSlice): void => {
+    wakeService(serviceKeyOf(slice)?.[0]);
+    wakeReaders(slice, "readiness");
+  };
   copies.slices.addHandler({
     onAdd: (slice, { initial }) => {
       if (!initial) wakeSlice(slice);
     },
     onUpdate(old, slice) {
-      const isMoved = serviceKeyOf(old)?.[0] !== serviceKeyOf(slice)?.[0];
-      if (isMoved) wakeSlice(old);
-      if (isMoved || readyEndpoints(old) !== readyEndpoints(slice)) wakeSlice(slice);
-      else if (!deepEqual(readyNodes(old), readyNodes(slice)))
-        for (const key of gslbs.index.ofSlices(serviceKeyOf(slice)?.[0] ?? "")) gslbs.controller.enqueue(key);
+      if (serviceKeyOf(old)?.[0] !== serviceKeyOf(slice)?.[0]) {
+        wakeSlice(old);
+        wakeSlice(slice);
+      }
+      if (readyEndpoints(old) !== readyEndpoints(slice)) wakeService(serviceKeyOf(slice)?.[0]);
+      if (!deepEqual(readyNodes(old), readyNodes(slice))) wakeReaders(slice, "nodes");
+      // Every Gslb behind a proxy reads its Service, so scaling the proxy must not reconcile them all.
+      if (readinessOf(old) !== readinessOf(slice)) wakeReaders(slice, "readiness");
     },
     onDelete: wakeSlice,
   });
-  copies.services.addHandler({
-    onAdd: (service, { initial }) => {
-      if (!initial) wakeService(objectKey(service.metadata));
-    },
-    onDelete: (service) => wakeService(objectKey(service.metadata)),
-  });
+}
+
+function readinessOf(slice: EndpointSlice): "ready" | "unready" | "empty" {
+  if (readyEndpoints(slice) > 0) return "ready";
+  return (slice.endpoints ?? []).length > 0 ? "unready" : "empty";
 }
 
 function watchReferences(targets: TriggerTargets): void {

@@ -139,11 +139,11 @@ const changes: readonly {
     wakes: ["near"],
   },
   {
-    name: "F-05: a route is accepted, as was to be expected",
+    name: "F-05: a route is accepted, which overrides allowedRoutes",
     change: change<Route>(typeOf(httpRouteObjects), "near", {
       status: accepted("True", "2026-01-01T00:00:00Z"),
     }),
-    wakes: [],
+    wakes: ["near"],
   },
   {
     name: "F-05: listeners change: all whose hosts they take, addresses stated or not",
@@ -151,18 +151,27 @@ const changes: readonly {
     wakes: ["far", "near", "stated"],
   },
   {
-    name: "F-05: a Gateway is not programmed any more: who takes its addresses",
+    name: "F-05: a Gateway is not programmed any more: all its routes, addresses stated or not",
     change: change<Gateway>(typeOf(gatewayObjects), "edge", {
       status: { conditions: [{ type: "Programmed", status: "False" }] },
     }),
-    wakes: ["near"],
+    wakes: ["far", "near", "stated"],
   },
   {
-    name: "F-05: a Gateway's controller says more of it",
+    name: "F-05: a Gateway becomes programmed",
     change: change<Gateway>(typeOf(gatewayObjects), "edge", {
       status: { conditions: [{ type: "Programmed", status: "True", observedGeneration: 7 }] },
     }),
-    wakes: ["near"],
+    wakes: ["far", "near", "stated"],
+  },
+  {
+    name: "a Gateway's controller counts its routes",
+    change: change<Gateway>(typeOf(gatewayObjects), "edge", {
+      status: {
+        listeners: [{ name: "web", attachedRoutes: 3, conditions: [{ type: "Programmed", status: "True" }] }],
+      },
+    }),
+    wakes: [],
   },
   { name: "F-05: a grant comes where a backend is", change: put(grant), wakes: ["far"] },
   {

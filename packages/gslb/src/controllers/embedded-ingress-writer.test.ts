@@ -32,12 +32,15 @@ async function write(server: FakeObjects, given: Gslb = gslb): Promise<string | 
   });
   const source: ReferenceSource = {
     state: () => ({ is: "complete" }),
-    get: () => stored(server) as never,
+    get: ({ kind }) => (kind === "Ingress" ? stored(server) : undefined) as never,
     list: () => [],
     slicesOf: () => [],
+    exposedServices: () => [],
   };
   const outcome = refused ?? resolveReference(given, source).outcome;
-  return outcome.kind === "failed" ? `${outcome.reason}: ${outcome.message}` : undefined;
+  if (outcome.kind === "pending") return undefined;
+  const problem = outcome.kind === "failed" ? outcome : outcome.problems?.[0];
+  return problem && `${problem.reason}: ${problem.message}`;
 }
 
 const stored = (server: FakeObjects): Ingress | undefined => server.objects.get("ingresses demo/app");

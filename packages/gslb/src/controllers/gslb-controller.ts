@@ -4,15 +4,15 @@ import { silentTracer, tracedNow, type Runtime, type Span, type Tracer } from "@
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import type { GeoKnowledge } from "../decide/geo-knowledge.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
-import type { ExposedOutcome, GslbSnapshot } from "../decide/gslb-snapshot.ts";
-import { storedHosts } from "../decide/host-records.ts";
+import type { ExposedOutcome, GslbSnapshot, RecordRefusal } from "../decide/gslb-snapshot.ts";
+import { storedHosts, type StoredHost } from "../decide/host-records.ts";
 import { balancedHostProblem } from "../decide/local-targets-name.ts";
 import { planGslb, type GslbPlan } from "../decide/plan-gslb.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { AddressBook } from "../references/address-book.ts";
-import { keepAddresses } from "../references/address-grace.ts";
 import { exposedAddresses, type LookedUp } from "../references/exposed-addresses.ts";
+import { hostAddresses } from "../references/host-addresses.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
 import { resolveReference, type ResolvedReference } from "../references/resolve-reference.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
@@ -48,6 +48,8 @@ export interface GslbControllerOptions extends Omit<GslbWriterOptions, "onRefusa
   readonly zones: () => readonly string[];
   /** The records of a Gslb, by `read`, may be others now. */
   readonly onRecords?: (key: string) => void;
+  /** The records of a Gslb that the DNS server does not serve. */
+  readonly recordRefusals?: (key: string) => readonly RecordRefusal[];
   /** What the DNS server knows of places. */
   readonly geo?: () => GeoKnowledge | undefined;
 }
@@ -250,6 +252,7 @@ export class GslbController {
     this.#depend(gslb, resolved);
     return this.claims.set(objectKey(gslb.metadata), {
       since: gslb.metadata.creationTimestamp ?? "",
+      isCanary: resolved.outcome.kind === "resolved" && resolved.outcome.isCanary === true,
       hosts: hostsOf(serversOf(gslb, resolved)),
       held: hostsOf((gslb.status ?? this.#lastPlan(gslb)?.status)?.servers ?? []),
     });
@@ -309,6 +312,7 @@ export class GslbController {
         ? {}
         : { endpointProblem: { reason: "DNSEndpointNotOwned", message: problem } }),
       endpointRefusal: this.#writer.refusal(key),
+      recordRefusals: this.#options.recordRefusals?.(key),
       ...(geo === undefined ? {} : { geo }),
       now: this.#runtime.clock.now(),
     };
@@ -323,22 +327,20 @@ export class GslbController {
   #exposed(gslb: Gslb, resolved: ResolvedReference): ExposedOutcome {
     const key = objectKey(gslb.metadata);
     const { size } = resolved.reads;
+    let stored: ((host: string) => StoredHost) | undefined;
     const exposed = this.#options.addresses.reading(key, (lookUp) =>
-      exposedAddresses(gslb, {
-        reachedAt: resolved.reachedAt,
+      hostAddresses(gslb, resolved, {
         override: this.#options.exposedOverride,
         lookUp,
         isBalanced: (hostname) => this.claims.holder(hostname) !== undefined,
+        before: this.#plans.get(key)?.exposed,
+        published: (host) => (stored ??= storedHosts(this.#recordsOf(gslb) ?? []))(host).published,
+        graceMs: this.#options.addressGraceSeconds * 1000,
+        clock: this.#runtime.clock,
       }),
     );
     if (resolved.reads.size > size) this.#depend(gslb, resolved);
-    if (resolved.outcome.kind !== "resolved") return exposed;
-    return keepAddresses(exposed, {
-      before: this.#plans.get(key)?.exposed,
-      status: gslb.status,
-      graceMs: this.#options.addressGraceSeconds * 1000,
-      clock: this.#runtime.clock,
-    });
+    return exposed;
   }
 
   /** From now on, so that one that fails on the way rests too. */

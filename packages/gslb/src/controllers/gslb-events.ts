@@ -4,7 +4,7 @@ import { clusterChanges } from "../decide/cluster-change.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 
 /** Reasons that follow from what another condition tells. */
-const consequences: readonly string[] = ["NothingToPublish", "NotAccepted"];
+const consequences: readonly string[] = ["NothingToPublish", "NotAccepted", "NoPrimary"];
 
 /** What of a status events are told from. */
 interface ConditionedStatus {

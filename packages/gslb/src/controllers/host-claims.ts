@@ -4,6 +4,8 @@ import { canonicalName } from "../decide/dns-name.ts";
 export interface HostClaim {
   /** When the Gslb was made: RFC 3339 in UTC, in whole seconds, so text order is time order. */
   readonly since: string;
+  /** A canary yields to every other claim, whatever its age. */
+  readonly isCanary?: boolean;
   readonly hosts: readonly string[];
   /** Of these, those that it holds already according to its status. */
   readonly held: readonly string[];
@@ -12,6 +14,7 @@ export interface HostClaim {
 interface Claimant {
   readonly key: string;
   readonly since: string;
+  readonly isCanary: boolean;
   readonly isHolding: boolean;
 }
 
@@ -29,13 +32,14 @@ export class HostClaims {
     const text = JSON.stringify(claim);
     const before = this.#claims.get(key);
     if (before?.text === text) return affected;
+    const { since, isCanary = false } = claim;
     const hosts = new Set(claim.hosts.map(canonicalName));
     const held = new Set(claim.held.map(canonicalName));
     for (const host of new Set([...(before?.hosts ?? []), ...hosts])) {
       const isHolding = held.has(host);
       this.#change(host, affected, (claimants) => {
         const others = claimants.filter((each) => each.key !== key);
-        return hosts.has(host) ? [...others, { key, since: claim.since, isHolding }].sort(byRank) : others;
+        return hosts.has(host) ? [...others, { key, since, isCanary, isHolding }].sort(byRank) : others;
       });
     }
     if (hosts.size === 0) this.#claims.delete(key);
@@ -70,6 +74,7 @@ export class HostClaims {
 }
 
 function byRank(a: Claimant, b: Claimant): number {
+  if (a.isCanary !== b.isCanary) return a.isCanary ? 1 : -1;
   if (a.since !== b.since) return a.since < b.since ? -1 : 1;
   if (a.isHolding !== b.isHolding) return a.isHolding ? -1 : 1;
   return a.key < b.key ? -1 : 1;

@@ -13,14 +13,20 @@ test("D51: of a Service what addresses and health depend on is kept, and little 
     },
     spec: {
       ...{ type: "LoadBalancer", clusterIP: "10.96.0.1", clusterIPs: ["10.96.0.1"], selector: { app: "a" } },
-      ports: [{ port: 80 }],
+      ports: [{ port: 80, nodePort: 30_080, protocol: "TCP" }],
     },
     status: { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] }, conditions: [] },
   } as unknown as Service;
   assert.deepEqual(keptService(service), {
     ...{ apiVersion: "v1", kind: "Service" },
     metadata: { name: "s", namespace: "demo", uid: "1", resourceVersion: "7", labels: { app: "a" } },
-    spec: { type: "LoadBalancer", clusterIP: "10.96.0.1", clusterIPs: ["10.96.0.1"] },
+    spec: {
+      type: "LoadBalancer",
+      clusterIP: "10.96.0.1",
+      clusterIPs: ["10.96.0.1"],
+      selector: { app: "a" },
+      ports: [{ port: 80 }],
+    },
     status: { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] } },
   });
 });

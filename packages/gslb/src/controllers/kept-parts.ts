@@ -1,4 +1,5 @@
 import type { EndpointSlice, ObjectMeta, Service } from "@meridian/kube";
+import { isExposed } from "../references/exposed-services.ts";
 
 /** The label of a slice that names its Service. */
 export const serviceNameLabel = "kubernetes.io/service-name";
@@ -7,11 +8,27 @@ export const serviceNameLabel = "kubernetes.io/service-name";
  * What is kept of a Service in the copy: there are many, and few fields of them are read. None is ever written from it.
  */
 export function keptService({ apiVersion, kind, metadata, spec, status }: Service): Service {
-  const { type, clusterIP, clusterIPs, ipFamilies, externalTrafficPolicy } = spec ?? {};
+  const { type, clusterIP, clusterIPs, ipFamilies, externalTrafficPolicy, externalIPs, externalName } =
+    spec ?? {};
+  const { labels, deletionTimestamp } = metadata;
   const { loadBalancer } = status ?? {};
+  const ports = spec?.ports?.map(({ name, port, targetPort }) => ({ port, ...given({ name, targetPort }) }));
+  const selector = isExposed(spec) ? spec?.selector : undefined;
   return {
-    ...{ apiVersion, kind, metadata: { ...identity(metadata), ...given({ labels: metadata.labels }) } },
-    spec: given({ type, clusterIP, clusterIPs, ipFamilies, externalTrafficPolicy }),
+    apiVersion,
+    kind,
+    metadata: { ...identity(metadata), ...given({ labels, deletionTimestamp }) },
+    spec: given({
+      type,
+      clusterIP,
+      clusterIPs,
+      ipFamilies,
+      externalTrafficPolicy,
+      externalIPs,
+      externalName,
+      ports,
+      selector,
+    }),
     ...(loadBalancer === undefined ? {} : { status: { loadBalancer } }),
   };
 }

@@ -7,14 +7,19 @@ import {
   type LabelSelector,
 } from "@meridian/kube";
 import type { ServiceRef } from "../decide/gslb-snapshot.ts";
+import { exposedServiceKeys } from "../references/exposed-services.ts";
 import {
+  readExposedServices,
   readObject,
+  readRouting,
   readSlices,
-  readSpec,
   type RecordedReads,
   type Selection,
+  type SlicePart,
 } from "../references/reference-source.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
+import { serviceObjects } from "../resources/core-kinds.ts";
+import { routeSame } from "./said-by-object.ts";
 
 interface Selecting {
   readonly selector: LabelSelector;
@@ -27,8 +32,6 @@ interface Entry {
   readonly kinds: readonly string[];
   readonly selections: readonly Selection[];
 }
-
-type SpecOf = (KubeObject & { readonly spec?: unknown }) | undefined;
 
 /** A change of one object: how it was and how it is, where it was and is there. */
 export interface ObjectChange {
@@ -92,9 +95,9 @@ export class ReferenceIndex {
     return this.#byService.get(serviceKey) ?? [];
   }
 
-  /** Gslbs whose addresses are those of nodes on which a Service has endpoints. */
-  ofSlices(serviceKey: string): Iterable<string> {
-    return this.#byObject.get(readSlices(serviceKey)) ?? [];
+  /** Gslbs that read this part of a Service's EndpointSlices. */
+  ofSlices(serviceKey: string, part: SlicePart): Iterable<string> {
+    return this.#byObject.get(readSlices(serviceKey, part)) ?? [];
   }
 
   /** Gslbs that read objects of a kind, for when what there is of it becomes known, or nothing is any more. */
@@ -109,7 +112,18 @@ export class ReferenceIndex {
     if (object === undefined) return keys;
     const { namespace = "" } = object.metadata;
     const reads = isSame ? [] : [readObject(kind, objectKey(object.metadata))];
-    if (!hasSameSpec(old, now)) reads.push(readSpec(kind, objectKey(object.metadata)));
+    if (old === undefined || now === undefined || !routeSame(kind, old, now))
+      reads.push(readRouting(kind, objectKey(object.metadata)));
+    if (kind === serviceObjects) {
+      // After a failed lookup, a Gslb depends on its last known Services without having read them.
+      if (old === undefined || now === undefined)
+        for (const key of this.ofService(objectKey(object.metadata))) keys.add(key);
+      const [before, after] = [old, now].map((service) =>
+        service === undefined ? [] : exposedServiceKeys(service),
+      );
+      if (!isSame || !deepEqual(before, after))
+        reads.push(...[...before!, ...after!].map(readExposedServices));
+    }
     for (const read of reads) for (const key of this.#byObject.get(read) ?? []) keys.add(key);
     for (const place of [placeOf(kind, namespace), placeOf(kind, undefined)])
       for (const { selector, keys: selecting } of this.#bySelection.get(place)?.values() ?? []) {
@@ -119,10 +133,6 @@ export class ReferenceIndex {
       }
     return keys;
   }
-}
-
-function hasSameSpec(old: SpecOf, now: SpecOf): boolean {
-  return old !== undefined && now !== undefined && deepEqual(old.spec, now.spec);
 }
 
 function placeOf(kind: ObjectKind, namespace: string | undefined): string {

@@ -1,7 +1,9 @@
+import { findCondition, objectKey } from "@meridian/kube";
+import { assumeHealthyAnnotation } from "../resources/gslb-annotations.ts";
 import { hasTargets } from "./address-family.ts";
 import type { ConditionOutcome, GslbConditionType } from "./gslb-conditions.ts";
-import { policyWarnings, weightProblems, type ParsedPolicy } from "./gslb-policy.ts";
-import type { GslbSnapshot } from "./gslb-snapshot.ts";
+import { ineffectiveStrategy, policyWarnings, weightProblems, type ParsedPolicy } from "./gslb-policy.ts";
+import type { ExposedOutcome, GslbSnapshot } from "./gslb-snapshot.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { HostPlan, RefusedHost } from "./host-plan.ts";
 
@@ -14,6 +16,8 @@ export interface ConditionFacts {
   readonly policy: ParsedPolicy;
   readonly hosts: readonly HostPlan[];
   readonly refused: readonly RefusedHost[];
+  /** The distinct address outcomes of the accepted hosts. */
+  readonly exposed: readonly ExposedOutcome[];
   /** What is written to the DNSEndpoint, if anything. */
   readonly records: readonly DnsEndpointRecord[] | undefined;
   /** How many hosts the reference names. */
@@ -30,6 +34,7 @@ export function gslbConditions(facts: ConditionFacts): readonly ConditionOutcome
     peersReachable(facts),
     peersCarry(facts),
     geoReady(facts),
+    strategyEffective(facts),
   ];
   return outcomes.filter((outcome) => outcome !== undefined);
 }
@@ -58,33 +63,48 @@ function accepted({ snapshot, policy, refused, hostCount }: ConditionFacts): Con
   });
 }
 
-function resolvedRefs({ snapshot: { reference, exposed } }: ConditionFacts): ConditionOutcome {
+function resolvedRefs({ snapshot, exposed, hosts }: ConditionFacts): ConditionOutcome {
+  const { reference } = snapshot;
   if (reference.kind === "failed")
     return outcome("ResolvedRefs", "False", { reason: reference.reason, message: reference.message });
   const problems: { readonly reason: string; readonly message: string }[] = [...(reference.problems ?? [])];
-  if (exposed.problem !== undefined)
-    problems.push({
-      reason: exposed.kept === undefined ? "ExposedAddressesUnresolved" : "AddressesMissing",
-      message: exposed.problem,
-    });
+  for (const { problem, kept } of exposed)
+    if (problem !== undefined)
+      problems.push({
+        reason: kept === undefined ? "ExposedAddressesUnresolved" : "AddressesMissing",
+        message: problem,
+      });
+  const notes = [...(reference.notes ?? [])];
+  for (const { health, outage, unverifiable } of hosts) {
+    if (outage !== undefined) problems.push({ reason: "DataPlaneUnavailable", message: outage });
+    if (unverifiable === undefined) continue;
+    const message = unverifiableText(unverifiable);
+    if (health === "Healthy") notes.push(message);
+    else problems.push({ reason: "BackendUnverifiable", message });
+  }
   if (problems.length > 0) {
-    const message = problems.map((problem) => problem.message).join("; ");
+    const message = [...new Set(problems.map((problem) => problem.message))].join("; ");
     return outcome("ResolvedRefs", "False", { reason: problems[0]!.reason, message });
   }
-  return outcome("ResolvedRefs", "True", {
-    reason: "ResolvedRefs",
-    message: `the reference is found; addresses from ${exposed.source}`,
-  });
+  const message = [
+    `the reference is found; addresses from ${snapshot.exposed.source}`,
+    ...new Set(notes),
+  ].join("; ");
+  return outcome("ResolvedRefs", "True", { reason: "ResolvedRefs", message });
 }
 
-function healthy({ snapshot, hosts }: ConditionFacts): ConditionOutcome | undefined {
+function unverifiableText(backends: readonly string[]): string {
+  return `the health of ${backends.join(", ")} cannot be checked; to count it as healthy, annotate the Gslb with ${assumeHealthyAnnotation}: "true"`;
+}
+
+function healthy({ snapshot, exposed, hosts }: ConditionFacts): ConditionOutcome | undefined {
   if (hosts.length === 0)
     return outcome("Healthy", "Unknown", { reason: "NoHosts", message: "no host is accepted" });
   const ill = hosts.filter((host) => host.health !== "Healthy").map(illness);
   const unaddressed = hosts
     .filter((host) => host.health === "Healthy" && !hasTargets(host.exposed))
     .map((host) => `${host.host} is healthy but ${snapshot.exposed.source} gives no address to reach it at`);
-  if (unaddressed.length > 0 && snapshot.exposed.problem === undefined)
+  if (unaddressed.length > 0 && exposed.every(({ problem }) => problem === undefined))
     unaddressed.push(
       "its controller tells in status.loadBalancer; without one, set annotation k8gb.io/exposed-ip-addresses on the Gslb",
     );
@@ -96,9 +116,14 @@ function healthy({ snapshot, hosts }: ConditionFacts): ConditionOutcome | undefi
 }
 
 /** `NotFound` says neither what is missing nor who should make it. */
-function illness({ host, health, services }: HostPlan): string {
+function illness({ host, health, services, outage, unverifiable }: HostPlan): string {
+  if (outage !== undefined) return `${host} is ${health}: ${outage}`;
+  if (unverifiable !== undefined) return `${host} is ${health}: ${unverifiableText(unverifiable)}`;
+  if (health !== "NotFound") {
+    const unready = services.filter(({ state }) => state === "unhealthy").map(objectKey);
+    return `${host} is ${health}: no ready endpoint in Service ${unready.join(", ")}`;
+  }
   const missing = services.filter(({ state, isRefused = false }) => state === "notFound" && !isRefused);
-  if (health !== "NotFound") return `${host} is ${health}`;
   if (missing.length === 0)
     return `${host} is NotFound: nothing that the Gslb refers to sends its requests to a Service`;
   const names = missing.map(({ namespace, name }) => `${namespace}/${name}`).join(", ");
@@ -208,8 +233,27 @@ function geoReady({ snapshot: { geo }, policy }: ConditionFacts): ConditionOutco
     : outcome("GeoReady", "True", { reason: "GeoReady", message: "answers go by where clients are" });
 }
 
+function strategyEffective({ snapshot, policy: { policy } }: ConditionFacts): ConditionOutcome | undefined {
+  const problem = policy && ineffectiveStrategy(policy, snapshot.geoTags);
+  if (problem !== undefined) return outcome("StrategyEffective", "False", problem);
+  if (
+    policy === undefined ||
+    findCondition(snapshot.gslb.status?.conditions, "StrategyEffective") === undefined
+  )
+    return undefined;
+  return outcome("StrategyEffective", "True", {
+    reason: "StrategyEffective",
+    message: "the strategy is in effect",
+  });
+}
+
 function programmed({ snapshot, records }: ConditionFacts): ConditionOutcome {
   if (snapshot.endpointProblem !== undefined) return outcome("Programmed", "False", snapshot.endpointProblem);
+  const { recordRefusals = [] } = snapshot;
+  if (recordRefusals.length > 0) {
+    const message = recordRefusals.map((refusal) => refusal.message).join("; ");
+    return outcome("Programmed", "False", { reason: "RecordRefused", message });
+  }
   if (snapshot.endpointRefusal !== undefined)
     return outcome("Programmed", "False", {
       reason: "WriteRefused",

@@ -114,6 +114,21 @@ export function policyWarnings(
       ];
 }
 
+/** Why a valid strategy answers like plain round robin in this fleet. */
+export function ineffectiveStrategy(
+  { strategy }: Pick<GslbPolicy, "strategy">,
+  geoTags: readonly string[],
+): { readonly reason: string; readonly message: string } | undefined {
+  const [warning] = policyWarnings({ strategy }, geoTags);
+  if (warning !== undefined) return { reason: "NoPrimary", message: warning };
+  const weights = strategy.type === "roundRobin" ? strategy.weight : undefined;
+  if (weights === undefined || geoTags.some((tag) => (weights[tag] ?? 0) > 0)) return undefined;
+  return {
+    reason: "NoWeights",
+    message: `spec.strategy.weight gives no cluster of the fleet (${geoTags.join(", ")}) a weight above 0; give one a weight, or remove the field`,
+  };
+}
+
 function strategyOf(
   type: string,
   primaryGeoTag: string,

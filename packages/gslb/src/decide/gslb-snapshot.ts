@@ -17,6 +17,16 @@ export interface ServiceRef {
 export interface Server {
   readonly host: string;
   readonly services: readonly ServiceRef[];
+  /** Counts as one healthy backend: the proxy answers by itself, or an unverifiable backend is assumed healthy. */
+  readonly isServedWithoutService?: boolean;
+  /** Descriptions of backends whose health cannot be checked. */
+  readonly unverifiable?: readonly string[];
+  /** The Gateways that serve the host, if its addresses come from Gateways. */
+  readonly gateways?: readonly string[];
+  /** Why no request reaches the backends, whatever their health. */
+  readonly outage?: string;
+  /** Why the host's Gateways may not serve. Its addresses are withdrawn after the grace period. */
+  readonly unready?: string;
 }
 
 /** Why a Gslb's reference leads to nothing that can be used. */
@@ -45,6 +55,13 @@ export interface ReferenceProblem {
     | "NoMatchingListenerHostname"
     /** Who is asked to serve a route says that it does not. */
     | "RouteNotAccepted"
+    /** A backend names a port that its Service does not have. */
+    | "PortNotFound"
+    /** An ALB action or an Istio delegate is missing or malformed. */
+    | "InvalidBackend"
+    | "InvalidAnnotation"
+    /** `spec.ingress` differs from an Ingress of the Gslb's name that has another owner. */
+    | "NotOwned"
     | "KindUnreadable";
   readonly message: string;
 }
@@ -55,6 +72,10 @@ export type ReferenceOutcome =
       readonly kind: "resolved";
       readonly servers: readonly Server[];
       readonly problems?: readonly ReferenceProblem[];
+      /** Limits of the health check, for the `ResolvedRefs` message. */
+      readonly notes?: readonly string[];
+      /** The object only diverts some requests of another one, whose Gslb has precedence for the hosts. */
+      readonly isCanary?: boolean;
     }
   | ({ readonly kind: "failed" } & ReferenceFailure);
 
@@ -72,6 +93,10 @@ export interface ExposedOutcome {
   readonly lacking?: string;
   /** The object that gave them gives none any more, and the last ones stand in for a while. */
   readonly kept?: KeptAddresses;
+  /** The Gateways that they come from. */
+  readonly gateways?: readonly string[];
+  /** Set if the hosts do not all have the same addresses. Each host's entry then replaces this outcome. */
+  readonly hosts?: ReadonlyMap<string, ExposedOutcome>;
 }
 
 /** How long addresses stand that are shown no more. */
@@ -93,6 +118,13 @@ export interface BackendState {
 /** Why a Gslb's DNSEndpoint is not written. */
 export interface EndpointProblem {
   readonly reason: "DNSEndpointNotOwned";
+  readonly message: string;
+}
+
+/** A planned record that the DNS server does not serve, usually because an older DNSEndpoint has the name. */
+export interface RecordRefusal {
+  /** Canonical. */
+  readonly name: string;
   readonly message: string;
 }
 
@@ -120,6 +152,7 @@ export interface GslbSnapshot {
   readonly endpointProblem?: EndpointProblem;
   /** What the API server says where it refuses that DNSEndpoint. Its records are answered all the same. */
   readonly endpointRefusal?: string | undefined;
+  readonly recordRefusals?: readonly RecordRefusal[] | undefined;
   /** Absent where nobody can tell. */
   readonly geo?: GeoKnowledge;
   /** Wall-clock milliseconds. */

@@ -10,6 +10,10 @@ export interface HostPlan {
   readonly zone: string;
   readonly health: HostHealth;
   readonly services: readonly (ServiceRef & BackendState)[];
+  /** Why no request reaches the Services. */
+  readonly outage?: string;
+  /** Descriptions of backends whose health cannot be checked. */
+  readonly unverifiable?: readonly string[];
   /** The addresses of this cluster, whether it is healthy or not. */
   readonly exposed: FamilyTargets;
   /** What it publishes as `localtargets-<host>`. */

@@ -21,12 +21,12 @@ const writtenFamilies: readonly AddressFamily[] = ["AAAA", "A"];
 export function decidedRecords(
   host: string,
   policy: GslbPolicy,
-  outcome: { readonly published: FamilyTargets; readonly decision: Decision },
+  outcome: { readonly published: FamilyTargets; readonly decision: Decision; readonly zone?: string },
 ): readonly DnsEndpointRecord[] {
-  const { published, decision } = outcome;
+  const { published, decision, zone } = outcome;
   const answered = answeredTargets(decision);
   const weights = policy.strategy.type === "roundRobin" ? (policy.strategy.weight ?? {}) : {};
-  const records = [...localTargetsRecords(host, policy.ttlSeconds, published)];
+  const records = [...localTargetsRecords({ host, zone }, policy.ttlSeconds, published)];
   for (const family of familiesToWrite(answered)) {
     records.push({
       dnsName: host,
@@ -41,13 +41,13 @@ export function decidedRecords(
 
 /** The records under which this cluster tells its peers what it can serve itself; none where that is nothing. */
 export function localTargetsRecords(
-  host: string,
+  { host, zone }: { readonly host: string; readonly zone: string | undefined },
   ttlSeconds: number,
   published: FamilyTargets,
 ): readonly DnsEndpointRecord[] {
   if (!hasTargets(published)) return [];
   return familiesToWrite(published).map((family) => ({
-    dnsName: localTargetsName(host),
+    dnsName: localTargetsName(host, zone),
     recordType: family,
     recordTTL: ttlSeconds,
     targets: published[family],
@@ -87,9 +87,10 @@ export function storedHosts(records: readonly DnsEndpointRecord[]): (host: strin
   }
   return (host) => ({
     answers: byName.get(canonicalName(host)) ?? [],
-    published: (byName.get(canonicalName(localTargetsName(host))) ?? []).flatMap(
-      (record) => record.targets ?? [],
-    ),
+    // The second name is the one used if the host is a zone apex.
+    published: [localTargetsName(host), localTargetsName(host, host)]
+      .flatMap((name) => byName.get(canonicalName(name)) ?? [])
+      .flatMap((record) => record.targets ?? []),
   });
 }
 

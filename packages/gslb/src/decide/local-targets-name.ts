@@ -3,18 +3,23 @@ import { isPublishable, publishedName } from "./published-host.ts";
 import { localTargetsZone } from "./zone-names.ts";
 
 const prefix = "localtargets-";
+/** `localtargets-<zone>` is outside the zone, so the apex needs another name. No host starts with a hyphen. */
+const apexPrefix = `${prefix}-apex.`;
 
 /**
  * The name under which a cluster publishes its own targets of a host. For a wildcard host it is the literal label:
  * `*.x` gives `localtargets-*.x`, which is no wildcard.
+ *
+ * @param zone the host's zone, needed if the host can be its apex
  */
-export function localTargetsName(host: string): string {
-  return `${prefix}${host}`;
+export function localTargetsName(host: string, zone?: string): string {
+  const isApex = zone !== undefined && canonicalName(host) === canonicalName(zone);
+  return `${isApex ? apexPrefix : prefix}${host}`;
 }
 
 /** The host that such a name is of. */
 export function hostOfLocalTargetsName(name: string): string {
-  return name.slice(prefix.length);
+  return name.slice((name.startsWith(apexPrefix) ? apexPrefix : prefix).length);
 }
 
 /** Whether a name is such a one; case does not matter. */
@@ -31,11 +36,9 @@ export function balancedHostProblem(host: string, zone?: string): string | undef
   if (problem !== undefined) return problem;
   if (isLocalTargetsName(host))
     return `names that start with ${prefix} are what clusters publish to each other`;
-  if (zone !== undefined && canonicalName(host) === canonicalName(zone))
-    return `it is the zone itself, and ${localTargetsName(host)}, under which its targets would be published, is outside of it; use a name below ${zone}`;
   if (zone !== undefined && isInZone(host, localTargetsZone(zone)))
     return `names in ${localTargetsZone(zone)} are what clusters publish to each other`;
-  const name = localTargetsName(host.endsWith(".") ? host.slice(0, -1) : host);
+  const name = localTargetsName(host.endsWith(".") ? host.slice(0, -1) : host, zone);
   if (name.length > nameLengthMax)
     return `${name}, under which its targets are published, has ${name.length} characters, and DNS allows ${nameLengthMax}; shorten the host by ${name.length - nameLengthMax}`;
   if (zone !== undefined && !isPublishable(host, zone))

@@ -317,11 +317,6 @@ const refusals: readonly { readonly name: string; readonly given: Given; readonl
     reason: "HostInvalid",
   },
   {
-    name: "the zone itself, whose localtargets- name is outside of it",
-    given: { servers: [server("Cloud.example.com."), server(host)] },
-    reason: "HostInvalid",
-  },
-  {
     name: "hidden by the zone of what clusters say of themselves",
     given: { servers: [server("app._localtargets.cloud.example.com"), server(host)] },
     reason: "HostInvalid",
@@ -337,6 +332,14 @@ for (const { name, given, reason } of refusals) {
     assert.equal(result.status.hosts, host);
   });
 }
+
+test("the zone apex publishes its targets under a name inside the zone", () => {
+  const { records = [] } = plan({ servers: [server("cloud.example.com")] });
+  assert.deepEqual(
+    records.map(({ dnsName }) => dnsName),
+    ["localtargets--apex.cloud.example.com", "cloud.example.com"],
+  );
+});
 
 test("a host that another Gslb holds leaves the DNSEndpoint, and the holder is named", () => {
   const result = plan({ holder: "other/app", stored: storedAnswer });

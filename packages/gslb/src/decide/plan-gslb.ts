@@ -2,12 +2,12 @@ import type { Condition } from "@meridian/kube";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
 import { noTargets, splitFamilies, type FamilyTargets } from "./address-family.ts";
-import { zoneOf } from "./dns-name.ts";
+import { canonicalName, zoneOf } from "./dns-name.ts";
 import { gslbConditions, missesNobodyUntil, nextSilenceAt } from "./gslb-condition-outcomes.ts";
 import { withConditions } from "./gslb-conditions.ts";
 import { parseGslbPolicy, type GslbPolicy, type ParsedPolicy } from "./gslb-policy.ts";
-import type { BackendState, GslbSnapshot, Server } from "./gslb-snapshot.ts";
-import { hostHealth, type HostHealth } from "./health.ts";
+import type { BackendState, ExposedOutcome, GslbSnapshot, Server } from "./gslb-snapshot.ts";
+import { hostHealth, type BackendHealth, type HostHealth } from "./health.ts";
 import type { HostPlan, RefusedHost } from "./host-plan.ts";
 import {
   decidedRecords,
@@ -46,11 +46,11 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
   const { gslb, reference, now } = snapshot;
   const policy = parseGslbPolicy(gslb);
   const servers = reference.kind === "resolved" ? reference.servers : lastServers(snapshot);
-  const exposed = exposedOrLast(snapshot);
-  const { accepted, refused } = admitHosts(servers, snapshot, exposed.A.length + exposed.AAAA.length);
+  const stored = storedHosts(snapshot.stored ?? []);
+  const addresses = addressesByHost(snapshot, stored);
+  const { accepted, refused } = admitHosts(servers, snapshot, addresses);
 
   const isGone = reference.kind === "failed" && reference.gone;
-  const stored = storedHosts(snapshot.stored ?? []);
   const backend = rememberedBackends(snapshot);
   const hosts: HostPlan[] = [];
   const records: DnsEndpointRecord[] = [];
@@ -59,7 +59,7 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
       snapshot,
       policy: policy.policy,
       zone,
-      exposed,
+      exposed: addresses(server.host),
       stored,
       backend,
       isGone,
@@ -70,8 +70,11 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
 
   const isNothing = records.length === 0 && snapshot.stored === undefined;
   const written = isNothing || snapshot.endpointProblem !== undefined ? undefined : records;
+  const exposed = [...new Set(hosts.map(({ host }) => exposedOf(snapshot, host)))];
+  if (exposed.length === 0) exposed.push(snapshot.exposed);
   const conditions = gslbConditions({
     snapshot,
+    exposed,
     policy,
     hosts,
     refused,
@@ -81,10 +84,10 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
   const status: GslbStatus = {
     geoTag: snapshot.geoTag,
     // Where the DNSEndpoint is somebody else's nothing is answered from it.
-    healthyRecords: snapshot.endpointProblem === undefined ? healthyRecords(records) : {},
+    healthyRecords: snapshot.endpointProblem === undefined ? healthyRecords(records, snapshot) : {},
     serviceHealth: Object.fromEntries(hosts.map((host) => [host.host, host.health])),
     hosts: hosts.map((host) => host.host).join(", "),
-    loadBalancer: { exposedIps: [...exposed.A, ...exposed.AAAA] },
+    loadBalancer: { exposedIps: exposedIps(snapshot, hosts) },
     servers: hosts.map(({ host, services }) => ({
       host,
       // It is the last known state, should the reference fail.
@@ -100,7 +103,7 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
   };
   const expiries = [
     ...hosts.flatMap((host) => expiryOf(host, policy.policy)),
-    snapshot.exposed.kept === undefined ? undefined : now + snapshot.exposed.kept.forMs,
+    ...exposed.map(({ kept }) => kept && now + kept.forMs),
     missesNobodyUntil({ snapshot, hosts }),
     nextSilenceAt({ snapshot, hosts }),
   ].filter((at) => at !== undefined);
@@ -132,23 +135,55 @@ function keptConditions(
 
 /** After a failed lookup the hosts stay claimed as they last were, so that peers can still serve them. */
 function lastServers({ gslb }: GslbSnapshot): readonly Server[] {
-  return (gslb.status?.servers ?? []).flatMap(({ host, services }) =>
-    host === undefined || host === "" ? [] : [{ host, services: services ?? [] }],
-  );
+  return (gslb.status?.servers ?? []).flatMap(({ host = "", services = [] }) => {
+    const wasHealthy = gslb.status?.serviceHealth[host] === "Healthy";
+    return host === ""
+      ? []
+      : [{ host, services, isServedWithoutService: wasHealthy && services.length === 0 }];
+  });
 }
 
-/** Where the addresses, or those of a family, cannot be told, the last known ones. */
-function exposedOrLast({ gslb, exposed: { targets, unknownFamily } }: GslbSnapshot): FamilyTargets {
+function exposedOf({ exposed }: GslbSnapshot, host: string): ExposedOutcome {
+  return exposed.hosts?.get(host) ?? exposed;
+}
+
+/** This cluster's addresses for each host. The status holds the last known ones only while all hosts share them. */
+function addressesByHost(
+  snapshot: GslbSnapshot,
+  stored: (host: string) => StoredHost,
+): (host: string) => FamilyTargets {
+  const shared = sharedAddresses(snapshot);
+  return (host) => {
+    const own = snapshot.exposed.hosts?.get(host);
+    return own === undefined ? shared : exposedOrLast(own, stored(host).published);
+  };
+}
+
+function sharedAddresses({ gslb, exposed }: GslbSnapshot): FamilyTargets {
+  return exposedOrLast(exposed, gslb.status?.loadBalancer?.exposedIps ?? []);
+}
+
+/** If the addresses, or those of one family, are unknown, the last known ones stand in. */
+function exposedOrLast(
+  { targets, unknownFamily }: ExposedOutcome,
+  lastKnown: readonly string[],
+): FamilyTargets {
   if (targets !== undefined && unknownFamily === undefined) return targets;
-  const last = splitFamilies(gslb.status?.loadBalancer?.exposedIps ?? []).targets;
+  const last = splitFamilies(lastKnown).targets;
   if (targets === undefined || unknownFamily === undefined) return last;
   return { ...targets, [unknownFamily]: [...new Set([...targets[unknownFamily], ...last[unknownFamily]])] };
+}
+
+function exposedIps(snapshot: GslbSnapshot, hosts: readonly HostPlan[]): readonly string[] {
+  const all =
+    snapshot.exposed.hosts === undefined ? [sharedAddresses(snapshot)] : hosts.map(({ exposed }) => exposed);
+  return [...new Set([...all.flatMap(({ A }) => A), ...all.flatMap(({ AAAA }) => AAAA)])];
 }
 
 function admitHosts(
   servers: readonly Server[],
   snapshot: GslbSnapshot,
-  addressCount: number,
+  addresses: (host: string) => FamilyTargets,
 ): { accepted: { server: Server; zone: string }[]; refused: RefusedHost[] } {
   const accepted: { server: Server; zone: string }[] = [];
   const refused: RefusedHost[] = [];
@@ -157,6 +192,8 @@ function admitHosts(
     const zone = zoneOf(host, snapshot.zones);
     const problem = balancedHostProblem(host, zone);
     const holder = snapshot.otherHolder(host);
+    const { A, AAAA } = addresses(host);
+    const addressCount = A.length + AAAA.length;
     if (problem !== undefined) {
       refused.push({ host, reason: "HostInvalid", message: `host ${host} cannot be balanced: ${problem}` });
     } else if (zone === undefined) {
@@ -164,7 +201,10 @@ function admitHosts(
       const message = `host ${host} is in no delegated zone (${zones}); rename it or create a ZoneDelegation`;
       refused.push({ host, reason: "HostOutsideZones", message });
     } else if (holder !== undefined) {
-      const message = `host ${host} is held by the older Gslb ${holder}; remove it from one of the two`;
+      const isCanary = snapshot.reference.kind === "resolved" && snapshot.reference.isCanary === true;
+      const message = isCanary
+        ? `host ${host} is held by Gslb ${holder}; a canary Ingress needs no Gslb of its own`
+        : `host ${host} is held by the older Gslb ${holder}; remove it from one of the two`;
       refused.push({ host, reason: "HostConflict", message });
     } else if ((accepted.length + 1) * addressCount > ownRecordsMax) {
       const message = `host ${host} is left out: with ${addressCount} addresses each, the hosts of one Gslb would have more than ${ownRecordsMax} records; expose fewer addresses, or name fewer hosts`;
@@ -189,25 +229,34 @@ function planHost(
   context: HostContext,
 ): { readonly plan: HostPlan; readonly records: readonly DnsEndpointRecord[] } {
   const { snapshot, policy, zone, exposed } = context;
-  const { host } = server;
+  const { host, outage, unverifiable } = server;
   const services = server.services.map((service) => ({ ...service, ...context.backend(service) }));
-  const health: HostHealth = context.isGone
-    ? "NotFound"
-    : hostHealth(
-        policy?.healthPolicy ?? "Any",
-        services.map(({ state }) => state),
-      );
+  const states: BackendHealth[] = services.map(({ state }) => state);
+  if (server.isServedWithoutService === true) states.push("healthy");
+  let health: HostHealth = hostHealth(policy?.healthPolicy ?? "Any", states);
+  if (outage !== undefined) health = "Unhealthy";
+  if (context.isGone) health = "NotFound";
   const published = health === "Healthy" ? exposed : noTargets;
   const threshold = policy?.splitBrainThresholdSeconds ?? 0;
   const views = snapshot.views(host).map((view) => viewAt(view, threshold, snapshot.now));
-  const base = { host, zone, health, services, exposed, published, views };
+  const base = {
+    host,
+    zone,
+    health,
+    services,
+    exposed,
+    published,
+    views,
+    ...(outage && { outage }),
+    ...(unverifiable && { unverifiable }),
+  };
 
   const stored = context.stored(host);
   const held = heldRecords(stored, published);
   if (policy === undefined) {
     // With no strategy to decide by, what was answered before goes on, without what is dead.
     const ttlSeconds = stored.answers[0]?.recordTTL ?? 0;
-    const own = stored.answers.length > 0 ? localTargetsRecords(host, ttlSeconds, published) : [];
+    const own = stored.answers.length > 0 ? localTargetsRecords({ host, zone }, ttlSeconds, published) : [];
     const alive = vouchedRecords(held, { published, views });
     return { plan: { held: true, ...base }, records: inWrittenOrder([...own, ...alive]) };
   }
@@ -222,12 +271,12 @@ function planHost(
   });
   // A restart is never a failover: until each peer was asked, the stored answer stands, if it has anything to say.
   if (views.some((view) => view.state === "unknown") && haveTargets(held)) {
-    const own = localTargetsRecords(host, policy.ttlSeconds, published);
+    const own = localTargetsRecords({ host, zone }, policy.ttlSeconds, published);
     return { plan: { decision, held: true, ...base }, records: inWrittenOrder([...own, ...held]) };
   }
   return {
     plan: { decision, held: false, ...base },
-    records: decidedRecords(host, policy, { published, decision }),
+    records: decidedRecords(host, policy, { published, decision, zone }),
   };
 }
 
@@ -243,13 +292,17 @@ function rememberedBackends({ backend }: GslbSnapshot): GslbSnapshot["backend"] 
   };
 }
 
-function healthyRecords(records: readonly DnsEndpointRecord[]): Record<string, readonly string[]> {
+function healthyRecords(
+  records: readonly DnsEndpointRecord[],
+  { recordRefusals = [] }: GslbSnapshot,
+): Record<string, readonly string[]> {
+  const refused = new Set(recordRefusals.map(({ name }) => name));
   const healthy: Record<string, readonly string[]> = {};
   const isIpv6 = ({ recordType }: DnsEndpointRecord): boolean => recordType === "AAAA";
   for (const record of [...records.filter((each) => !isIpv6(each)), ...records.filter(isIpv6)]) {
     const name = record.dnsName ?? "";
     const targets = record.targets ?? [];
-    if (targets.length > 0 && !isLocalTargetsName(name))
+    if (targets.length > 0 && !isLocalTargetsName(name) && !refused.has(canonicalName(name)))
       healthy[name] = [...(healthy[name] ?? []), ...targets];
   }
   return healthy;

@@ -15,12 +15,13 @@ export type PublishedPolicy = Pick<
  * that the cluster carries the host, address records say where it serves it now.
  *
  * That is one character more than `localtargets-app.x` has. A host for which DNS has no room for it has a name made of its hash,
- * `-<hash>._localtargets.x`, which no host can have, and is spelled out in the TXT record.
+ * `-<hash>._localtargets.x`, which no host can have, and is spelled out in the TXT record. So is the zone's apex.
  */
 export function publishedName(host: string, zone: string): string {
   const name = canonicalName(host);
   const plain = `${name.slice(0, name.length - canonicalName(zone).length)}${localTargetsZone(zone)}`;
-  return plain.length <= nameLengthMax ? plain : `${hashLabel(name)}.${localTargetsZone(zone)}`;
+  const fits = plain.length <= nameLengthMax && name !== canonicalName(zone);
+  return fits ? plain : `${hashLabel(name)}.${localTargetsZone(zone)}`;
 }
 
 /** Whether DNS has room for that name: the zone alone may be too long. */

@@ -118,8 +118,8 @@ function hostPart(plan: HostPlan, latest: LatestPlan): Pick<Explanation, "health
 }
 
 /** What it would publish is not what is in the DNSEndpoint where the spec is invalid or the object is somebody else's. */
-function isPublished({ host }: HostPlan, { plan: { records = [] } }: LatestPlan): boolean {
-  const name = canonicalName(localTargetsName(host));
+function isPublished({ host, zone }: HostPlan, { plan: { records = [] } }: LatestPlan): boolean {
+  const name = canonicalName(localTargetsName(host, zone));
   return records.some(
     ({ dnsName = "", targets }) => canonicalName(dnsName) === name && (targets ?? []).length > 0,
   );

@@ -40,6 +40,7 @@ interface HostQuery extends Record<"isThere" | "isWhole", Promise<boolean>> {
 
 /** Whom to ask, and who takes the answers. */
 export interface HostQuestionsOptions {
+  readonly zone: string;
   readonly dnsClient: Pick<DnsClient, "query">;
   readonly clock: Clock;
   readonly tasks: TaskScope;
@@ -222,7 +223,7 @@ export class HostQuestions {
     const askFor = async (family: AddressFamily): Promise<boolean> => {
       const query = (): Promise<Verdict> =>
         dnsClient.query({
-          ...{ name: localTargetsName(host), type: family, servers: asked, deadlineMs },
+          ...{ name: localTargetsName(host, this.#options.zone), type: family, servers: asked, deadlineMs },
           ...{ recursionDesired: true, signal: tasks.signal },
           ...(key === undefined ? {} : { key }),
         });

@@ -100,7 +100,7 @@ export class PeerSession {
       onFailureChange: (failure) => this.#onTransferChange(failure),
     });
     this.#questions = new HostQuestions({
-      ...{ dnsClient, clock, tasks: this.#tasks, deadlineMs, periodMs },
+      ...{ zone, dnsClient, clock, tasks: this.#tasks, deadlineMs, periodMs },
       servers: () => this.#orderedServers(),
       onServer: (server) => (this.#goodServer = server),
       nextOrder: () => this.#nextOrder(),

@@ -1,4 +1,4 @@
-import { findCondition, formatTime } from "@meridian/kube";
+import { deepEqual, findCondition, formatTime } from "@meridian/kube";
 import type { Clock } from "@meridian/runtime";
 import { hasTargets, splitFamilies } from "../decide/address-family.ts";
 import type { ExposedOutcome, KeptAddresses } from "../decide/gslb-snapshot.ts";
@@ -10,6 +10,8 @@ export interface AddressGrace {
   /** What the last reconcile of this process saw. */
   readonly before: ExposedOutcome | undefined;
   readonly status: GslbStatus | undefined;
+  /** The addresses to keep. Default: those in the status. */
+  readonly last?: readonly string[] | undefined;
   readonly graceMs: number;
   readonly clock: Pick<Clock, "now" | "monotonicMs">;
 }
@@ -21,19 +23,24 @@ export interface AddressGrace {
  */
 export function keepAddresses(exposed: ExposedOutcome, grace: AddressGrace): ExposedOutcome {
   const { before, status } = grace;
-  const last = splitFamilies(status?.loadBalancer?.exposedIps ?? []).targets;
+  const last = splitFamilies(grace.last ?? status?.loadBalancer?.exposedIps ?? []).targets;
   const isMissing =
-    exposed.source === objectSource &&
+    (exposed.source === objectSource || exposed.lacking !== undefined) &&
     exposed.problem === undefined &&
     exposed.targets !== undefined &&
     !hasTargets(exposed.targets);
-  const wasFromObject = before === undefined || before.source === objectSource;
-  if (!isMissing || !wasFromObject || !hasTargets(last)) return withoutGrace(exposed);
+  // The addresses of a Gateway that the route has left do not serve it.
+  const isSameSource =
+    before === undefined ||
+    (before.source === exposed.source &&
+      (before.gateways === undefined || deepEqual(before.gateways, exposed.gateways)));
+  if (!isMissing || !isSameSource || !hasTargets(last)) return withoutGrace(exposed);
   const kept = keptAddresses(grace);
   if (kept.forMs <= 0) return withoutGrace(exposed);
   const why = exposed.lacking ?? `${exposed.source} shows no address any more`;
   const problem = `${why}; the last ones are kept until ${formatTime(kept.until)}, should it be for a moment only`;
-  return { source: exposed.source, targets: last, problem, kept };
+  const { lacking: _reported, ...rest } = exposed;
+  return { ...rest, targets: last, problem, kept };
 }
 
 /** Over a restart it hangs on the wall clock, within a process on the one that only rises. */

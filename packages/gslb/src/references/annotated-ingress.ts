@@ -7,12 +7,13 @@ import {
   type Ingress,
 } from "@meridian/kube";
 import {
-  exposedAddressesAnnotation,
+  copiedAnnotations,
   primaryAnnotation,
   strategyAnnotation,
   ttlAnnotation,
 } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
+import { referenceTarget } from "./reference-target.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import { gslbType } from "../resources/resource-types.ts";
 
@@ -29,9 +30,9 @@ export type AnnotatedIngress =
 /** Reads the annotations from which a Gslb is made. An Ingress that is itself made from a Gslb asks for nothing. */
 export function annotatedIngress(ingress: Ingress): AnnotatedIngress {
   const { name = "", namespace = "", annotations = {}, ownerReferences = [] } = ingress.metadata;
-  const type = annotations[strategyAnnotation];
+  const type = annotations[strategyAnnotation]?.trim();
   if (type === undefined || ownerReferences.some(isGslbReference)) return { asks: "nothing" };
-  const primaryGeoTag = annotations[primaryAnnotation] ?? "";
+  const primaryGeoTag = annotations[primaryAnnotation]?.trim() ?? "";
   const problems: string[] = [];
   if (type === "failover" && primaryGeoTag === "")
     problems.push(
@@ -43,7 +44,7 @@ export function annotatedIngress(ingress: Ingress): AnnotatedIngress {
       `annotation ${ttlAnnotation} is ${JSON.stringify(ttl)}; it must be a whole number of seconds, for example 30`,
     );
   if (problems.length > 0) return { asks: "refused", problem: problems.join("; ") };
-  const exposed = annotations[exposedAddressesAnnotation];
+  const copied = Object.entries(annotations).filter(([key]) => copiedAnnotations.includes(key));
   return {
     asks: "gslb",
     gslb: {
@@ -51,7 +52,7 @@ export function annotatedIngress(ingress: Ingress): AnnotatedIngress {
       kind: gslbType.kind,
       metadata: {
         ...{ name, namespace },
-        ...(exposed === undefined ? {} : { annotations: { [exposedAddressesAnnotation]: exposed } }),
+        ...(copied.length === 0 ? {} : { annotations: Object.fromEntries(copied) }),
         ownerReferences: [ownerReferenceTo(ingress, ingressType)],
       },
       spec: {
@@ -66,28 +67,43 @@ export function annotatedIngress(ingress: Ingress): AnnotatedIngress {
   };
 }
 
-/** Whether a Gslb says all that is asked for. */
+/** Whether a Gslb is controlled by the Ingress and has every field that its annotations ask for. */
 export function saysWhatIsAsked(gslb: Gslb, asked: Gslb): boolean {
-  const { type, dnsTtlSeconds, primaryGeoTag } = asked.spec?.strategy ?? {};
-  const exposed = asked.metadata.annotations?.[exposedAddressesAnnotation];
   return (
     controllerOf(gslb)?.uid === controllerOf(asked)?.uid &&
     deepEqual(gslb.spec?.resourceRef, asked.spec?.resourceRef) &&
-    gslb.spec?.strategy?.type === type &&
-    gslb.spec?.strategy?.dnsTtlSeconds === dnsTtlSeconds &&
-    (primaryGeoTag === undefined || gslb.spec?.strategy?.primaryGeoTag === primaryGeoTag) &&
-    (exposed === undefined || gslb.metadata.annotations?.[exposedAddressesAnnotation] === exposed)
+    hasAskedSettings(gslb, asked)
   );
 }
 
-/** Whether a Gslb says what the annotations could have said and do not say: it may be from before. */
-export function saysMoreThanAsked(gslb: Gslb, asked: Gslb): boolean {
-  const isLeft = (now: unknown, then: unknown): boolean => then === undefined && now !== undefined;
+/**
+ * Whether a Gslb was generated from the Ingress and has lost its owner reference, as in a restore from backup: it refers to
+ * the Ingress by name and agrees with the annotations. Any other Gslb was written by a user.
+ */
+export function isAdoptable(gslb: Gslb, asked: Gslb): boolean {
+  const [target, wanted] = [referenceTarget(gslb), referenceTarget(asked)];
+  const isSameIngress =
+    target.by === "name" && wanted.by === "name" && target.kind === wanted.kind && target.key === wanted.key;
+  return controllerOf(gslb) === undefined && isSameIngress && hasAskedSettings(gslb, asked);
+}
+
+function hasAskedSettings({ metadata, spec }: Gslb, asked: Gslb): boolean {
+  const { type, dnsTtlSeconds, primaryGeoTag } = asked.spec?.strategy ?? {};
   return (
-    isLeft(gslb.spec?.strategy?.primaryGeoTag, asked.spec?.strategy?.primaryGeoTag) ||
-    isLeft(
-      gslb.metadata.annotations?.[exposedAddressesAnnotation],
-      asked.metadata.annotations?.[exposedAddressesAnnotation],
+    spec?.strategy?.type === type &&
+    (spec?.strategy?.dnsTtlSeconds ?? defaultTtlSeconds) === dnsTtlSeconds &&
+    (primaryGeoTag === undefined || spec?.strategy?.primaryGeoTag === primaryGeoTag) &&
+    Object.entries(asked.metadata.annotations ?? {}).every(
+      ([key, value]) => metadata.annotations?.[key] === value,
     )
   );
+}
+
+/** The optional fields that a Gslb has and the annotations do not ask for: `primaryGeoTag`, or annotation names. */
+export function unaskedFields(gslb: Gslb, asked: Gslb): readonly string[] {
+  const fieldsOf = ({ metadata, spec }: Gslb): readonly string[] => [
+    ...(spec?.strategy?.primaryGeoTag === undefined ? [] : ["primaryGeoTag"]),
+    ...copiedAnnotations.filter((key) => metadata.annotations?.[key] !== undefined),
+  ];
+  return fieldsOf(gslb).filter((field) => !fieldsOf(asked).includes(field));
 }

@@ -31,12 +31,20 @@ export function embeddedIngress(gslb: Gslb): Ingress {
  * embedded spec does not name is kept, since admission may have set it.
  */
 export function withEmbeddedSpec(stored: Ingress, desired: Ingress): Ingress {
-  const ingressClassName = desired.spec?.ingressClassName ?? stored.spec?.ingressClassName;
-  const spec = { ...desired.spec, ...(ingressClassName === undefined ? {} : { ingressClassName }) };
   const isLabelled = stored.metadata.labels?.[managedByLabel] === "gslb";
-  if (isLabelled && deepEqual(stored.spec ?? {}, spec)) return stored;
+  if (isLabelled && hasEmbeddedSpec(stored, desired)) return stored;
   const labels = { ...stored.metadata.labels, [managedByLabel]: "gslb" };
-  return { ...stored, metadata: { ...stored.metadata, labels }, spec };
+  return { ...stored, metadata: { ...stored.metadata, labels }, spec: mergedSpec(stored, desired) };
+}
+
+/** Whether the stored Ingress already has the embedded spec. */
+export function hasEmbeddedSpec(stored: Ingress, desired: Ingress): boolean {
+  return deepEqual(stored.spec ?? {}, mergedSpec(stored, desired));
+}
+
+function mergedSpec(stored: Ingress, desired: Ingress): NonNullable<Ingress["spec"]> {
+  const ingressClassName = desired.spec?.ingressClassName ?? stored.spec?.ingressClassName;
+  return { ...desired.spec, ...(ingressClassName === undefined ? {} : { ingressClassName }) };
 }
 
 /** Whether an Ingress is controlled by this Gslb or the legacy one that it follows, or by nobody but marked as made by a Gslb. */

@@ -24,6 +24,8 @@ interface Case {
     readonly addresses?: readonly LoadBalancerIngress[];
   };
   /** Addresses of both families, or the start of what is wrong, or `unknown`. */
+  /** The addresses that count despite a problem. */
+  readonly remaining?: readonly string[];
   readonly expect: readonly string[] | RegExp | "unknown";
 }
 
@@ -110,7 +112,7 @@ const cases: readonly Case[] = [
     annotations: { [addresses]: "256.256.256.256,10.0.0.1" },
     expect: /"256.256.256.256" is no address/,
   },
-  { name: "a last comma", annotations: { [addresses]: "10.0.0.1," }, expect: /"" is no address/ },
+  { name: "a last comma", annotations: { [addresses]: "10.0.0.1," }, expect: ["10.0.0.1"] },
   { name: "a blank host names annotation", annotations: { [hostnames]: " " }, expect: /is blank/ },
   {
     name: "both annotations, and nobody can be asked for the host name, which wins",
@@ -126,6 +128,7 @@ const cases: readonly Case[] = [
     name: "a host name without address",
     annotations: { [hostnames]: "one.test,empty.test" },
     expect: /empty.test .* has no address/,
+    remaining: ["198.51.100.1", "2001:db8::1"],
   },
   {
     name: "an address in the host names annotation",
@@ -136,6 +139,7 @@ const cases: readonly Case[] = [
     name: "a host that is balanced itself would keep alive the addresses of clusters that are dead",
     annotations: { [hostnames]: "one.test,app.test" },
     expect: /app\.test .* is balanced itself, .*; name this cluster's own load balancer/,
+    remaining: ["198.51.100.1", "2001:db8::1"],
   },
   {
     name: "the object's host name that is balanced itself",
@@ -149,7 +153,7 @@ const cases: readonly Case[] = [
   },
 ];
 
-for (const { name, annotations = {}, sources = {}, expect } of cases) {
+for (const { name, annotations = {}, sources = {}, expect, remaining } of cases) {
   test(`exposed: ${name}`, () => {
     const gslb: Gslb = { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { name: "g", annotations } };
     const lookUp = (host: string): LookedUp => names[host] ?? { state: "pending" };
@@ -164,7 +168,7 @@ for (const { name, annotations = {}, sources = {}, expect } of cases) {
     const { targets, problem } = exposedAddresses(gslb, { reachedAt, override, lookUp, isBalanced });
     if (expect instanceof RegExp) {
       assert.match(problem ?? "", expect);
-      assert.equal(targets, undefined);
+      assert.deepEqual(targets && [...targets.A, ...targets.AAAA], remaining);
     } else {
       assert.equal(problem, undefined);
       assert.deepEqual(targets === undefined ? "unknown" : [...targets.A, ...targets.AAAA], expect);

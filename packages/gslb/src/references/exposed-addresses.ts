@@ -2,6 +2,7 @@ import {
   familyOf,
   hasTargets,
   isUnconnectable,
+  noTargets,
   splitFamilies,
   type AddressFamily,
   type FamilyTargets,
@@ -64,21 +65,34 @@ export function exposedAddresses(gslb: Gslb, sources: ExposedSources): ExposedOu
   };
 }
 
+/** Whether an annotation or `CLUSTER_EXPOSED_IPS` replaces the referenced object's addresses. */
+export function hasConfiguredAddresses(
+  { metadata: { annotations = {} } }: Gslb,
+  override: readonly string[],
+): boolean {
+  return (
+    exposedHostnamesAnnotation in annotations ||
+    exposedAddressesAnnotation in annotations ||
+    override.length > 0
+  );
+}
+
 function givenAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
   const annotations = gslb.metadata.annotations ?? {};
   const hostnames = annotations[exposedHostnamesAnnotation];
   if (hostnames !== undefined) {
     const source = `annotation ${exposedHostnamesAnnotation}`;
-    const names = splitList(hostnames).filter((name) => name !== "");
+    const names = splitList(hostnames);
     if (names.length === 0)
       return { source, problem: `${source} is blank; name at least one host, for example lb.example.net` };
-    return fromNames(names, { ...sources, source, mustResolve: true });
+    return withNames(noTargets, names, { ...sources, source, mustResolve: true });
   }
 
   const addresses = annotations[exposedAddressesAnnotation];
   if (addresses !== undefined) {
     const source = `annotation ${exposedAddressesAnnotation}`;
-    const { targets, refused } = splitFamilies(splitList(addresses));
+    const items = splitList(addresses);
+    const { targets, refused } = splitFamilies(items.length === 0 ? [""] : items);
     if (refused.length === 0) return { targets, source };
     const wrong = refused.map((each) => JSON.stringify(each)).join(", ");
     return {
@@ -98,74 +112,62 @@ export const objectSource = "the referenced object";
 function fromObject(sources: ExposedSources): ExposedOutcome {
   const source = objectSource;
   const { entries, isUnknown, problems, lacking } = sources.reachedAt();
-  const told = {
+  const reported = {
     ...(problems.length === 0 ? {} : { problem: problems.join("; ") }),
     ...(lacking === undefined || entries.length > 0 ? {} : { lacking }),
   };
-  if (isUnknown) return { source, ...told };
-  const plain = splitFamilies(entries.flatMap(({ ip }) => ip ?? [])).targets;
-  const names = entries.flatMap(({ hostname = "" }) =>
-    hostname === "" || (hasTargets(plain) && sources.isBalanced(hostname)) ? [] : [hostname],
+  if (isUnknown) return { source, ...reported };
+  const hostnames = entries.flatMap(({ hostname }) => hostname || []);
+  // Some controllers write an address into the hostname field.
+  const plain = splitFamilies([...entries.flatMap(({ ip }) => ip ?? []), ...hostnames]).targets;
+  const names = hostnames.filter(
+    (name) => familyOf(name) === undefined && !(hasTargets(plain) && sources.isBalanced(name)),
   );
-  if (names.length === 0) return { targets: plain, source, ...told };
-  const named = fromNames(names, { ...sources, source, mustResolve: false });
-  if (named.targets === undefined) return { ...told, ...named };
-  return {
-    ...{ ...told, ...named },
-    targets: {
-      A: unique([...plain.A, ...named.targets.A]),
-      AAAA: unique([...plain.AAAA, ...named.targets.AAAA]),
-    },
-  };
+  return { ...reported, ...withNames(plain, names, { ...sources, source, mustResolve: false }) };
 }
 
-function fromNames(
-  names: readonly string[],
-  of: Pick<ExposedSources, "lookUp" | "isBalanced"> & {
-    readonly source: string;
-    readonly mustResolve: boolean;
-  },
-): ExposedOutcome {
-  const A: string[] = [];
-  const AAAA: string[] = [];
+interface NameSource extends Pick<ExposedSources, "lookUp" | "isBalanced"> {
+  readonly source: string;
+  /** Whether a name without addresses is an error. */
+  readonly mustResolve: boolean;
+}
+
+/** Adds the addresses of names. A name that fails takes no other address away; if none is left, the last known ones stay. */
+function withNames(plain: FamilyTargets, names: readonly string[], from: NameSource): ExposedOutcome {
+  const { source } = from;
+  const addresses = [...plain.A, ...plain.AAAA];
+  const problems: string[] = [];
   let unknown: Pick<ExposedOutcome, "unknownFamily"> = {};
+  let isPending = false;
   for (const name of names) {
-    const invalid = hostNameProblem(name);
-    if (invalid !== undefined)
-      return { source: of.source, problem: `${name} (${of.source}) is no host name: ${invalid}` };
-    if (familyOf(name) !== undefined)
-      return {
-        source: of.source,
-        problem: `${name} (${of.source}) is an address and no host name; write it into annotation ${exposedAddressesAnnotation}`,
-      };
-    if (of.isBalanced(name))
-      return {
-        source: of.source,
-        problem: `${name} (${of.source}) is balanced itself, so its addresses are those of other clusters, too; name this cluster's own load balancer`,
-      };
-    const found = of.lookUp(name);
-    if (found.state === "pending") return { source: of.source };
-    if (found.state === "failed")
-      return {
-        source: of.source,
-        problem: `${name} (${of.source}) cannot be resolved: ${found.verdict}; the last known addresses stand`,
-      };
-    if (of.mustResolve && found.targets.A.length + found.targets.AAAA.length === 0)
-      return {
-        source: of.source,
-        problem: `${name} (${of.source}) has no address; give it one, or name another host`,
-      };
-    A.push(...found.targets.A);
-    AAAA.push(...found.targets.AAAA);
-    if (found.unknownFamily !== undefined) unknown = { unknownFamily: found.unknownFamily };
+    const found = lookUpName(name, from);
+    if (typeof found === "string") problems.push(`${name} (${source}) ${found}`);
+    else if (found.state === "pending") isPending = true;
+    else {
+      addresses.push(...found.targets.A, ...found.targets.AAAA);
+      if (found.unknownFamily !== undefined) unknown = { unknownFamily: found.unknownFamily };
+    }
   }
-  return { targets: { A: unique(A), AAAA: unique(AAAA) }, ...unknown, source: of.source };
+  const reported = problems.length === 0 ? { source } : { source, problem: problems.join("; ") };
+  if (isPending || (addresses.length === 0 && problems.length > 0)) return reported;
+  return { targets: splitFamilies(addresses).targets, ...unknown, ...reported };
+}
+
+/** @returns the lookup, or what is wrong with the name */
+function lookUpName(name: string, from: NameSource): Exclude<LookedUp, { state: "failed" }> | string {
+  const invalid = hostNameProblem(name);
+  if (invalid !== undefined) return `is no host name: ${invalid}`;
+  if (familyOf(name) !== undefined)
+    return `is an address and no host name; write it into annotation ${exposedAddressesAnnotation}`;
+  if (from.isBalanced(name))
+    return "is balanced itself, so its addresses are those of other clusters, too; name this cluster's own load balancer";
+  const found = from.lookUp(name);
+  if (found.state === "failed")
+    return `cannot be resolved: ${found.verdict}; check EDGE_DNS_SERVERS, or annotate the Gslb with ${exposedAddressesAnnotation}`;
+  const isEmpty = found.state === "known" && !hasTargets(found.targets);
+  return from.mustResolve && isEmpty ? "has no address; give it one, or name another host" : found;
 }
 
 function splitList(text: string): string[] {
-  return text.split(",").map((item) => item.trim());
-}
-
-function unique(items: readonly string[]): string[] {
-  return [...new Set(items)];
+  return text.split(",").flatMap((item) => item.trim() || []);
 }

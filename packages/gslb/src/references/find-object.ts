@@ -20,7 +20,11 @@ export type NotFound =
 export function findObject<T extends KubeObject>(
   reads: RecordedReads,
   kind: ObjectKind<T>,
-  { key, namedBy, part }: { readonly key: string; readonly namedBy: string; readonly part?: "spec" },
+  {
+    key,
+    namedBy,
+    part,
+  }: { readonly key: string; readonly namedBy: string; readonly part?: "routing" | undefined },
 ): Found<T> {
   const object = reads.get(kind, key, part);
   if (object !== undefined) return { is: "found", object };

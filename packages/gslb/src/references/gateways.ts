@@ -1,36 +1,61 @@
-import { findCondition, objectKey, type LoadBalancerIngress } from "@meridian/kube";
+import { objectKey, type LoadBalancerIngress } from "@meridian/kube";
 import type { Gateway, Route } from "../resources/gateway-api.ts";
-import { reachedBy, reachedByAll, reachedNowhere, unread, type ReachedAt } from "./reference-kind.ts";
+import { exposedAddressesAnnotation } from "../resources/gslb-annotations.ts";
+import { outageAt } from "./exposed-services.ts";
+import { conditionText, gatewayFailure } from "./gateway-status.ts";
+import {
+  reachedBy,
+  reachedByAll,
+  reachedNowhere,
+  teardownOf,
+  unread,
+  type AddressQuery,
+  type Frontend,
+  type ReachedAt,
+} from "./reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
-import { gatewayOf, parentsOf, refusalOf } from "./route-parents.ts";
+import { gatewayOf, parentName, parentsOf, refusalOf } from "./route-parents.ts";
 
-/**
- * Where the Gateways are reached that a route attaches to. One that does not accept the route is left out, and one that
- * says of itself that it is not programmed gives no address; one without such a word counts, as with k8gb.
- */
-export function reachedAtGateways(route: Route, reads: RecordedReads): ReachedAt {
+/** Whether a Gateway serves, by its conditions and by the Service at its addresses. Without a status it does, as in k8gb. */
+export function gatewayState(gateway: Gateway, reads: RecordedReads): Frontend {
+  const failure = gatewayFailure(gateway);
+  // Other reasons also appear for a moment while a controller restarts. This one means that no proxy runs.
+  if (failure?.reason === "NoResources") return { outage: notProgrammed(gateway) };
+  const { entries } = addressesOf(gateway);
+  const ports = (gateway.spec?.listeners ?? []).map(({ port }) => port);
+  return {
+    outage: teardownOf(gateway, entries) ?? outageAt(entries, ports, reads),
+    unready: notProgrammed(gateway),
+  };
+}
+
+/** The addresses of the Gateways that a route attaches to. One that is not programmed gives none. */
+export function reachedAtGateways(route: Route, { reads, gateways, ignoresStatus }: AddressQuery): ReachedAt {
   const parents = parentsOf(route);
   if (parents.length === 0)
     return reachedNowhere(
-      `${objectKey(route.metadata)} names no Gateway in spec.parentRefs, so nothing says where it is reached`,
+      `${objectKey(route.metadata)} names no Gateway in spec.parentRefs; add one, or annotate the Gslb with ${exposedAddressesAnnotation}`,
     );
-  const accepting = parents.filter((parent) => refusalOf(parent, route) === undefined);
-  // A route that nobody accepts serves no host, wherever it may be reached.
+  const serving = parents.filter(
+    (parent) => gateways?.includes(parentName(parent, route)) ?? refusalOf(parent, route) === undefined,
+  );
+  // A route that no parent accepts has no backends, so its addresses are only reported, never published.
   return reachedByAll(
-    (accepting.length > 0 ? accepting : parents).map((parent) => {
-      const found = gatewayOf(parent, route, reads);
-      return found.is === "found" ? reachedAtGateway(found.object) : unread(found);
+    (serving.length > 0 ? serving : parents).map((parent) => {
+      const found = gatewayOf(parent, route, { reads });
+      if (found.is !== "found") return unread(found);
+      const lacking = ignoresStatus ? undefined : notProgrammed(found.object);
+      return lacking === undefined ? addressesOf(found.object) : { ...reachedBy([]), lacking };
     }),
   );
 }
 
-function reachedAtGateway(gateway: Gateway): ReachedAt {
-  const programmed = findCondition(gateway.status?.conditions, "Programmed");
-  if (programmed?.status === "False") {
-    const why = [programmed.reason, programmed.message].filter((text) => text !== "").join(", ");
-    const lacking = `Gateway ${objectKey(gateway.metadata)} is not programmed${why === "" ? "" : `: ${why}`}`;
-    return { ...reachedBy([]), lacking };
-  }
+function notProgrammed(gateway: Gateway): string | undefined {
+  const failure = gatewayFailure(gateway);
+  return failure && `Gateway ${objectKey(gateway.metadata)} is not programmed: ${conditionText(failure)}`;
+}
+
+function addressesOf(gateway: Gateway): ReachedAt {
   const entries: LoadBalancerIngress[] = [];
   const problems: string[] = [];
   for (const { type = "IPAddress", value } of gateway.status?.addresses ?? []) {
@@ -38,7 +63,7 @@ function reachedAtGateway(gateway: Gateway): ReachedAt {
     else if (type === "Hostname") entries.push({ hostname: value });
     else
       problems.push(
-        `Gateway ${objectKey(gateway.metadata)} has the address ${value} of type ${type}, which only its own controller knows; state the addresses by an annotation of the Gslb`,
+        `Gateway ${objectKey(gateway.metadata)} has the address ${value} of type ${type}, which only its own controller knows; annotate the Gslb with ${exposedAddressesAnnotation}`,
       );
   }
   return { ...reachedBy(entries), problems };

@@ -41,7 +41,7 @@ export function reachedAtNodes(service: Service, reads: RecordedReads): ReachedA
 const everyNode = labelSelectorFromSpec({});
 
 function nodesBehind(serviceKey: string, reads: RecordedReads): readonly Node[] {
-  const names = new Set(reads.slicesOf(serviceKey).flatMap(readyNodes));
+  const names = new Set(reads.slicesOf(serviceKey, "nodes").flatMap(readyNodes));
   return [...names].sort().flatMap((name) => reads.get(nodeObjects, name) ?? []);
 }
 

@@ -191,13 +191,13 @@ const reached: readonly ReachedCase[] = [
     name: "Istio: no Service has the labels",
     target: viaIstio("edge"),
     objects: [selecting],
-    expect: [/exactly 1 Service .* Gateway demo\/edge, and none has;/],
+    expect: [/exactly 1 Service .* Gateway demo\/edge, and none does;/],
   },
   {
     name: "Istio: two Services have the labels",
     target: viaIstio("edge"),
     objects: [selecting, service("a"), service("b")],
-    expect: [/exactly 1 Service .* and more has among demo\/a, demo\/b/],
+    expect: [/exactly 1 Service .* and demo\/a, demo\/b do/],
   },
   {
     name: "Istio: of two Services the one of type LoadBalancer",

@@ -4,6 +4,7 @@ import {
   type EndpointSlice,
   type KubeObject,
   type LabelSelector,
+  type Service,
 } from "@meridian/kube";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 
@@ -24,6 +25,8 @@ export interface ReferenceSource {
   get<T extends KubeObject>(kind: ObjectKind<T>, key: string): T | undefined;
   /** The EndpointSlices of a Service, by its `namespace/name`. */
   slicesOf(serviceKey: string): readonly EndpointSlice[];
+  /** The Services that have this key among their `exposedServiceKeys`. */
+  exposedServices(indexKey: string): readonly Service[];
   /** All objects, or those of one namespace. */
   list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): readonly T[];
 }
@@ -33,14 +36,22 @@ export function readObject(kind: ObjectKind, key: string): string {
   return `${kindName(kind)} ${key}`;
 }
 
-/** The name of a read of an object's spec only. */
-export function readSpec(kind: ObjectKind, key: string): string {
-  return `${readObject(kind, key)} spec`;
+/** The name of a read of an object without its addresses. */
+export function readRouting(kind: ObjectKind, key: string): string {
+  return `${readObject(kind, key)} routing`;
 }
 
+/** What a reader depends on in a Service's EndpointSlices: the nodes of ready endpoints, or only whether there are any. */
+export type SlicePart = "nodes" | "readiness";
+
 /** The name of a read of the EndpointSlices of a Service. */
-export function readSlices(serviceKey: string): string {
-  return `slices ${serviceKey}`;
+export function readSlices(serviceKey: string, part: SlicePart): string {
+  return `slices ${serviceKey} ${part}`;
+}
+
+/** The name of a read of the index of exposed Services. */
+export function readExposedServices(indexKey: string): string {
+  return `exposed ${indexKey}`;
 }
 
 /** What was looked for among the labels of a kind, in one namespace or in all. */
@@ -63,7 +74,7 @@ export class RecordedReads {
     this.#source = source;
   }
 
-  /** What was read, as `readObject`, `readSpec` and `readSlices` call it. */
+  /** What was read, as the `read…` functions name it. */
   get objects(): ReadonlySet<string> {
     return this.#objects;
   }
@@ -87,16 +98,27 @@ export class RecordedReads {
     return this.#source.state(kind);
   }
 
-  /** @param part `spec` where nothing else of the object is looked at */
-  get<T extends KubeObject>(kind: ObjectKind<T>, key: string, part?: "spec"): T | undefined {
+  /** @param part `routing` if a change of the object's addresses need not trigger a reconcile */
+  get<T extends KubeObject>(kind: ObjectKind<T>, key: string, part?: "routing"): T | undefined {
     this.#kinds.set(kindName(kind), kind);
-    this.#objects.add(part === "spec" ? readSpec(kind, key) : readObject(kind, key));
+    this.#objects.add(part === "routing" ? readRouting(kind, key) : readObject(kind, key));
     return this.#source.get(kind, key);
   }
 
-  slicesOf(serviceKey: string): readonly EndpointSlice[] {
-    this.#objects.add(readSlices(serviceKey));
+  slicesOf(serviceKey: string, part: SlicePart): readonly EndpointSlice[] {
+    this.#objects.add(readSlices(serviceKey, part));
     return this.#source.slicesOf(serviceKey);
+  }
+
+  /** The exposed Services that have any of these index keys, sorted by name. */
+  exposedServices(indexKeys: readonly string[]): readonly Service[] {
+    const found = new Map<string, Service>();
+    for (const indexKey of indexKeys) {
+      this.#objects.add(readExposedServices(indexKey));
+      for (const service of this.#source.exposedServices(indexKey))
+        found.set(objectKey(service.metadata), service);
+    }
+    return [...found.keys()].sort().map((key) => found.get(key)!);
   }
 
   /** Objects whose labels match, in the order of their keys, in one namespace or in all. */

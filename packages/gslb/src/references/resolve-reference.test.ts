@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Ingress, KubeObject, Service } from "@meridian/kube";
 import type { Gslb, GslbSpec } from "../resources/gslb.ts";
 import { fakeSource } from "../testdata/fake-source.ts";
-import { serversOfIngress } from "./ingress-kind.ts";
+import { counted, object } from "../testdata/foreign-objects.ts";
 import { resolveReference } from "./resolve-reference.ts";
 
 function ingress(
@@ -242,8 +242,6 @@ test("an Ingress' rules of one host are one server; empty names and backends wit
     { http: { paths: [{ backend: { service: { name: "hostless" } } }] } },
     { host: "c.x" },
   ];
-  const names = serversOfIngress({ metadata: { namespace: "demo" }, spec: { rules } }).map(
-    ({ host, services }) => [host, ...services.map(({ name }) => name)],
-  );
-  assert.deepEqual(names, [["a.x", "one", "two", "three"], ["b.x"], ["c.x"]]);
+  const target = object("networking.k8s.io/v1", "Ingress", { name: "app", spec: { rules } });
+  assert.equal(counted(target, []), "a.x=demo/one+demo/two+demo/three b.x= c.x=");
 });

@@ -1,27 +1,28 @@
 import { objectKey, type Ingress, type KubeObject } from "@meridian/kube";
 import type { ReferenceFailure, ReferenceOutcome } from "../decide/gslb-snapshot.ts";
+import { ignoreDataPlaneAnnotation, isSwitchedOn } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { embeddedIngress, isEmbeddedBy } from "./embedded-ingress.ts";
+import { embeddedRouting } from "./embedded-routing.ts";
 import { findObject, unreadKind, type Found } from "./find-object.ts";
-import { serversOfIngress } from "./ingress-kind.ts";
 import {
   reachedBy,
   reachedNowhere,
   unread,
   unusable,
-  type NamedServers,
   type ReachedAt,
+  type Routing,
 } from "./reference-kind.ts";
 import { RecordedReads, type ReferenceSource } from "./reference-source.ts";
 import { referenceTarget, type ReferenceTarget } from "./reference-target.ts";
+import { serverList } from "./server-list.ts";
 
 /** What a Gslb's reference leads to, and at which addresses the object found is reached. */
 export interface ResolvedReference {
   readonly target: ReferenceTarget;
   /** Pending: a copy that has to be read is not complete yet, or an embedded Ingress not made, and nothing can be told. */
   readonly outcome: ReferenceOutcome | { readonly kind: "pending" };
-  /** Read when it is asked for, since nobody asks where the addresses are given otherwise. */
-  readonly reachedAt: () => ReachedAt;
+  /** The addresses of some or all Gateways. Read lazily, because an annotation or a setting often replaces them. */
+  readonly reachedAt: (gateways?: readonly string[]) => ReachedAt;
   /** Everything that was read so far. */
   readonly reads: RecordedReads;
 }
@@ -31,12 +32,15 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
   const reads = new RecordedReads(source);
   const target = referenceTarget(gslb);
   if (target.by === "nothing") return failed({ target, reads }, target.why);
+  const ignoresStatus = isSwitchedOn(gslb, ignoreDataPlaneAnnotation);
   if (target.by === "embedded") {
-    const stored = reads.get(target.kind.objects, target.key);
+    const stored: Ingress | undefined = reads.get(target.kind.objects, target.key);
     return {
-      ...{ target, reads },
-      outcome: embeddedOutcome(gslb, stored),
-      reachedAt: () => (stored === undefined ? reachedBy([]) : target.kind.reachedAt(stored, reads)),
+      target,
+      reads,
+      outcome: outcomeOf(embeddedRouting(gslb, stored, reads), gslb, reads),
+      reachedAt: () =>
+        stored === undefined ? reachedBy([]) : target.kind.reachedAt(stored, { reads, ignoresStatus }),
     };
   }
   const found = target.by === "name" ? byName(target, reads) : bySelector(target, reads);
@@ -47,59 +51,38 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
   const { object } = found;
   const oddity = (error: unknown): string =>
     `${target.kind.objects.kind} ${objectKey(object.metadata)} is not as its kind should be: ${(error as Error).message}; correct it, or its CustomResourceDefinition`;
-  const reachedAt = (): ReachedAt => {
+  // A CRD without a schema lets malformed objects in, and one of them must not stop the other Gslbs.
+  const reachedAt = (gateways?: readonly string[]): ReachedAt => {
     try {
-      return target.kind.reachedAt(object, reads);
+      return target.kind.reachedAt(object, { reads, gateways, ignoresStatus });
     } catch (error) {
       return { ...reachedNowhere(oddity(error)), isUnknown: true };
     }
   };
+  try {
+    return {
+      target,
+      reads,
+      reachedAt,
+      outcome: outcomeOf(target.kind.routing(object, gslb, reads), gslb, reads),
+    };
+  } catch (error) {
+    return { target, reads, reachedAt, outcome: outcomeOf(unusable(oddity(error)), gslb, reads) };
+  }
+}
+
+function outcomeOf(routing: Routing, gslb: Gslb, reads: RecordedReads): ResolvedReference["outcome"] {
+  if (routing.is === "pending") return { kind: "pending" };
+  if (routing.is === "missing") return { kind: "failed", ...routing.why };
+  const { servers, notes, ...list } = serverList(routing.hosts, gslb, reads);
+  const problems = [...routing.problems, ...list.problems];
   return {
-    target,
-    reads,
-    outcome: outcomeOf(() => target.kind.servers(object, gslb, reads), oddity),
-    reachedAt,
+    kind: "resolved",
+    servers,
+    ...(problems.length > 0 && { problems }),
+    ...(notes.length > 0 && { notes }),
+    ...(routing.isCanary === true && { isCanary: true }),
   };
-}
-
-/**
- * The hosts are those of the Ingress as it is stored: who may have which host is mostly a rule of admission for Ingresses, which
- * a Gslb must not get round by embedding one. While it is missing, those stay that were let in before.
- */
-function embeddedOutcome(gslb: Gslb, stored: Ingress | undefined): ResolvedReference["outcome"] {
-  if (stored === undefined) {
-    const admitted = new Set(gslb.status?.servers?.map(({ host }) => host));
-    const servers = serversOfIngress(embeddedIngress(gslb)).filter(({ host }) => admitted.has(host));
-    return admitted.size === 0 ? { kind: "pending" } : { kind: "resolved", servers };
-  }
-  if (isEmbeddedBy(stored, gslb)) return { kind: "resolved", servers: serversOfIngress(stored) };
-  const message = `Ingress ${objectKey(stored.metadata)} exists and is not this Gslb's; refer to it by spec.resourceRef, or delete or rename one of the two`;
-  return { kind: "failed", reason: "NotOwned", message, gone: false };
-}
-
-/** A definition may let objects through that are made of anything; such a one must not stop the other Gslbs. */
-function outcomeOf(
-  read: () => NamedServers,
-  oddity: (error: unknown) => string,
-): ResolvedReference["outcome"] {
-  const attempt = (): NamedServers => {
-    try {
-      return read();
-    } catch (error) {
-      return unusable(oddity(error));
-    }
-  };
-  const found = attempt();
-  switch (found.is) {
-    case "named": {
-      const { servers, problems } = found;
-      return { kind: "resolved", servers, ...(problems.length === 0 ? {} : { problems }) };
-    }
-    case "pending":
-      return { kind: "pending" };
-    case "missing":
-      return { kind: "failed", ...found.why };
-  }
 }
 
 function byName(

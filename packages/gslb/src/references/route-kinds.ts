@@ -1,4 +1,5 @@
-import type { KubeObject } from "@meridian/kube";
+import { objectKey } from "@meridian/kube";
+import type { ReferenceProblem } from "../decide/gslb-snapshot.ts";
 import {
   grpcRouteObjects,
   httpRouteObjects,
@@ -8,15 +9,15 @@ import {
   type Route,
 } from "../resources/gateway-api.ts";
 import type { ObjectKind } from "../resources/object-kind.ts";
-import { routeServices } from "./backend-grants.ts";
 import { reachedAtGateways } from "./gateways.ts";
-import { named, type NamedServers, type ReferenceKind } from "./reference-kind.ts";
+import { commonHost } from "./listener-hosts.ts";
+import { annotatedHost, routed, type Frontend, type ReferenceKind, type Routing } from "./reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
-import { acceptanceProblems, routeHosts } from "./route-hosts.ts";
-import { parentsOf, refusalOf } from "./route-parents.ts";
-import { serverByAnnotation, serverList } from "./server-list.ts";
+import { attachmentOf, type Attachment } from "./route-attachments.ts";
+import { routeBackends } from "./route-backends.ts";
+import { parentsOf } from "./route-parents.ts";
 
-/** The routes of the Gateway API. Those that carry names say their hosts; of the others an annotation of the Gslb does. */
+/** The routes of the Gateway API. TCP and UDP have no host names, so an annotation of the Gslb gives one. */
 export const routeKinds: readonly ReferenceKind[] = [
   routeKind(httpRouteObjects, { namesHosts: true }),
   routeKind(grpcRouteObjects, { namesHosts: true }),
@@ -26,32 +27,82 @@ export const routeKinds: readonly ReferenceKind[] = [
 ];
 
 function routeKind(objects: ObjectKind, { namesHosts }: { readonly namesHosts: boolean }): ReferenceKind {
-  const { kind } = objects;
   return {
     objects,
-    servers(object, gslb, reads) {
-      if (namesHosts) return serversOfRoute(kind, object, reads);
-      const found = routeServices(kind, object, reads);
-      if (found.is !== "found") return found;
-      const parents = parentsOf(object).map((parent) => ({ refusal: refusalOf(parent, object) }));
-      const problems = acceptanceProblems(object, parents);
-      const services = problems.length > 0 ? [] : found.object.services;
-      return serverByAnnotation(gslb, { kind, services }, [...problems, ...found.object.problems]);
+    routing(route: Route, gslb, reads) {
+      if (namesHosts) return routeRouting(route, route.spec?.hostnames ?? [], reads);
+      const host = annotatedHost(gslb, objects.kind);
+      return host.is === "found" ? routeRouting(route, [host.object], reads) : host;
     },
-    reachedAt: (object, reads) => reachedAtGateways(object, reads),
+    reachedAt: reachedAtGateways,
   };
 }
 
-function serversOfRoute(kind: string, route: KubeObject & Route, reads: RecordedReads): NamedServers {
-  const hosts = routeHosts(kind, route, reads);
-  if (hosts.is !== "found") return hosts;
-  const found = routeServices(kind, route, reads);
+/** A host at one listener. */
+interface ListenerHost {
+  readonly host: string;
+  readonly frontend?: Frontend;
+}
+
+/**
+ * Intersects a route's host names with those of its listeners. A host that no listener serves stays in the result without
+ * backends, so that it is still answered with the other clusters.
+ */
+function routeRouting(route: Route, hostnames: readonly string[], reads: RecordedReads): Routing {
+  const attachments = parentsOf(route).map((parent) => attachmentOf(parent, route, reads));
+  const accepting = attachments.filter(({ refusal }) => refusal === undefined);
+  if (accepting.some(({ notFound }) => notFound?.is === "pending")) return { is: "pending" };
+
+  const matches = hostnames.map((host) =>
+    attachments.length === 0 ? [{ host }] : matchesOf(host, accepting),
+  );
+  let served = matches.flat();
+  let unserved = hostnames.filter((_host, index) => matches[index]!.length === 0);
+  if (hostnames.length === 0) {
+    served = listenerHosts(accepting);
+    unserved = served.length > 0 ? [] : listenerHosts(attachments).map(({ host }) => host);
+    const notFound = attachments.find((each) => each.notFound?.is === "missing")?.notFound;
+    if (served.length + unserved.length === 0 && notFound !== undefined) return notFound;
+  }
+  const found = routeBackends(route, reads);
   if (found.is !== "found") return found;
-  const { taken, untaken, problems } = hosts.object;
-  const { services } = found.object;
-  const servers = serverList([
-    ...taken.map((host) => ({ host, services })),
-    ...untaken.map((host) => ({ host, services: [] })),
-  ]);
-  return named(servers, [...problems, ...found.object.problems]);
+  const { backends, problems } = found.object;
+  return routed(
+    [...served.map((each) => ({ ...each, backends })), ...unserved.map((host) => ({ host, backends: [] }))],
+    [...attachmentProblems(route, attachments, unserved), ...problems],
+  );
+}
+
+function matchesOf(routeHost: string, attachments: readonly Attachment[]): ListenerHost[] {
+  return attachments
+    .flatMap(({ listeners }) => listeners)
+    .flatMap(({ hostname, frontend }) => {
+      const host = commonHost(hostname, routeHost);
+      return host === undefined ? [] : [{ host, frontend }];
+    });
+}
+
+/** A route without host names serves those of its listeners, on every listener that matches them. */
+function listenerHosts(attachments: readonly Attachment[]): ListenerHost[] {
+  const names = attachments.flatMap(({ listeners }) => listeners.flatMap(({ hostname }) => hostname || []));
+  return [...new Set(names)].flatMap((name) =>
+    matchesOf(name, attachments).filter(({ host }) => host === name),
+  );
+}
+
+function attachmentProblems(
+  route: Route,
+  attachments: readonly Attachment[],
+  unserved: readonly string[],
+): readonly ReferenceProblem[] {
+  const key = objectKey(route.metadata);
+  const accepting = attachments.filter(({ refusal }) => refusal === undefined);
+  if (attachments.length > 0 && accepting.length === 0) {
+    const message = `nothing serves ${key}: ${attachments.map(({ refusal }) => refusal).join("; ")}`;
+    return [{ reason: "RouteNotAccepted", message }];
+  }
+  if (unserved.length === 0) return [];
+  const names = accepting.map(({ name }) => name).join(", ");
+  const message = `no listener of ${names} that ${key} attaches to takes ${unserved.join(", ")}; correct the hostnames, or the listeners`;
+  return [{ reason: "NoMatchingListenerHostname", message }];
 }

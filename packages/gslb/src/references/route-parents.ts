@@ -1,33 +1,45 @@
-import { findCondition, objectKey } from "@meridian/kube";
+import { objectKey, type Condition } from "@meridian/kube";
 import {
   gatewayGroup,
   gatewayObjects,
   listenerSetObjects,
   type Gateway,
-  type Listener,
+  type ListenerOwner,
   type ListenerSet,
   type ParentReference,
   type Route,
 } from "../resources/gateway-api.ts";
 import { findObject, type Found } from "./find-object.ts";
+import { conditionText, currentCondition } from "./gateway-status.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
-/** What a route attaches to that has addresses; a Service, for a mesh, has none. */
-export function parentsOf(route: Route): readonly ParentReference[] {
-  return (route.spec?.parentRefs ?? []).filter(
-    ({ group = gatewayGroup, kind = "Gateway" }) =>
-      group === gatewayGroup && ["Gateway", "ListenerSet"].includes(kind),
+/** The Gateways and ListenerSets that a route attaches to. A Service parent, for a mesh, has no external address. */
+export function parentsOf({ spec, status }: Route): readonly ParentReference[] {
+  // Default Gateways claim a route without being named in it, and then appear in its status.
+  const usesDefaults = (spec?.useDefaultGateways ?? "None") !== "None";
+  const claiming = usesDefaults ? (status?.parents ?? []).flatMap(({ parentRef }) => parentRef ?? []) : [];
+  return (spec?.parentRefs ?? []).filter(isGatewayParent).concat(claiming.filter(isGatewayParent));
+}
+
+function isGatewayParent({ group = gatewayGroup, kind = "Gateway" }: ParentReference): boolean {
+  return group === gatewayGroup && ["Gateway", "ListenerSet"].includes(kind);
+}
+
+/** The route's current `Accepted` condition for a parent. If several controllers report one, True wins. */
+export function acceptanceOf(parent: ParentReference, route: Route): Condition | undefined {
+  const reported = (route.status?.parents ?? [])
+    .filter(({ parentRef }) => parentRef !== undefined && isSameParent(parentRef, parent, route))
+    .flatMap(({ conditions }) => currentCondition(route, conditions, "Accepted") ?? []);
+  return (
+    reported.find(({ status }) => status === "True") ?? reported.find(({ status }) => status === "False")
   );
 }
 
-/** Why a parent does not serve a route, as its controller says in the route's status; `undefined` where it does not say so. */
+/** Why a parent rejects a route, according to the route's status. */
 export function refusalOf(parent: ParentReference, route: Route): string | undefined {
-  const accepted = (route.status?.parents ?? [])
-    .filter(({ parentRef }) => parentRef !== undefined && isSameParent(parentRef, parent, route))
-    .flatMap(({ conditions }) => findCondition(conditions, "Accepted") ?? []);
-  const refused = accepted.find(({ status }) => status === "False");
-  if (refused === undefined || accepted.some(({ status }) => status === "True")) return undefined;
-  return `${parentName(parent, route)} does not accept it: ${refused.reason}${refused.message === "" ? "" : `, ${refused.message}`}`;
+  const accepted = acceptanceOf(parent, route);
+  if (accepted?.status !== "False") return undefined;
+  return `${parentName(parent, route)} does not accept it: ${conditionText(accepted)}`;
 }
 
 /** `Gateway demo/edge` */
@@ -36,29 +48,34 @@ export function parentName(parent: ParentReference, route: Route): string {
 }
 
 /** The Gateway that a parent is or belongs to. */
-export function gatewayOf(parent: ParentReference, route: Route, reads: RecordedReads): Found<Gateway> {
+export function gatewayOf(
+  parent: ParentReference,
+  route: Route,
+  { reads, part }: { readonly reads: RecordedReads; readonly part?: "routing" },
+): Found<Gateway> {
   const namedBy = objectKey(route.metadata);
   if (parent.kind !== "ListenerSet")
-    return findObject(reads, gatewayObjects, { key: keyOf(parent, route), namedBy });
+    return findObject(reads, gatewayObjects, { key: keyOf(parent, route), namedBy, part });
   const set = listenerSetOf(parent, route, reads);
   if (set.is !== "found") return set;
   const { metadata, spec } = set.object;
   const { namespace = metadata.namespace ?? "", name = "" } = spec?.parentRef ?? {};
-  return findObject(reads, gatewayObjects, { key: `${namespace}/${name}`, namedBy: objectKey(metadata) });
+  return findObject(reads, gatewayObjects, {
+    key: `${namespace}/${name}`,
+    namedBy: objectKey(metadata),
+    part,
+  });
 }
 
-/** The listeners of a parent, all of them. */
-export function listenersOf(
+/** The object that holds a parent's listeners. */
+export function listenerOwnerOf(
   parent: ParentReference,
   route: Route,
   reads: RecordedReads,
-): Found<readonly Listener[]> {
-  const at = { key: keyOf(parent, route), namedBy: objectKey(route.metadata), part: "spec" } as const;
-  const found =
-    parent.kind === "ListenerSet"
-      ? listenerSetOf(parent, route, reads)
-      : findObject(reads, gatewayObjects, at);
-  return found.is === "found" ? { is: "found", object: found.object.spec?.listeners ?? [] } : found;
+): Found<ListenerOwner> {
+  return parent.kind === "ListenerSet"
+    ? listenerSetOf(parent, route, reads)
+    : gatewayOf(parent, route, { reads, part: "routing" });
 }
 
 function listenerSetOf(parent: ParentReference, route: Route, reads: RecordedReads): Found<ListenerSet> {

@@ -1,39 +1,69 @@
 import { canonicalName } from "../decide/dns-name.ts";
-import type { ReferenceProblem, Server, ServiceRef } from "../decide/gslb-snapshot.ts";
-import { hostnameAnnotation } from "../resources/gslb-annotations.ts";
+import type { ReferenceProblem, Server } from "../decide/gslb-snapshot.ts";
+import {
+  assumeHealthyAnnotation,
+  ignoreDataPlaneAnnotation,
+  isSwitchedOn,
+  switchProblems,
+} from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { named, unusable, type NamedServers } from "./reference-kind.ts";
+import { BackendServices } from "./backend-services.ts";
+import type { Backend } from "./backend.ts";
+import type { Frontend, HostRouting } from "./reference-kind.ts";
+import type { RecordedReads } from "./reference-source.ts";
 
-/** One server per host, in order, whatever the case in which it is named again, with each Service once. */
-export function serverList(
-  parts: Iterable<{ readonly host: string; readonly services: readonly ServiceRef[] }>,
-): readonly Server[] {
-  const servers = new Map<string, { host: string; services: Map<string, ServiceRef> }>();
-  for (const part of parts) {
-    const host = withoutFinalDot(part.host);
+/** The hosts of a Gslb, and what is wrong with their backends. */
+export interface ServerList {
+  readonly servers: readonly Server[];
+  readonly problems: readonly ReferenceProblem[];
+  readonly notes: readonly string[];
+}
+
+/** Merges routing rules into one server per host, in order. Hosts are compared without case. */
+export function serverList(rules: readonly HostRouting[], gslb: Gslb, reads: RecordedReads): ServerList {
+  const hosts = new Map<string, { host: string; backends: Backend[]; frontends: Frontend[] }>();
+  for (const rule of rules) {
+    const host = withoutFinalDot(rule.host);
     if (host === "") continue;
-    const key = canonicalName(host);
-    const server = servers.get(key) ?? { host, services: new Map<string, ServiceRef>() };
-    servers.set(key, server);
-    for (const service of part.services) server.services.set(`${service.namespace}/${service.name}`, service);
+    const merged = hosts.get(canonicalName(host)) ?? { host, backends: [], frontends: [] };
+    hosts.set(canonicalName(host), merged);
+    merged.backends.push(...rule.backends);
+    if (rule.frontend !== undefined) merged.frontends.push(rule.frontend);
   }
-  return [...servers.values()].map(({ host, services }) => ({ host, services: [...services.values()] }));
+  const services = new BackendServices(reads, {
+    assumesHealthy: isSwitchedOn(gslb, assumeHealthyAnnotation),
+  });
+  const ignoresStatus = isSwitchedOn(gslb, ignoreDataPlaneAnnotation);
+  const servers = [...hosts.values()].map(({ host, backends, frontends }) => ({
+    host,
+    ...services.of(backends),
+    ...frontendState(ignoresStatus ? frontends.map(({ gateway }) => ({ gateway })) : frontends),
+  }));
+  const invalid = switchProblems(gslb).map((message) => ({ reason: "InvalidAnnotation" as const, message }));
+  return { servers, problems: [...invalid, ...services.problems], notes: services.notes };
 }
 
-/** The host of an object that names none: an annotation of the Gslb does. */
-export function serverByAnnotation(
-  gslb: Gslb,
-  { kind, services }: { readonly kind: string; readonly services: readonly ServiceRef[] },
-  problems: readonly ReferenceProblem[] = [],
-): NamedServers {
-  const host = gslb.metadata.annotations?.[hostnameAnnotation]?.trim() ?? "";
-  if (host !== "") return named(serverList([{ host, services }]), problems);
-  return unusable(
-    `a reference to a ${kind} needs the annotation ${hostnameAnnotation} with the host; set it on the Gslb`,
-  );
+/** A host is served as long as one of its frontends is. */
+function frontendState(frontends: readonly Frontend[]): Pick<Server, "gateways" | "outage" | "unready"> {
+  if (frontends.length === 0) return {};
+  const running = frontends.filter(({ outage }) => outage === undefined);
+  const gateways = distinct(running.length > 0 ? running : frontends, "gateway");
+  const state = gateways.length === 0 ? {} : { gateways };
+  if (running.length === 0) return { ...state, outage: withOverride(distinct(frontends, "outage")) };
+  if (running.every(({ unready }) => unready !== undefined))
+    return { ...state, unready: withOverride(distinct(running, "unready")) };
+  return state;
 }
 
-/** Names in objects have none, whoever wrote the host; their case stays. Two are no name, and are left to be refused. */
+function distinct(frontends: readonly Frontend[], field: keyof Frontend): readonly string[] {
+  return [...new Set(frontends.flatMap((frontend) => frontend[field] ?? []))];
+}
+
+function withOverride(reasons: readonly string[]): string {
+  return `${reasons.join("; ")} (if it serves anyway, annotate the Gslb with ${ignoreDataPlaneAnnotation}: "true")`;
+}
+
+/** Keeps the case. A name that ends in two dots is invalid, and is left as it is to be rejected later. */
 function withoutFinalDot(host: string): string {
   return host.endsWith(".") && !host.endsWith("..") ? host.slice(0, -1) : host;
 }

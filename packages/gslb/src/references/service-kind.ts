@@ -1,28 +1,38 @@
-import type { Service } from "@meridian/kube";
+import { objectKey, type Service } from "@meridian/kube";
 import { serviceObjects } from "../resources/core-kinds.ts";
 import { exposedAddressesAnnotation } from "../resources/gslb-annotations.ts";
+import { externalAddresses } from "./exposed-services.ts";
 import { reachedAtNodes } from "./node-addresses.ts";
-import { reachedBy, reachedNowhere, type ReachedAt, type ReferenceKind } from "./reference-kind.ts";
+import {
+  annotatedHost,
+  reachedBy,
+  reachedNowhere,
+  routed,
+  teardownOf,
+  type ReachedAt,
+  type ReferenceKind,
+} from "./reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
-import { serverByAnnotation } from "./server-list.ts";
 
 /** A Service: an annotation of the Gslb names the host. */
 export const serviceKind: ReferenceKind = {
   objects: serviceObjects,
-  servers({ metadata: { name = "", namespace = "" } }, gslb) {
-    return serverByAnnotation(gslb, { kind: "Service", services: [{ namespace, name }] });
+  routing(service: Service, gslb) {
+    const host = annotatedHost(gslb, "Service");
+    if (host.is !== "found") return host;
+    const { name = "", namespace = "" } = service.metadata;
+    const frontend = { outage: teardownOf(service, externalAddresses(service)) };
+    return routed([{ host: host.object, frontend, backends: [{ is: "service", namespace, name }] }]);
   },
-  reachedAt: (object, reads) => reachedAtService(object, reads),
+  reachedAt: (object, { reads }) => reachedAtService(object, reads),
 };
 
-/** One that is neither behind a load balancer nor on ports of nodes is reached only where somebody says so. */
 function reachedAtService(service: Service, reads: RecordedReads): ReachedAt {
-  const { metadata, spec, status } = service;
-  const { type = "ClusterIP" } = spec ?? {};
+  const { type = "ClusterIP" } = service.spec ?? {};
+  const addresses = externalAddresses(service);
+  if (addresses.length > 0 || type === "LoadBalancer") return reachedBy(addresses);
   if (type === "NodePort") return reachedAtNodes(service, reads);
-  if (type === "LoadBalancer") return reachedBy(status?.loadBalancer?.ingress);
-  const { namespace = "", name = "" } = metadata;
   return reachedNowhere(
-    `Service ${namespace}/${name} is of type ${type}; it must be LoadBalancer or NodePort, or the annotation ${exposedAddressesAnnotation} must say where it is reached`,
+    `Service ${objectKey(service.metadata)} is of type ${type}; it must be LoadBalancer or NodePort, or the annotation ${exposedAddressesAnnotation} or spec.externalIPs must list its addresses`,
   );
 }

@@ -1,98 +1,170 @@
-import { labelSelectorFromSpec, objectKey, type KubeObject, type Service } from "@meridian/kube";
-import type { Server, ServiceRef } from "../decide/gslb-snapshot.ts";
-import { serviceObjects } from "../resources/core-kinds.ts";
+import { objectKey } from "@meridian/kube";
+import type { ReferenceProblem } from "../decide/gslb-snapshot.ts";
+import { exposedAddressesAnnotation } from "../resources/gslb-annotations.ts";
+import { virtualServiceObjects, type IstioServer, type VirtualService } from "../resources/istio.ts";
+import { externalAddresses, serviceOutage } from "./exposed-services.ts";
 import {
-  istioGatewayObjects,
-  virtualServiceObjects,
-  type RouteDestination,
-  type VirtualService,
-} from "../resources/istio.ts";
-import { findObject } from "./find-object.ts";
+  boundGateways,
+  findGateway,
+  gatewayServices,
+  meshGateway,
+  reachedAtIstioGateway,
+} from "./istio-gateways.ts";
+import { istioBackends, type FindDelegate, type Traffic } from "./istio-routes.ts";
+import { commonIstioHost } from "./listener-hosts.ts";
 import {
-  named,
-  reachedBy,
+  absenceOf,
   reachedByAll,
   reachedNowhere,
+  routed,
+  teardownOf,
   unread,
-  type ReachedAt,
+  type Frontend,
+  type HostRouting,
   type ReferenceKind,
+  type Routing,
 } from "./reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
-import { serverList } from "./server-list.ts";
 
-/** A VirtualService of Istio: it names its hosts, and a Service is found by the selector of its Gateway. */
+/** An Istio VirtualService: its hosts are served by the Gateways that it is bound to. */
 export const virtualServiceKind: ReferenceKind = {
   objects: virtualServiceObjects,
-  servers: (object) => named(serversOf(object)),
-  reachedAt: (object, reads) => {
-    const gateways = gatewayKeys(object);
-    if (gateways.length > 0) return reachedByAll(gateways.map((key) => reachedAtGateway(key, object, reads)));
-    return reachedNowhere(
-      `VirtualService ${objectKey(object.metadata)} names no Gateway in spec.gateways, so nothing says where it is reached`,
+  routing: (object, _gslb, reads) => virtualServiceRouting(object, reads),
+  reachedAt(object, { reads, gateways = boundGateways(object) }) {
+    if (gateways.length === 0)
+      return reachedNowhere(
+        `VirtualService ${objectKey(object.metadata)} names no Gateway in spec.gateways; add one, or annotate the Gslb with ${exposedAddressesAnnotation}`,
+      );
+    return reachedByAll(
+      gateways.map((key) => {
+        const found = findGateway(key, object, reads);
+        return found.is === "found" ? reachedAtIstioGateway(found.object, reads) : unread(found);
+      }),
     );
   },
 };
 
-function serversOf(virtualService: KubeObject & VirtualService): readonly Server[] {
-  const { hosts = [], http = [], tls = [], tcp = [] } = virtualService.spec ?? {};
-  const services = [...http, ...tls, ...tcp].flatMap(({ route = [] }) => servicesOf(route, virtualService));
-  return serverList(hosts.filter((host) => !isMeshName(host)).map((host) => ({ host, services })));
+/** A Gateway that a VirtualService is bound to. */
+interface Binding extends Pick<Traffic, "gateway" | "workload"> {
+  readonly servers: readonly IstioServer[];
+  readonly frontend: Frontend;
 }
 
-/** A destination of several that has weight 0 is sent nothing. */
-function servicesOf(route: readonly RouteDestination[], { metadata }: VirtualService): readonly ServiceRef[] {
-  return route
-    .filter(({ weight }) => weight !== 0 || route.length === 1)
-    .flatMap(({ destination }) => {
-      const host = destination?.host ?? "";
-      return host === "" ? [] : [serviceOf(host, metadata.namespace ?? "")];
+/** Stands in for servers that are unknown. */
+const anyServer: IstioServer = { hosts: ["*"] };
+const meshBinding: Binding = {
+  gateway: meshGateway,
+  workload: { labels: {} },
+  servers: [anyServer],
+  frontend: {},
+};
+
+function virtualServiceRouting(virtualService: VirtualService, reads: RecordedReads): Routing {
+  const key = objectKey(virtualService.metadata);
+  const gateways = boundGateways(virtualService);
+  const bindings =
+    gateways.length === 0 ? [meshBinding] : gateways.map((each) => bindingOf(each, virtualService, reads));
+  if (!bindings.every((binding) => binding !== "pending")) return { is: "pending" };
+
+  const problems = new Map<string, ReferenceProblem>();
+  const report = (problem: ReferenceProblem): void => void problems.set(problem.message, problem);
+  const findDelegate = delegateFinder(virtualService, reads, report);
+  const hosts = (virtualService.spec?.hosts ?? [])
+    .filter((host) => !isMeshName(host))
+    .flatMap((host): readonly HostRouting[] => {
+      const arriving = bindings.flatMap((binding) => trafficOf(host, binding, virtualService));
+      if (arriving.length === 0)
+        report({
+          reason: "NoMatchingListenerHostname",
+          message: `no server of Gateway ${gateways.join(", ")} accepts host ${host} from VirtualService ${key}; correct the Gateway's spec.servers[].hosts, or the VirtualService's spec.hosts or spec.exportTo`,
+        });
+      const rules = arriving.map(({ frontend, ...traffic }) => {
+        const backends = istioBackends(virtualService, traffic, findDelegate);
+        // A Gateway without a route for the host must not contribute its addresses.
+        return backends.length === 0
+          ? { host: traffic.host, backends }
+          : { host: traffic.host, backends, frontend };
+      });
+      return rules.length > 0 ? rules : [{ host, backends: [] }];
     });
+  return routed(hosts, [...problems.values()]);
 }
 
-/**
- * The Service that a destination names: `name` in the own namespace, `name.namespace`, `name.namespace.svc` and that with
- * the domain of the cluster after it. Any other name is no Service of the cluster; as one it is never found.
- */
-function serviceOf(host: string, ownNamespace: string): ServiceRef {
-  const [name = "", namespace = ownNamespace, svc = "svc"] = host.split(".");
-  return svc === "svc" ? { namespace, name } : { namespace: ownNamespace, name: host };
+function bindingOf(
+  gateway: string,
+  virtualService: VirtualService,
+  reads: RecordedReads,
+): Binding | "pending" {
+  const found = findGateway(gateway, virtualService, reads);
+  if (found.is === "pending") return "pending";
+  if (found.is === "missing")
+    return { ...meshBinding, gateway, frontend: { gateway, outage: absenceOf(found) } };
+
+  const { servers = [], selector } = found.object.spec ?? {};
+  const [service, ...others] = gatewayServices(found.object, reads);
+  const binding = { gateway, servers: servers.length > 0 ? servers : [anyServer] };
+  if (service === undefined || others.length > 0)
+    return { ...binding, workload: { labels: { ...selector } }, frontend: { gateway } };
+  const outage = teardownOf(service, externalAddresses(service)) ?? serviceOutage(service, reads);
+  const workload = {
+    namespace: service.metadata.namespace,
+    labels: { ...selector, ...service.spec?.selector },
+  };
+  return { ...binding, workload, frontend: { gateway, outage } };
 }
 
-/** Names by which only Pods of the mesh ask: `reviews`, `reviews.demo.svc.cluster.local`. */
-function isMeshName(host: string): boolean {
-  const labels = host.split(".");
-  return (labels.length === 1 && host !== "*") || labels[2] === "svc";
-}
-
-/** The Gateways of a VirtualService by `namespace/name`; `mesh` stands for all sidecars. */
-function gatewayKeys({ metadata: { namespace = "" }, spec }: KubeObject & VirtualService): readonly string[] {
-  const keys = (spec?.gateways ?? [])
-    .filter((gateway) => gateway !== "mesh" && gateway !== "")
-    .map((gateway) => {
-      const slash = gateway.indexOf("/");
-      if (slash >= 0) return gateway.startsWith("./") ? `${namespace}/${gateway.slice(2)}` : gateway;
-      // The oldest form is that of a Service: name.namespace.svc.cluster.local
-      const [name = "", inNamespace = namespace] = gateway.split(".");
-      return `${inNamespace}/${name}`;
-    });
-  return [...new Set(keys)];
-}
-
-function reachedAtGateway(key: string, virtualService: KubeObject, reads: RecordedReads): ReachedAt {
-  const namedBy = `VirtualService ${objectKey(virtualService.metadata)}`;
-  const found = findObject(reads, istioGatewayObjects, { key, namedBy });
-  if (found.is !== "found") return unread(found);
-  const selector = labelSelectorFromSpec({ matchLabels: found.object.spec?.selector ?? {} });
-  const services = reads.select(serviceObjects, selector);
-  const balancers = services.filter(({ spec }) => spec?.type === "LoadBalancer");
-  const [service, ...others] = services.length > 1 ? balancers : services;
-  if (service !== undefined && others.length === 0) return reachedBy(addressesOf(service));
-  const names = services.map(({ metadata }) => objectKey(metadata)).join(", ");
-  return reachedNowhere(
-    `exactly 1 Service of type LoadBalancer must have the labels of spec.selector of Gateway ${key}, and ${service === undefined ? "none" : "more"} has${names === "" ? "" : ` among ${names}`}; correct the labels, or state the addresses by an annotation of the Gslb`,
+/** The servers of a Gateway that accept a host. Of a wildcard and a name that it matches, the name counts. */
+function trafficOf(
+  host: string,
+  { servers, ...binding }: Binding,
+  virtualService: VirtualService,
+): readonly (Traffic & Pick<Binding, "frontend">)[] {
+  const { namespace } = binding.workload;
+  if (namespace !== undefined && !isExportedTo(virtualService, namespace)) return [];
+  const [gatewayNamespace] = binding.gateway.split("/");
+  return servers.flatMap((server) =>
+    (server.hosts ?? []).flatMap((entry) => {
+      const [from = "", name = ""] = entry.includes("/") ? entry.split("/") : ["*", entry];
+      const isSelected =
+        from === "*" || (from === "." ? gatewayNamespace : from) === virtualService.metadata.namespace;
+      const common = isSelected ? commonIstioHost(name, host) : undefined;
+      return common === undefined ? [] : [{ ...binding, server, host: common }];
+    }),
   );
 }
 
-function addressesOf({ status }: Service): ReachedAt["entries"] {
-  return status?.loadBalancer?.ingress ?? [];
+function delegateFinder(
+  { metadata }: VirtualService,
+  reads: RecordedReads,
+  report: (problem: ReferenceProblem) => void,
+): FindDelegate {
+  const { namespace: rootNamespace = "" } = metadata;
+  return ({ name, namespace }) => {
+    const key = `${namespace || rootNamespace}/${name}`;
+    const delegate = reads.get(virtualServiceObjects, key);
+    const isUsable =
+      delegate !== undefined &&
+      (delegate.spec?.hosts ?? []).length === 0 &&
+      isExportedTo(delegate, rootNamespace);
+    if (isUsable) return delegate;
+    report({
+      reason: "InvalidBackend",
+      message: `VirtualService ${objectKey(metadata)} delegates to ${key}, which must exist, have no spec.hosts and be exported to namespace ${rootNamespace}`,
+    });
+    return undefined;
+  };
+}
+
+function isExportedTo({ metadata, spec }: VirtualService, namespace: string): boolean {
+  const { exportTo = [] } = spec ?? {};
+  return (
+    exportTo.length === 0 ||
+    exportTo.some((each) => each === "*" || (each === "." ? metadata.namespace : each) === namespace)
+  );
+}
+
+/** Names that only Pods of the mesh use: `reviews`, `reviews.demo.svc.cluster.local`. */
+function isMeshName(host: string): boolean {
+  const labels = host.split(".");
+  return (labels.length === 1 && host !== "*") || labels[2] === "svc";
 }

@@ -22,7 +22,7 @@ test("there are k8gb's four, with its names and columns", () => {
   ]);
   assert.deepEqual(told, [
     ["gslbs.k8gb.io", "Namespaced", "", "strategy,geoTag,hosts,Accepted,ResolvedRefs,Healthy"],
-    ["gslbs.k8gb.absa.oss", "Namespaced", "", "strategy,geoTag,hosts"],
+    ["gslbs.k8gb.absa.oss", "Namespaced", "", "strategy,geoTag,hosts,Healthy"],
     ["zonedelegations.k8gb.io", "Cluster", "zd", "LoadBalancedZone,ParentZone,NegTTL"],
     ["dnsendpoints.externaldns.k8s.io", "Namespaced", "", ""],
   ]);

@@ -20,7 +20,18 @@ export interface BackendReference {
   readonly kind?: string;
   readonly namespace?: string;
   readonly name: string;
+  readonly port?: number;
   readonly weight?: number;
+}
+
+/** One rule of a route. Only HTTP and gRPC rules have matches and filters. */
+export interface RouteRule {
+  readonly matches?: readonly { readonly path?: { readonly value?: string } }[];
+  readonly filters?: readonly {
+    readonly type: string;
+    readonly extensionRef?: { readonly kind: string; readonly name: string };
+  }[];
+  readonly backendRefs?: readonly BackendReference[];
 }
 
 /** What the routes have in common; of TCPRoute and UDPRoute nothing names a host. */
@@ -28,7 +39,8 @@ export interface Route extends KubeObject {
   readonly spec?: {
     readonly hostnames?: readonly string[];
     readonly parentRefs?: readonly ParentReference[];
-    readonly rules?: readonly { readonly backendRefs?: readonly BackendReference[] }[];
+    readonly useDefaultGateways?: string;
+    readonly rules?: readonly RouteRule[];
   };
   /** What the controllers of its parents say. */
   readonly status?: {
@@ -45,21 +57,32 @@ export interface Listener {
   readonly hostname?: string;
   readonly port?: number;
   readonly protocol?: string;
+  readonly allowedRoutes?: {
+    readonly namespaces?: { readonly from?: string };
+    readonly kinds?: readonly { readonly kind: string }[];
+  };
 }
 
-/** A Gateway, as far as hosts and addresses go. */
-export interface Gateway extends KubeObject {
+/** What Gateways and ListenerSets have in common. */
+export interface ListenerOwner extends KubeObject {
   readonly spec?: {
     readonly listeners?: readonly Listener[];
   };
   readonly status?: {
-    readonly addresses?: readonly { readonly type?: string; readonly value: string }[];
     readonly conditions?: readonly Condition[];
+    readonly listeners?: readonly { readonly name: string; readonly conditions?: readonly Condition[] }[];
+  };
+}
+
+/** A Gateway, as far as hosts and addresses go. */
+export interface Gateway extends ListenerOwner {
+  readonly status?: NonNullable<ListenerOwner["status"]> & {
+    readonly addresses?: readonly { readonly type?: string; readonly value: string }[];
   };
 }
 
 /** Listeners of somebody else for a Gateway; routes may attach to it in place of the Gateway. */
-export interface ListenerSet extends KubeObject {
+export interface ListenerSet extends ListenerOwner {
   readonly spec?: {
     readonly parentRef?: {
       readonly group?: string;

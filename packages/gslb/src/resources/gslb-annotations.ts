@@ -1,14 +1,23 @@
+import type { KubeObject } from "@meridian/kube";
+
 /** Names whose addresses are this cluster's targets; comma-separated. Wins over everything else. */
 export const exposedHostnamesAnnotation = "k8gb.io/exposed-hostnames";
 /** Addresses that are this cluster's targets; comma-separated. */
 export const exposedAddressesAnnotation = "k8gb.io/exposed-ip-addresses";
 /** The host, for references that name none. */
 export const hostnameAnnotation = "k8gb.io/hostname";
+/** Counts backends whose health cannot be checked, such as a host outside the cluster, as healthy. */
+export const assumeHealthyAnnotation = "meridian/assume-healthy";
+/** Turns off the checks of the Gateway or ingress controller in front of the backends. */
+export const ignoreDataPlaneAnnotation = "meridian/ignore-data-plane-status";
+/** Annotations whose value is "true" or "false". */
+const switches = [assumeHealthyAnnotation, ignoreDataPlaneAnnotation];
 /** Those of a Gslb that its reconcile reads. */
 export const readAnnotations: readonly string[] = [
   exposedHostnamesAnnotation,
   exposedAddressesAnnotation,
   hostnameAnnotation,
+  ...switches,
 ];
 /** Set on the Ingress that is made from an embedded spec. */
 export const managedByLabel = "app.k8gb.io/managed-by";
@@ -19,10 +28,28 @@ export const strategyAnnotation = "k8gb.io/strategy";
 export const primaryAnnotation = "k8gb.io/primary-geotag";
 /** The TTL in seconds of a Gslb that is made of an Ingress. */
 export const ttlAnnotation = "k8gb.io/dns-ttl-seconds";
+/** Those that are copied from an annotated Ingress to its Gslb. */
+export const copiedAnnotations: readonly string[] = [exposedAddressesAnnotation, ...switches];
 /** Those of an Ingress from which a Gslb is made. */
 export const ingressAnnotations: readonly string[] = [
   strategyAnnotation,
   primaryAnnotation,
   ttlAnnotation,
-  exposedAddressesAnnotation,
+  ...copiedAnnotations,
 ];
+
+/** Whether a boolean annotation is "true". */
+export function isSwitchedOn(object: KubeObject, annotation: string): boolean {
+  return switchValue(object, annotation) === "true";
+}
+
+/** A message for each boolean annotation with another value than "true" or "false". */
+export function switchProblems(object: KubeObject): readonly string[] {
+  return switches
+    .filter((annotation) => !["true", "false"].includes(switchValue(object, annotation)))
+    .map((annotation) => `annotation ${annotation} must be "true" or "false", and is ignored`);
+}
+
+function switchValue({ metadata }: KubeObject, annotation: string): string {
+  return metadata.annotations?.[annotation]?.trim().toLowerCase() ?? "false";
+}

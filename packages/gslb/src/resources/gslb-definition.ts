@@ -180,6 +180,7 @@ function definition(
             { name: "geoTag", type: "string", jsonPath: ".status.geoTag" },
             { name: "hosts", type: "string", jsonPath: ".status.hosts", priority: 1 },
             ...moreColumns,
+            conditionColumn("Healthy"),
           ],
           subresources: { status: {} },
           schema: {
@@ -205,17 +206,21 @@ function definition(
   };
 }
 
-/** Whether something is to be done, for `kubectl get -o wide`. */
-function conditionColumn(type: GslbConditionType): PrinterColumn {
-  const jsonPath = `.status.conditions[?(@.type=="${type}")].status`;
-  return { name: type, type: "string", jsonPath, priority: 1 };
+/** A column with a condition's status. Priority 1 shows it only with `-o wide`. */
+function conditionColumn(type: GslbConditionType, options: { readonly priority?: 1 } = {}): PrinterColumn {
+  return {
+    name: type,
+    type: "string",
+    jsonPath: `.status.conditions[?(@.type=="${type}")].status`,
+    ...options,
+  };
 }
 
 /** k8gb's `gslbs.k8gb.io` with `status.conditions`, `status.observedGeneration` and columns of conditions added. */
 export const gslbDefinition: CustomResourceDefinition = definition(
   gslbType.group,
   { strategy, serviceHealthPolicy, resourceRef, ingress },
-  [conditionColumn("Accepted"), conditionColumn("ResolvedRefs"), conditionColumn("Healthy")],
+  [conditionColumn("Accepted", { priority: 1 }), conditionColumn("ResolvedRefs", { priority: 1 })],
 );
 
 /** The legacy group's definition: the same without `serviceHealthPolicy`. */

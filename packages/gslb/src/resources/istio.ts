@@ -1,10 +1,40 @@
 import type { KubeObject } from "@meridian/kube";
 import type { ObjectKind } from "./object-kind.ts";
 
-/** One place that requests of a VirtualService go to. */
-export interface RouteDestination {
-  readonly destination?: { readonly host?: string };
-  readonly weight?: number;
+/** A condition on a request field. Exactly one of the three is set. */
+interface StringMatch {
+  readonly exact?: string;
+  readonly prefix?: string;
+  readonly regex?: string;
+}
+
+/** The conditions of an HTTP, TLS or TCP route that can exclude a Gateway or a host. */
+export interface IstioMatch {
+  /** Overrides the VirtualService's `spec.gateways`. */
+  readonly gateways?: readonly string[];
+  readonly sourceLabels?: Readonly<Record<string, string>>;
+  readonly sourceNamespace?: string;
+  readonly port?: number;
+  readonly sniHosts?: readonly string[];
+  readonly authority?: StringMatch;
+  readonly uri?: StringMatch;
+}
+
+/** An HTTP, TLS or TCP route. TLS and TCP routes have only `match` and `route`. */
+export interface IstioRoute {
+  readonly match?: readonly IstioMatch[];
+  readonly route?: readonly {
+    readonly destination?: {
+      readonly host?: string;
+      readonly subset?: string;
+      readonly port?: { readonly number?: number };
+    };
+    readonly weight?: number;
+  }[];
+  readonly redirect?: object;
+  readonly directResponse?: { readonly status: number };
+  readonly delegate?: { readonly name: string; readonly namespace?: string };
+  readonly fault?: { readonly abort?: { readonly percentage?: { readonly value?: number } } };
 }
 
 /** A VirtualService, as far as hosts, Services and gateways go. */
@@ -13,15 +43,27 @@ export interface VirtualService extends KubeObject {
     readonly hosts?: readonly string[];
     /** `namespace/name`, a name in the own namespace, or `mesh`. */
     readonly gateways?: readonly string[];
-    readonly http?: readonly { readonly route?: readonly RouteDestination[] }[];
-    readonly tls?: readonly { readonly route?: readonly RouteDestination[] }[];
-    readonly tcp?: readonly { readonly route?: readonly RouteDestination[] }[];
+    readonly exportTo?: readonly string[];
+    readonly http?: readonly IstioRoute[];
+    readonly tls?: readonly IstioRoute[];
+    readonly tcp?: readonly IstioRoute[];
   };
 }
 
-/** An Istio Gateway; its selector chooses the Pods that serve it, and by the same labels their Service. */
+/** One port of an Istio Gateway. */
+export interface IstioServer {
+  readonly port?: { readonly number?: number; readonly protocol?: string };
+  /** `[namespace/]name`, where the namespace restricts which VirtualServices may bind. */
+  readonly hosts?: readonly string[];
+  readonly tls?: { readonly mode?: string };
+}
+
+/** An Istio Gateway. Its selector matches the Pods that serve it. */
 export interface IstioGateway extends KubeObject {
-  readonly spec?: { readonly selector?: Readonly<Record<string, string>> };
+  readonly spec?: {
+    readonly selector?: Readonly<Record<string, string>>;
+    readonly servers?: readonly IstioServer[];
+  };
 }
 
 const versions = ["v1", "v1beta1", "v1alpha3"];

@@ -1,5 +1,7 @@
 import { apiVersionOf, objectKey, type EndpointSlice, type KubeObject } from "@meridian/kube";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
+import { serviceObjects } from "../resources/core-kinds.ts";
+import { exposedServiceKeys } from "../references/exposed-services.ts";
 import type { CopyState, ReferenceSource } from "../references/reference-source.ts";
 
 /** Complete copies of some objects; kinds that `states` names stand otherwise. */
@@ -22,6 +24,7 @@ export function fakeSource(
           kind === "EndpointSlice" &&
           `${metadata.namespace}/${metadata.labels?.["kubernetes.io/service-name"]}` === serviceKey,
       ) as readonly KubeObject[] as readonly EndpointSlice[],
+    exposedServices: (indexKey) => ofKind(serviceObjects).filter((each) => exposedServiceKeys(each).includes(indexKey)),
     list: (kind, namespace) =>
       ofKind(kind).filter(({ metadata }) => namespace === undefined || metadata.namespace === namespace),
   };

@@ -49,7 +49,7 @@ export const virtualService = (spec: object, version = "v1"): KubeObject =>
   object(`${istio}/${version}`, "VirtualService", { name: "app", spec });
 /** A route of a VirtualService to each destination. */
 export const toHosts = (...hosts: readonly string[]): object => ({
-  http: hosts.map((host) => ({ route: [{ destination: { host } }] })),
+  http: hosts.map((host) => ({ match: [{ uri: { prefix: `/${host}` } }], route: [{ destination: { host } }] })),
 });
 /** A Gateway of Istio. */
 export const istioGateway = (

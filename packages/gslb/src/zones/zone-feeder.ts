@@ -3,6 +3,7 @@ import { Zone, type Authority, type DnsClient, type RecordProblem, type RecordSe
 import type { Runtime } from "@meridian/runtime";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { canonicalName, isInZone, zoneOf } from "../decide/dns-name.ts";
+import type { RecordRefusal } from "../decide/gslb-snapshot.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
 import {
   hostOfLocalTargetsName,
@@ -22,6 +23,7 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 import type { BookedEndpoint } from "./booked-endpoint.ts";
 import { EndpointBook, type EndpointProblem } from "./endpoint-book.ts";
 import { LocalView } from "./local-view.ts";
+import { RecordProblems } from "./record-problems.ts";
 import type { SerialStore } from "./serial-store.ts";
 import { ownKeysLabel, type SignedZones } from "./signed-zones.ts";
 
@@ -43,6 +45,8 @@ export interface ZoneFeederOptions {
   readonly signed?: Pick<SignedZones, "addZone" | "removeZone">;
   /** Told of objects from which the DNS server answers as they now are. */
   readonly onServed?: (key: string) => void;
+  /** Called when the result of `refusals` changes for an object. */
+  readonly onRefusals?: (key: string) => void;
   /** A DNSEndpoint as its records count now; `undefined` where it is gone or not for this DNS server. */
   readonly read: (key: string) => BookedEndpoint | undefined;
 }
@@ -78,6 +82,7 @@ export class ZoneFeeder {
   readonly #book: EndpointBook;
   readonly #zones = new Map<string, FedZone>();
   readonly #dirtyObjects = new Set<string>();
+  readonly #problems = new RecordProblems();
   readonly #told = new Map<string, Set<string>>();
   #isScheduled = false;
   #isOpen = false;
@@ -171,6 +176,11 @@ export class ZoneFeeder {
     if (this.#options.notify) this.#zones.get(zone)?.view.tellPeer({ servers, key });
   }
 
+  /** The records of an object that are not served, and why. */
+  refusals(key: string): readonly RecordRefusal[] {
+    return this.#problems.of(key);
+  }
+
   /** The zone that a host is in. */
   zoneOf(host: string): Zone | undefined {
     const origin = zoneOf(host, this.#zones.keys());
@@ -229,18 +239,23 @@ export class ZoneFeeder {
 
   #build(names: Iterable<string>): void {
     const changes = new Map<string, Map<string, NameChange>>();
-    const problems: EndpointProblem[] = [];
     for (const name of names) {
       const origin = zoneOf(name, this.#zones.keys());
-      if (origin === undefined) continue;
+      if (origin === undefined) {
+        this.#report(name, []);
+        continue;
+      }
       const reserved = reservedAbove(name, origin);
       if (reserved !== undefined) {
         const message = `${name} cannot be served: names in ${reserved} are what clusters publish to each other; use another name`;
-        problems.push(...this.#book.givers(name).map((key) => ({ key, message })));
+        this.#report(
+          name,
+          this.#book.givers(name).map((key) => ({ key, message })),
+        );
         continue;
       }
       const resolved = this.#book.resolve(name, origin);
-      problems.push(...resolved.problems);
+      this.#report(name, resolved.problems);
       // The apex has its NS set from the operator, and a DNAME there would hide the whole zone.
       const sets = resolved.sets.filter(
         (set) => name !== origin || (set.type !== "NS" && set.type !== "DNAME"),
@@ -249,7 +264,6 @@ export class ZoneFeeder {
       changes.set(origin, zoneChanges.set(name, { sets, carried: resolved.carried }));
     }
     for (const [origin, zoneChanges] of changes) this.#apply(origin, zoneChanges);
-    this.#tell(problems);
   }
 
   #apply(origin: string, named: ReadonlyMap<string, NameChange>): void {
@@ -257,7 +271,7 @@ export class ZoneFeeder {
     if (fed === undefined) return;
     const changes = new Map([...named].map(([name, { sets }]) => [name, sets]));
     for (let problems = fed.zone.check(changes); problems.length > 0; problems = fed.zone.check(changes)) {
-      this.#tell(this.#leaveOut(changes, problems));
+      this.#leaveOut(changes, problems);
     }
     fed.zone.replace(changes);
     this.#publish(fed, named);
@@ -280,7 +294,7 @@ export class ZoneFeeder {
       const policy = carried.get(host);
       const name = publishedName(host, zone.origin);
       const addresses = zone
-        .recordSetsOf(localTargetsName(host))
+        .recordSetsOf(localTargetsName(host, zone.origin))
         .filter(({ type, data }) => (type === "A" || type === "AAAA") && data.length > 0);
       const text = policy?.data[0] ?? publishedPolicyText(undefined);
       const said = publishedText(host, zone.origin, text);
@@ -297,24 +311,23 @@ export class ZoneFeeder {
   }
 
   /** One set that a zone cannot hold costs only itself; a name that it cannot hold, only that name. */
-  #leaveOut(
-    changes: Map<string, readonly RecordSet[]>,
-    problems: readonly RecordProblem[],
-  ): readonly EndpointProblem[] {
+  #leaveOut(changes: Map<string, readonly RecordSet[]>, problems: readonly RecordProblem[]): void {
     const nameless = new Set(problems.flatMap(({ owner }) => (changes.get(owner)?.length ? [] : [owner])));
-    return problems.flatMap(({ owner, type, message }) => {
+    for (const { owner, type, message } of problems) {
       const sets = changes.get(owner) ?? [];
       const kept = sets.filter((set) => set.type !== type);
       if (nameless.has(owner)) changes.delete(owner);
       // What is wrong with a type that nobody gave must not keep the owner at what it was.
       else changes.set(owner, kept.length < sets.length ? kept : []);
       const key = this.#book.givers(owner, type)[0] ?? this.#book.givers(owner)[0];
-      return key === undefined ? [] : [{ key, message: `${owner} ${type} cannot be served: ${message}` }];
-    });
+      if (key !== undefined)
+        this.#report(owner, [{ key, message: `${owner} ${type} cannot be served: ${message}` }]);
+    }
   }
 
-  /** Tells each object's user once what is wrong with it. */
-  #tell(problems: readonly EndpointProblem[]): void {
+  /** Records a name's current problems, with one event for each new one. */
+  #report(name: string, problems: readonly EndpointProblem[]): void {
+    for (const key of this.#problems.set(name, problems)) this.#options.onRefusals?.(key);
     for (const { key, message } of problems) {
       const told = this.#told.get(key) ?? new Set<string>();
       this.#told.set(key, told);

@@ -1,0 +1,119 @@
+import type { Service } from "@meridian/kube";
+import type { ReferenceProblem, Server, ServiceRef } from "../decide/gslb-snapshot.ts";
+import { serviceObjects } from "../resources/core-kinds.ts";
+import { backendOfHost, type Backend, type ServiceBackend } from "./backend.ts";
+import type { RecordedReads } from "./reference-source.ts";
+
+/** What a host's health is judged by. */
+export type HostBackends = Pick<Server, "services" | "unverifiable" | "isServedWithoutService">;
+
+/** A backend after ExternalName Services were followed and its port was checked. */
+interface CheckedBackend {
+  readonly service?: ServiceRef;
+  readonly unverifiable?: string | undefined;
+}
+
+/** Ends loops of ExternalName Services. */
+const aliasesMax = 8;
+
+/** Finds the Services whose endpoints decide the health of a Gslb's hosts. */
+export class BackendServices {
+  readonly #reads: RecordedReads;
+  readonly #assumesHealthy: boolean;
+  /** Messages about ports that a Service does not have. */
+  readonly #missingPorts = new Set<string>();
+  /** Messages about Services that are judged less precisely than they are routed. */
+  readonly #notes = new Set<string>();
+  /** Many hosts can share one backend object. */
+  readonly #checked = new Map<Backend, CheckedBackend>();
+
+  /** @param assumesHealthy whether unverifiable backends count as healthy */
+  constructor(reads: RecordedReads, { assumesHealthy }: { readonly assumesHealthy: boolean }) {
+    this.#reads = reads;
+    this.#assumesHealthy = assumesHealthy;
+  }
+
+  /** The problems of all backends seen so far. */
+  get problems(): readonly ReferenceProblem[] {
+    return [...this.#missingPorts].map((message) => ({ reason: "PortNotFound", message }));
+  }
+
+  /** The notes on all backends seen so far. */
+  get notes(): readonly string[] {
+    return [...this.#notes];
+  }
+
+  /** Resolves the backends of one host. */
+  of(backends: readonly Backend[]): HostBackends {
+    const services = new Map<string, ServiceRef>();
+    const unverifiable = new Set<string>();
+    for (const backend of backends) {
+      const checked = this.#checked.get(backend) ?? this.#check(backend);
+      this.#checked.set(backend, checked);
+      if (checked.unverifiable !== undefined) unverifiable.add(checked.unverifiable);
+      const { service } = checked;
+      if (service === undefined || (checked.unverifiable !== undefined && this.#assumesHealthy)) continue;
+      const key = `${service.namespace}/${service.name}`;
+      // One usable reference to a Service is enough.
+      if (!services.has(key) || service.isRefused !== true) services.set(key, service);
+    }
+    const found = { services: [...services.values()] };
+    if (unverifiable.size > 0)
+      return this.#assumesHealthy
+        ? { ...found, isServedWithoutService: true }
+        : { ...found, unverifiable: [...unverifiable] };
+    // Beside a Service, a response must not count: an HTTP-to-HTTPS redirect would hide the application's outage.
+    const isResponseOnly = services.size === 0 && backends.length > 0;
+    return isResponseOnly ? { ...found, isServedWithoutService: true } : found;
+  }
+
+  #check(backend: Backend): CheckedBackend {
+    if (backend.is === "response") return {};
+    if (backend.is === "unverifiable") return { unverifiable: backend.description };
+    const { namespace, name, port, isRefused } = backend;
+    if (isRefused === true) return { service: { namespace, name, isRefused } };
+    const service = this.#service(backend);
+    if (service === undefined) return { service: { namespace, name }, unverifiable: backend.otherwise };
+    if (service.spec?.type === "ExternalName") return this.#followAliases(backend, service);
+    if (backend.subset)
+      this.#notes.add(
+        `subset ${backend.subset} is judged by all endpoints of Service ${namespace}/${name}; route to a separate Service to check only its Pods`,
+      );
+    if (port === undefined || hasPort(service, port)) return { service: { namespace, name } };
+    this.#missingPorts.add(
+      `Service ${namespace}/${name} has no port ${port}; correct the backend's port, or add it to the Service's spec.ports`,
+    );
+    return { service: { namespace, name, isRefused: true } };
+  }
+
+  #followAliases({ namespace, name }: ServiceRef, first: Service): CheckedBackend {
+    let alias = first;
+    for (let count = 0; count < aliasesMax; count++) {
+      const externalName = (alias.spec?.externalName ?? "").toLowerCase();
+      const target = backendOfHost(externalName, alias.metadata.namespace ?? "");
+      const service = this.#service(target);
+      if (service === undefined && target.otherwise !== undefined) {
+        // The Service stays in the list, so that EndpointSlices written for it by hand count.
+        const unverifiable = `ExternalName Service ${namespace}/${name} (${externalName})`;
+        return { service: { namespace, name }, unverifiable };
+      }
+      if (service?.spec?.type !== "ExternalName")
+        return { service: { namespace: target.namespace, name: target.name } };
+      alias = service;
+    }
+    return { service: { namespace, name } };
+  }
+
+  #service({ namespace, name }: ServiceBackend): Service | undefined {
+    return this.#reads.get(serviceObjects, `${namespace}/${name}`, "routing");
+  }
+}
+
+/** ingress-nginx also accepts a target port, and a headless Service need not list any port. */
+function hasPort({ spec }: Service, wanted: number | string): boolean {
+  const ports = spec?.ports ?? [];
+  return (
+    ports.length === 0 ||
+    ports.some(({ name, port, targetPort }) => [name, port, targetPort].map(String).includes(String(wanted)))
+  );
+}

@@ -1,0 +1,47 @@
+import type { ServiceRef } from "../decide/gslb-snapshot.ts";
+
+/** Where a routing rule of any kind sends requests. */
+export type Backend =
+  | ServiceBackend
+  /** The proxy answers by itself, with a redirect or a successful fixed response. */
+  | { readonly is: "response" }
+  /** Not a Service, so there are no endpoints to check. */
+  | { readonly is: "unverifiable"; readonly description: string };
+
+/** A backend that is, or may be, a Service of this cluster. */
+export interface ServiceBackend extends ServiceRef {
+  readonly is: "service";
+  /** A number or a name. */
+  readonly port?: number | string | undefined;
+  /** An Istio subset, which selects some of the Service's Pods. */
+  readonly subset?: string | undefined;
+  /** What the backend is if no such Service exists, for example a host outside the cluster. */
+  readonly otherwise?: string | undefined;
+}
+
+/** A response from the proxy itself. An error status, such as a maintenance page's, does not serve the host. */
+export function fixedResponse(status: number): readonly Backend[] {
+  return status < 400 ? [{ is: "response" }] : [];
+}
+
+/** A redirect by the proxy itself. */
+export const redirect: readonly Backend[] = [{ is: "response" }];
+
+/** Whether a path or path pattern is for ACME HTTP-01 challenges. A solver is ready even while the application is down. */
+export function isAcmeChallenge(path: string | undefined): boolean {
+  return /^\^?\/\\?\.well-known\/acme-challenge(?![\w-])/.test(path ?? "");
+}
+
+/**
+ * The Service that a DNS name stands for: `name`, `name.namespace`, or `name.namespace.svc` with any cluster domain.
+ * A name with two labels may be a public domain too, and a longer one without `svc` is never a Service.
+ */
+export function backendOfHost(host: string, ownNamespace: string): ServiceBackend {
+  const [name = "", namespace, svc] = host.replace(/\.$/, "").split(".");
+  if (namespace === undefined) return { is: "service", namespace: ownNamespace, name };
+  if (svc === "svc") return { is: "service", namespace, name };
+  const otherwise = `host ${host} outside the cluster`;
+  return svc === undefined
+    ? { is: "service", namespace, name, otherwise }
+    : { is: "service", namespace: ownNamespace, name: host, otherwise };
+}

@@ -1,0 +1,234 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { gslbType } from "@meridian/gslb";
+import { namespaceType } from "@meridian/kube";
+import { foreignType, ReferenceWorld, zone } from "./reference-world.ts";
+import {
+  assertOutcome,
+  assumeHealthy,
+  createBackends,
+  createProxy,
+  dataPlaneDown,
+  hostOf,
+  ignoreDataPlane,
+  listedAddress,
+  refTo,
+  served,
+  unverifiable,
+  type Outcome,
+} from "./routing-world.ts";
+
+// When the host of a Gateway API route counts as served, in one whole cluster.
+
+const [gateways, listenerSets, routes] = ["Gateway", "ListenerSet", "HTTPRoute"].map((kind) =>
+  foreignType("gateway.networking.k8s.io", "v1", kind),
+) as [ReturnType<typeof foreignType>, ReturnType<typeof foreignType>, ReturnType<typeof foreignType>];
+const web = { name: "web", port: 80, protocol: "HTTP" };
+
+let world: ReferenceWorld;
+
+before(async () => {
+  world = await ReferenceWorld.open();
+  for (const type of [gateways, listenerSets, routes]) await world.define(type);
+  await createBackends(world);
+  await world.create(namespaceType, "infra");
+  const listeners = [{ ...web, allowedRoutes: { namespaces: { from: "Same" } } }];
+  await world.create(gateways, "private", { namespace: "infra", spec: { listeners } });
+});
+after(() => world.close());
+
+const failing = (type: string, reason: string, more: object = {}): object => ({
+  conditions: [{ type, status: "False", reason, message: "", ...more }],
+});
+const to = (name: string, more: object = {}): object => ({ backendRefs: [{ name, port: 80, ...more }] });
+const prefix = (value: string): object => ({ matches: [{ path: { type: "PathPrefix", value } }] });
+const redirect = { filters: [{ type: "RequestRedirect", requestRedirect: { hostname: "example.org" } }] };
+
+interface Given {
+  readonly route?: object;
+  readonly rules?: readonly object[];
+  /** Of the route for its Gateway. */
+  readonly routeStatus?: object;
+  readonly listeners?: readonly object[];
+  readonly gatewayStatus?: object;
+  /** Attaches the route through a ListenerSet with this status. */
+  readonly setStatus?: object;
+  readonly annotations?: Record<string, string>;
+}
+
+async function createGateway(
+  name: string,
+  address: string,
+  listeners: readonly object[] = [web],
+): Promise<void> {
+  await world.create(gateways, name, { spec: { listeners } });
+  await world.patchStatus(gateways, name, { addresses: [{ value: address }] });
+}
+
+/** A Gateway, a route and a Gslb, all of one name. */
+async function create(name: string, given: Given = {}): Promise<void> {
+  const { rules = [to("up")], annotations = {}, setStatus, routeStatus } = given;
+  await createGateway(name, "192.0.2.1", given.listeners);
+  await world.patchStatus(gateways, name, given.gatewayStatus ?? {});
+  if (setStatus !== undefined) {
+    await world.create(listenerSets, name, { spec: { parentRef: { name }, listeners: [web] } });
+    await world.patchStatus(listenerSets, name, setStatus);
+  }
+  const parentRef = { name, kind: setStatus === undefined ? "Gateway" : "ListenerSet" };
+  await world.create(routes, name, {
+    spec: { hostnames: [hostOf(name)], parentRefs: [parentRef], rules, ...given.route },
+  });
+  if (routeStatus !== undefined)
+    await world.patchStatus(routes, name, { parents: [{ parentRef, ...routeStatus }] });
+  await world.gslb(name, refTo(routes, name), { annotations });
+}
+
+const noResources = failing("Programmed", "NoResources");
+const unassigned = failing("Programmed", "AddressNotAssigned");
+const badCertificate = { listeners: [{ name: "web", ...failing("Programmed", "Invalid") }] };
+const envoyBackend = to("up", { group: "gateway.envoyproxy.io", kind: "Backend" });
+const cases: Record<string, readonly [Given, Outcome]> = {
+  "a redirect alone": [{ rules: [redirect] }, [served]],
+  "a redirect does not hide an outage": [{ rules: [redirect, to("down")] }, ["nodata"]],
+  "nor does an ACME solver": [
+    { rules: [{ ...prefix("/.well-known/acme-challenge/"), ...to("up") }, to("down")] },
+    ["nodata"],
+  ],
+  "nor a rule that repeats an earlier match": [
+    {
+      rules: [
+        { ...prefix("/"), ...to("down") },
+        { ...prefix("/"), ...to("up") },
+      ],
+    },
+    ["nodata"],
+  ],
+  "a port that the Service lacks": [{ rules: [to("up", { port: 81 })] }, ["nodata", "PortNotFound"]],
+  "another kind is not the Service of its name": [{ rules: [envoyBackend] }, unverifiable],
+  "it can be assumed healthy": [{ rules: [envoyBackend], annotations: assumeHealthy }, [served]],
+  "a ServiceImport of a local Service": [
+    { rules: [to("up", { group: "multicluster.x-k8s.io", kind: "ServiceImport" })] },
+    [served],
+  ],
+  "a ServiceImport of a remote Service": [
+    { rules: [to("far", { group: "multicluster.x-k8s.io", kind: "ServiceImport" })] },
+    unverifiable,
+  ],
+  "an extension filter alone": [
+    { rules: [{ filters: [{ type: "ExtensionRef", extensionRef: { kind: "F", name: "f" } }] }] },
+    unverifiable,
+  ],
+  "a current rejection": [
+    { routeStatus: failing("Accepted", "UnsupportedValue", { observedGeneration: 1 }) },
+    ["nodata", "RouteNotAccepted"],
+  ],
+  "a rejection of another generation": [
+    { routeStatus: failing("Accepted", "UnsupportedValue", { observedGeneration: 4 }) },
+    [served],
+  ],
+  "a default Gateway": [{ route: { parentRefs: [], useDefaultGateways: "All" }, routeStatus: {} }, [served]],
+  "a listener that allows only its own namespace": [
+    { route: { parentRefs: [{ name: "private", namespace: "infra" }] }, annotations: listedAddress },
+    ["nodata", "RouteNotAccepted", /allowedRoutes/],
+  ],
+  "a TCP listener takes no HTTP host": [
+    {
+      listeners: [
+        { ...web, hostname: "other.example.org" },
+        { name: "db", port: 5432, protocol: "TCP" },
+      ],
+    },
+    ["nodata", "NoMatchingListenerHostname"],
+  ],
+  "the only listener is invalid": [{ gatewayStatus: badCertificate }, dataPlaneDown],
+  "one of two listeners is invalid": [
+    { gatewayStatus: badCertificate, listeners: [web, { ...web, name: "plain" }] },
+    [served],
+  ],
+  "a ListenerSet that its Gateway rejects": [
+    { setStatus: failing("Accepted", "NotAllowed") },
+    ["nodata", "RouteNotAccepted", /NotAllowed/],
+  ],
+  "a ListenerSet that is not programmed": [{ setStatus: failing("Programmed", "Invalid") }, dataPlaneDown],
+  "a ListenerSet whose Gateway has no proxy": [
+    { setStatus: {}, gatewayStatus: noResources, annotations: listedAddress },
+    dataPlaneDown,
+  ],
+  "NoResources, ignored": [{ gatewayStatus: noResources, annotations: ignoreDataPlane }, [served]],
+  "NoResources of another generation": [
+    { gatewayStatus: failing("Programmed", "NoResources", { observedGeneration: 4 }) },
+    [served],
+  ],
+  "never programmed, with listed addresses": [
+    { gatewayStatus: unassigned, annotations: listedAddress },
+    ["nodata", "ExposedAddressesUnresolved", /AddressNotAssigned .*meridian\/ignore-data-plane-status/],
+  ],
+  "the same, ignored": [
+    { gatewayStatus: unassigned, annotations: { ...listedAddress, ...ignoreDataPlane } },
+    [served],
+  ],
+};
+
+for (const [index, [name, [given, outcome]]] of Object.entries(cases).entries())
+  test(`HTTPRoute: ${name}`, async () => {
+    await create(`case${index}`, given);
+    await assertOutcome(world, `case${index}`, outcome);
+  });
+
+for (const [source, annotations] of Object.entries({ shown: {}, listed: listedAddress })) {
+  test(`NoResources gets no grace period, with ${source} addresses`, async () => {
+    const name = `stopped-${source}`;
+    await create(name, { annotations });
+    await assertOutcome(world, name, [served]);
+    await world.patchStatus(gateways, name, noResources);
+    await assertOutcome(world, name, dataPlaneDown);
+    assert.deepEqual((await world.status(name))?.serviceHealth, { [hostOf(name)]: "Unhealthy" });
+    await world.patchStatus(gateways, name, { conditions: [] });
+    await assertOutcome(world, name, [served]);
+  });
+
+  test(`another reason gets the grace period, with ${source} addresses`, async () => {
+    const name = `pending-${source}`;
+    await create(name, { annotations });
+    await assertOutcome(world, name, [served]);
+    await world.patchStatus(gateways, name, failing("Programmed", "Pending"));
+    await assertOutcome(world, name, [served, "AddressesMissing", /Pending/]);
+    await world.settle(300_000);
+    await assertOutcome(world, name, ["nodata", "ExposedAddressesUnresolved"]);
+    await world.patch(gslbType, name, { metadata: { annotations: ignoreDataPlane } });
+    await assertOutcome(world, name, [served]);
+  });
+}
+
+test("a host is withdrawn while the Service at the Gateway's address has no ready endpoint", async () => {
+  await createGateway("proxied-edge", "192.0.2.7");
+  await createProxy(world, "envoy", { ip: "192.0.2.7" });
+  await create("proxied", { route: { parentRefs: [{ name: "proxied-edge" }] } });
+  await assertOutcome(world, "proxied", ["data 192.0.2.7"]);
+  await world.setReady("envoy", false);
+  await assertOutcome(world, "proxied", dataPlaneDown);
+});
+
+test("each host has the addresses of its own Gateways, and its own grace period", async () => {
+  await createGateway("public", "192.0.2.10", [{ ...web, hostname: hostOf("shop") }]);
+  await createGateway("office", "192.0.2.20", [{ ...web, hostname: `*.office.${zone}` }]);
+  const hostnames = [hostOf("shop"), hostOf("shop.office")];
+  await create("shop", { route: { hostnames, parentRefs: [{ name: "public" }, { name: "office" }] } });
+  const answers = async (): Promise<readonly string[]> => {
+    await world.settle();
+    return [await world.dig(hostnames[0]!), await world.dig(hostnames[1]!)];
+  };
+  assert.deepEqual(await answers(), ["data 192.0.2.10", "data 192.0.2.20"]);
+  await world.patchStatus(gateways, "office", { addresses: [] });
+  assert.deepEqual(await answers(), ["data 192.0.2.10", "data 192.0.2.20"]);
+  await world.settle(300_000);
+  assert.deepEqual(await answers(), ["data 192.0.2.10", "nodata"]);
+});
+
+test("a route that moves to a Gateway without address does not keep the old one's", async () => {
+  await create("moving");
+  await assertOutcome(world, "moving", [served]);
+  await world.create(gateways, "new", { spec: { listeners: [web] } });
+  await world.patch(routes, "moving", { spec: { parentRefs: [{ name: "new" }] } });
+  await assertOutcome(world, "moving", ["nodata"]);
+});

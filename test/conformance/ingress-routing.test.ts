@@ -1,0 +1,264 @@
+import assert from "node:assert/strict";
+import { after, before, test } from "node:test";
+import { gslbType } from "@meridian/gslb";
+import { endpointSliceType, ingressType, namespaceType, serviceType } from "@meridian/kube";
+import { ReferenceWorld } from "./reference-world.ts";
+import {
+  assertOutcome,
+  assumeHealthy,
+  createBackends,
+  createProxy,
+  dataPlaneDown,
+  hostOf,
+  ignoreDataPlane,
+  listedAddress,
+  refTo,
+  served,
+  unverifiable,
+  type Outcome,
+} from "./routing-world.ts";
+
+// When the host of an Ingress or a Service counts as served, in one whole cluster.
+
+let world: ReferenceWorld;
+
+before(async () => {
+  world = await ReferenceWorld.open();
+  await createBackends(world);
+  await world.create(namespaceType, "other");
+  const aliases = {
+    "to-up": "up.default.svc.cluster.local.",
+    "to-down": "down.default.svc",
+    "to-alias": "to-up.default.svc.corp.example",
+    "to-itself": "to-itself.default.svc.cluster.local",
+    "to-missing": "up.other.svc.cluster.local",
+    "to-outside": "example.net",
+  };
+  for (const [name, externalName] of Object.entries(aliases))
+    await world.create(serviceType, name, { spec: { type: "ExternalName", externalName } });
+});
+after(() => world.close());
+
+const backend = (name: string, port: object = { number: 80 }): object => ({ service: { name, port } });
+const path = (to: object, at = "/"): object => ({
+  path: at,
+  pathType: "ImplementationSpecific",
+  backend: to,
+});
+const action = (name: string): object => path(backend(name, { name: "use-annotation" }));
+const actions = (value: unknown): Record<string, string> => ({
+  "alb.ingress.kubernetes.io/actions.a": typeof value === "string" ? value : JSON.stringify(value),
+});
+const forward = (...targetGroups: readonly object[]): Record<string, string> =>
+  actions({ type: "forward", forwardConfig: { targetGroups } });
+const bucket = { resource: { apiGroup: "example.com", kind: "Bucket", name: "assets" } };
+const solver = path(backend("up"), "/.well-known/acme-challenge/token");
+
+interface Given {
+  readonly paths?: readonly object[];
+  readonly defaultBackend?: object;
+  readonly annotations?: Record<string, string>;
+  readonly gslbAnnotations?: Record<string, string>;
+  readonly addresses?: readonly object[];
+}
+
+async function create(name: string, given: Given): Promise<void> {
+  const {
+    paths,
+    defaultBackend,
+    annotations = {},
+    gslbAnnotations = {},
+    addresses = [{ ip: "192.0.2.1" }],
+  } = given;
+  const rules = [{ host: hostOf(name), http: paths && { paths } }];
+  await world.create(ingressType, name, { annotations, spec: { rules, defaultBackend } });
+  await setAddresses(name, addresses);
+  await world.gslb(name, refTo(ingressType, name), { annotations: gslbAnnotations });
+}
+
+const setAddresses = (name: string, ingress: readonly object[]): Promise<void> =>
+  world.patchStatus(ingressType, name, { loadBalancer: { ingress } });
+
+const up = [path(backend("up"))];
+const cases: Record<string, readonly [Given, Outcome]> = {
+  "an ACME solver does not hide an outage": [{ paths: [solver, path(backend("down"))] }, ["nodata"]],
+  "a host without paths has the default backend": [{ defaultBackend: backend("up") }, [served]],
+  "so has one with only a solver": [{ paths: [solver], defaultBackend: backend("down") }, ["nodata"]],
+  "the default backend does not hide an outage": [
+    { paths: [path(backend("down"))], defaultBackend: backend("up") },
+    ["nodata"],
+  ],
+  "a port that the Service lacks": [
+    { paths: [path(backend("up", { number: 81 }))] },
+    ["nodata", "PortNotFound", /default\/up has no port 81/],
+  ],
+  "a port name that the Service lacks": [
+    { paths: [path(backend("up", { name: "web" }))] },
+    ["nodata", "PortNotFound"],
+  ],
+  "a resource backend cannot be checked": [{ paths: [path(bucket)] }, unverifiable],
+  "it can be assumed healthy": [{ paths: [path(bucket)], gslbAnnotations: assumeHealthy }, [served]],
+  "it is only noted beside a healthy Service": [
+    { paths: [path(bucket, "/a"), ...up] },
+    [served, "ResolvedRefs", /Bucket default\/assets/],
+  ],
+  "the override does not cover a Service": [
+    { paths: [path(backend("down"))], gslbAnnotations: assumeHealthy },
+    ["nodata"],
+  ],
+  "a misspelled override": [
+    { paths: up, gslbAnnotations: { "meridian/assume-healthy": "yes" } },
+    [served, "InvalidAnnotation"],
+  ],
+  "ExternalName of a ready Service": [{ paths: [path(backend("to-up"))] }, [served]],
+  "ExternalName of an unready Service": [{ paths: [path(backend("to-down"))] }, ["nodata"]],
+  "ExternalName of another ExternalName": [{ paths: [path(backend("to-alias"))] }, [served]],
+  "ExternalName loop": [{ paths: [path(backend("to-itself"))] }, ["nodata"]],
+  "ExternalName of a missing Service": [
+    { paths: [path(backend("to-missing"))], gslbAnnotations: assumeHealthy },
+    ["nodata"],
+  ],
+  "ExternalName outside the cluster": [{ paths: [path(backend("to-outside"))] }, unverifiable],
+  "the same, assumed healthy": [
+    { paths: [path(backend("to-outside"))], gslbAnnotations: assumeHealthy },
+    [served],
+  ],
+  "ALB forward": [
+    { paths: [action("a")], annotations: forward({ serviceName: "up", servicePort: "80" }) },
+    [served],
+  ],
+  "ALB forward with weight 0": [
+    {
+      paths: [action("a")],
+      annotations: forward({ serviceName: "up", weight: 0 }, { serviceName: "down", weight: 1 }),
+    },
+    ["nodata"],
+  ],
+  "ALB forward with capitalized and null fields": [
+    {
+      paths: [action("a")],
+      annotations: actions({
+        Type: "forward",
+        TargetGroupARN: null,
+        ForwardConfig: { TargetGroups: [{ ServiceName: "up" }] },
+      }),
+    },
+    [served],
+  ],
+  "ALB target group": [
+    { paths: [action("a")], annotations: actions({ type: "forward", targetGroupARN: "arn" }) },
+    unverifiable,
+  ],
+  "ALB redirect": [{ paths: [action("a")], annotations: actions({ type: "redirect" }) }, [served]],
+  "ALB redirect beside a failed Service": [
+    { paths: [action("a"), path(backend("down"))], annotations: actions({ type: "redirect" }) },
+    ["nodata"],
+  ],
+  "ALB maintenance page": [
+    {
+      paths: [action("a")],
+      annotations: actions({ type: "fixed-response", fixedResponseConfig: { statusCode: "503" } }),
+    },
+    ["nodata"],
+  ],
+  "ALB action missing": [
+    { paths: [action("a")] },
+    ["nodata", "InvalidBackend", /actions\.a of Ingress .* is missing/],
+  ],
+  "ALB action malformed": [
+    { paths: [action("a")], annotations: actions("{") },
+    ["nodata", "InvalidBackend", /JSON/],
+  ],
+  "ingress-nginx redirect with a placeholder backend": [
+    {
+      paths: [path(backend("none"))],
+      annotations: { "nginx.ingress.kubernetes.io/permanent-redirect": "https://example.org" },
+    },
+    [served],
+  ],
+  "a canary with weight 0": [
+    { paths: up, annotations: { "nginx.ingress.kubernetes.io/canary": "true" } },
+    ["nodata"],
+  ],
+  "an address beside a name that does not resolve": [
+    { paths: up, addresses: [{ ip: "192.0.2.1", hostname: "lb.example.net" }] },
+    [served, "ExposedAddressesUnresolved", /lb\.example\.net/],
+  ],
+  "an address in the hostname field": [{ paths: up, addresses: [{ hostname: "192.0.2.1" }] }, [served]],
+};
+
+for (const [index, [name, [given, outcome]]] of Object.entries(cases).entries())
+  test(`Ingress: ${name}`, async () => {
+    await create(`case${index}`, given);
+    await world.settle();
+    await assertOutcome(world, `case${index}`, outcome);
+  });
+
+test("changes of an ALB action, an ExternalName and its target are followed", async () => {
+  await world.serve("target");
+  await world.create(serviceType, "alias", {
+    spec: { type: "ExternalName", externalName: "down.default.svc" },
+  });
+  await create("followed", { paths: [action("a")], annotations: forward({ serviceName: "up" }) });
+  await assertOutcome(world, "followed", [served]);
+  await world.patch(ingressType, "followed", {
+    metadata: { annotations: forward({ serviceName: "alias" }) },
+  });
+  await assertOutcome(world, "followed", ["nodata"]);
+  await world.patch(serviceType, "alias", { spec: { externalName: "target.default.svc" } });
+  await assertOutcome(world, "followed", [served]);
+  await world.setReady("target", false);
+  await assertOutcome(world, "followed", ["nodata"]);
+});
+
+test("a host is withdrawn while the ingress controller has no ready endpoint", async () => {
+  const ip = "192.0.2.7";
+  await createProxy(world, "controller", { ip });
+  await createProxy(world, "database", { ip, port: 5432 });
+  await create("proxied", { paths: up, addresses: [{ ip }] });
+  await world.setReady("database", false);
+  await assertOutcome(world, "proxied", [`data ${ip}`]);
+  await world.patch(endpointSliceType, "controller", { endpoints: [] });
+  await assertOutcome(world, "proxied", dataPlaneDown);
+  await world.patch(gslbType, "proxied", { metadata: { annotations: ignoreDataPlane } });
+  await assertOutcome(world, "proxied", [`data ${ip}`]);
+});
+
+test("there is no grace period if the ingress controller cleared the status when it stopped", async () => {
+  const ip = "192.0.2.8";
+  await createProxy(world, "stopping", { ip });
+  await create("cleared", { paths: up, addresses: [{ ip }] });
+  await assertOutcome(world, "cleared", [`data ${ip}`]);
+  await setAddresses("cleared", []);
+  await assertOutcome(world, "cleared", [`data ${ip}`, "AddressesMissing"]);
+  await world.setReady("stopping", false);
+  await world.settle();
+  assert.equal(await world.dig(hostOf("cleared")), "nodata");
+});
+
+for (const [name, annotations] of Object.entries({ shown: {}, listed: listedAddress }))
+  for (const type of [ingressType, serviceType])
+    test(`there is no grace period for a terminating ${type.kind}, with ${name} addresses`, async () => {
+      const key = `${name}-${type.plural}`;
+      const gslbAnnotations = { ...annotations, "k8gb.io/hostname": hostOf(key) };
+      if (type === ingressType) await create(key, { paths: up, gslbAnnotations });
+      else {
+        await world.serve(key, { type: "LoadBalancer" });
+        await world.patchStatus(type, key, { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] } });
+        await world.gslb(key, refTo(type, key), { annotations: gslbAnnotations });
+      }
+      await world.patch(type, key, { metadata: { finalizers: ["example.com/load-balancer"] } });
+      await world.remove(type, key);
+      await assertOutcome(world, key, [served]);
+      await world.patchStatus(type, key, { loadBalancer: { ingress: [] } });
+      await assertOutcome(world, key, dataPlaneDown);
+    });
+
+test("a Service is reached at its externalIPs", async () => {
+  await world.serve("external");
+  await world.patch(serviceType, "external", { spec: { externalIPs: ["192.0.2.9"] } });
+  await world.gslb("external", refTo(serviceType, "external"), {
+    annotations: { "k8gb.io/hostname": hostOf("external") },
+  });
+  await assertOutcome(world, "external", ["data 192.0.2.9"]);
+});

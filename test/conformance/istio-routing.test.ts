@@ -1,0 +1,177 @@
+import { after, before, test } from "node:test";
+import { namespaceType, serviceType } from "@meridian/kube";
+import { foreignType, ReferenceWorld, zone } from "./reference-world.ts";
+import {
+  assertOutcome,
+  assumeHealthy,
+  createBackends,
+  createProxy,
+  dataPlaneDown,
+  hostOf,
+  listedAddress,
+  refTo,
+  served,
+  unverifiable,
+  type Outcome,
+} from "./routing-world.ts";
+
+// When the host of an Istio VirtualService counts as served, in one whole cluster.
+
+const gateways = foreignType("networking.istio.io", "v1", "Gateway");
+const virtualServices = foreignType("networking.istio.io", "v1", "VirtualService");
+
+let world: ReferenceWorld;
+
+const to = (host: string, more: object = {}): object => ({ route: [{ destination: { host } }], ...more });
+const when = (match: object, host: string): object => to(host, { match: [match] });
+const server = (host: string, protocol = "HTTP"): object => ({
+  port: { number: 80, protocol },
+  hosts: [host],
+});
+
+before(async () => {
+  world = await ReferenceWorld.open();
+  for (const type of [gateways, virtualServices]) await world.define(type);
+  await createBackends(world);
+  await createProxy(world, "ingressgateway", { ip: "192.0.2.1" });
+  await world.create(namespaceType, "team");
+  await world.create(virtualServices, "delegate-up", { spec: { http: [to("up")] } });
+  // A short name is in the delegate's namespace, which has no such Service.
+  await world.create(virtualServices, "delegate-up", { namespace: "team", spec: { http: [to("up")] } });
+  await world.create(virtualServices, "hidden", {
+    namespace: "team",
+    spec: { exportTo: ["."], http: [to("up.default")] },
+  });
+  await world.create(serviceType, "bare-metal", {
+    labels: { proxy: "bare-metal" },
+    spec: { externalIPs: ["192.0.2.5"], ports: [{ port: 80 }] },
+  });
+});
+after(() => world.close());
+
+interface Given {
+  readonly http?: readonly object[];
+  readonly spec?: object;
+  readonly servers?: readonly object[];
+  readonly proxy?: string;
+  readonly annotations?: Record<string, string>;
+}
+
+/** A Gateway, a VirtualService and a Gslb, all of one name. */
+async function create(name: string, given: Given = {}): Promise<void> {
+  const { http = [to("up")], servers = [server("*")], proxy = "ingressgateway", annotations = {} } = given;
+  await world.create(gateways, name, { spec: { selector: { proxy }, servers } });
+  await world.create(virtualServices, name, {
+    spec: { hosts: [hostOf(name)], gateways: [name, "mesh"], http, ...given.spec },
+  });
+  await world.gslb(name, refTo(virtualServices, name), { annotations });
+}
+
+const unmatched: Outcome = ["nodata", "NoMatchingListenerHostname"];
+const passthrough = { ...server("*", "HTTPS"), tls: { mode: "PASSTHROUGH" } };
+const cases: Record<string, readonly [Given, Outcome]> = {
+  "the Service that selects the Gateway's Pods gives the address": [{}, [served]],
+  "a Service with externalIPs": [{ proxy: "bare-metal" }, ["data 192.0.2.5"]],
+  "a destination without weight beside another gets nothing": [
+    { http: [{ route: [{ destination: { host: "down" }, weight: 100 }, { destination: { host: "up" } }] }] },
+    ["nodata"],
+  ],
+  "a route for the mesh only": [{ http: [when({ gateways: ["mesh"] }, "up"), to("down")] }, ["nodata"]],
+  "it does not shadow a public route": [{ http: [when({ gateways: ["mesh"] }, "down"), to("up")] }, [served]],
+  "a route for other workloads": [
+    { http: [when({ sourceLabels: { app: "cart" } }, "up"), to("down")] },
+    ["nodata"],
+  ],
+  "a route for another port": [{ http: [when({ port: 8080 }, "up"), to("down")] }, ["nodata"]],
+  "a route for another authority": [
+    { http: [when({ authority: { exact: "example.org" } }, "up"), to("down")] },
+    ["nodata"],
+  ],
+  "a route after one that matches everything": [
+    { http: [when({ uri: { prefix: "/" } }, "down"), to("up")] },
+    ["nodata"],
+  ],
+  "a route after one for a path": [{ http: [when({ uri: { prefix: "/api" } }, "down"), to("up")] }, [served]],
+  "an ACME solver": [
+    { http: [when({ uri: { prefix: "/.well-known/acme-challenge/" } }, "up"), to("down")] },
+    ["nodata"],
+  ],
+  "a route that aborts every request": [
+    { http: [to("up", { fault: { abort: { httpStatus: 503, percentage: { value: 100 } } } })] },
+    ["nodata"],
+  ],
+  "a redirect": [{ http: [{ redirect: { authority: "example.org" } }] }, [served]],
+  "a direct response": [{ http: [{ directResponse: { status: 200 } }] }, [served]],
+  "a maintenance page": [{ http: [{ directResponse: { status: 503 } }, to("up")] }, ["nodata"]],
+  "a host outside the cluster": [{ http: [to("api.example.org")] }, unverifiable],
+  "it can be assumed healthy": [{ http: [to("api.example.org")], annotations: assumeHealthy }, [served]],
+  "a subset is noted": [
+    { http: [{ route: [{ destination: { host: "up", subset: "v2" } }] }] },
+    [served, "ResolvedRefs", /subset v2/],
+  ],
+  "a delegate": [{ http: [{ delegate: { name: "delegate-up" } }] }, [served]],
+  "a delegate in another namespace": [
+    { http: [{ delegate: { name: "delegate-up", namespace: "team" } }] },
+    ["nodata"],
+  ],
+  "a delegate that is not exported": [
+    { http: [{ delegate: { name: "hidden", namespace: "team" } }] },
+    ["nodata", "InvalidBackend"],
+  ],
+  "a missing delegate": [
+    { http: [{ delegate: { name: "none" } }] },
+    ["nodata", "InvalidBackend", /default\/none/],
+  ],
+  "a server for the zone": [{ servers: [server(`./*.${zone}`)] }, [served]],
+  "a server for other hosts": [{ servers: [server("*.example.org")] }, unmatched],
+  "the same, with listed addresses": [
+    { servers: [server("*.example.org")], annotations: listedAddress },
+    unmatched,
+  ],
+  "a server for another namespace": [{ servers: [server("team/*")] }, unmatched],
+  "not exported to the Gateway's Pods": [{ spec: { exportTo: ["team"] } }, unmatched],
+  "a passthrough server uses TLS routes": [
+    { servers: [passthrough], spec: { tls: [when({ sniHosts: [`*.${zone}`] }, "up")] } },
+    [served],
+  ],
+  "but not those of other hosts, nor HTTP routes": [
+    { servers: [passthrough], spec: { tls: [when({ sniHosts: ["example.org"] }, "up")] } },
+    ["nodata"],
+  ],
+};
+
+for (const [index, [name, [given, outcome]]] of Object.entries(cases).entries())
+  test(`VirtualService: ${name}`, async () => {
+    await create(`case${index}`, given);
+    await assertOutcome(world, `case${index}`, outcome);
+  });
+
+test("a VirtualService for every host has those of its Gateway", async () => {
+  await create("any", { spec: { hosts: ["*"] }, servers: [server(hostOf("any"))] });
+  await assertOutcome(world, "any", [served]);
+});
+
+test("a Gateway that does not accept the host gives no address", async () => {
+  await world.create(gateways, "office", {
+    spec: { selector: { proxy: "bare-metal" }, servers: [server("*.example.org")] },
+  });
+  await create("both", { spec: { gateways: ["both", "office"] } });
+  await assertOutcome(world, "both", [served]);
+});
+
+test("a change of a delegate is followed", async () => {
+  await world.create(virtualServices, "changing", { spec: { http: [to("up")] } });
+  await create("root", { http: [{ delegate: { name: "changing" } }] });
+  await assertOutcome(world, "root", [served]);
+  await world.patch(virtualServices, "changing", { spec: { http: [to("down")] } });
+  await assertOutcome(world, "root", ["nodata"]);
+});
+
+test("the Gateway's Service is followed: it appears, and loses its endpoints", async () => {
+  await create("late", { proxy: "late-proxy" });
+  await assertOutcome(world, "late", ["nodata", "ExposedAddressesUnresolved"]);
+  await createProxy(world, "late-proxy", { ip: "192.0.2.6" });
+  await assertOutcome(world, "late", ["data 192.0.2.6"]);
+  await world.setReady("late-proxy", false);
+  await assertOutcome(world, "late", dataPlaneDown);
+});
