@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { dnsEndpointType, gslbType } from "@meridian/gslb";
-import { findCondition, ingressType } from "@meridian/kube";
+import { configMapType, findCondition, ingressType } from "@meridian/kube";
 import { ingressRules, ReferenceWorld } from "./reference-world.ts";
 import { assertOutcome, createBackends, hostOf, refTo, served } from "./routing-world.ts";
 
@@ -120,3 +120,18 @@ for (const [name, ineffective, reason] of [
     await world.settle();
     assert.equal(await world.condition(name, "StrategyEffective"), "True StrategyEffective");
   });
+
+test("geoip is not ready while the cluster's own address has no location", async () => {
+  const map = (networks: string): Record<string, string> => ({ "geo.yaml": `networks: { ${networks} }` });
+  const geoMap = await world.create(configMapType, "meridian-geo-map", {
+    namespace: "k8gb",
+    data: map("10.0.0.0/8: eu"),
+  });
+  await world.ingress("geo", { [hostOf("geo")]: "up" }, { annotations: { "k8gb.io/strategy": "geoip" } });
+  await world.settle();
+  assert.equal(await world.condition("geo", "GeoReady"), "False TargetsNotLocated");
+  const located = { ...geoMap, data: map("10.0.0.0/8: eu, 192.0.2.0/24: eu") };
+  await world.simulation.complete(world.cluster.client.update(configMapType, located));
+  await world.settle();
+  assert.equal(await world.condition("geo", "GeoReady"), "True GeoReady");
+});

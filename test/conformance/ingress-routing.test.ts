@@ -107,7 +107,7 @@ const cases: Record<string, readonly [Given, Outcome]> = {
     ["nodata"],
   ],
   "a misspelled override": [
-    { paths: up, gslbAnnotations: { "meridian/assume-healthy": "yes" } },
+    { paths: up, gslbAnnotations: { "meridian/assume-healthy": "ture" } },
     [served, "InvalidAnnotation"],
   ],
   "ExternalName of a ready Service": [{ paths: [path(backend("to-up"))] }, [served]],

@@ -220,7 +220,7 @@ export function assembleOperator(
     exposedOverride: config.exposedAddresses,
     addressGraceSeconds: config.addressGraceSeconds,
     zones: () => zones.zones,
-    geo: () => geo.knowledge,
+    geo: () => geo.knowledge && { ...geo.knowledge, isLocated: (address) => geo.isLocated(address) },
     recordRefusals: (key) => feeder.refusals(key),
     onRecords(key) {
       fleetHosts.handOver(gslbs.latest(key)?.plan.records ?? []);

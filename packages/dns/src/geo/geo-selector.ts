@@ -97,6 +97,15 @@ export class GeoSelector {
     return choice;
   }
 
+  /** Whether an address has a tag or a field value. A record whose address has none is never preferred for any client. */
+  isLocated({ octets, at, octetCount }: GeoAddress): boolean {
+    const location = this.#locate(octets, at, octetCount);
+    // Location 0 has the tags for unknown clients, which say nothing about this address.
+    if (location === 0) return false;
+    const values = this.#values.subarray(location * this.#fieldCount, (location + 1) * this.#fieldCount);
+    return this.#tags[location]! < this.#tags[location + 1]! || values.some((value) => value !== 0);
+  }
+
   /** By the tags that a map gives the location, then by its values: a value `eu` means the group `eu`. */
   #chooseByTag(set: GeoSet, location: number): void {
     const choice = this.#choice;

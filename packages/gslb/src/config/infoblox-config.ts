@@ -1,3 +1,4 @@
+import { canonicalName } from "../decide/dns-name.ts";
 import { parseServerAddress, type EnvironmentReader } from "./environment-reader.ts";
 
 /** How to reach an Infoblox grid. Holds a password: never log it. */
@@ -27,7 +28,7 @@ export function parseInfobloxConfig(reader: EnvironmentReader): InfobloxConfig {
   for (const variable of ["INFOBLOX_WAPI_USERNAME", "INFOBLOX_WAPI_PASSWORD"])
     if (!reader.isSet(variable)) reader.refuse(variable, "be set where INFOBLOX_GRID_HOST is");
   return {
-    host,
+    host: canonicalName(host),
     port: reader.integer("INFOBLOX_WAPI_PORT", { fallback: 443, min: 1, max: 65_535 }),
     username: reader.text("INFOBLOX_WAPI_USERNAME"),
     password: reader.text("INFOBLOX_WAPI_PASSWORD"),
@@ -56,7 +57,7 @@ function parseVerification(reader: EnvironmentReader): Pick<InfobloxConfig, "ser
   if (pins.length > 0 && reader.isSet("MERIDIAN_INFOBLOX_CA_FILE"))
     reader.refuse("MERIDIAN_INFOBLOX_CA_FILE", `be unset when ${variable} is set, which replaces it`);
   return {
-    ...(serverName === "" ? {} : { serverName }),
+    ...(serverName === "" ? {} : { serverName: canonicalName(serverName) }),
     ...(pins.length === 0 ? {} : { pinnedSha256: pins }),
   };
 }

@@ -69,7 +69,7 @@ export function configurationDifference(
   );
   if (zone === undefined || spec === undefined) return undefined;
   const wanted = entryOf(specOf(zone));
-  return entryOf(spec) === wanted
+  return sameEntry(spec, specOf(zone))
     ? undefined
     : `DNS_ZONES says ${wanted}, and this object, which wins, ${entryOf(spec)}; make them alike`;
 }
@@ -103,7 +103,7 @@ async function bringInLine(
   if (spec === undefined || metadata.deletionTimestamp !== undefined) return;
   const wanted = specOf(zone);
   const last = metadata.annotations?.[configuredZoneAnnotation];
-  const isSame = entryOf(spec) === entryOf(wanted);
+  const isSame = sameEntry(spec, wanted);
   if (last === entryOf(wanted) || (last === undefined && !isSame)) return;
   const [lastParent, , lastTtl] = (last ?? "").split(":");
   const next: ZoneDelegationSpec = {
@@ -120,6 +120,14 @@ async function bringInLine(
 function specOf(zone: ConfiguredZone): ZoneDelegationSpec {
   const { loadBalancedZone, parentZone, negativeTtlSeconds: dnsZoneNegTTL } = zone;
   return { loadBalancedZone, parentZone, dnsZoneNegTTL };
+}
+
+function sameEntry(a: ZoneDelegationSpec, b: ZoneDelegationSpec): boolean {
+  return (
+    canonicalName(a.parentZone) === canonicalName(b.parentZone) &&
+    canonicalName(a.loadBalancedZone) === canonicalName(b.loadBalancedZone) &&
+    a.dnsZoneNegTTL === b.dnsZoneNegTTL
+  );
 }
 
 function entryOf({ parentZone, loadBalancedZone, dnsZoneNegTTL }: ZoneDelegationSpec): string {

@@ -2,6 +2,8 @@
 export interface GeoKnowledge {
   /** There is neither a database nor a map that says anything. */
   readonly isEmpty: boolean;
+  /** Whether an address has a location. Default: every address has. */
+  readonly isLocated?: (address: string) => boolean;
   /** What is wrong with the sources, if anything. */
   readonly problem?: { readonly reason: string; readonly message: string };
 }

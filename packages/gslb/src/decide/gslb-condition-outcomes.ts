@@ -220,17 +220,28 @@ function peersCarry(facts: ConditionFacts): ConditionOutcome | undefined {
   return outcome("PeersCarry", "False", { reason: "HostNotCarried", message });
 }
 
-function geoReady({ snapshot: { geo }, policy }: ConditionFacts): ConditionOutcome | undefined {
+function geoReady({ snapshot: { geo }, policy, hosts }: ConditionFacts): ConditionOutcome | undefined {
   if (geo === undefined || policy.policy?.strategy.type !== "geoip") return undefined;
   if (geo.problem !== undefined) return outcome("GeoReady", "False", geo.problem);
-  return geo.isEmpty
-    ? outcome("GeoReady", "False", {
-        reason: "NoGeoData",
-        message:
-          "nothing says where clients are, so answers hold all targets; " +
-          "set MERIDIAN_GEOIP_DATABASE, or write geo.yaml into the ConfigMap of MERIDIAN_GEOIP_CONFIG_MAP",
-      })
-    : outcome("GeoReady", "True", { reason: "GeoReady", message: "answers go by where clients are" });
+  if (geo.isEmpty)
+    return outcome("GeoReady", "False", {
+      reason: "NoGeoData",
+      message:
+        "nothing says where clients are, so answers hold all targets; " +
+        "set MERIDIAN_GEOIP_DATABASE, or write geo.yaml into the ConfigMap of MERIDIAN_GEOIP_CONFIG_MAP",
+    });
+  const targets = hosts.flatMap(({ exposed, views }) => [
+    ...exposed.A,
+    ...exposed.AAAA,
+    ...views.flatMap((view) => view.targets),
+  ]);
+  const unlocated = [...new Set(targets)].filter((address) => geo.isLocated?.(address) === false).sort();
+  if (unlocated.length > 0)
+    return outcome("GeoReady", "False", {
+      reason: "TargetsNotLocated",
+      message: `no client is matched to ${unlocated.join(", ")}, because the location is unknown; add the clusters' networks to the geo map, or set MERIDIAN_GEOIP_FIELDS to fields that the database has`,
+    });
+  return outcome("GeoReady", "True", { reason: "GeoReady", message: "answers go by where clients are" });
 }
 
 function strategyEffective({ snapshot, policy: { policy } }: ConditionFacts): ConditionOutcome | undefined {

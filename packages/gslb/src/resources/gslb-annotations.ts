@@ -1,4 +1,5 @@
 import type { KubeObject } from "@meridian/kube";
+import { parseBoolean } from "@meridian/runtime";
 
 /** Names whose addresses are this cluster's targets; comma-separated. Wins over everything else. */
 export const exposedHostnamesAnnotation = "k8gb.io/exposed-hostnames";
@@ -40,16 +41,16 @@ export const ingressAnnotations: readonly string[] = [
 
 /** Whether a boolean annotation is "true". */
 export function isSwitchedOn(object: KubeObject, annotation: string): boolean {
-  return switchValue(object, annotation) === "true";
+  return switchValue(object, annotation) === true;
 }
 
-/** A message for each boolean annotation with another value than "true" or "false". */
+/** A message for each boolean annotation whose value is not a boolean. */
 export function switchProblems(object: KubeObject): readonly string[] {
   return switches
-    .filter((annotation) => !["true", "false"].includes(switchValue(object, annotation)))
+    .filter((annotation) => switchValue(object, annotation) === undefined)
     .map((annotation) => `annotation ${annotation} must be "true" or "false", and is ignored`);
 }
 
-function switchValue({ metadata }: KubeObject, annotation: string): string {
-  return metadata.annotations?.[annotation]?.trim().toLowerCase() ?? "false";
+function switchValue({ metadata }: KubeObject, annotation: string): boolean | undefined {
+  return parseBoolean(metadata.annotations?.[annotation] ?? "false");
 }

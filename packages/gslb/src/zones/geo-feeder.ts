@@ -1,7 +1,9 @@
 import { Informer, type CollectionClient } from "@meridian/controller";
 import {
   geoMapTags,
+  GeoSelector,
   GeoSource,
+  networkFromText,
   type Authority,
   type GeoStatus,
   type LastGoodGeo,
@@ -44,6 +46,7 @@ export class GeoFeeder {
   readonly #source: GeoSource;
   readonly #configMaps: Informer<ConfigMap> | undefined;
   readonly #forbidden = new Wakeup();
+  readonly #selector = new GeoSelector();
   #knowledge: GeoKnowledge | undefined;
   #open = (): void => {};
 
@@ -74,11 +77,12 @@ export class GeoFeeder {
       ...(config.trusted === undefined ? {} : { trusted: config.trusted }),
       onState: (state) => {
         authority.setGeo(state);
+        this.#selector.update(state);
         const { map } = this.#source.lastGood;
         const tags = map === undefined ? [] : geoMapTags(map).filter((tag) => /[\s;]/.test(tag));
         if (tags.length > 0)
           runtime.log.warn("the geo map has tags that look like lists; use commas", { tags });
-        if (this.#knowledge !== undefined) this.#note();
+        if (this.#knowledge !== undefined) this.#note({ hasNewData: true });
       },
       onProblems: (problems) => {
         for (const { reason, message } of problems)
@@ -94,6 +98,12 @@ export class GeoFeeder {
   /** Absent until everything was looked at once. */
   get knowledge(): GeoKnowledge | undefined {
     return this.#knowledge;
+  }
+
+  /** Whether the database or the map gives an address a location. */
+  isLocated(address: string): boolean {
+    const network = networkFromText(address);
+    return typeof network !== "string" && this.#selector.isLocated({ ...network, at: 0 });
   }
 
   /** For metrics and people. */
@@ -118,7 +128,7 @@ export class GeoFeeder {
     await Promise.all([copying, this.#source.run(signal)]);
   }
 
-  #note(): void {
+  #note({ hasNewData = false } = {}): void {
     const { databaseType, mapEntries, problems } = this.#source.status;
     const [first] = problems;
     const message = problems.map((problem) => problem.message).join("; ");
@@ -126,7 +136,7 @@ export class GeoFeeder {
       isEmpty: databaseType === undefined && mapEntries === 0,
       ...(first === undefined ? {} : { problem: { reason: first.reason, message } }),
     };
-    if (deepEqual(knowledge, this.#knowledge)) return;
+    if (!hasNewData && deepEqual(knowledge, this.#knowledge)) return;
     this.#knowledge = knowledge;
     this.#options.onChange();
   }
