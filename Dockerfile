@@ -7,13 +7,13 @@ FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS build
 WORKDIR /src
 COPY . .
 ARG MERIDIAN_COMMIT
-RUN npm ci && npm run prepare && cp LICENSE dist/package/cli/ && chmod -R a+rX dist/package
+RUN npm ci --ignore-scripts && npm run prepare && cp LICENSE dist/package/cli/ && chmod -R a+rX dist/package
 
 # The native modules (koffi for the mmsg datapath, lmdb), prebuilt for the target architecture.
 FROM ${BUILD_IMAGE} AS native
 WORKDIR /src
 COPY . .
-RUN npm ci --omit=dev --workspace packages/runtime --workspace packages/apiserver \
+RUN npm ci --ignore-scripts --omit=dev --workspace packages/runtime --workspace packages/apiserver \
   && rm -r node_modules/@meridian \
   && chmod -R a+rX node_modules
 

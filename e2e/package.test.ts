@@ -13,13 +13,14 @@ const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..")
 const scratch = await mkdtemp(path.join(tmpdir(), "meridian-package-"));
 after(() => rm(scratch, { recursive: true }));
 
-// `npm run` exports this repository's `ignore-scripts`, which a user's project does not have.
+// npm's default, whatever the user's own configuration says.
 const env = { ...process.env, npm_config_ignore_scripts: "false", npm_config_prefer_offline: "true" };
 const meridian = "node_modules/.bin/meridian";
 
-async function pack(folder: string, ...args: string[]): Promise<string[]> {
+async function pack(cwd: string, folder: string, ...args: string[]): Promise<string[]> {
   const names = await output("npm", ["pack", "--silent", `--pack-destination=${folder}`, ...args], {
-    cwd: root,
+    cwd,
+    env,
     timeoutMs: 300_000,
   });
   return names
@@ -29,7 +30,7 @@ async function pack(folder: string, ...args: string[]): Promise<string[]> {
 }
 
 /** Commits the working tree to a new repository, so that uncommitted changes are tested too. */
-async function gitUrl(): Promise<string[]> {
+async function commitWorkingTree(): Promise<string> {
   const repository = path.join(scratch, "meridian.git");
   await output("git", ["init", "--bare", repository]);
   const git = [
@@ -42,7 +43,17 @@ async function gitUrl(): Promise<string[]> {
   ];
   await output("git", [...git, "add", "--all"], { cwd: root });
   await output("git", [...git, "commit", "--no-gpg-sign", "--message=test"], { cwd: root });
-  return [`git+file://${repository}`];
+  return repository;
+}
+
+const repository = await commitWorkingTree();
+
+/** Packs as the documentation says, in a clone that was never built. */
+async function packFreshClone(folder: string): Promise<string[]> {
+  const clone = path.join(scratch, "clone");
+  await output("git", ["clone", repository, clone]);
+  await output("npm", ["ci"], { cwd: clone, env, timeoutMs: 600_000 });
+  return pack(clone, folder);
 }
 
 /** Every entry point of every workspace, such as `dns/workers`. */
@@ -54,12 +65,12 @@ for (const name of await readdir(path.join(root, "packages"))) {
 }
 
 const routes = [
-  { name: "the root tarball", scope: "meridian", sources: (folder: string) => pack(folder) },
-  { name: "git", scope: "meridian", sources: gitUrl },
+  { name: "the root tarball", scope: "meridian", sources: packFreshClone },
+  { name: "git", scope: "meridian", sources: async () => [`git+file://${repository}`] },
   {
     name: "the workspace tarballs",
     scope: "@meridian",
-    sources: (folder: string) => pack(folder, "--workspace=packages"),
+    sources: (folder: string) => pack(root, folder, "--workspace=packages"),
   },
 ];
 

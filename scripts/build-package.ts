@@ -4,8 +4,7 @@ import { fileURLToPath } from "node:url";
 
 /**
  * Assembles `dist/package`, the content of the root tarball, from the compiled workspaces: `cli` is the bundled command,
- * which the image runs too, and `lib` holds the libraries. Part of every build, because `ignore-scripts` in `.npmrc`
- * keeps `npm pack` from running a script.
+ * which the image runs too, and `lib` holds the libraries. Part of every build, because the tests run the bundle.
  */
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
 const at = (...parts: string[]): string => path.join(root, ...parts);

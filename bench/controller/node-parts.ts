@@ -22,7 +22,7 @@ export async function nodeLts(): Promise<string> {
 export async function clientNode(version: string): Promise<string> {
   const folder = path.join(cache, "client-node", version);
   const entry = path.join(folder, "node_modules/@kubernetes/client-node/dist/index.js");
-  if (!existsSync(entry)) await install(folder, [`@kubernetes/client-node@${version}`]);
+  if (!existsSync(entry)) await install(folder, [`@kubernetes/client-node@${version}`, "--ignore-scripts"]);
   return entry;
 }
 
