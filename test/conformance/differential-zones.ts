@@ -64,6 +64,8 @@ a.target A 192.0.2.20
 dnx DNAME www.example.org.
 dntosub DNAME sub
 viadn CNAME a.dn
+dnloop DNAME b.dnloop
+vialoop CNAME a.dnloop
 svc HTTPS 1 . alpn="h2,h3" port=8443
 gone.www A 192.0.2.30
 under\\.dot A 192.0.2.31

@@ -62,6 +62,11 @@ interface Round {
 
 const listed: readonly Difference[] = [
   {
+    reason: "a DNAME that leads below itself: BIND keeps expanding it, NSD and ours stop after one CNAME",
+    applies: ({ question, mine, theirs: [, nsdText] }) =>
+      /(dn|via)loop\./i.test(question.name) && mine === nsdText,
+  },
+  {
     reason: "an alias loop: BIND shows each alias once with SERVFAIL, the others with NOERROR, as ours does",
     applies: ({ mine, theirs: [bindText = ""] }) =>
       mine.startsWith("rcode 0") && bindText === mine.replace("rcode 0", "rcode 2"),

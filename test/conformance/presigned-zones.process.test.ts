@@ -187,8 +187,8 @@ const listed: readonly {
   readonly applies: (round: Round) => boolean;
 }[] = [
   {
-    reason: "a DNAME that leads below itself: each server stops after a number of steps of its own",
-    applies: ({ mine }) => /(?<= |\{)(\S+) \d+ dname \S+\.\1\./.test(mine),
+    reason: "a DNAME that leads below itself: BIND keeps expanding it, NSD and ours stop after one CNAME",
+    applies: ({ mine, theirs: [, nsd] }) => mine === nsd && /(?<= |\{)(\S+) \d+ dname \S+\.\1\./.test(mine),
   },
   {
     reason: "an alias loop: BIND shows each alias once with SERVFAIL, the others with NOERROR, as ours does",

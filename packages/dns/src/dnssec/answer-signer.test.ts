@@ -115,6 +115,11 @@ const cases: readonly (readonly [title: string, asked: readonly [string, string]
     "NOERROR aa an: dn.p.test DNAME, a.dn.p.test CNAME, a.target.p.test A, dn.p.test RRSIG(DNAME), a.target.p.test RRSIG(A)",
   ],
   [
+    "a DNAME whose target is below its owner",
+    ["a.dnloop.p.test", "A"],
+    "NOERROR aa an: dnloop.p.test DNAME, a.dnloop.p.test CNAME, dnloop.p.test RRSIG(DNAME)",
+  ],
+  [
     "a DNAME to nothing",
     ["b.dn.p.test", "A"],
     `NOERROR aa an: dn.p.test DNAME, b.dn.p.test CNAME, dn.p.test RRSIG(DNAME) ns: ${soa}, b.target.p.test NSEC \\000.b.target.p.test. RRSIG NSEC NXNAME, b.target.p.test RRSIG(NSEC)`,

@@ -46,6 +46,11 @@ export class AliasChain {
     return this.nameAt === questionNameAt;
   }
 
+  /** The number of aliases followed so far. */
+  get steps(): number {
+    return this.#visitedCount;
+  }
+
   /** Moves on to an alias's target, which stands at `at` in the answer; false where the chain ends. */
   follow(
     octets: Uint8Array,

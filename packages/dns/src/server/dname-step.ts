@@ -17,6 +17,10 @@ export class DnameStep {
   readonly #written: Int32Array = new Int32Array(chainNamesMax);
   readonly #writtenViews: ZoneView[] = [];
   #writtenCount = 0;
+  /** For each of those DNAMEs, the length of the name it was last applied to, and `#storedCnames` at that time. */
+  readonly #nameLengths: Uint8Array = new Uint8Array(chainNamesMax);
+  readonly #cnamesBefore: Uint8Array = new Uint8Array(chainNamesMax);
+  #steps = 0;
 
   constructor(response: Response, chain: AliasChain) {
     this.#response = response;
@@ -26,6 +30,7 @@ export class DnameStep {
   /** Starts an answer: it has no DNAME yet. */
   begin(): void {
     this.#writtenCount = 0;
+    this.#steps = 0;
   }
 
   /** True when it has led to another name, which is then to be looked up for a question of type `type`. */
@@ -36,7 +41,15 @@ export class DnameStep {
     const dname = view.findSet(words[owner + nodeWord.content]!, typeDname);
     if (dname === 0) return false;
     const labels = chain.labelsAbove(view, owner);
-    if (!this.#isRepeated(view, owner)) {
+    const index = this.#indexOf(view, owner);
+    const isRepeated = index < this.#writtenCount;
+    if (isRepeated && this.#isGrowingLoop(index)) return false;
+    this.#nameLengths[index] = chain.name.length;
+    this.#cnamesBefore[index] = this.#storedCnames;
+    this.#steps++;
+    if (!isRepeated) {
+      this.#written[index] = owner;
+      this.#writtenViews[this.#writtenCount++] = view;
       response.ownerAt = response.locate(chain.nameAt, labels);
       response.originAt = chain.originAt(view);
       if (response.write(view, dname, "answer") < 0) return response.overflow();
@@ -58,13 +71,30 @@ export class DnameStep {
     return chain.follow(synthesised, { start: 0, length: total, at: rdataAt });
   }
 
-  /** Whether the answer has this DNAME already; else it will. */
-  #isRepeated(view: ZoneView, owner: number): boolean {
-    for (let index = 0; index < this.#writtenCount; index++)
-      if (this.#written[index] === owner && this.#writtenViews[index] === view) return true;
-    this.#written[this.#writtenCount] = owner;
-    this.#writtenViews[this.#writtenCount++] = view;
-    return false;
+  /** The number of CNAMEs followed so far that were not synthesized. */
+  get #storedCnames(): number {
+    return this.#chain.steps - this.#steps;
+  }
+
+  /** The index of a DNAME among those in the answer, or the next free index. */
+  #indexOf(view: ZoneView, owner: number): number {
+    let index = 0;
+    while (
+      index < this.#writtenCount &&
+      (this.#written[index] !== owner || this.#writtenViews[index] !== view)
+    )
+      index++;
+    return index;
+  }
+
+  /**
+   * Whether DNAMEs alone led back to this one with a longer name, as `a DNAME b.a` does. No name repeats in such a loop,
+   * so the chain cannot detect it.
+   */
+  #isGrowingLoop(index: number): boolean {
+    return (
+      this.#cnamesBefore[index] === this.#storedCnames && this.#chain.name.length > this.#nameLengths[index]!
+    );
   }
 
   /** Copies the first labels of the name looked up, in the case that it has in the answer. */

@@ -45,6 +45,7 @@ srv     SRV 1 2 443 www
 dn      DNAME target
 a.target A 192.0.2.20
 dnself  DNAME dnself
+dnloop  DNAME b.dnloop
 dnx     DNAME www.example.org.
 svc     HTTPS 1 . alpn="h2,h3" port=8443
 caa     CAA 0 issue "ca.example"

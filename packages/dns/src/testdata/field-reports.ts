@@ -99,6 +99,31 @@ export const zoneReports: readonly ZoneReport[] = [
     expect: "NOERROR aa an: a.p DNAME a.p., c.a.p CNAME c.a.p.",
   },
   {
+    id: "a DNAME whose target is below its owner",
+    zone: "a DNAME b.a",
+    ask: ["c.a.p", "A"],
+    expect: "NOERROR aa an: a.p DNAME b.a.p., c.a.p CNAME c.b.a.p.",
+  },
+  {
+    id: "two DNAMEs whose targets are below each other",
+    zone: "a DNAME x.b\nb DNAME y.a",
+    ask: ["c.a.p", "A"],
+    expect: "NOERROR aa an: a.p DNAME x.b.p., c.a.p CNAME c.x.b.p., b.p DNAME y.a.p., c.x.b.p CNAME c.x.y.a.p.",
+  },
+  {
+    id: "a DNAME that shortens the name applies repeatedly",
+    zone: "a.b DNAME b\nc.b A 192.0.2.1",
+    ask: ["c.a.a.b.p", "A"],
+    expect: "NOERROR aa an: a.b.p DNAME b.p., c.a.a.b.p CNAME c.a.b.p., c.a.b.p CNAME c.b.p., c.b.p A 192.0.2.1",
+  },
+  {
+    id: "a DNAME applies again to a longer name after a CNAME",
+    zone: "a DNAME b\nc.b CNAME long.a\nlong.b A 192.0.2.1",
+    ask: ["c.a.p", "A"],
+    expect:
+      "NOERROR aa an: a.p DNAME b.p., c.a.p CNAME c.b.p., c.b.p CNAME long.a.p., long.a.p CNAME long.b.p., long.b.p A 192.0.2.1",
+  },
+  {
     id: "B10 a wildcard to itself",
     zone: "* CNAME *",
     ask: ["a.p", "A"],
