@@ -66,6 +66,21 @@ const typeNames: ReadonlyMap<number, string> = new Map(
   [...typeNumbers].map(([name, number]) => [number, name]),
 );
 
+/**
+ * Mnemonics that are accepted in input. Output keeps `TYPEnnn` for these types, because callers compare that text and
+ * earlier releases must be able to read journals after a rollback.
+ */
+const inputTypeNumbers: ReadonlyMap<string, number> = new Map([
+  ...typeNumbers,
+  ...Object.entries({
+    ...{ NULL: 10, WKS: 11, X25: 19, ISDN: 20, RT: 21, NSAP: 22, "NSAP-PTR": 23, PX: 26, GPOS: 27, EID: 31 },
+    ...{ NIMLOC: 32, ATMA: 34, A6: 38, SINK: 40, NINFO: 56, RKEY: 57, TALINK: 58, DSYNC: 66, HHIT: 67 },
+    ...{ BRID: 68, UINFO: 100, UID: 101, GID: 102, UNSPEC: 103, NID: 104, L32: 105, L64: 106, LP: 107 },
+    ...{ EUI48: 108, EUI64: 109, AVC: 258, DOA: 259, AMTRELAY: 260, RESINFO: 261, WALLET: 262 },
+    ...{ TA: 32_768, DLV: 32_769 },
+  }),
+]);
+
 const classNumbers: ReadonlyMap<string, number> = new Map(
   Object.entries({ IN: 1, CH: 3, HS: 4, NONE: 254, ANY: 255 }),
 );
@@ -99,7 +114,7 @@ const rcodeNames: readonly string[] = [
 
 /** The number of a record type given as mnemonic or `TYPE666`. @throws DnsError `BadRecord` */
 export function typeFromText(text: string): number {
-  const number = findNumber(text, { known: typeNumbers, prefix: "TYPE" });
+  const number = findNumber(text, { known: inputTypeNumbers, prefix: "TYPE" });
   if (number !== undefined) return number;
   throw new DnsError(
     "BadRecord",
@@ -109,12 +124,17 @@ export function typeFromText(text: string): number {
 
 /** Whether a text names a record type. */
 export function isTypeText(text: string): boolean {
-  return findNumber(text, { known: typeNumbers, prefix: "TYPE" }) !== undefined;
+  return findNumber(text, { known: inputTypeNumbers, prefix: "TYPE" }) !== undefined;
 }
 
 /** The mnemonic of a record type, or `TYPE666` where it has none (RFC 3597 §5). */
 export function typeToText(type: number): string {
   return typeNames.get(type) ?? `TYPE${type}`;
+}
+
+/** As `typeToText`, but also with the input-only mnemonics. For error messages. */
+export function typeToMnemonic(type: number): string {
+  return [...inputTypeNumbers].find(([, number]) => number === type)?.[0] ?? typeToText(type);
 }
 
 /** The form in which types are compared: the mnemonic also of what is given as `TYPE1`. @throws DnsError `BadRecord` */

@@ -58,6 +58,18 @@ const rdataCases: readonly (readonly [type: string, text: string, wire: string, 
   // Without a digest there is no text of the type: the form that fits all types says it.
   ["DS", "\\# 4 00010d02", "00010d02"],
   ["OPENPGPKEY", "\\# 0", ""],
+  ["DS", "1 RSASHA256 SHA-256 ab", "0001 08 02 ab", "1 8 2 ab"],
+  ["CERT", "PGP 0 0 AQID", "0003 0000 00 010203", "3 0 0 AQID"],
+  // Uncommon types are read in their own format, written in the generic one, and not validated in it.
+  [
+    "LOC",
+    "0 0 1.5 N 0 W -1m 25m",
+    "00 23 16 13 800005dc 80000000 0098961c",
+    "\\# 16 00231613800005dc800000000098961c",
+  ],
+  ["LOC", "\\# 1 07", "07"],
+  ["APL", "!1:192.0.2.0/24", "0001 18 83 c00002", "\\# 7 00011883c00002"],
+  ["EUI48", "00-00-5e-00-53-2a", "00005e00532a", "\\# 6 00005e00532a"],
 ];
 for (const [type, text, wire, out] of rdataCases) {
   test(`${type} ${text} is ${wire} on the wire, and back`, () => {
@@ -83,6 +95,14 @@ const badRdata: readonly (readonly [type: string, text: string, message: RegExp]
   ["SVCB", "1 . port=1 port=2", /twice/],
   ["SVCB", "1 . mandatory=alpn", /mandatory lists alpn/],
   ["HTTPS", "1 . ipv4hint=::1", /no address/],
+  ["LOC", "90 1 N 0 E 0m", /"90 1 N" is not an angle/],
+  ["LOC", "1 2 3 E 0 N 0m", /is not an angle/],
+  ["LOC", "1 N 2 E", /altitude is missing/],
+  ["LOC", "1 N 2 E 3ft", /is not a length/],
+  ["APL", "1:192.0.2.0/33", /not an address prefix/],
+  ["IPSECKEY", "1 4 2 . AQID", /from 0 to 3/],
+  ["EUI48", "00:00:5e:00:53:2a", /such as 00-00/],
+  ["DNSKEY", "256 3 ROT13 AQID", /known mnemonic/],
   ["TYPE666", "abc", /\\# length hex/],
   ["TYPE666", "\\# 2 01", /2 octets and 1/],
   ["A", "\\# 3 010203", /not that of A/],

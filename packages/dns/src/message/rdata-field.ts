@@ -11,12 +11,17 @@ export interface RdataWords {
   /** @throws DnsError `BadRecord` when there is none left */
   next(what: string): TextToken;
   rest(): TextToken[];
+  isAtEnd(): boolean;
   readonly origin: Name | undefined;
 }
 
-/** One field of rdata, both ways. */
-export interface RdataField {
+/** Converts one field of rdata from presentation format to wire format. */
+export interface RdataParser {
   fromText(words: RdataWords, writer: OctetWriter): void;
+}
+
+/** One field of rdata, both ways. */
+export interface RdataField extends RdataParser {
   toText(reader: OctetReader): string;
   /** Set for names: whether messages may compress it (RFC 3597 §4 allows that to the types of RFC 1035 only). */
   readonly name?: "compressible" | "plain";
@@ -34,7 +39,7 @@ export const ipv4: RdataField = {
   fromText(words, writer) {
     const { text } = words.next("an IPv4 address");
     const octets = ipv4FromText(text);
-    if (octets === undefined) throw bad(text, "is not an IPv4 address; write it as 192.0.2.1");
+    if (octets === undefined) throw badField(text, "is not an IPv4 address; write it as 192.0.2.1");
     writer.octets(octets);
   },
   toText: (reader) => ipv4ToText(reader.take(4)),
@@ -44,7 +49,7 @@ export const ipv6: RdataField = {
   fromText(words, writer) {
     const { text } = words.next("an IPv6 address");
     const octets = ipv6FromText(text);
-    if (octets === undefined) throw bad(text, "is not an IPv6 address; write it as 2001:db8::1");
+    if (octets === undefined) throw badField(text, "is not an IPv6 address; write it as 2001:db8::1");
     writer.octets(octets);
   },
   toText: (reader) => ipv6ToText(reader.take(16)),
@@ -79,7 +84,7 @@ export const longText: RdataField = {
 export const caaTag: RdataField = {
   fromText(words, writer) {
     const { text } = words.next("a tag");
-    if (!caaTagText.test(text)) throw bad(text, "is not a CAA tag; write issue, issuewild or iodef");
+    if (!caaTagText.test(text)) throw badField(text, "is not a CAA tag; write issue, issuewild or iodef");
     writeString(text, writer);
   },
   toText(reader) {
@@ -188,7 +193,7 @@ export const typeBitmap: RdataField = {
 /** @throws DnsError `BadRecord` */
 export function octetsFromHex(text: string): Uint8Array {
   if (text.length % 2 !== 0 || !/^[0-9a-fA-F]*$/.test(text))
-    throw bad(text, "is not a whole number of hexadecimal octets");
+    throw badField(text, "is not a whole number of hexadecimal octets");
   return Uint8Array.from({ length: text.length / 2 }, (_, index) =>
     Number.parseInt(text.slice(2 * index, 2 * index + 2), 16),
   );
@@ -203,7 +208,7 @@ export function octetsToHex(octets: Uint8Array): string {
 
 /** @throws DnsError `BadRecord` */
 export function octetsFromBase64(text: string): Uint8Array {
-  if (!/^[A-Za-z0-9+/]*={0,2}$/.test(text) || text.length % 4 !== 0) throw bad(text, "is not base64");
+  if (!/^[A-Za-z0-9+/]*={0,2}$/.test(text) || text.length % 4 !== 0) throw badField(text, "is not base64");
   const binary = atob(text);
   const octets = new Uint8Array(binary.length);
   for (let index = 0; index < octets.length; index++) octets[index] = binary.charCodeAt(index);
@@ -220,7 +225,7 @@ export function octetsToBase64(octets: Uint8Array): string {
 /** @throws DnsError `BadRecord` */
 export function readInteger(text: string, bits: 8 | 16 | 32): number {
   const value = /^[0-9]{1,10}$/.test(text) ? Number(text) : Number.NaN;
-  if (!(value < 2 ** bits)) throw bad(text, `is not an integer from 0 to ${2 ** bits - 1}`);
+  if (!(value < 2 ** bits)) throw badField(text, `is not an integer from 0 to ${2 ** bits - 1}`);
   return value;
 }
 
@@ -246,12 +251,13 @@ function domainName(name: "compressible" | "plain"): RdataField {
 
 function writeString(text: string, writer: OctetWriter): void {
   const octets = octetsFromText(text);
-  if (octets.length > 255) throw bad(text, "is over 255 octets; split it into several quoted texts");
+  if (octets.length > 255) throw badField(text, "is over 255 octets; split it into several quoted texts");
   writer.uint8(octets.length);
   writer.octets(octets);
 }
 
-function bad(text: string, problem: string): DnsError {
+/** The error for a word that is not valid in its field. */
+export function badField(text: string, problem: string): DnsError {
   return new DnsError(
     "BadRecord",
     `${JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}...` : text)} ${problem}`,

@@ -49,7 +49,7 @@ export function octetsFromText(text: string): Uint8Array {
     else octets.push(...new TextEncoder().encode(character));
     at += character.length;
   }
-  return Uint8Array.from(octets);
+  return new Uint8Array(octets);
 }
 
 /** A quoted character string: printable ASCII as it is, the rest as `\DDD`. */

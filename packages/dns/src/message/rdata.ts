@@ -1,6 +1,7 @@
 import { DnsError } from "../dns-error.ts";
 import type { Name } from "../name/name.ts";
-import { typeFromText, typeToText } from "./codes.ts";
+import { typeFromText, typeToMnemonic, typeToText } from "./codes.ts";
+import { algorithm, certificateType, digestType } from "./mnemonic-fields.ts";
 import { OctetReader, OctetWriter } from "./octets.ts";
 import { hashedName, salt } from "./nsec3-fields.ts";
 import {
@@ -24,14 +25,16 @@ import {
   uint32,
   uint8,
   type RdataField,
+  type RdataParser,
   type RdataWords,
 } from "./rdata-field.ts";
 import { tokenizeRdata, type TextToken } from "./rdata-text.ts";
 import { svcParams } from "./svc-params.ts";
+import { uncommonRdata } from "./uncommon-rdata.ts";
 import { readName } from "./wire-name.ts";
 
-const deviceKey = [uint16, uint8, uint8, base64Rest];
-const digest = [uint16, uint8, uint8, hexRest];
+const deviceKey = [uint16, uint8, algorithm, base64Rest];
+const digest = [uint16, algorithm, digestType, hexRest];
 const usage = [uint8, uint8, uint8, hexRest];
 
 /** Fields by type. A type that is not here is opaque: `\# length hex` (RFC 3597 §5). */
@@ -57,11 +60,11 @@ const fieldsByType: ReadonlyMap<number, readonly RdataField[]> = new Map(
     SRV: [uint16, uint16, uint16, plainName],
     NAPTR: [uint16, uint16, characterString, characterString, characterString, plainName],
     KX: [uint16, plainName],
-    CERT: [uint16, uint16, uint8, base64Rest],
+    CERT: [certificateType, uint16, algorithm, base64Rest],
     DNAME: [plainName],
     DS: digest,
     SSHFP: [uint8, uint8, hexRest],
-    RRSIG: [typeField, uint8, uint8, uint32, moment, moment, uint16, plainName, base64Rest],
+    RRSIG: [typeField, algorithm, uint8, uint32, moment, moment, uint16, plainName, base64Rest],
     NSEC: [plainName, typeBitmap],
     DNSKEY: deviceKey,
     DHCID: [base64Rest],
@@ -82,6 +85,11 @@ const fieldsByType: ReadonlyMap<number, readonly RdataField[]> = new Map(
   }).map(([type, fields]) => [typeFromText(type), fields]),
 );
 
+const parsersByType: ReadonlyMap<number, readonly RdataParser[]> = new Map([
+  ...fieldsByType,
+  ...Object.entries(uncommonRdata).map(([type, parsers]) => [typeFromText(type), parsers] as const),
+]);
+
 /** Where names stand in rdata, for compression and for additional records. */
 export interface RdataName {
   readonly at: number;
@@ -100,10 +108,10 @@ export function rdataFromText(type: number, text: string, origin?: Name): Uint8A
 
 /** As `rdataFromText`, from words that were split already. */
 export function rdataFromTokens(type: number, tokens: readonly TextToken[], origin?: Name): Uint8Array {
-  const fields = fieldsByType.get(type);
+  const fields = parsersByType.get(type);
   if (tokens[0]?.text === "\\#" && !tokens[0].quoted) return genericRdata(type, tokens);
   if (fields === undefined) {
-    throw new DnsError("BadRecord", `data of ${typeToText(type)} must be in the form \\# length hex`);
+    throw new DnsError("BadRecord", `data of ${typeToMnemonic(type)} must be in the form \\# length hex`);
   }
   const writer = new OctetWriter();
   let at = 0;
@@ -112,7 +120,7 @@ export function rdataFromTokens(type: number, tokens: readonly TextToken[], orig
     next(what) {
       const token = tokens[at++];
       if (token === undefined)
-        throw new DnsError("BadRecord", `${typeToText(type)} data is incomplete: ${what} is missing`);
+        throw new DnsError("BadRecord", `${typeToMnemonic(type)} data is incomplete: ${what} is missing`);
       return token;
     },
     rest() {
@@ -120,12 +128,13 @@ export function rdataFromTokens(type: number, tokens: readonly TextToken[], orig
       at = tokens.length;
       return rest;
     },
+    isAtEnd: () => at >= tokens.length,
   };
   for (const field of fields) field.fromText(words, writer);
   if (at < tokens.length) {
     throw new DnsError(
       "BadRecord",
-      `${typeToText(type)} data has more than its fields: remove ${JSON.stringify(tokens[at]!.text)}`,
+      `${typeToMnemonic(type)} data has more than its fields: remove ${JSON.stringify(tokens[at]!.text)}`,
     );
   }
   return writer.take();

@@ -6,6 +6,7 @@ export const typeA = 1;
 export const typeNs = 2;
 export const typeCname = 5;
 export const typeSoa = 6;
+export const typePtr = 12;
 export const typeMx = 15;
 export const typeTxt = 16;
 export const typeAaaa = 28;
