@@ -50,7 +50,7 @@ export { geoMapTags, parseGeoMap } from "./geo/geo-map.ts";
 export type { GeoMap, GeoMapProblem, GeoMapResult, MappedNetwork } from "./geo/geo-map.ts";
 export type { GeoNetwork } from "./geo/geo-network.ts";
 export { parseZoneFile, ZoneFileReader } from "./zone/zone-file.ts";
-export type { ZoneFileOptions, ZoneFileResult } from "./zone/zone-file.ts";
+export type { ZoneFileOptions, ZoneFileResult, ZoneFileSource } from "./zone/zone-file.ts";
 export type { ZoneFileProblem } from "./zone/zone-text.ts";
 export { WorkSlices } from "./zone/work-slices.ts";
 export { isNewerSerial, nextSerial } from "./zone/serial.ts";

@@ -7,7 +7,7 @@ export function fuzz(given: Uint8Array): void {
   const { zone, problems } = parseZoneFile(text, { origin: "p.test" });
   if (zone === undefined) {
     assert.ok(problems.length > 0);
-    const lines = text.split("\n").length;
+    const lines = text.split(/[\r\n]/).length;
     for (const { line } of problems) assert.ok(line >= 0 && line <= lines, `line ${line} of ${lines}`);
     return;
   }

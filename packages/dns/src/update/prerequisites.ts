@@ -3,7 +3,8 @@ import { isAtOrBelow, nameToText, foldName, type Name } from "../name/name.ts";
 import { typeAny } from "../message/type-numbers.ts";
 import { isMetaType } from "./prescan.ts";
 import { updateClass, type UpdateRecord } from "./update-message.ts";
-import { rdataKey, type ZoneDraft } from "./zone-draft.ts";
+import { rdataKey } from "../zone/wire-set.ts";
+import type { ZoneDraft } from "./zone-draft.ts";
 
 /** Whether what the sender believes of the zone is so (RFC 2136 §3.2): 0, or the rcode that says what is not. */
 export function checkPrerequisites(

@@ -1,9 +1,10 @@
 import { typeFromText, typeToText } from "../message/codes.ts";
-import { rdataFromText, rdataNames, rdataToText } from "../message/rdata.ts";
+import { rdataFromText, rdataToText } from "../message/rdata.ts";
 import { typeA, typeAaaa, typeNs, typeSoa } from "../message/type-numbers.ts";
 import { equalNames, foldName, nameFromText, nameToText, type Name } from "../name/name.ts";
 import type { AnswerPolicy, RecordSet } from "../zone/record-set.ts";
 import { isNewerSerial } from "../zone/serial.ts";
+import { rdataKey } from "../zone/wire-set.ts";
 import type { Zone, ZoneStep } from "../zone/zone.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
 
@@ -149,15 +150,6 @@ export class ZoneDraft {
     this.#owners.set(key, owner);
     return owner;
   }
-}
-
-/** Equal for records that are the same: names in rdata are compared without case (RFC 2136 §1.1.1, RFC 4034 §6.2). */
-export function rdataKey(type: number, rdata: Uint8Array): string {
-  const folded = rdata.slice();
-  for (const { at, name } of rdataNames(type, rdata)) folded.set(foldName(name), at);
-  let key = "";
-  for (const octet of folded) key += String.fromCharCode(octet);
-  return key;
 }
 
 function isDifferent({ changed, before, ttl, records }: DraftSet): boolean {

@@ -1,18 +1,18 @@
 import { concatenate } from "../message/octets.ts";
-import { readEntries, type ZoneEntry, type ZoneFileProblem } from "./zone-text.ts";
+import { octetsKey } from "./wire-set.ts";
+import { readEntries, type ZoneEntry } from "./zone-text.ts";
 
-/** Takes the entries of a master file, one after the other. */
-export interface EntryTaker {
+/** The fast path for simple lines of a master file. */
+export interface LineTaker {
   /**
    * An entry that is one line of plain words.
    *
-   * @returns false where it is more than that can be read from; it then comes again as `take`
+   * @returns false where it is more than that can be read from; the cutter then yields it as an entry
    */
   takeLine(
     octets: Uint8Array,
     line: { readonly start: number; readonly end: number; readonly number: number },
   ): boolean;
-  take(entry: ZoneEntry): void;
 }
 
 const kind = { word: 0, blank: 1, newline: 2, comment: 3, special: 4 } as const;
@@ -28,76 +28,69 @@ const kinds: Uint8Array = Uint8Array.from({ length: 256 }, (_, octet) => {
 /** An entry longer than any record can be is one whose parenthesis is not closed. */
 const entryOctetsMax = 1 << 20;
 
+const tooLong = "the line is over 1 MiB long; check that this is a zone file";
+
 const newline = 0x0a;
 const quote = 0x22;
 const backslash = 0x5c;
 
 /** Cuts the octets of a master file into entries, whatever pieces they come in. */
 export class EntryCutter {
-  readonly #report: (problem: ZoneFileProblem) => void;
-  readonly #decoder = new TextDecoder();
+  readonly #taker: LineTaker;
+  readonly #decoder = new TextDecoder("utf-8", { ignoreBOM: true });
   readonly #place = { start: 0, end: 0, number: 1 };
   #rest = new Uint8Array();
-  #line = 1;
+  #line: number;
+  #isStopped = false;
 
-  constructor(report: (problem: ZoneFileProblem) => void) {
-    this.#report = report;
+  constructor(taker: LineTaker, firstLine: number) {
+    this.#taker = taker;
+    this.#line = firstLine;
   }
 
-  write(octets: Uint8Array, taker: EntryTaker): void {
-    const whole = this.#rest.length === 0 ? octets : concatenate([this.#rest, octets]);
-    const end = this.#cut(whole, taker);
-    this.#rest = whole.slice(end);
+  /** Passes simple lines to the taker and yields the other entries, in order. The last line may lack its end. */
+  *cut(piece: Uint8Array, isLast: boolean): Generator<ZoneEntry> {
+    if (this.#isStopped) return;
+    const octets = this.#rest.length === 0 ? piece : concatenate([this.#rest, piece]);
+    let at = this.#takeLines(octets, 0);
+    while (at < octets.length) {
+      let end = endOfEntry(octets, at);
+      if (end < 0) {
+        if (!isLast && octets.length - at < entryOctetsMax) break;
+        end = octets.length;
+        this.#isStopped = true;
+      }
+      const line = this.#line;
+      yield* readEntries(this.#textOf(octets.subarray(at, end)), line);
+      // Reported only if the line has no other error, such as an unclosed parenthesis.
+      if (this.#isStopped && !isLast)
+        yield { line, continued: false, tokens: [], problem: { line, message: tooLong } };
+      for (; at < end; at++) if (octets[at] === newline) this.#line++;
+      at = this.#takeLines(octets, end);
+    }
+    this.#rest = new Uint8Array(octets.subarray(at));
   }
 
-  /** The last line may lack its end. */
-  end(taker: EntryTaker): void {
-    const rest = this.#rest;
-    this.#rest = new Uint8Array();
-    if (rest.length > 0) this.#takeText(rest, { start: 0, end: rest.length }, taker);
-  }
-
-  /** Takes all whole entries; where the rest starts. */
-  #cut(octets: Uint8Array, taker: EntryTaker): number {
+  /** Returns the start of the first line that the taker does not take. */
+  #takeLines(octets: Uint8Array, start: number): number {
     const place = this.#place;
-    let at = 0;
-    for (;;) {
+    for (let at = start; ;) {
       let end = at;
-      let found: number = kind.word;
-      while (end < octets.length) {
-        found = kinds[octets[end]!]!;
-        if (found >= kind.newline) break;
-        end++;
-      }
-      if (end === octets.length) return at;
-      if (found === kind.newline) {
-        place.start = at;
-        place.end = end;
-        place.number = this.#line;
-        if (!taker.takeLine(octets, place)) this.#takeText(octets, { start: at, end: end + 1 }, taker);
-        else this.#line++;
-        at = end + 1;
-        continue;
-      }
-      const entryEnd = endOfEntry(octets, at);
-      if (entryEnd < 0 && octets.length - at < entryOctetsMax) return at;
-      const stop = entryEnd < 0 ? octets.length : entryEnd;
-      this.#takeText(octets, { start: at, end: stop }, taker);
-      at = stop;
+      while (end < octets.length && kinds[octets[end]!]! < kind.newline) end++;
+      if (end === octets.length || octets[end] !== newline) return at;
+      place.start = at;
+      place.end = end;
+      place.number = this.#line;
+      if (!this.#taker.takeLine(octets, place)) return at;
+      this.#line++;
+      at = end + 1;
     }
   }
 
-  #takeText(
-    octets: Uint8Array,
-    { start, end }: { readonly start: number; readonly end: number },
-    taker: EntryTaker,
-  ): void {
-    const first = this.#line;
-    const text = this.#decoder.decode(octets.subarray(start, end));
-    const report = (problem: ZoneFileProblem): void =>
-      this.#report({ ...problem, line: problem.line + first - 1 });
-    for (const entry of readEntries(text, report)) taker.take({ ...entry, line: entry.line + first - 1 });
-    for (let at = start; at < end; at++) if (octets[at] === newline) this.#line++;
+  /** One character per byte. The decoder is faster, but does that only for ASCII. */
+  #textOf(octets: Uint8Array): string {
+    const text = this.#decoder.decode(octets);
+    return /[\u0080-\uffff]/.test(text) ? octetsKey(octets) : text;
   }
 }
 
@@ -137,7 +130,7 @@ function endOfQuoted(octets: Uint8Array, start: number): number {
   for (let at = start; at < octets.length; at++) {
     if (octets[at] === quote) return at;
     if (octets[at] === newline) return at - 1;
-    if (octets[at] === backslash && octets[at + 1] !== newline) at++;
+    if (octets[at] === backslash) at++;
   }
   return octets.length;
 }

@@ -1,10 +1,14 @@
 import { DnsError, dnsErrorText } from "../dns-error.ts";
 import { classFromText, isTypeText, typeFromText } from "../message/codes.ts";
 import { rdataFromTokens } from "../message/rdata.ts";
-import type { TextToken } from "../message/rdata-text.ts";
-import { typeA, typeSoa } from "../message/type-numbers.ts";
-import { foldName, nameFromText, nameOctetsMax, type Name } from "../name/name.ts";
-import type { EntryTaker } from "./entry-cutter.ts";
+import { octetsFromText, type TextToken } from "../message/rdata-text.ts";
+import { typeA, typeCname, typeMx, typeNs, typeSoa, typeSrv } from "../message/type-numbers.ts";
+import { equalNames, foldName, nameFromText, nameOctetsMax, nameToText, type Name } from "../name/name.ts";
+import type { LineTaker } from "./entry-cutter.ts";
+import { explainEntryError, explainNonAscii, explainUnknownType, notZoneData } from "./entry-hints.ts";
+import type { ExpansionBudget } from "./expansion-budget.ts";
+import { GenerateDirective } from "./generate-directive.ts";
+import type { ZoneFileReport } from "./zone-file-report.ts";
 import type { ZoneEntry, ZoneFileProblem } from "./zone-text.ts";
 
 /** A record of a master file. The object is used again for the next one. */
@@ -22,12 +26,33 @@ export interface FileRecordTaker {
   record(record: FileRecord): void;
 }
 
+/** An `$INCLUDE` directive. */
+export interface Include {
+  readonly line: number;
+  readonly name: string;
+}
+
+/** Runs a directive step by step. Whoever iterates reads a yielded file, and may pause at `undefined`. */
+export type Expansion = Generator<Include | undefined, void>;
+
+/** What follows the owner of a record. */
+interface RecordFields {
+  readonly ttl: number | undefined;
+  readonly type: number;
+  readonly data: readonly TextToken[];
+}
+
 const ttlMax = 0x7fff_ffff;
+/** Types whose last field is a host name. */
+const targetTypes: ReadonlySet<number> = new Set([typeCname, typeMx, typeNs, typeSrv]);
+/** Windows DNS scavenges dynamic records by it. It is not part of the record. */
+const windowsAgingTimestamp = /^\[AGE:\d+\]$/i;
 const secondsPerUnit: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400, w: 604_800 };
 
 /** Reads entries of a master file as records, with what stands for the fields that they leave out. */
-export class FileRecordReader implements EntryTaker {
-  readonly #report: (problem: ZoneFileProblem) => void;
+export class FileRecordReader implements LineTaker {
+  readonly #report: ZoneFileReport;
+  readonly #budget: ExpansionBudget;
   readonly #taker: FileRecordTaker;
   readonly #record: FileRecord = {
     line: 0,
@@ -38,18 +63,32 @@ export class FileRecordReader implements EntryTaker {
   };
   readonly #words: Int32Array = new Int32Array(10);
   readonly #name: Uint8Array = new Uint8Array(nameOctetsMax + 1);
+  /** The origin that the first SOA must have, if one was given. Cleared at that SOA. */
+  #expectedApex: Name | undefined;
   #origin: Name | undefined;
   #foldedOrigin: Name | undefined;
+  /** Lower case, with a leading dot and no trailing one. */
+  #originSuffix = "";
   #owner: Name | undefined;
-  #ttl: number | undefined;
+  /** From `$TTL`, or from the minimum of an SOA that had no TTL. */
+  #defaultTtl: number | undefined;
+  /** The last explicit TTL, which applies while there is no default (RFC 1035 §5.1). */
+  #lastTtl: number | undefined;
+  /** The last owner or `$ORIGIN` that seemed to lack its trailing dot. */
+  #missingDot: ZoneFileProblem | undefined;
+  #isAtFileStart = true;
+  #isAfterError = false;
 
   constructor(options: {
     readonly origin: Name | undefined;
-    readonly report: (problem: ZoneFileProblem) => void;
+    readonly report: ZoneFileReport;
+    readonly budget: ExpansionBudget;
     readonly onRecord: FileRecordTaker;
   }) {
     this.#report = options.report;
+    this.#budget = options.budget;
     this.#taker = options.onRecord;
+    this.#expectedApex = options.origin;
     this.#setOrigin(options.origin);
   }
 
@@ -71,10 +110,10 @@ export class FileRecordReader implements EntryTaker {
     }
     if (count === 0) return true;
     let index = isBlank(octets[start]!) ? 0 : 2;
-    let ttl = this.#ttl;
+    let ttl: number | undefined;
     if (index < count && isDigit(octets[words[index]!]!)) {
       ttl = readNumber(octets, words[index]!, words[index + 1]!);
-      if (ttl < 0 || this.#ttl === undefined) return false;
+      if (ttl < 0) return false;
       index += 2;
     }
     if (index < count && isWord(octets, words[index]!, words[index + 1]!, "IN")) index += 2;
@@ -87,93 +126,182 @@ export class FileRecordReader implements EntryTaker {
     record.line = line.number;
     record.owner = this.#owner!;
     record.type = typeA;
-    record.ttl = ttl;
     record.rdata = rdata;
-    this.#taker.record(record);
+    this.#emit(ttl);
     return true;
   }
 
-  take(entry: ZoneEntry): void {
+  /** Reads any entry. `$INCLUDE` and `$GENERATE` take effect when the returned expansion is iterated. */
+  take(entry: ZoneEntry): Expansion | undefined {
+    const { line, tokens, problem } = entry;
+    const isDirective = tokens[0]?.quoted === false && tokens[0].text.startsWith("$");
+    const fatal = notZoneData(entry, this.#isAtFileStart && !isDirective);
+    if (fatal !== undefined) this.#report.abort({ line, message: fatal });
+    else if (problem !== undefined) this.#report.error(problem);
+    this.#isAtFileStart = false;
+    if (fatal !== undefined || problem !== undefined) {
+      if (!entry.continued) this.#owner = undefined;
+      this.#isAfterError = true;
+      return undefined;
+    }
     try {
-      this.#read(entry);
+      if (isDirective) return this.#readDirective(entry);
+      this.#readRecord(entry);
+      this.#isAfterError = false;
     } catch (error) {
-      this.#report({ line: entry.line, message: dnsErrorText(error) });
+      const message = explainEntryError(entry, dnsErrorText(error));
+      // Indented lines after an error are correct if they only lack its owner, or are the rest of its data.
+      const isConsequence =
+        this.#isAfterError &&
+        entry.continued &&
+        (this.#owner === undefined || !tokens.some(({ text }) => isTypeText(text)));
+      if (!isConsequence) this.#report.error({ line, message });
+      this.#isAfterError = true;
     }
+    return undefined;
   }
 
-  #read(entry: ZoneEntry): void {
-    const [first] = entry.tokens;
-    if (first!.text.startsWith("$") && !first!.quoted) {
-      this.#readDirective(entry);
-      return;
+  #readRecord(entry: ZoneEntry): void {
+    const { line, tokens, continued } = entry;
+    // dig prints the TSIG record of each message of a signed transfer.
+    if (tokens[3]?.text === "TSIG" && tokens[2]!.text === "ANY") return;
+    if (!continued) {
+      const previous = this.#owner;
+      this.#owner = undefined;
+      const owner = foldName(this.#nameOf(tokens[0]!.text, line));
+      this.#owner = previous !== undefined && equalNames(previous, owner) ? previous : owner;
     }
-    let index = 0;
-    if (!entry.continued) this.#owner = this.#sameOwner(foldName(this.#nameOf(entry.tokens[index++]!)));
-    const owner = this.#owner;
-    if (owner === undefined) throw bad("the first record has no owner; start its line with the name");
-    let ttl: number | undefined;
-    let classSeen = false;
-    for (; index < entry.tokens.length; index++) {
-      const { text } = entry.tokens[index]!;
-      const recordClass = classFromText(text);
-      const seconds = secondsFromText(text);
-      if (ttl === undefined && seconds !== undefined) {
-        if (seconds > ttlMax) throw bad(`TTL ${text} is over ${ttlMax} seconds; write less`);
-        ttl = seconds;
-      } else if (!classSeen && recordClass !== undefined && !isTypeText(text)) {
-        if (recordClass !== 1) throw bad(`class ${text} is not served; write IN or leave it out`);
-        classSeen = true;
-      } else {
-        break;
-      }
-    }
-    const typeToken = entry.tokens[index++];
-    if (typeToken === undefined) throw bad("the record has no type; write it as NAME TTL TYPE DATA");
-    const type = typeFromText(typeToken.text);
-    if (ttl !== undefined && this.#ttl === undefined) this.#ttl = ttl;
-    const data = entry.tokens.slice(index);
-    const rdata = rdataFromTokens(type, type === typeSoa ? data.map(soaToken) : data, this.#origin);
-    this.#taker.record(
-      Object.assign(this.#record, { line: entry.line, owner, type, ttl: ttl ?? this.#ttl, rdata }),
-    );
+    if (this.#owner === undefined) throw bad("the first record has no owner; start its line with the name");
+    this.#addRecord(line, this.#owner, readFields(tokens, continued ? 0 : 1));
+    if (entry.nonAscii !== undefined)
+      this.#report.warn("non-ascii", { line, message: explainNonAscii(entry.nonAscii) });
   }
 
-  #readDirective({ tokens }: ZoneEntry): void {
-    const directive = tokens[0]!.text.toUpperCase();
-    const value = tokens[1];
-    switch (directive) {
+  #addRecord(line: number, owner: Name, { ttl, type, data }: RecordFields): void {
+    const hasUnits = type === typeSoa && data[0]?.text !== "\\#";
+    const rdata = rdataFromTokens(type, hasUnits ? data.map(soaToken) : data, this.#origin);
+    if (targetTypes.has(type)) this.#checkTrailingDot(data.at(-1)!.text, line);
+    if (type === typeSoa) {
+      const apex = this.#expectedApex;
+      this.#expectedApex = undefined;
+      if (apex !== undefined && this.#missingDot !== undefined && !equalNames(apex, owner))
+        this.#report.abort(this.#missingDot);
+      if ((ttl ?? this.#defaultTtl ?? this.#lastTtl) === undefined)
+        this.#defaultTtl = new DataView(rdata.buffer, rdata.byteOffset).getUint32(rdata.length - 4);
+    }
+    const record = this.#record;
+    record.line = line;
+    record.owner = owner;
+    record.type = type;
+    record.rdata = rdata;
+    this.#emit(ttl);
+  }
+
+  #emit(ttl: number | undefined): void {
+    const record = this.#record;
+    record.ttl = ttl ?? this.#defaultTtl ?? this.#lastTtl;
+    this.#taker.record(record);
+    if (ttl !== undefined) this.#lastTtl = ttl;
+    this.#isAtFileStart = false;
+  }
+
+  #readDirective({ line, tokens }: ZoneEntry): Expansion | undefined {
+    const [directive, value, extra] = tokens.map(({ text }) => text);
+    switch (directive!.toUpperCase()) {
       case "$ORIGIN":
         if (value === undefined) throw bad("$ORIGIN needs a name");
-        this.#setOrigin(this.#nameOf(value));
-        break;
+        this.#setOrigin(this.#nameOf(value, line));
+        return undefined;
       case "$TTL": {
-        const seconds = secondsFromText(value?.text ?? "");
+        const seconds = secondsFromText(value ?? "");
         if (seconds === undefined || seconds > ttlMax) throw bad("$TTL needs a time such as 300 or 5m");
-        this.#ttl = seconds;
-        break;
+        this.#defaultTtl = seconds;
+        if (extra !== undefined)
+          this.#report.warn("ttl", {
+            line,
+            message: `the text after $TTL ${value} is ignored; write one time, such as 1h30m`,
+          });
+        return undefined;
       }
-      case "$INCLUDE":
-        throw bad("$INCLUDE is not supported; put the other file's records here");
-      case "$GENERATE":
-        throw bad("$GENERATE is not supported; write the records out");
+      case "$INCLUDE": {
+        if (value === undefined || tokens.length > 3)
+          throw bad("$INCLUDE takes FILE [ORIGIN]; quote a file name that has spaces");
+        // The tokenizer escapes UTF-8 sequences. Other backslashes may be Windows path separators.
+        const isEscaped = /\\(19[4-9]|2[0-4]\d)\\1\d\d/.test(value);
+        const name = isEscaped ? new TextDecoder().decode(octetsFromText(value)) : value;
+        return this.#include({ line, name }, extra === undefined ? this.#origin : this.#nameOf(extra, line));
+      }
+      case "$GENERATE": {
+        if (value === undefined || extra === undefined)
+          throw bad("$GENERATE takes START-STOP[/STEP] NAME [TTL] [CLASS] TYPE DATA");
+        const fields = readFields(tokens, 3);
+        return this.#generate(line, new GenerateDirective(value, extra, fields.data), fields);
+      }
       default:
-        throw bad(`${directive} is no directive; use $ORIGIN or $TTL`);
+        throw bad(`${directive} is no directive; use $ORIGIN, $TTL, $INCLUDE or $GENERATE`);
+    }
+  }
+
+  /** The origin and owner are restored afterwards (RFC 1035 §5.1). The TTL is not, as in BIND. */
+  *#include(include: Include, origin: Name | undefined): Expansion {
+    const [outerOrigin, outerOwner] = [this.#origin, this.#owner];
+    this.#setOrigin(origin);
+    this.#isAtFileStart = true;
+    yield include;
+    this.#isAtFileStart = false;
+    this.#setOrigin(outerOrigin);
+    this.#owner = outerOwner;
+  }
+
+  *#generate(line: number, directive: GenerateDirective, { ttl, type }: RecordFields): Expansion {
+    const excess = this.#budget.generate(directive);
+    if (excess !== undefined) return this.#report.abort({ line, message: `$GENERATE: ${excess}` });
+    try {
+      let owner: Name | undefined;
+      for (const record of directive.records()) {
+        const name = foldName(this.#nameOf(record.owner, line));
+        if (owner === undefined || !equalNames(owner, name)) owner = name;
+        this.#addRecord(line, owner, { ttl, type, data: record.data });
+        yield;
+      }
+    } catch (error) {
+      this.#report.error({ line, message: dnsErrorText(error) });
     }
   }
 
   #setOrigin(origin: Name | undefined): void {
     this.#origin = origin;
     this.#foldedOrigin = origin === undefined ? undefined : foldName(origin);
+    this.#originSuffix = this.#foldedOrigin === undefined ? "" : `.${nameToText(this.#foldedOrigin)}`;
   }
 
-  #nameOf(token: TextToken): Name {
-    const isRelative = token.text === "@" || !endsWithDot(token.text);
-    if (isRelative && this.#origin === undefined) {
-      throw bad(
-        `${JSON.stringify(token.text)} is relative and there is no origin; add $ORIGIN or end the name with a dot`,
-      );
+  #nameOf(text: string, line: number): Name {
+    if (this.#origin === undefined && !endsWithDot(text)) {
+      const message = `${JSON.stringify(text)} is relative and there is no origin; add $ORIGIN or end the name with a dot`;
+      // Every following name would fail in the same way.
+      this.#report.abort({ line, message });
     }
-    return nameFromText(token.text, this.#origin);
+    if (text.startsWith("\\052.")) {
+      const message =
+        "\\052 is the digit 4 in a zone file; if it is Route 53's octal escape for a wildcard, write *";
+      this.#report.warn("escape", { line, message });
+    }
+    this.#missingDot = this.#checkTrailingDot(text, line) ?? this.#missingDot;
+    // A quoted name may have spaces.
+    return nameFromText(text.includes(" ") ? text.replace(/\\? /g, "\\032") : text, this.#origin);
+  }
+
+  /** Warns about a relative name that ends with the origin. */
+  #checkTrailingDot(text: string, line: number): ZoneFileProblem | undefined {
+    const suffix = this.#originSuffix;
+    if (suffix.length <= 2 || text.length < suffix.length - 1) return undefined;
+    if (!`.${text}`.toLowerCase().endsWith(suffix)) return undefined;
+    const problem = {
+      line,
+      message: `"${text}" has no trailing dot, so it means ${text}${suffix}; write "${text}."`,
+    };
+    this.#report.warn("missing-dot", problem);
+    return problem;
   }
 
   /** Reads an owner of plain characters into `#owner`; false for one that needs the careful reader. */
@@ -206,6 +334,7 @@ export class FileRecordReader implements EntryTaker {
     else {
       const origin = this.#foldedOrigin;
       if (origin === undefined || length + origin.length > nameOctetsMax) return false;
+      if (repeatsOrigin(name, length, origin)) return false;
       name.set(origin, length);
       length += origin.length;
     }
@@ -214,7 +343,7 @@ export class FileRecordReader implements EntryTaker {
   }
 
   /** The owner before where it is the same name, else a copy. */
-  #sameOwner(name: Name, length: number = name.length): Name {
+  #sameOwner(name: Name, length: number): Name {
     const owner = this.#owner;
     if (owner?.length === length) {
       let at = 0;
@@ -223,6 +352,38 @@ export class FileRecordReader implements EntryTaker {
     }
     return name.slice(0, length);
   }
+}
+
+/** Reads `[TTL] [CLASS] TYPE DATA`, with TTL and class in either order. */
+function readFields(tokens: readonly TextToken[], start: number): RecordFields {
+  let index = start;
+  let ttl: number | undefined;
+  let classSeen = false;
+  for (; index < tokens.length; index++) {
+    const { text } = tokens[index]!;
+    if (isTypeText(text)) return { ttl, type: typeFromText(text), data: tokens.slice(index + 1) };
+    const recordClass = classFromText(text);
+    const seconds = secondsFromText(text);
+    if (ttl === undefined && seconds !== undefined) {
+      if (seconds > ttlMax) throw bad(`TTL ${text} is over ${ttlMax} seconds; write less`);
+      ttl = seconds;
+    } else if (!classSeen && recordClass !== undefined) {
+      if (recordClass !== 1) throw bad(`class ${text} is not served; write IN or leave it out`);
+      classSeen = true;
+    } else if (!windowsAgingTimestamp.test(text)) {
+      break;
+    }
+  }
+  if (index === tokens.length) throw bad("the record has no type; write it as NAME TTL TYPE DATA");
+  throw bad(explainUnknownType(tokens, index, start === 0));
+}
+
+/** Whether the first `length` octets of a name end with the labels of the origin. */
+function repeatsOrigin(name: Name, length: number, origin: Name): boolean {
+  const start = length - (origin.length - 1);
+  if (start < 0 || origin.length === 1) return false;
+  for (let at = start; at < length; at++) if (name[at] !== origin[at - start]) return false;
+  return true;
 }
 
 /** A time in seconds, or with units as in `1h30m`; `undefined` when it is neither. */

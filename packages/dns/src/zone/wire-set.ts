@@ -1,9 +1,9 @@
 import { DnsError } from "../dns-error.ts";
 import { typeFromText, typeToText } from "../message/codes.ts";
 import { equalOctets } from "../message/octets.ts";
-import { rdataFromText, rdataToText } from "../message/rdata.ts";
+import { rdataFromText, rdataNames, rdataToText } from "../message/rdata.ts";
 import { typeRrsig } from "../message/type-numbers.ts";
-import { nameToText, type Name } from "../name/name.ts";
+import { foldName, nameToText, type Name } from "../name/name.ts";
 import type { AnswerPolicy, RecordSet } from "./record-set.ts";
 import type { WireRecord } from "./wire-record.ts";
 
@@ -72,6 +72,13 @@ export function uniqueRdatas(rdatas: Uint8Array[]): Uint8Array[] {
     if (!unique.has(key)) unique.set(key, rdata);
   }
   return unique.size === rdatas.length ? rdatas : [...unique.values()];
+}
+
+/** Equal for records that are the same: names in rdata are compared without case (RFC 2136 §1.1.1, RFC 4034 §6.2). */
+export function rdataKey(type: number, rdata: Uint8Array): string {
+  const folded = rdata.slice();
+  for (const { at, name } of rdataNames(type, rdata)) folded.set(foldName(name), at);
+  return octetsKey(folded);
 }
 
 /** A text that is the same for the same octets only. */

@@ -1,15 +1,23 @@
 import { dnsErrorText } from "../dns-error.ts";
 import { foldName, nameFromText, type Name } from "../name/name.ts";
 import { EntryCutter } from "./entry-cutter.ts";
-import { FileRecordReader } from "./file-record.ts";
+import { ExpansionBudget } from "./expansion-budget.ts";
+import { FileRecordReader, type Expansion, type Include } from "./file-record.ts";
+import type { WorkSlices } from "./work-slices.ts";
+import { ZoneFileDecoder } from "./zone-file-decoder.ts";
+import { ZoneFileReport } from "./zone-file-report.ts";
 import { ZoneLoader } from "./zone-loader.ts";
 import type { ZoneFileProblem } from "./zone-text.ts";
 import type { Zone } from "./zone.ts";
 
-/** The zone of a master file, or everything that is wrong with the file. */
+/** The zone of a master file with warnings about likely mistakes, or the errors that keep it from loading. */
 export type ZoneFileResult =
-  | { readonly zone: Zone; readonly problems?: undefined }
-  | { readonly zone?: undefined; readonly problems: readonly ZoneFileProblem[] };
+  | { readonly zone: Zone; readonly warnings?: readonly ZoneFileProblem[]; readonly problems?: undefined }
+  | {
+      readonly zone?: undefined;
+      readonly warnings?: undefined;
+      readonly problems: readonly ZoneFileProblem[];
+    };
 
 export interface ZoneFileOptions {
   /** The zone's origin, which the SOA must be of, and what relative names start from. */
@@ -18,14 +26,29 @@ export interface ZoneFileOptions {
   readonly hashSeed?: number;
 }
 
-const problemsMax = 100;
+/** A zone file, or a file that it includes, for `ZoneFileReader.read`. */
+export interface ZoneFileSource {
+  /** The name in messages. */
+  readonly path: string;
+  /** Equal for all paths that lead to the same file. */
+  readonly id: string;
+  /** In bytes. */
+  readonly size: number;
+  /** The content. A chunk's memory may be reused for the next chunk. */
+  chunks(): AsyncIterable<Uint8Array>;
+  /** Resolves the file name of an `$INCLUDE` in this file, or returns an error message. */
+  include(name: string): Promise<ZoneFileSource | string>;
+}
+
+/** A few milliseconds of parsing. */
+const sliceBytes = 1 << 15;
 
 /**
- * Reads a master file (RFC 1035 §5, RFC 2308 §4 `$TTL`, RFC 3597 `\#`) into a zone, or reports every problem with its
- * line. `$INCLUDE` and `$GENERATE` are refused: a file stands for itself.
+ * Reads a master file (RFC 1035 §5, RFC 2308 §4 `$TTL`, RFC 3597 `\#`, `$GENERATE`) into a zone with the records and
+ * TTLs that BIND would load, or reports every problem with its line. `$INCLUDE` needs `ZoneFileReader.read`.
  *
  * The zone's origin is the owner of the SOA record; `origin`, where given, must be the same and is what relative names
- * start from. Several TTLs in one set become the least. Addresses rotate.
+ * start from. An RRset with several TTLs gets the lowest, and a warning. Addresses rotate.
  */
 export function parseZoneFile(text: string, options: ZoneFileOptions = {}): ZoneFileResult {
   const reader = new ZoneFileReader(options);
@@ -35,52 +58,104 @@ export function parseZoneFile(text: string, options: ZoneFileOptions = {}): Zone
 
 /**
  * As `parseZoneFile`, for files that come piece by piece: records go into the zone's memory as they are read, so that a
- * file of any size takes no more memory than its zone.
+ * file of any size takes no more memory than its zone. Call either `write` and `end`, or `read`.
  */
 export class ZoneFileReader {
-  readonly #problems: ZoneFileProblem[] = [];
+  readonly #report = new ZoneFileReport();
+  readonly #budget = new ExpansionBudget();
+  readonly #decoder = new ZoneFileDecoder();
   readonly #cutter: EntryCutter;
-  readonly #records: FileRecordReader | undefined;
-  readonly #loader: ZoneLoader | undefined;
+  readonly #records: FileRecordReader;
+  readonly #loader: ZoneLoader;
 
   constructor(options: ZoneFileOptions = {}) {
-    const report = (problem: ZoneFileProblem): void =>
-      void (this.#problems.length < problemsMax && this.#problems.push(problem));
-    this.#cutter = new EntryCutter(report);
+    const report = this.#report;
     let origin: Name | undefined;
     try {
       if (options.origin !== undefined) origin = nameFromText(options.origin);
     } catch (error) {
-      report({ line: 0, message: dnsErrorText(error) });
-      return;
+      report.abort({ line: 0, message: dnsErrorText(error) });
     }
     this.#loader = new ZoneLoader({
       origin: origin === undefined ? undefined : foldName(origin),
-      report,
+      report: (problem) => report.error(problem),
+      warn: (kind, problem) => report.warn(kind, problem),
       hashSeed: options.hashSeed,
     });
-    this.#records = new FileRecordReader({ origin, report, onRecord: this.#loader });
+    this.#records = new FileRecordReader({ origin, report, budget: this.#budget, onRecord: this.#loader });
+    this.#cutter = new EntryCutter(this.#records, 1);
   }
 
-  /** Takes the next octets of the file, UTF-8. They may be reused once this returns. */
+  /** Takes the next bytes of the file. They may be reused once this returns. */
   write(octets: Uint8Array): void {
-    if (this.#records !== undefined) this.#cutter.write(octets, this.#records);
+    this.#parseNow(this.#decoder.write(octets), false);
   }
 
   /** Ends the file. */
   end(): ZoneFileResult {
-    const problems = this.#problems;
-    if (this.#records === undefined || this.#loader === undefined) return { problems };
-    this.#cutter.end(this.#records);
-    const zone = this.#loader.end();
-    // Problems of single lines are why later checks fail, so they come first.
-    if (problems.length > 0 || zone === undefined)
-      return { problems: problems.sort((left, right) => placeOf(left) - placeOf(right)) };
-    return { zone };
+    this.#parseNow(this.#decoder.flush(), true);
+    const zone = this.#report.isAborted ? undefined : this.#loader.end();
+    const problems = this.#report.errors();
+    if (problems.length > 0 || zone === undefined) return { problems };
+    return { zone, warnings: this.#report.warnings() };
   }
-}
 
-/** Those of the whole file come last: the SOA that is missing may be the one that a line could not give. */
-function placeOf({ line }: ZoneFileProblem): number {
-  return line === 0 ? Number.MAX_SAFE_INTEGER : line;
+  /** Reads a whole file and the files it includes, yielding to the event loop in between. @throws what the source throws */
+  async read(source: ZoneFileSource, slices: WorkSlices): Promise<ZoneFileResult> {
+    await this.#readFile([source], { firstLine: 1, slices });
+    return this.end();
+  }
+
+  #parseNow(bytes: Uint8Array, isLast: boolean): void {
+    for (const step of this.#parse(this.#cutter, bytes, isLast)) {
+      if (step === undefined) continue;
+      const message = "$INCLUDE needs access to files; use ZoneFileReader.read, or put the records here";
+      this.#report.abort({ line: step.line, message });
+    }
+  }
+
+  /** Yields each `$INCLUDE`, and `undefined` after each generated record. */
+  *#parse(cutter: EntryCutter, bytes: Uint8Array, isLast: boolean): Expansion {
+    if (this.#report.isAborted) return;
+    for (const entry of cutter.cut(bytes, isLast)) {
+      const expansion = this.#records.take(entry);
+      if (expansion !== undefined) yield* expansion;
+      if (this.#report.isAborted) return;
+    }
+  }
+
+  /** @param stack the zone file first, and the file to read last */
+  async #readFile(
+    stack: readonly ZoneFileSource[],
+    { firstLine, slices }: { readonly firstLine: number; readonly slices: WorkSlices },
+  ): Promise<void> {
+    const decoder = new ZoneFileDecoder();
+    const cutter = new EntryCutter(this.#records, firstLine);
+    const parse = async (bytes: Uint8Array, isLast: boolean): Promise<void> => {
+      for (const step of this.#parse(cutter, bytes, isLast))
+        await (step === undefined ? slices.step() : this.#include(step, stack, slices));
+    };
+    for await (const chunk of stack.at(-1)!.chunks()) {
+      await parse(decoder.write(chunk), false);
+      if (this.#report.isAborted) return;
+    }
+    const held = decoder.flush();
+    for (let at = 0; at < held.length; at += sliceBytes) {
+      await parse(held.subarray(at, at + sliceBytes), false);
+      await slices.pause();
+    }
+    await parse(new Uint8Array(), true);
+  }
+
+  async #include(
+    { name, line }: Include,
+    stack: readonly ZoneFileSource[],
+    slices: WorkSlices,
+  ): Promise<void> {
+    const source = await stack.at(-1)!.include(name);
+    const problem = typeof source === "string" ? source : this.#budget.include(source, stack);
+    if (problem !== undefined) this.#report.abort({ line, message: `$INCLUDE ${name}: ${problem}` });
+    else if (typeof source !== "string")
+      await this.#readFile([...stack, source], { firstLine: this.#report.addFile(source.path), slices });
+  }
 }

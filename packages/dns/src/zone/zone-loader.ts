@@ -5,19 +5,32 @@ import {
   typeAaaa,
   typeCname,
   typeDname,
+  typeMx,
   typeNs,
+  typePtr,
   typeRrsig,
   typeSoa,
+  typeSrv,
 } from "../message/type-numbers.ts";
 import { equalNames, isAtOrBelow, nameToText, type Name } from "../name/name.ts";
 import { ContentBuilder } from "./content-builder.ts";
 import { readContent } from "./content-reader.ts";
 import type { FileRecord, FileRecordTaker } from "./file-record.ts";
-import { addSet, buildOwner, signatureTypes, tooManyTypes, typesPerNameMax } from "./record-check.ts";
-import { fixedPolicy, rotatePolicy, uniqueRdatas, wireSetToText, type WireSet } from "./wire-set.ts";
+import { glueProblem, nameServerProblem } from "./name-server-check.ts";
+import { buildOwner, signatureTypes, tooManyTypes, typesPerNameMax } from "./record-check.ts";
+import {
+  fixedPolicy,
+  rdataKey,
+  rotatePolicy,
+  uniqueRdatas,
+  wireSetToText,
+  type WireSet,
+} from "./wire-set.ts";
+import type { WarningKind } from "./zone-file-report.ts";
 import type { ZoneFileProblem } from "./zone-text.ts";
 import { Zone } from "./zone.ts";
 import type { ZoneSoa } from "./zone-apex.ts";
+import { content as contentWord } from "./zone-layout.ts";
 import { ZoneTree } from "./zone-tree.ts";
 
 /** What is wrong, and with whose records where that is known. */
@@ -33,23 +46,44 @@ interface FileSet {
   readonly rdatas: Uint8Array[];
 }
 
+const caseFoldedTypes: ReadonlySet<number> = new Set([
+  typeNs,
+  typeCname,
+  typeDname,
+  typePtr,
+  typeMx,
+  typeSrv,
+]);
+
+type Warn = (kind: WarningKind, problem: ZoneFileProblem) => void;
+
+/** An owner with more content, in words, is rebuilt once at the end. Rebuilding it each time it recurs is quadratic. */
+const rebuiltWordsMax = 128;
+
 /**
  * Fills a zone with the records of a file as they come. Records of one owner usually stand together and go into the zone
  * at once; where the same owner comes again, what it has is read back and joined.
  */
 export class ZoneLoader implements FileRecordTaker {
   readonly #report: (problem: LoadProblem) => void;
+  readonly #warn: Warn | undefined;
   readonly #seed: number;
   readonly #expected: Name | undefined;
   /** What comes before the SOA, from which the zone's name and the missing TTLs are known. */
   #early: FileRecord[] = [];
-  #soa: { readonly line: number; readonly owner: Name; readonly values: ZoneSoa } | undefined;
+  #soa:
+    | { readonly line: number; readonly owner: Name; readonly values: ZoneSoa; readonly key: string }
+    | undefined;
   #isElsewhere = false;
   #tree: ZoneTree | undefined;
   #builder: ContentBuilder | undefined;
   #owner: Name | undefined;
   #sets: FileSet[] = [];
   readonly #apexSets: FileSet[] = [];
+  /** By node. */
+  readonly #deferred = new Map<number, { readonly owner: Name; readonly sets: FileSet[] }>();
+  /** NS records whose target may need an address in this zone. */
+  readonly #nameServers: { readonly line: number; readonly server: Name; readonly isApex: boolean }[] = [];
   /** Pairs of node and line, for the types that must be alone at their owner: what conflicts are told of. */
   readonly #soleLines: number[] = [];
   readonly #takesAnySignatures: boolean;
@@ -59,6 +93,8 @@ export class ZoneLoader implements FileRecordTaker {
   constructor(options: {
     readonly origin: Name | undefined;
     readonly report: (problem: LoadProblem) => void;
+    /** Given for zone files. A repeated SOA and out-of-zone records are then ignored, as in BIND. */
+    readonly warn?: Warn;
     /** Of whoever will serve the zone. */
     readonly hashSeed?: number | undefined;
     /** Takes signatures also where the apex has none, as while somebody signs a zone. Default false. */
@@ -68,9 +104,11 @@ export class ZoneLoader implements FileRecordTaker {
     this.#expected = options.origin;
     this.#seed = options.hashSeed ?? 0;
     this.#report = options.report;
+    this.#warn = options.warn;
   }
 
   record(record: FileRecord): void {
+    if (this.#isElsewhere) return;
     if (record.type === typeSoa) this.#takeSoa(record);
     else if (this.#soa === undefined) this.#early.push({ ...record });
     else this.#add(record);
@@ -85,16 +123,29 @@ export class ZoneLoader implements FileRecordTaker {
     }
     if (this.#isElsewhere) return undefined;
     this.#flush();
-    return this.#buildZone(soa);
+    for (const { owner, sets } of this.#deferred.values()) this.#rebuild(owner, sets);
+    const zone = this.#buildZone(soa);
+    for (const { line, server, isApex } of zone === undefined ? [] : this.#nameServers) {
+      const message = (isApex ? nameServerProblem : glueProblem)(zone!.tree, server);
+      if (message !== undefined) this.#warn!(isApex ? "name-server" : "glue", { line, message });
+    }
+    return zone;
   }
 
   #takeSoa(record: FileRecord): void {
     const { line, owner } = record;
-    if (this.#soa !== undefined) {
-      this.#report({ line, message: `there is an SOA on line ${this.#soa.line} already; keep one` });
+    const key = rdataKey(typeSoa, record.rdata);
+    const first = this.#soa;
+    if (first !== undefined) {
+      if (this.#warn !== undefined && !equalNames(owner, first.owner)) this.#add(record);
+      else if (this.#warn === undefined || key !== first.key)
+        this.#report({
+          line,
+          message: `the zone already has an SOA, with serial ${first.values.serial}; keep one`,
+        });
       return;
     }
-    this.#soa = { line, owner, values: readSoa(record) };
+    this.#soa = { line, owner, values: readSoa(record), key };
     this.#isElsewhere = this.#expected !== undefined && !equalNames(this.#expected, owner);
     if (this.#isElsewhere) {
       const [found, wanted] = [nameToText(owner), nameToText(this.#expected!)];
@@ -102,6 +153,7 @@ export class ZoneLoader implements FileRecordTaker {
         line,
         message: `the SOA is of ${found}, not of the zone ${wanted}; correct one of them`,
       });
+      return;
     }
     this.#tree = new ZoneTree(owner, this.#seed);
     this.#builder = new ContentBuilder(owner);
@@ -110,21 +162,41 @@ export class ZoneLoader implements FileRecordTaker {
     for (const each of early) this.#add(each);
   }
 
-  #add({ owner, type, ttl, rdata, line }: FileRecord): void {
+  #add(record: FileRecord): void {
+    const { owner, type, ttl, rdata, line } = record;
     if (owner !== this.#owner) {
       this.#flush();
       this.#owner = owner;
     }
     const known = ttl ?? this.#soa!.values.minimum;
-    if (this.#signatureLine < 0 && signatureTypes.has(type)) this.#signatureLine = line;
+    if (type === typeNs && this.#warn !== undefined) this.#noteNameServer(record);
+    if (this.#signatureLine < 0 && signatureTypes.has(type) && isAtOrBelow(owner, this.#soa!.owner))
+      this.#signatureLine = line;
     for (const set of this.#sets) {
       if (set.type !== type) continue;
       set.rdatas.push(rdata);
-      if (known < set.ttl) set.ttl = known;
+      if (known !== set.ttl) this.#lowerTtl(set, known, line);
       return;
     }
     if (this.#sets.length >= typesPerNameMax) this.#report({ line, owner, message: tooManyTypes });
     else this.#sets.push({ type, line, ttl: known, rdatas: [rdata] });
+  }
+
+  #noteNameServer({ owner, rdata: server, line }: FileRecord): void {
+    const apex = this.#soa!.owner;
+    if (isAtOrBelow(server, owner) && isAtOrBelow(owner, apex))
+      this.#nameServers.push({ line, server, isApex: owner.length === apex.length });
+  }
+
+  /** An RRset has one TTL, and the lowest one applies (RFC 2181 §5.2). */
+  #lowerTtl(set: FileSet, ttl: number, line: number): void {
+    const lowest = Math.min(set.ttl, ttl);
+    // Signatures take their TTLs from their data.
+    if (set.type !== typeRrsig) {
+      const message = `TTL ${ttl} differs from TTL ${set.ttl} of an earlier record of this name and type, so all get ${lowest}; give them one TTL`;
+      this.#warn?.("ttl", { line, message });
+    }
+    set.ttl = lowest;
   }
 
   /** Puts the sets of the owner that ends here into the zone. */
@@ -135,10 +207,15 @@ export class ZoneLoader implements FileRecordTaker {
     if (sets.length === 0) return;
     this.#sets = [];
     if (!isAtOrBelow(owner, tree.origin)) {
-      for (const { line } of sets) {
-        const message = `${nameToText(owner)} is not in the zone ${nameToText(tree.origin)}; give it to the zone that it belongs to`;
-        this.#report({ line, message });
-      }
+      const { line } = sets[0]!;
+      const cause = `${nameToText(owner)} is not in the zone ${nameToText(tree.origin)}`;
+      if (this.#warn === undefined)
+        this.#report({ line, message: `${cause}; give it to the zone that it belongs to` });
+      else
+        this.#warn("out-of-zone", {
+          line,
+          message: `${cause} and is ignored; correct the name, or remove its records`,
+        });
     } else if (equalNames(owner, tree.origin)) this.#apexSets.push(...sets);
     else this.#put(owner, sets);
   }
@@ -161,11 +238,27 @@ export class ZoneLoader implements FileRecordTaker {
       }
       return;
     }
-    const joined = presentContent === 0 ? [] : readContent(tree.view, presentContent, tree.origin);
-    for (const set of sets) {
-      const message = addSet(joined, toWireSet(set));
-      if (message !== undefined) this.#report({ line: set.line, owner, message });
+    if (presentContent === 0 || tree.view.words[presentContent + contentWord.size]! <= rebuiltWordsMax) {
+      this.#rebuild(owner, sets);
+      return;
     }
+    const deferred = this.#deferred.get(present) ?? { owner, sets: [] };
+    deferred.sets.push(...sets);
+    this.#deferred.set(present, deferred);
+  }
+
+  /** Adds sets to what an owner has. */
+  #rebuild(owner: Name, sets: readonly FileSet[]): void {
+    const tree = this.#tree!;
+    const builder = this.#builder!;
+    const present = tree.find(owner);
+    const presentContent = present === 0 ? 0 : tree.contentOf(present);
+    const first = sets[0]!;
+    const joined = this.#join(
+      owner,
+      presentContent === 0 ? [] : readContent(tree.view, presentContent, tree.origin),
+      sets,
+    );
     try {
       const { words } = buildOwner(
         { name: owner, sets: joined },
@@ -178,6 +271,25 @@ export class ZoneLoader implements FileRecordTaker {
     }
     const sole = sets.find(({ type }) => type === typeCname || type === typeDname);
     if (sole !== undefined) this.#soleLines.push(tree.find(owner), sole.line);
+  }
+
+  /** One set for each type. */
+  #join(owner: Name, present: readonly WireSet[], sets: readonly FileSet[]): WireSet[] {
+    const joined = present.map(({ type, ttl, rdatas }): FileSet => ({
+      type,
+      line: 0,
+      ttl,
+      rdatas: [...rdatas],
+    }));
+    for (const set of sets) {
+      const earlier = joined.find(({ type }) => type === set.type);
+      if (earlier !== undefined) {
+        if (earlier.ttl !== set.ttl) this.#lowerTtl(earlier, set.ttl, set.line);
+        for (const rdata of set.rdatas) earlier.rdatas.push(rdata);
+      } else if (joined.length < typesPerNameMax) joined.push(set);
+      else this.#report({ line: set.line, owner, message: tooManyTypes });
+    }
+    return joined.map((set) => toWireSet(this.#warn === undefined ? set : withoutCaseDuplicates(set)));
   }
 
   /** Where a set began that is found wrong now. */
@@ -196,13 +308,13 @@ export class ZoneLoader implements FileRecordTaker {
   }): Zone | undefined {
     const tree = this.#tree!;
     const origin = nameToText(tree.origin);
-    const servers = this.#apexSets.filter((set) => set.type === typeNs);
-    if (servers.length === 0) {
+    const sets = this.#join(tree.origin, [], this.#apexSets);
+    const servers = sets.find((set) => set.type === typeNs);
+    if (servers === undefined) {
       this.#report({ line: 0, message: `the zone has no NS record at ${origin}; name at least one server` });
       return undefined;
     }
-    const given: WireSet[] = [];
-    for (const set of this.#apexSets) if (set.type !== typeNs) addSet(given, toWireSet(set));
+    const given = sets.filter((set) => set !== servers);
     let isFaulty = false;
     buildOwner(
       { name: tree.origin, sets: given },
@@ -226,10 +338,8 @@ export class ZoneLoader implements FileRecordTaker {
         {
           origin,
           soa: soa.values,
-          nameServers: uniqueRdatas(servers.flatMap((set) => set.rdatas)).map((rdata) =>
-            rdataToText(typeNs, rdata),
-          ),
-          nameServerTtl: Math.min(...servers.map((set) => set.ttl)),
+          nameServers: servers.rdatas.map((rdata) => rdataToText(typeNs, rdata)),
+          nameServerTtl: servers.ttl,
         },
         tree,
       );
@@ -248,6 +358,18 @@ export class ZoneLoader implements FileRecordTaker {
 
 function toWireSet({ type, ttl, rdatas }: FileSet): WireSet {
   return { type, ttl, rdatas: uniqueRdatas(rdatas), policy: isAddress(type) ? rotatePolicy : fixedPolicy };
+}
+
+/** Records whose names differ only in case are the same record (RFC 4343). */
+function withoutCaseDuplicates(set: FileSet): FileSet {
+  const { type, rdatas } = set;
+  if (rdatas.length < 2 || !caseFoldedTypes.has(type) || !rdatas.some(hasUpperCase)) return set;
+  return { ...set, rdatas: [...new Map(rdatas.map((rdata) => [rdataKey(type, rdata), rdata])).values()] };
+}
+
+function hasUpperCase(rdata: Uint8Array): boolean {
+  for (const octet of rdata) if (octet >= 0x41 && octet <= 0x5a) return true;
+  return false;
 }
 
 function coversSoa(signature: Uint8Array): boolean {

@@ -1,20 +1,26 @@
-import { open, stat } from "node:fs/promises";
-import { foldNameText, ZoneFileReader, type RecordSet, type Zone, type ZoneFileOptions } from "@meridian/dns";
+import { stat } from "node:fs/promises";
+import {
+  foldNameText,
+  foldTypeText,
+  WorkSlices,
+  ZoneFileReader,
+  type RecordSet,
+  type Zone,
+  type ZoneFileOptions,
+  type ZoneFileProblem,
+  type ZoneFileResult,
+} from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { FileZoneSettings } from "./dns-settings.ts";
 import { messageOf } from "../meridian-error.ts";
 import { unreadable } from "./read-materials.ts";
+import { ZoneFiles } from "./zone-files.ts";
 
 /** A zone as its file has it, and what tells whether the file is another now. */
 export interface ReadZone {
   readonly zone: Zone;
   readonly stamp: string;
 }
-
-/** A few milliseconds of work, so that others have their turn while a large file is read. */
-const pieceOctets = 1 << 15;
-/** Progress is told so often, of files that take longer. */
-const progressMs = 1_000;
 
 /** Another text whenever the file may be another; `undefined` where it cannot be read. */
 export async function stampOf(path: string): Promise<string | undefined> {
@@ -29,7 +35,8 @@ export async function stampOf(path: string): Promise<string | undefined> {
 /** Reads a zone file piece by piece, so that a large one takes no more memory than its zone. */
 export async function readZoneFile(
   { clock, log }: Pick<Runtime, "clock" | "log">,
-  settings: Pick<FileZoneSettings, "file" | "origin" | "choices"> & Pick<ZoneFileOptions, "hashSeed">,
+  settings: Pick<FileZoneSettings, "file" | "origin" | "choices" | "updates"> &
+    Pick<ZoneFileOptions, "hashSeed">,
   problems: string[],
 ): Promise<ReadZone | undefined> {
   const { file, origin, choices, hashSeed } = settings;
@@ -37,38 +44,24 @@ export async function readZoneFile(
     ...(origin === undefined ? {} : { origin }),
     ...(hashSeed === undefined ? {} : { hashSeed }),
   });
-  const piece = new Uint8Array(pieceOctets);
+  const files = new ZoneFiles({ clock, log }, file.path);
   // Before reading: a file that changes meanwhile is read again the next time.
   const stamp = (await stampOf(file.path)) ?? "";
+  let result: ZoneFileResult;
   try {
-    const handle = await open(file.path);
-    try {
-      const { size } = await handle.stat();
-      let toldMs = clock.monotonicMs();
-      for (let octets = 0; ;) {
-        const { bytesRead } = await handle.read(piece);
-        if (bytesRead === 0) break;
-        reader.write(piece.subarray(0, bytesRead));
-        octets += bytesRead;
-        if (clock.monotonicMs() - toldMs < progressMs) continue;
-        toldMs = clock.monotonicMs();
-        log.info("reading a zone file", {
-          path: file.path,
-          percent: Math.floor((100 * octets) / Math.max(size, octets)),
-        });
-      }
-    } finally {
-      await handle.close();
-    }
+    result = await reader.read(await files.open(file.path), new WorkSlices(clock));
   } catch (error) {
     problems.push(unreadable(file, error));
     return undefined;
   }
-  const { zone, problems: found } = reader.end();
-  if (zone !== undefined) return putChoices(zone, choices, problems) ? { zone, stamp } : undefined;
-  for (const { line, message } of found)
-    problems.push(`${line === 0 ? file.path : `${file.path}:${line}`}: ${message}`);
-  return undefined;
+  const describe = ({ file: path = file.path, line, message }: ZoneFileProblem): string =>
+    `${line === 0 ? path : `${path}:${line}`}: ${message}`;
+  const { zone, warnings = [], problems: errors = [] } = result;
+  problems.push(...errors.map(describe));
+  for (const warning of warnings) log.warn(describe(warning));
+  if (zone === undefined || !putChoices(zone, choices, problems)) return undefined;
+  // The stamp does not cover included files, so every reload must read them. Zones with updates are never read again.
+  return { zone, stamp: files.hasIncludes && settings.updates === undefined ? "" : stamp };
 }
 
 /** Puts the sets in whose answers are choices, in place of those of the same name and type in the file. */
@@ -79,7 +72,7 @@ function putChoices(zone: Zone, choices: FileZoneSettings["choices"], problems: 
     try {
       const owner = foldNameText(set.name);
       const others = owners.get(owner) ?? givenSetsOf(zone, owner);
-      const sets = [...others.filter(({ type }) => type !== set.type.toUpperCase()), set];
+      const sets = [...others.filter(({ type }) => type !== foldTypeText(set.type)), set];
       for (const { message } of zone.check(new Map([[owner, sets]]))) problems.push(`${at}: ${message}`);
       owners.set(owner, sets);
     } catch (error) {
