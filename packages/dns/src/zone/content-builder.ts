@@ -172,7 +172,7 @@ export class ContentBuilder {
     let at = dataAt;
     let copied = 0;
     for (const found of rdataNames(type, rdata)) {
-      at = this.#writeOctets(at, rdata.subarray(copied, found.at));
+      at = this.#writeOctets(at, rdata, copied, found.at);
       if (hasTarget(type)) targets.push({ name: found.name, at: at - bodyAt });
       copied = found.at + found.name.length;
       const shared = found.compressible ? sharedSuffix(found.name, origin) : undefined;
@@ -180,18 +180,19 @@ export class ContentBuilder {
         at = this.#writeOctets(at, found.name);
         continue;
       }
-      at = this.#writeOctets(at, found.name.subarray(0, shared.nameAt));
+      at = this.#writeOctets(at, found.name, 0, shared.nameAt);
       patches.push(at - bodyAt, shared.originAt);
       this.#writeUint16(at, 0xc000);
       at += 2;
     }
-    return this.#writeOctets(at, rdata.subarray(copied));
+    return this.#writeOctets(at, rdata, copied);
   }
 
-  #writeOctets(at: number, octets: Uint8Array): number {
+  // oxlint-disable-next-line max-params -- a subarray would move each small array off the V8 heap
+  #writeOctets(at: number, octets: Uint8Array, start = 0, end: number = octets.length): number {
     const target = this.octets;
-    for (let index = 0; index < octets.length; index++) target[at + index] = octets[index]!;
-    return at + octets.length;
+    for (let index = start; index < end; index++) target[at + index - start] = octets[index]!;
+    return at + end - start;
   }
 
   #writeUint16(at: number, value: number): void {
