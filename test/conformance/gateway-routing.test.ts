@@ -103,6 +103,8 @@ const cases: Record<string, readonly [Given, Outcome]> = {
     },
     ["nodata"],
   ],
+  "nor a drained application": [{ rules: [redirect, to("up", { weight: 0 })] }, ["nodata"]],
+  "a target port": [{ rules: [to("up", { port: 8080 })] }, ["nodata", "PortNotFound"]],
   "a port that the Service lacks": [{ rules: [to("up", { port: 81 })] }, ["nodata", "PortNotFound"]],
   "another kind is not the Service of its name": [{ rules: [envoyBackend] }, unverifiable],
   "it can be assumed healthy": [{ rules: [envoyBackend], annotations: assumeHealthy }, [served]],
@@ -207,6 +209,9 @@ test("a host is withdrawn while the Service at the Gateway's address has no read
   await assertOutcome(world, "proxied", ["data 192.0.2.7"]);
   await world.setReady("envoy", false);
   await assertOutcome(world, "proxied", dataPlaneDown);
+  await world.patchStatus(gateways, "proxied-edge", { addresses: [], ...unassigned });
+  await world.settle();
+  assert.equal(await world.dig(hostOf("proxied")), "nodata");
 });
 
 test("each host has the addresses of its own Gateways, and its own grace period", async () => {

@@ -47,14 +47,19 @@ test("a restored Gslb follows its annotated Ingress again, also when an annotati
   await assertOutcome(world, "restored", [served]);
   await annotate("restored", { [addresses]: "192.0.2.11" });
   await assertOutcome(world, "restored", ["data 192.0.2.11"]);
+  // A user may have written it, so it outlives the annotation.
+  await annotate("restored", { "k8gb.io/strategy": null });
+  await assertOutcome(world, "restored", ["data 192.0.2.11"]);
+  assert.deepEqual((await world.find(gslbType, "restored"))?.metadata.ownerReferences ?? [], []);
 });
 
-for (const [name, target, type] of [
-  ["elsewhere", "another", "roundRobin"],
-  ["different", "different", "geoip"],
+for (const [name, target, type, labels] of [
+  ["elsewhere", "another", "roundRobin", {}],
+  ["different", "different", "geoip", {}],
+  ["helm", "helm", "roundRobin", { "app.kubernetes.io/managed-by": "Helm" }],
 ] as const)
   test(`a user's Gslb is not adopted: ${name}`, async () => {
-    await world.gslb(name, refTo(ingressType, target), { spec: { strategy: { type } } });
+    await world.gslb(name, refTo(ingressType, target), { labels, spec: { strategy: { type } } });
     await world.ingress(name, { [hostOf(name)]: "up" }, { annotations: strategy });
     await world.settle();
     assert.equal((await world.find(gslbType, name))?.metadata.ownerReferences, undefined);

@@ -154,6 +154,15 @@ const cases: Record<string, readonly [Given, Outcome]> = {
     { paths: [action("a"), path(backend("down"))], annotations: actions({ type: "redirect" }) },
     ["nodata"],
   ],
+  "ALB redirect beside a failed default backend": [
+    { paths: [action("a")], defaultBackend: backend("down"), annotations: actions({ type: "redirect" }) },
+    ["nodata"],
+  ],
+  "ALB redirect beside a missing action": [
+    { paths: [action("a"), action("b")], annotations: actions({ type: "redirect" }) },
+    ["nodata", "InvalidBackend"],
+  ],
+  "a target port, as ingress-nginx allows": [{ paths: [path(backend("up", { number: 8080 }))] }, [served]],
   "ALB maintenance page": [
     {
       paths: [action("a")],
@@ -224,16 +233,46 @@ test("a host is withdrawn while the ingress controller has no ready endpoint", a
   await assertOutcome(world, "proxied", [`data ${ip}`]);
 });
 
-test("there is no grace period if the ingress controller cleared the status when it stopped", async () => {
-  const ip = "192.0.2.8";
-  await createProxy(world, "stopping", { ip });
-  await create("cleared", { paths: up, addresses: [{ ip }] });
-  await assertOutcome(world, "cleared", [`data ${ip}`]);
-  await setAddresses("cleared", []);
-  await assertOutcome(world, "cleared", [`data ${ip}`, "AddressesMissing"]);
-  await world.setReady("stopping", false);
-  await world.settle();
-  assert.equal(await world.dig(hostOf("cleared")), "nodata");
+for (const [name, gslbAnnotations, answer] of [
+  ["shown", {}, "data 192.0.2.8"],
+  ["nat", listedAddress, served],
+] as const)
+  test(`an ingress controller that cleared the status when it stopped stays withdrawn: ${name}`, async () => {
+    const addresses = [{ ip: name === "shown" ? "192.0.2.8" : "10.9.0.8" }];
+    const [proxy, key] = [`stopping-${name}`, `cleared-${name}`];
+    await createProxy(world, proxy, addresses[0]!);
+    await create(key, { paths: up, addresses, gslbAnnotations });
+    await assertOutcome(world, key, [answer]);
+    await setAddresses(key, []);
+    await world.settle();
+    assert.equal(await world.dig(hostOf(key)), answer);
+    await world.setReady(proxy, false);
+    await assertOutcome(world, key, dataPlaneDown);
+    await world.restart();
+    await world.settle(10_000);
+    await assertOutcome(world, key, dataPlaneDown);
+    await world.setReady(proxy, true);
+    await setAddresses(key, addresses);
+    await assertOutcome(world, key, [answer]);
+  });
+
+test("a host with a stopped proxy stays withdrawn when its reference becomes ambiguous", async () => {
+  await createProxy(world, "dead", { ip: "192.0.2.12" });
+  await world.setReady("dead", false);
+  await world.ingress("first", { [hostOf("selected")]: "up" }, { labels: { app: "selected" } });
+  await setAddresses("first", [{ ip: "192.0.2.12" }]);
+  await world.gslb("selected", { ...refTo(ingressType, ""), matchLabels: { app: "selected" } });
+  await assertOutcome(world, "selected", dataPlaneDown);
+  await world.ingress("second", { [hostOf("second")]: "up" }, { labels: { app: "selected" } });
+  await assertOutcome(world, "selected", ["nodata", "NotExactlyOne"]);
+});
+
+test("a host without paths is served by a rule for every host", async () => {
+  await create("bare", {});
+  await world.patch(ingressType, "bare", {
+    spec: { rules: [{ host: hostOf("bare") }, { http: { paths: up } }] },
+  });
+  await assertOutcome(world, "bare", [served]);
 });
 
 for (const [name, annotations] of Object.entries({ shown: {}, listed: listedAddress }))

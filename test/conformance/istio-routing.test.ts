@@ -102,6 +102,19 @@ const cases: Record<string, readonly [Given, Outcome]> = {
   ],
   "a redirect": [{ http: [{ redirect: { authority: "example.org" } }] }, [served]],
   "a direct response": [{ http: [{ directResponse: { status: 200 } }] }, [served]],
+  "a fixed response beside a maintenance page": [
+    {
+      http: [
+        { match: [{ uri: { exact: "/robots.txt" } }], directResponse: { status: 200 } },
+        { directResponse: { status: 503 } },
+      ],
+    },
+    ["nodata"],
+  ],
+  "a route after a delegate that matches everything": [
+    { http: [{ delegate: { name: "delegate-up", namespace: "team" } }, to("up")] },
+    ["nodata"],
+  ],
   "a maintenance page": [{ http: [{ directResponse: { status: 503 } }, to("up")] }, ["nodata"]],
   "a host outside the cluster": [{ http: [to("api.example.org")] }, unverifiable],
   "it can be assumed healthy": [{ http: [to("api.example.org")], annotations: assumeHealthy }, [served]],
@@ -123,6 +136,10 @@ const cases: Record<string, readonly [Given, Outcome]> = {
     ["nodata", "InvalidBackend", /default\/none/],
   ],
   "a server for the zone": [{ servers: [server(`./*.${zone}`)] }, [served]],
+  "a server on a port that the Service lacks": [
+    { servers: [{ port: { number: 9443, protocol: "HTTP" }, hosts: ["*"] }] },
+    dataPlaneDown,
+  ],
   "a server for other hosts": [{ servers: [server("*.example.org")] }, unmatched],
   "the same, with listed addresses": [
     { servers: [server("*.example.org")], annotations: listedAddress },
@@ -174,4 +191,15 @@ test("the Gateway's Service is followed: it appears, and loses its endpoints", a
   await assertOutcome(world, "late", ["data 192.0.2.6"]);
   await world.setReady("late-proxy", false);
   await assertOutcome(world, "late", dataPlaneDown);
+});
+
+test("a second Service of the Gateway keeps the known address, until both are down", async () => {
+  await createProxy(world, "twin", { ip: "192.0.2.7" });
+  await create("twins", { proxy: "twin" });
+  await assertOutcome(world, "twins", ["data 192.0.2.7"]);
+  await createProxy(world, "twin-internal", { ip: "192.0.2.8" });
+  await world.patch(serviceType, "twin-internal", { spec: { selector: { proxy: "twin" } } });
+  await assertOutcome(world, "twins", ["data 192.0.2.7", "ExposedAddressesUnresolved", /twin-internal/]);
+  for (const name of ["twin", "twin-internal"]) await world.setReady(name, false);
+  await assertOutcome(world, "twins", ["nodata", "ExposedAddressesUnresolved", /no ready endpoint/]);
 });

@@ -20,6 +20,7 @@ export function refTo({ group, version, kind }: ResourceType, name: string): obj
 /** Creates the Services `up`, with a ready endpoint, and `down`, without one. Both have port 80, named `http`. */
 export async function createBackends(world: ReferenceWorld): Promise<void> {
   await world.serve("up");
+  await world.patch(serviceType, "up", { spec: { ports: [{ name: "http", port: 80, targetPort: 8080 }] } });
   await world.serve("down", { ready: false });
 }
 

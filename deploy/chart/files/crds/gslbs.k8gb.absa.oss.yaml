@@ -272,6 +272,19 @@ spec:
                               type: string
                             namespace:
                               type: string
+                proxies:
+                  type: array
+                  description: The Services of the ingress controller or Gateways in front of the
+                    hosts.
+                  items:
+                    type: object
+                    required:
+                      - service
+                    properties:
+                      service:
+                        type: string
+                      gateway:
+                        type: string
                 conditions:
                   type: array
                   items:

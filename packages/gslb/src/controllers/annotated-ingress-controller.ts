@@ -10,10 +10,11 @@ import type { Runtime } from "@meridian/runtime";
 import {
   annotatedIngress,
   isAdoptable,
-  saysWhatIsAsked,
-  unaskedFields,
+  removalPatch,
+  matchesDesired,
+  extraFields,
 } from "../references/annotated-ingress.ts";
-import { ingressAnnotations, strategyAnnotation } from "../resources/gslb-annotations.ts";
+import { adoptedAnnotation, ingressAnnotations, strategyAnnotation } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { gslbType } from "../resources/resource-types.ts";
 import type { ClusterCopies } from "./cluster-copies.ts";
@@ -85,17 +86,17 @@ export class AnnotatedIngressController {
         events.record(ingress, { type: "Warning", reason: "AnnotationRefused", message: wish.problem });
         return undefined;
       case "gslb":
-        return this.#make(ingress, { asked: wish.gslb, gslb, signal });
+        return this.#make(ingress, { desired: wish.gslb, gslb, signal });
     }
   }
 
   async #make(
     ingress: Ingress,
     {
-      asked,
+      desired,
       gslb,
       signal,
-    }: { readonly asked: Gslb; readonly gslb: Gslb | undefined; readonly signal: AbortSignal },
+    }: { readonly desired: Gslb; readonly gslb: Gslb | undefined; readonly signal: AbortSignal },
   ): Promise<Again> {
     const { client, events } = this.#options;
     const key = objectKey(ingress.metadata);
@@ -104,7 +105,7 @@ export class AnnotatedIngressController {
     if (
       current !== undefined &&
       controllerOf(current)?.uid !== ingress.metadata.uid &&
-      !isAdoptable(current, asked)
+      !isAdoptable(current, desired)
     ) {
       // That of an Ingress of before is being collected.
       if (controllerOf(current)?.kind === "Ingress") return undefined;
@@ -113,11 +114,14 @@ export class AnnotatedIngressController {
       return undefined;
     }
     const withdrawn =
-      current === undefined ? [] : await this.#applied(ingress, unaskedFields(current, asked), signal);
-    if (current !== undefined && saysWhatIsAsked(current, asked) && withdrawn.length === 0) return undefined;
+      current === undefined ? [] : await this.#applied(ingress, extraFields(current, desired), signal);
+    if (current !== undefined && matchesDesired(current, desired) && withdrawn.length === 0) return undefined;
     try {
-      if (withdrawn.length > 0) await this.#remove(ingress, withdrawn, signal);
-      await client.apply(gslbType, asked, { fieldManager, force: true, signal });
+      if (current !== undefined && controllerOf(current) === undefined)
+        await this.#patch(current, { metadata: { annotations: { [adoptedAnnotation]: "true" } } }, signal);
+      // Server-side apply alone would keep these fields in an adopted Gslb, where the restoring tool manages them too.
+      if (withdrawn.length > 0) await this.#patch(ingress, removalPatch(withdrawn), signal);
+      await client.apply(gslbType, desired, { fieldManager, force: true, signal });
     } catch (error) {
       if (!isRefusal(error)) throw error;
       const message = `the API server refuses the Gslb of annotation ${strategyAnnotation}: ${error.status.message ?? error.message}`;
@@ -138,6 +142,14 @@ export class AnnotatedIngressController {
     if (stored === undefined || stored.metadata.uid !== gslb.metadata.uid) return;
     if (appliedFields(stored) === undefined) return;
     const { uid = "", resourceVersion = "" } = stored.metadata;
+    if (stored.metadata.annotations?.[adoptedAnnotation] !== undefined) {
+      // A user may have written it, so it is released and not deleted.
+      const ownerReferences = stored.metadata.ownerReferences?.filter(
+        (owner) => owner.uid !== ingress.metadata.uid,
+      );
+      const annotations = { [adoptedAnnotation]: null };
+      return this.#patch(stored, { metadata: { resourceVersion, ownerReferences, annotations } }, signal);
+    }
     const ref = parseObjectKey(objectKey(stored.metadata));
     await this.#options.client.delete(gslbType, ref, { preconditions: { uid, resourceVersion }, signal });
   }
@@ -153,12 +165,13 @@ export class AnnotatedIngressController {
     return fields.filter((field) => applied.includes(`"f:${field}"`));
   }
 
-  /** Server-side apply alone would keep these fields in an adopted Gslb, where the restoring tool manages them too. */
-  async #remove(ingress: Ingress, fields: readonly string[], signal: AbortSignal): Promise<void> {
-    const { primaryGeoTag, ...annotations } = Object.fromEntries(fields.map((field) => [field, null]));
-    const body = { metadata: { annotations }, spec: { strategy: { primaryGeoTag } } };
-    const ref = parseObjectKey(objectKey(ingress.metadata));
-    await this.#options.client.patch(gslbType, ref, { type: "merge", body, signal });
+  /** Patches the Gslb that has an object's name. */
+  async #patch({ metadata }: Gslb | Ingress, body: object, signal: AbortSignal): Promise<void> {
+    await this.#options.client.patch(gslbType, parseObjectKey(objectKey(metadata)), {
+      type: "merge",
+      body,
+      signal,
+    });
   }
 
   async #stored(ingress: Ingress, signal: AbortSignal): Promise<Gslb | undefined> {

@@ -310,9 +310,9 @@ const changes: readonly Change[] = [
   },
   { name: "D17: a route goes", change: remove(inV1(httpRouteObjects), "told"), wakes: ["told"] },
   {
-    name: "D19: a Gateway gets another address: whoever asked it, and not whoever has an annotation",
+    name: "D19: a Gateway gets another address: all its routes, since the address identifies its proxy",
     change: put(gateway("g1", at("192.0.2.99"))),
-    wakes: ["http"],
+    wakes: ["http", "told"],
   },
   {
     name: "a Gateway counts one more route of a listener",

@@ -153,7 +153,7 @@ const changes: readonly {
   {
     name: "F-05: a Gateway is not programmed any more: all its routes, addresses stated or not",
     change: change<Gateway>(typeOf(gatewayObjects), "edge", {
-      status: { conditions: [{ type: "Programmed", status: "False" }] },
+      status: { conditions: [{ type: "Programmed", status: "False", reason: "Pending" }] },
     }),
     wakes: ["far", "near", "stated"],
   },
@@ -162,7 +162,7 @@ const changes: readonly {
     change: change<Gateway>(typeOf(gatewayObjects), "edge", {
       status: { conditions: [{ type: "Programmed", status: "True", observedGeneration: 7 }] },
     }),
-    wakes: ["far", "near", "stated"],
+    wakes: [],
   },
   {
     name: "a Gateway's controller counts its routes",

@@ -11,7 +11,6 @@ import { exposedServiceKeys } from "../references/exposed-services.ts";
 import {
   readExposedServices,
   readObject,
-  readRouting,
   readSlices,
   type RecordedReads,
   type Selection,
@@ -19,7 +18,6 @@ import {
 } from "../references/reference-source.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import { serviceObjects } from "../resources/core-kinds.ts";
-import { routeSame } from "./said-by-object.ts";
 
 interface Selecting {
   readonly selector: LabelSelector;
@@ -112,8 +110,6 @@ export class ReferenceIndex {
     if (object === undefined) return keys;
     const { namespace = "" } = object.metadata;
     const reads = isSame ? [] : [readObject(kind, objectKey(object.metadata))];
-    if (old === undefined || now === undefined || !routeSame(kind, old, now))
-      reads.push(readRouting(kind, objectKey(object.metadata)));
     if (kind === serviceObjects) {
       // After a failed lookup, a Gslb depends on its last known Services without having read them.
       if (old === undefined || now === undefined)

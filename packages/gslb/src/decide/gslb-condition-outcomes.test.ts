@@ -14,7 +14,7 @@ test("what is missing is named: the Service, the address, the accepted host", ()
   );
   assert.match(
     messageOf(plan({ servers: [{ host, services: [] }] }), "Healthy"),
-    /is NotFound: nothing that the Gslb refers to sends its requests to a Service$/,
+    /is NotFound: no route sends its requests to a usable Service; see ResolvedRefs/,
   );
   const exposed = { targets: { A: [], AAAA: [] }, source: "the referenced object" };
   assert.match(

@@ -83,7 +83,12 @@ function resolvedRefs({ snapshot, exposed, hosts }: ConditionFacts): ConditionOu
     else problems.push({ reason: "BackendUnverifiable", message });
   }
   if (problems.length > 0) {
-    const message = [...new Set(problems.map((problem) => problem.message))].join("; ");
+    // A missing Gateway is both an outage and an address problem, and the first message contains the second.
+    const messages = [...new Set(problems.map((problem) => problem.message))];
+    const outages = [...new Set(hosts.flatMap(({ outage }) => outage ?? []))];
+    const message = messages
+      .filter((each) => !outages.some((outage) => outage !== each && outage.startsWith(each)))
+      .join("; ");
     return outcome("ResolvedRefs", "False", { reason: problems[0]!.reason, message });
   }
   const message = [
@@ -103,11 +108,10 @@ function healthy({ snapshot, exposed, hosts }: ConditionFacts): ConditionOutcome
   const ill = hosts.filter((host) => host.health !== "Healthy").map(illness);
   const unaddressed = hosts
     .filter((host) => host.health === "Healthy" && !hasTargets(host.exposed))
-    .map((host) => `${host.host} is healthy but ${snapshot.exposed.source} gives no address to reach it at`);
-  if (unaddressed.length > 0 && exposed.every(({ problem }) => problem === undefined))
-    unaddressed.push(
-      "its controller tells in status.loadBalancer; without one, set annotation k8gb.io/exposed-ip-addresses on the Gslb",
-    );
+    .map((host) => `${host.host} has healthy backends but no address`);
+  const causes = exposed.flatMap(({ problem }) => problem ?? []);
+  const defaultCause = `${snapshot.exposed.source} has none in its status; if no controller sets one, annotate the Gslb with k8gb.io/exposed-ip-addresses`;
+  if (unaddressed.length > 0) unaddressed.push(...(causes.length > 0 ? causes : [defaultCause]));
   if (ill.length + unaddressed.length === 0)
     return outcome("Healthy", "True", { reason: "Healthy", message: "this cluster can serve every host" });
   const reason =
@@ -125,7 +129,7 @@ function illness({ host, health, services, outage, unverifiable }: HostPlan): st
   }
   const missing = services.filter(({ state, isRefused = false }) => state === "notFound" && !isRefused);
   if (missing.length === 0)
-    return `${host} is NotFound: nothing that the Gslb refers to sends its requests to a Service`;
+    return `${host} is NotFound: no route sends its requests to a usable Service; see ResolvedRefs, and check for weights of 0 and fixed error responses`;
   const names = missing.map(({ namespace, name }) => `${namespace}/${name}`).join(", ");
   return `${host} is NotFound: there is no Service ${names}`;
 }
@@ -241,7 +245,10 @@ function geoReady({ snapshot: { geo }, policy, hosts }: ConditionFacts): Conditi
       reason: "TargetsNotLocated",
       message: `no client is matched to ${unlocated.join(", ")}, because the location is unknown; add the clusters' networks to the geo map, or set MERIDIAN_GEOIP_FIELDS to fields that the database has`,
     });
-  return outcome("GeoReady", "True", { reason: "GeoReady", message: "answers go by where clients are" });
+  return outcome("GeoReady", "True", {
+    reason: "GeoReady",
+    message: "answers depend on the client's location",
+  });
 }
 
 function strategyEffective({ snapshot, policy: { policy } }: ConditionFacts): ConditionOutcome | undefined {

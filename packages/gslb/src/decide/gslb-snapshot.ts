@@ -1,5 +1,5 @@
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import type { Gslb } from "../resources/gslb.ts";
+import type { Gslb, GslbProxy } from "../resources/gslb.ts";
 import type { AddressFamily, FamilyTargets } from "./address-family.ts";
 import type { GeoKnowledge } from "./geo-knowledge.ts";
 import type { BackendHealth } from "./health.ts";
@@ -72,6 +72,7 @@ export type ReferenceOutcome =
       readonly kind: "resolved";
       readonly servers: readonly Server[];
       readonly problems?: readonly ReferenceProblem[];
+      readonly proxies?: readonly GslbProxy[];
       /** Limits of the health check, for the `ResolvedRefs` message. */
       readonly notes?: readonly string[];
       /** The object only diverts some requests of another one, whose Gslb has precedence for the hosts. */

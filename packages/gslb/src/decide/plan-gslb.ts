@@ -81,6 +81,7 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
     records: written,
     hostCount: servers.length,
   });
+  const proxies = reference.kind === "resolved" ? reference.proxies : gslb.status?.proxies;
   const status: GslbStatus = {
     geoTag: snapshot.geoTag,
     // Where the DNSEndpoint is somebody else's nothing is answered from it.
@@ -88,13 +89,14 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
     serviceHealth: Object.fromEntries(hosts.map((host) => [host.host, host.health])),
     hosts: hosts.map((host) => host.host).join(", "),
     loadBalancer: { exposedIps: exposedIps(snapshot, hosts) },
-    servers: hosts.map(({ host, services }) => ({
+    servers: hosts.map(({ host, services, outage }) => ({
       host,
-      // It is the last known state, should the reference fail.
+      // Used if the reference fails later, so only Services that can be reached are listed.
       services: services
-        .filter(({ isRefused = false }) => !isRefused)
+        .filter(({ isRefused = false }) => !isRefused && outage === undefined)
         .map(({ name, namespace }) => ({ name, namespace })),
     })),
+    ...(proxies && { proxies }),
     conditions: withConditions(keptConditions(snapshot, { policy, hosts }), conditions, {
       generation: gslb.metadata.generation,
       now,

@@ -68,42 +68,64 @@ export function annotatedIngress(ingress: Ingress): AnnotatedIngress {
 }
 
 /** Whether a Gslb is controlled by the Ingress and has every field that its annotations ask for. */
-export function saysWhatIsAsked(gslb: Gslb, asked: Gslb): boolean {
+export function matchesDesired(gslb: Gslb, desired: Gslb): boolean {
   return (
-    controllerOf(gslb)?.uid === controllerOf(asked)?.uid &&
-    deepEqual(gslb.spec?.resourceRef, asked.spec?.resourceRef) &&
-    hasAskedSettings(gslb, asked)
+    controllerOf(gslb)?.uid === controllerOf(desired)?.uid &&
+    deepEqual(gslb.spec?.resourceRef, desired.spec?.resourceRef) &&
+    hasDesiredSettings(gslb, desired)
   );
 }
 
 /**
  * Whether a Gslb was generated from the Ingress and has lost its owner reference, as in a restore from backup: it refers to
- * the Ingress by name and agrees with the annotations. Any other Gslb was written by a user.
+ * the Ingress by name and agrees with the annotations. One that a deployment tool manages never was.
  */
-export function isAdoptable(gslb: Gslb, asked: Gslb): boolean {
-  const [target, wanted] = [referenceTarget(gslb), referenceTarget(asked)];
+export function isAdoptable(gslb: Gslb, desired: Gslb): boolean {
+  const [target, wanted] = [referenceTarget(gslb), referenceTarget(desired)];
   const isSameIngress =
     target.by === "name" && wanted.by === "name" && target.kind === wanted.kind && target.key === wanted.key;
-  return controllerOf(gslb) === undefined && isSameIngress && hasAskedSettings(gslb, asked);
+  return (
+    controllerOf(gslb) === undefined &&
+    !isDeployed(gslb) &&
+    isSameIngress &&
+    hasDesiredSettings(gslb, desired)
+  );
 }
 
-function hasAskedSettings({ metadata, spec }: Gslb, asked: Gslb): boolean {
-  const { type, dnsTtlSeconds, primaryGeoTag } = asked.spec?.strategy ?? {};
+/** Whether Helm, Argo CD or Flux has marked an object as its own. */
+function isDeployed({ metadata: { labels, annotations } }: Gslb): boolean {
+  const markers = /^app\.kubernetes\.io\/(managed-by|instance)$|(^|\.)(helm\.sh|argoproj\.io|fluxcd\.io)\//;
+  return Object.keys({ ...labels, ...annotations }).some((key) => markers.test(key));
+}
+
+function hasDesiredSettings({ metadata, spec }: Gslb, desired: Gslb): boolean {
+  const { type, dnsTtlSeconds, primaryGeoTag } = desired.spec?.strategy ?? {};
   return (
     spec?.strategy?.type === type &&
     (spec?.strategy?.dnsTtlSeconds ?? defaultTtlSeconds) === dnsTtlSeconds &&
     (primaryGeoTag === undefined || spec?.strategy?.primaryGeoTag === primaryGeoTag) &&
-    Object.entries(asked.metadata.annotations ?? {}).every(
+    Object.entries(desired.metadata.annotations ?? {}).every(
       ([key, value]) => metadata.annotations?.[key] === value,
     )
   );
 }
 
 /** The optional fields that a Gslb has and the annotations do not ask for: `primaryGeoTag`, or annotation names. */
-export function unaskedFields(gslb: Gslb, asked: Gslb): readonly string[] {
+export function extraFields(gslb: Gslb, desired: Gslb): readonly string[] {
   const fieldsOf = ({ metadata, spec }: Gslb): readonly string[] => [
     ...(spec?.strategy?.primaryGeoTag === undefined ? [] : ["primaryGeoTag"]),
     ...copiedAnnotations.filter((key) => metadata.annotations?.[key] !== undefined),
   ];
-  return fieldsOf(gslb).filter((field) => !fieldsOf(asked).includes(field));
+  return fieldsOf(gslb).filter((field) => !fieldsOf(desired).includes(field));
+}
+
+/** The merge patch that removes such fields from a Gslb. */
+export function removalPatch(fields: readonly string[]): object {
+  const annotations = copiedAnnotations
+    .filter((key) => fields.includes(key))
+    .map((key) => [key, null] as const);
+  return {
+    metadata: { annotations: Object.fromEntries(annotations) },
+    ...(fields.includes("primaryGeoTag") && { spec: { strategy: { primaryGeoTag: null } } }),
+  };
 }

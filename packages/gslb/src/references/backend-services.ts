@@ -62,13 +62,14 @@ export class BackendServices {
       return this.#assumesHealthy
         ? { ...found, isServedWithoutService: true }
         : { ...found, unverifiable: [...unverifiable] };
-    // Beside a Service, a response must not count: an HTTP-to-HTTPS redirect would hide the application's outage.
-    const isResponseOnly = services.size === 0 && backends.length > 0;
-    return isResponseOnly ? { ...found, isServedWithoutService: true } : found;
+    // Beside anything else, a response must not count: an HTTP-to-HTTPS redirect would hide the application's outage.
+    if (backends.length === 0 || backends.some(({ is }) => is !== "response")) return found;
+    this.#notes.add("a host that only has redirects or fixed responses is healthy without any Service");
+    return { ...found, isServedWithoutService: true };
   }
 
   #check(backend: Backend): CheckedBackend {
-    if (backend.is === "response") return {};
+    if (backend.is === "response" || backend.is === "failure") return {};
     if (backend.is === "unverifiable") return { unverifiable: backend.description };
     const { namespace, name, port, isRefused } = backend;
     if (isRefused === true) return { service: { namespace, name, isRefused } };
@@ -79,7 +80,7 @@ export class BackendServices {
       this.#notes.add(
         `subset ${backend.subset} is judged by all endpoints of Service ${namespace}/${name}; route to a separate Service to check only its Pods`,
       );
-    if (port === undefined || hasPort(service, port)) return { service: { namespace, name } };
+    if (hasPort(service, backend)) return { service: { namespace, name } };
     this.#missingPorts.add(
       `Service ${namespace}/${name} has no port ${port}; correct the backend's port, or add it to the Service's spec.ports`,
     );
@@ -105,15 +106,16 @@ export class BackendServices {
   }
 
   #service({ namespace, name }: ServiceBackend): Service | undefined {
-    return this.#reads.get(serviceObjects, `${namespace}/${name}`, "routing");
+    return this.#reads.get(serviceObjects, `${namespace}/${name}`);
   }
 }
 
-/** ingress-nginx also accepts a target port, and a headless Service need not list any port. */
-function hasPort({ spec }: Service, wanted: number | string): boolean {
-  const ports = spec?.ports ?? [];
-  return (
-    ports.length === 0 ||
-    ports.some(({ name, port, targetPort }) => [name, port, targetPort].map(String).includes(String(wanted)))
-  );
+/** A headless Service need not list any port. */
+function hasPort({ spec }: Service, { port: wanted, acceptsTargetPort = false }: ServiceBackend): boolean {
+  const known = (spec?.ports ?? []).flatMap(({ name, port, targetPort }) => [
+    name,
+    port,
+    acceptsTargetPort ? targetPort : undefined,
+  ]);
+  return wanted === undefined || known.length === 0 || known.some((each) => String(each) === String(wanted));
 }

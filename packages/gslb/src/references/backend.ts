@@ -5,6 +5,8 @@ export type Backend =
   | ServiceBackend
   /** The proxy answers by itself, with a redirect or a successful fixed response. */
   | { readonly is: "response" }
+  /** The proxy answers with a server error, as for a maintenance page or a rule without a usable backend. */
+  | { readonly is: "failure" }
   /** Not a Service, so there are no endpoints to check. */
   | { readonly is: "unverifiable"; readonly description: string };
 
@@ -13,19 +15,24 @@ export interface ServiceBackend extends ServiceRef {
   readonly is: "service";
   /** A number or a name. */
   readonly port?: number | string | undefined;
+  /** Whether `port` may be a target port, which ingress-nginx allows. */
+  readonly acceptsTargetPort?: boolean;
   /** An Istio subset, which selects some of the Service's Pods. */
   readonly subset?: string | undefined;
   /** What the backend is if no such Service exists, for example a host outside the cluster. */
   readonly otherwise?: string | undefined;
 }
 
-/** A response from the proxy itself. An error status, such as a maintenance page's, does not serve the host. */
-export function fixedResponse(status: number): readonly Backend[] {
-  return status < 400 ? [{ is: "response" }] : [];
-}
-
 /** A redirect by the proxy itself. */
 export const redirect: readonly Backend[] = [{ is: "response" }];
+/** A rule whose requests all fail. */
+export const failure: readonly Backend[] = [{ is: "failure" }];
+
+/** A response from the proxy itself. A client error, such as 404 for unknown paths, says nothing about health. */
+export function fixedResponse(status: number): readonly Backend[] {
+  if (status >= 500) return failure;
+  return status < 400 ? [{ is: "response" }] : [];
+}
 
 /** Whether a path or path pattern is for ACME HTTP-01 challenges. A solver is ready even while the application is down. */
 export function isAcmeChallenge(path: string | undefined): boolean {

@@ -1,3 +1,4 @@
+import { splitList } from "@meridian/runtime";
 import {
   familyOf,
   hasTargets,
@@ -149,6 +150,12 @@ function withNames(plain: FamilyTargets, names: readonly string[], from: NameSou
     }
   }
   const reported = problems.length === 0 ? { source } : { source, problem: problems.join("; ") };
+  if (!isPending && addresses.length + problems.length === 0 && names.length > 0)
+    return {
+      source,
+      targets: noTargets,
+      lacking: `${names.join(", ")} (${source}) has no address at EDGE_DNS_SERVERS`,
+    };
   if (isPending || (addresses.length === 0 && problems.length > 0)) return reported;
   return { targets: splitFamilies(addresses).targets, ...unknown, ...reported };
 }
@@ -166,8 +173,4 @@ function lookUpName(name: string, from: NameSource): Exclude<LookedUp, { state: 
     return `cannot be resolved: ${found.verdict}; check EDGE_DNS_SERVERS, or annotate the Gslb with ${exposedAddressesAnnotation}`;
   const isEmpty = found.state === "known" && !hasTargets(found.targets);
   return from.mustResolve && isEmpty ? "has no address; give it one, or name another host" : found;
-}
-
-function splitList(text: string): string[] {
-  return text.split(",").flatMap((item) => item.trim() || []);
 }

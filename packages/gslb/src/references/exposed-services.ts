@@ -1,5 +1,8 @@
 import { objectKey, type LoadBalancerIngress, type Service } from "@meridian/kube";
 import { readyEndpoints } from "../decide/health.ts";
+import { serviceObjects } from "../resources/core-kinds.ts";
+import type { Gslb } from "../resources/gslb.ts";
+import type { Frontend } from "./reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
 /** A Service's external addresses: those of its load balancer, or else `spec.externalIPs`. */
@@ -32,24 +35,36 @@ export function servicesWithAnyLabel(
   return reads.exposedServices(labelKeys(labels));
 }
 
+/** What an Ingress or a Gateway shows of its proxy. */
+export interface ProxyAddresses {
+  readonly gateway?: string;
+  readonly addresses: readonly LoadBalancerIngress[];
+  /** Unrelated Services can share an address. */
+  readonly ports: readonly (number | undefined)[];
+}
+
 /**
- * Why no proxy runs behind these addresses, or `undefined` if one may. Ingress and Gateway controllers publish the
- * addresses of their own Service, and most leave them in place when their last Pod stops.
- *
- * @param ports the proxy's ports, because unrelated Services can share an address
+ * Finds the Services of a proxy, and whether all are down. Controllers publish the addresses of their own Service. When their
+ * last Pod stops, some leave the addresses and others clear them, so the Gslb's status remembers the Services.
  */
-export function outageAt(
-  addresses: readonly LoadBalancerIngress[],
-  ports: readonly (number | undefined)[],
+export function proxyState(
+  { gateway, addresses, ports }: ProxyAddresses,
+  { status }: Gslb,
   reads: RecordedReads,
-): string | undefined {
-  const outages = addresses.flatMap((address) => {
-    const services = reads
+): Pick<Frontend, "outage" | "proxies"> {
+  const servicesAt = (address: LoadBalancerIngress): readonly Service[] =>
+    reads
       .exposedServices(addressKeys([address]))
       .filter(({ spec }) => (spec?.ports ?? []).some(({ port }) => ports.includes(port)));
-    return services.length === 0 ? [undefined] : services.map((service) => serviceOutage(service, reads));
-  });
-  return outages.length === 0 || outages.includes(undefined) ? undefined : [...new Set(outages)].join("; ");
+  const remembered = (): readonly Service[] =>
+    (status?.proxies ?? [])
+      .filter((proxy) => proxy.gateway === gateway)
+      .flatMap(({ service }) => reads.get(serviceObjects, service) ?? []);
+  const found = addresses.length > 0 ? addresses.map(servicesAt) : [remembered()];
+  const services = new Map(found.flat().map((service) => [objectKey(service.metadata), service]));
+  const outages = [...services.values()].map((service) => serviceOutage(service, reads));
+  const isDown = found.every((each) => each.length > 0) && !outages.includes(undefined);
+  return { proxies: [...services.keys()], outage: isDown ? outages.join("; ") : undefined };
 }
 
 /** Why a Service in front of a proxy does not serve, or `undefined` if it may. */

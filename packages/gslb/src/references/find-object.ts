@@ -15,18 +15,13 @@ export type NotFound =
  * Looks for an object by `namespace/name`.
  *
  * @param namedBy who names it, for the message: `spec.resourceRef`
- * @param part what is looked at of it, where that is not all
  */
 export function findObject<T extends KubeObject>(
   reads: RecordedReads,
   kind: ObjectKind<T>,
-  {
-    key,
-    namedBy,
-    part,
-  }: { readonly key: string; readonly namedBy: string; readonly part?: "routing" | undefined },
+  { key, namedBy }: { readonly key: string; readonly namedBy: string },
 ): Found<T> {
-  const object = reads.get(kind, key, part);
+  const object = reads.get(kind, key);
   if (object !== undefined) return { is: "found", object };
   const unread = unreadKind(reads, kind);
   if (unread !== undefined) return unread;

@@ -225,7 +225,7 @@ test("a kind that the cluster does not have, or nobody may read, is told apart f
   assert.equal(told({ [httpRoutes]: { is: "waiting" } }), "pending");
 });
 
-test("an object that is not as its kind should be is told, and is nobody else's trouble", () => {
+test("an object that is malformed is told, and is nobody else's trouble", () => {
   const odd: readonly KubeObject[] = [
     route("HTTPRoute", { hostnames: "app.x" }),
     route("HTTPRoute", { hostnames: ["app.x"], rules: {} }),
@@ -235,7 +235,7 @@ test("an object that is not as its kind should be is told, and is nobody else's 
   for (const target of odd)
     assert.match(
       serversOf(referTo(target), [target]),
-      /^InvalidReference: (HTTPRoute|VirtualService) demo\/app is not as its kind should be: /,
+      /^InvalidReference: (HTTPRoute|VirtualService) demo\/app is malformed: /,
     );
   const lost = route("HTTPRoute", { hostnames: ["app.x"], parentRefs: "edge" });
   const { entries, isUnknown, problems } = resolveReference(referTo(lost), fakeSource([lost])).reachedAt();

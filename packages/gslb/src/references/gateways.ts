@@ -1,7 +1,8 @@
 import { objectKey, type LoadBalancerIngress } from "@meridian/kube";
 import type { Gateway, Route } from "../resources/gateway-api.ts";
+import type { Gslb } from "../resources/gslb.ts";
 import { exposedAddressesAnnotation } from "../resources/gslb-annotations.ts";
-import { outageAt } from "./exposed-services.ts";
+import { proxyState } from "./exposed-services.ts";
 import { conditionText, gatewayFailure } from "./gateway-status.ts";
 import {
   reachedBy,
@@ -17,16 +18,17 @@ import type { RecordedReads } from "./reference-source.ts";
 import { gatewayOf, parentName, parentsOf, refusalOf } from "./route-parents.ts";
 
 /** Whether a Gateway serves, by its conditions and by the Service at its addresses. Without a status it does, as in k8gb. */
-export function gatewayState(gateway: Gateway, reads: RecordedReads): Frontend {
-  const failure = gatewayFailure(gateway);
-  // Other reasons also appear for a moment while a controller restarts. This one means that no proxy runs.
-  if (failure?.reason === "NoResources") return { outage: notProgrammed(gateway) };
-  const { entries } = addressesOf(gateway);
+export function gatewayState(
+  gateway: Gateway,
+  { name, gslb, reads }: { readonly name: string; readonly gslb: Gslb; readonly reads: RecordedReads },
+): Frontend {
+  const { entries: addresses } = addressesOf(gateway);
   const ports = (gateway.spec?.listeners ?? []).map(({ port }) => port);
-  return {
-    outage: teardownOf(gateway, entries) ?? outageAt(entries, ports, reads),
-    unready: notProgrammed(gateway),
-  };
+  const proxy = proxyState({ gateway: name, addresses, ports }, gslb, reads);
+  const unready = notProgrammed(gateway);
+  // Other reasons also appear for a moment while a controller restarts. This one means that no proxy runs.
+  if (gatewayFailure(gateway)?.reason === "NoResources") return { ...proxy, outage: unready };
+  return { ...proxy, outage: teardownOf(gateway, addresses) ?? proxy.outage, unready };
 }
 
 /** The addresses of the Gateways that a route attaches to. One that is not programmed gives none. */
@@ -42,7 +44,7 @@ export function reachedAtGateways(route: Route, { reads, gateways, ignoresStatus
   // A route that no parent accepts has no backends, so its addresses are only reported, never published.
   return reachedByAll(
     (serving.length > 0 ? serving : parents).map((parent) => {
-      const found = gatewayOf(parent, route, { reads });
+      const found = gatewayOf(parent, route, reads);
       if (found.is !== "found") return unread(found);
       const lacking = ignoresStatus ? undefined : notProgrammed(found.object);
       return lacking === undefined ? addressesOf(found.object) : { ...reachedBy([]), lacking };

@@ -1,6 +1,6 @@
 import { objectKey, type Ingress } from "@meridian/kube";
 import type { ReferenceProblem } from "../decide/gslb-snapshot.ts";
-import { fixedResponse, redirect, type Backend } from "./backend.ts";
+import { failure, fixedResponse, redirect, type Backend } from "./backend.ts";
 
 // Annotations by which ingress-nginx and the AWS Load Balancer Controller change where an Ingress sends requests.
 
@@ -67,13 +67,13 @@ export function albActionBackends(ingress: Ingress, name: string): readonly Back
       return fixedResponse(Number(action.fixedresponseconfig?.statuscode));
     if (action.type !== "forward") return problem("has an unknown type");
     // Without forwardConfig, the action names one target group directly.
-    return (action.forwardconfig?.targetgroups ?? [{}])
-      .filter(({ weight }) => weight !== 0)
-      .map(({ servicename, serviceport }) =>
-        servicename === undefined
-          ? { is: "unverifiable", description: `an AWS target group of action ${name}` }
-          : { is: "service", namespace, name: servicename, port: serviceport },
-      );
+    const groups = (action.forwardconfig?.targetgroups ?? [{}]).filter(({ weight }) => weight !== 0);
+    if (groups.length === 0) return failure;
+    return groups.map(({ servicename, serviceport }) =>
+      servicename === undefined
+        ? { is: "unverifiable", description: `an AWS target group of action ${name}` }
+        : { is: "service", namespace, name: servicename, port: serviceport },
+    );
   } catch {
     return problem("is not a valid JSON action");
   }

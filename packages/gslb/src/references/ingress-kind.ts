@@ -3,8 +3,8 @@ import { canonicalName } from "../decide/dns-name.ts";
 import type { ReferenceProblem } from "../decide/gslb-snapshot.ts";
 import { ingressObjects } from "../resources/core-kinds.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { isAcmeChallenge, redirect, type Backend } from "./backend.ts";
-import { outageAt } from "./exposed-services.ts";
+import { failure, isAcmeChallenge, redirect, type Backend } from "./backend.ts";
+import { proxyState } from "./exposed-services.ts";
 import {
   albActionBackends,
   albActionPort,
@@ -12,7 +12,13 @@ import {
   isIdleCanary,
   redirectsEverything,
 } from "./ingress-annotations.ts";
-import { reachedBy, teardownOf, type ReferenceKind, type RoutedHosts } from "./reference-kind.ts";
+import {
+  reachedBy,
+  teardownOf,
+  type Frontend,
+  type ReferenceKind,
+  type RoutedHosts,
+} from "./reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
 /** An Ingress: its rules name the hosts and their backends. */
@@ -29,23 +35,30 @@ export function ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedRead
     const found = backendsOf(backend, ingress);
     if (!("reason" in found)) return found;
     problems.set(found.message, found);
-    return [];
+    return failure;
   };
   const rules = (ingress.spec?.rules ?? []).map(({ host = "", http }) => ({
     host,
-    paths: (http?.paths ?? []).filter(({ path }) => !isAcmeChallenge(path)),
+    backends: (http?.paths ?? [])
+      .filter(({ path }) => !isAcmeChallenge(path))
+      .flatMap(({ backend }) => resolve(backend)),
   }));
-  const hostsWithPaths = new Set(
-    rules.flatMap(({ host, paths }) => (paths.length > 0 ? [canonicalName(host)] : [])),
+  // Beside a path to an application, the default backend is usually an error page, which must not hide an outage.
+  const hostsWithApplication = new Set(
+    rules
+      .filter(({ backends }) => backends.some(({ is }) => is !== "response"))
+      .map(({ host }) => canonicalName(host)),
   );
-  const frontend = { outage: outageOf(ingress, gslb, reads) };
-  const hosts = rules.map(({ host, paths }) => {
+  const { defaultBackend } = ingress.spec ?? {};
+  const forAnyHost = rules.flatMap(({ host, backends }) => (host === "" ? backends : []));
+  const fallback = (): readonly Backend[] =>
+    defaultBackend === undefined ? forAnyHost : resolve(defaultBackend);
+  const frontend = frontendOf(ingress, gslb, reads);
+  const hosts = rules.map(({ host, backends }) => {
     if (isIdleCanary(ingress)) return { host, frontend, backends: [] };
     if (redirectsEverything(ingress)) return { host, frontend, backends: redirect };
-    // Beside paths, the default backend is usually an error page, which must not hide an outage.
-    const fallback = hostsWithPaths.has(canonicalName(host)) ? undefined : ingress.spec?.defaultBackend;
-    const backends = fallback === undefined ? paths.map(({ backend }) => backend) : [fallback];
-    return { host, frontend, backends: backends.flatMap(resolve) };
+    const hasApplication = hostsWithApplication.has(canonicalName(host));
+    return { host, frontend, backends: hasApplication ? backends : [...backends, ...fallback()] };
   });
   return { is: "routed", hosts, problems: [...problems.values()], isCanary: isCanary(ingress) };
 }
@@ -60,12 +73,11 @@ function backendsOf(
   const { name = "", port } = service ?? {};
   if (name === "") return [];
   if (port?.name === albActionPort) return albActionBackends(ingress, name);
-  return [{ is: "service", namespace, name, port: port?.name || port?.number }];
+  return [{ is: "service", namespace, name, port: port?.name || port?.number, acceptsTargetPort: true }];
 }
 
-function outageOf(ingress: Ingress, { status }: Gslb, reads: RecordedReads): string | undefined {
-  const shown = ingress.status?.loadBalancer?.ingress ?? [];
-  // ingress-nginx clears the status when its last Pod stops.
-  const addresses = shown.length > 0 ? shown : (status?.loadBalancer?.exposedIps ?? []).map((ip) => ({ ip }));
-  return teardownOf(ingress, shown) ?? outageAt(addresses, [80, 443], reads);
+function frontendOf(ingress: Ingress, gslb: Gslb, reads: RecordedReads): Frontend {
+  const addresses = ingress.status?.loadBalancer?.ingress ?? [];
+  const proxy = proxyState({ addresses, ports: [80, 443] }, gslb, reads);
+  return { ...proxy, outage: teardownOf(ingress, addresses) ?? proxy.outage };
 }

@@ -1,10 +1,15 @@
 import { labelSelectorFromSpec, objectKey, type Service } from "@meridian/kube";
 import { serviceObjects } from "../resources/core-kinds.ts";
 import { exposedAddressesAnnotation } from "../resources/gslb-annotations.ts";
-import { istioGatewayObjects, type IstioGateway, type VirtualService } from "../resources/istio.ts";
-import { externalAddresses, servicesWithAnyLabel } from "./exposed-services.ts";
+import {
+  istioGatewayObjects,
+  type IstioGateway,
+  type IstioServer,
+  type VirtualService,
+} from "../resources/istio.ts";
+import { externalAddresses, serviceOutage, servicesWithAnyLabel } from "./exposed-services.ts";
 import { findObject, type Found } from "./find-object.ts";
-import { reachedBy, reachedNowhere, type ReachedAt } from "./reference-kind.ts";
+import { reachedBy, reachedNowhere, teardownOf, type ReachedAt } from "./reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
 type Labels = Readonly<Record<string, string>>;
@@ -68,17 +73,30 @@ export function gatewayServices({ spec }: IstioGateway, reads: RecordedReads): r
 
 /** The addresses of a Gateway: those of its one Service. */
 export function reachedAtIstioGateway(gateway: IstioGateway, reads: RecordedReads): ReachedAt {
-  const services = gatewayServices(gateway, reads).filter(
-    (service) => isLoadBalancer(service) || externalAddresses(service).length > 0,
-  );
-  if (services.length === 1) return reachedBy(externalAddresses(services[0]!));
-  const found =
-    services.length === 0
-      ? "none does"
-      : `${services.map(({ metadata }) => objectKey(metadata)).join(", ")} do`;
-  return reachedNowhere(
-    `exactly 1 Service with a load balancer or externalIPs must match spec.selector of Gateway ${objectKey(gateway.metadata)}, and ${found}; correct the selector, or annotate the Gslb with ${exposedAddressesAnnotation}`,
-  );
+  const matching = gatewayServices(gateway, reads);
+  const withAddresses = matching.filter((service) => externalAddresses(service).length > 0);
+  if (withAddresses.length === 1) return reachedBy(externalAddresses(withAddresses[0]!));
+  if (withAddresses.length === 0 && matching.some(isLoadBalancer)) return reachedBy([]);
+  const names = withAddresses.map(({ metadata }) => objectKey(metadata)).join(", ");
+  const problem = `exactly 1 Service with a load balancer or externalIPs must match spec.selector of Gateway ${objectKey(gateway.metadata)}, and ${names === "" ? "none does" : `${names} do`}; correct the selector or the Service, or annotate the Gslb with ${exposedAddressesAnnotation}`;
+  // Adding a second Service must not withdraw the addresses of the first.
+  return { ...reachedNowhere(problem), isUnknown: withAddresses.length > 1 };
+}
+
+/** Why a server of a Gateway gets no traffic through any of these Services, or `undefined` if it may. */
+export function serverOutage(
+  server: IstioServer,
+  services: readonly Service[],
+  reads: RecordedReads,
+): string | undefined {
+  const number = server.port?.number;
+  const outages = services.map((service) => {
+    const ports = (service.spec?.ports ?? []).flatMap(({ port, targetPort }) => [port, targetPort]);
+    if (number !== undefined && ports.length > 0 && !ports.includes(number))
+      return `the proxy's Service ${objectKey(service.metadata)} has no port ${number}`;
+    return teardownOf(service, externalAddresses(service)) ?? serviceOutage(service, reads);
+  });
+  return outages.length === 0 || outages.includes(undefined) ? undefined : outages.join("; ");
 }
 
 /** Whether `labels` has every label of `part`. */

@@ -1,6 +1,6 @@
 import { canonicalName } from "../decide/dns-name.ts";
 import type { IstioMatch, IstioRoute, IstioServer, VirtualService } from "../resources/istio.ts";
-import { backendOfHost, fixedResponse, isAcmeChallenge, redirect, type Backend } from "./backend.ts";
+import { backendOfHost, failure, fixedResponse, isAcmeChallenge, redirect, type Backend } from "./backend.ts";
 import { containsLabels, gatewayKeys } from "./istio-gateways.ts";
 import { commonIstioHost } from "./listener-hosts.ts";
 
@@ -20,24 +20,69 @@ export interface Traffic {
 /** Finds the VirtualService that a route delegates to. */
 export type FindDelegate = (delegate: NonNullable<IstioRoute["delegate"]>) => VirtualService | undefined;
 
-/** The backends that a VirtualService sends this traffic to. */
-export function istioBackends(
-  virtualService: VirtualService,
-  traffic: Traffic,
-  findDelegate: FindDelegate,
-): readonly Backend[] {
-  const { namespace = "" } = virtualService.metadata;
-  return routeListsOf(traffic.server).flatMap((list) =>
-    reachableRoutes(virtualService.spec?.[list] ?? [], namespace, traffic).flatMap((route) => {
-      if (route.delegate === undefined) return backendsOf(route, namespace);
+/** Finds the backends that a VirtualService sends traffic to. */
+export class IstioRoutes {
+  readonly #virtualService: VirtualService;
+  readonly #findDelegate: FindDelegate;
+  /** Shared by all hosts, so that each backend is checked once. */
+  readonly #backends = new Map<IstioRoute, readonly Backend[]>();
+
+  constructor(virtualService: VirtualService, findDelegate: FindDelegate) {
+    this.#virtualService = virtualService;
+    this.#findDelegate = findDelegate;
+  }
+
+  /** The backends of the routes that can match this traffic. */
+  backends(traffic: Traffic): readonly Backend[] {
+    const { metadata, spec } = this.#virtualService;
+    return routeListsOf(traffic.server).flatMap(
+      (list) =>
+        this.#follow(spec?.[list] ?? [], traffic, { namespace: metadata.namespace ?? "", isRoot: true })
+          .backends,
+    );
+  }
+
+  /** The first match wins, so nothing is reached after a route that matches every request. */
+  #follow(
+    routes: readonly IstioRoute[],
+    traffic: Traffic,
+    { namespace, isRoot }: { readonly namespace: string; readonly isRoot: boolean },
+  ): Followed {
+    const backends: Backend[] = [];
+    for (const route of routes) {
+      const { match = [], delegate } = route;
+      const matches = match.length === 0 ? [{}] : match.filter((each) => applies(each, namespace, traffic));
       // Istio follows one level of delegation.
-      const { metadata, spec } = findDelegate(route.delegate) ?? {};
-      const inNamespace = metadata?.namespace ?? "";
-      return reachableRoutes(spec?.http ?? [], inNamespace, traffic).flatMap((each) =>
-        backendsOf(each, inNamespace),
-      );
-    }),
-  );
+      if (matches.length === 0 || (delegate !== undefined && !isRoot)) continue;
+      const target =
+        delegate === undefined ? this.#own(route, namespace) : this.#delegated(delegate, traffic);
+      backends.push(...target.backends);
+      if (target.isExhaustive && matches.some((each) => matchesEverything(each, traffic)))
+        return { backends, isExhaustive: true };
+    }
+    return { backends, isExhaustive: false };
+  }
+
+  #own(route: IstioRoute, namespace: string): Followed {
+    const backends = this.#backends.get(route) ?? backendsOf(route, namespace);
+    this.#backends.set(route, backends);
+    return { backends, isExhaustive: true };
+  }
+
+  #delegated(reference: NonNullable<IstioRoute["delegate"]>, traffic: Traffic): Followed {
+    const delegate = this.#findDelegate(reference);
+    if (delegate === undefined) return { backends: failure, isExhaustive: false };
+    return this.#follow(delegate.spec?.http ?? [], traffic, {
+      namespace: delegate.metadata.namespace ?? "",
+      isRoot: false,
+    });
+  }
+}
+
+interface Followed {
+  readonly backends: readonly Backend[];
+  /** Whether every request is handled, so that none is left for later routes. */
+  readonly isExhaustive: boolean;
 }
 
 function routeListsOf({ port, tls }: IstioServer): readonly ("http" | "tls" | "tcp")[] {
@@ -47,23 +92,6 @@ function routeListsOf({ port, tls }: IstioServer): readonly ("http" | "tls" | "t
   if (protocol === "HTTPS") return isPassthrough ? ["tls"] : ["http"];
   if (["HTTP", "HTTP2", "GRPC", "GRPC-WEB"].includes(protocol)) return ["http"];
   return protocol === "" ? ["http", "tls", "tcp"] : ["tls", "tcp"];
-}
-
-/** The routes that can match. The first match wins, so nothing is reached after a route that matches every request. */
-function reachableRoutes(
-  routes: readonly IstioRoute[],
-  namespace: string,
-  traffic: Traffic,
-): readonly IstioRoute[] {
-  const reachable: IstioRoute[] = [];
-  for (const route of routes) {
-    const { match = [] } = route;
-    const matches = match.length === 0 ? [{}] : match.filter((each) => applies(each, namespace, traffic));
-    if (matches.length > 0) reachable.push(route);
-    // A delegate adds its own conditions.
-    if (route.delegate === undefined && matches.some((each) => matchesEverything(each, traffic))) break;
-  }
-  return reachable;
 }
 
 function applies(
@@ -80,17 +108,18 @@ function applies(
     isForProxy &&
     (port === 0 || port === (server.port?.number ?? port)) &&
     (sniHosts.length === 0 || sniHosts.some((name) => commonIstioHost(name, host) !== undefined)) &&
-    mayMatchAuthority(match, canonicalName(host)) &&
+    mayMatchAuthority(match, host) &&
     !isAcmeChallenge(uri.exact ?? uri.prefix ?? uri.regex)
   );
 }
 
 /** A regular expression, or any condition on a wildcard host, counts as matching. */
 function mayMatchAuthority({ authority = {} }: IstioMatch, host: string): boolean {
+  if (authority.exact === undefined && authority.prefix === undefined) return true;
   const withoutPort = (text: string): string => text.replace(/:\d*$/, "").toLowerCase();
   if (host.startsWith("*")) return true;
-  if (authority.exact !== undefined) return withoutPort(authority.exact) === host;
-  return host.startsWith(withoutPort(authority.prefix ?? ""));
+  if (authority.exact !== undefined) return withoutPort(authority.exact) === canonicalName(host);
+  return canonicalName(host).startsWith(withoutPort(authority.prefix ?? ""));
 }
 
 /** Whether a match that applies has no further condition on the request. */
@@ -104,7 +133,7 @@ function matchesEverything(match: IstioMatch, { host, server }: Traffic): boolea
 }
 
 function backendsOf(route: IstioRoute, namespace: string): readonly Backend[] {
-  if (route.fault?.abort?.percentage?.value === 100) return [];
+  if (route.fault?.abort?.percentage?.value === 100) return failure;
   if (route.redirect !== undefined) return redirect;
   if (route.directResponse !== undefined) return fixedResponse(route.directResponse.status);
   const destinations = route.route ?? [];

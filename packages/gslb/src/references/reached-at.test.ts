@@ -197,7 +197,7 @@ const reached: readonly ReachedCase[] = [
     name: "Istio: two Services have the labels",
     target: viaIstio("edge"),
     objects: [selecting, service("a"), service("b")],
-    expect: [/exactly 1 Service .* and demo\/a, demo\/b do/],
+    expect: ["?", /exactly 1 Service .* and demo\/a, demo\/b do/],
   },
   {
     name: "Istio: of two Services the one of type LoadBalancer",

@@ -15,6 +15,8 @@ export interface Frontend {
   readonly outage?: string | undefined;
   /** Why it may not serve. Its addresses are withdrawn after the grace period. */
   readonly unready?: string | undefined;
+  /** The keys of its Services, if they were found by address. */
+  readonly proxies?: readonly string[];
 }
 
 /** One way in which an object routes a host. A host can have several. */

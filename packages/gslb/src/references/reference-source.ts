@@ -36,11 +36,6 @@ export function readObject(kind: ObjectKind, key: string): string {
   return `${kindName(kind)} ${key}`;
 }
 
-/** The name of a read of an object without its addresses. */
-export function readRouting(kind: ObjectKind, key: string): string {
-  return `${readObject(kind, key)} routing`;
-}
-
 /** What a reader depends on in a Service's EndpointSlices: the nodes of ready endpoints, or only whether there are any. */
 export type SlicePart = "nodes" | "readiness";
 
@@ -98,10 +93,9 @@ export class RecordedReads {
     return this.#source.state(kind);
   }
 
-  /** @param part `routing` if a change of the object's addresses need not trigger a reconcile */
-  get<T extends KubeObject>(kind: ObjectKind<T>, key: string, part?: "routing"): T | undefined {
+  get<T extends KubeObject>(kind: ObjectKind<T>, key: string): T | undefined {
     this.#kinds.set(kindName(kind), kind);
-    this.#objects.add(part === "routing" ? readRouting(kind, key) : readObject(kind, key));
+    this.#objects.add(readObject(kind, key));
     return this.#source.get(kind, key);
   }
 

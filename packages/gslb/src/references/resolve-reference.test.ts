@@ -243,5 +243,5 @@ test("an Ingress' rules of one host are one server; empty names and backends wit
     { host: "c.x" },
   ];
   const target = object("networking.k8s.io/v1", "Ingress", { name: "app", spec: { rules } });
-  assert.equal(counted(target, []), "a.x=demo/one+demo/two+demo/three b.x= c.x=");
+  assert.equal(counted(target, []), "a.x=demo/one+demo/two+demo/three b.x= c.x=demo/hostless");
 });

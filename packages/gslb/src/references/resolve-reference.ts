@@ -49,14 +49,14 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
   if (found.is === "missing") return failed({ target, reads }, found.why);
 
   const { object } = found;
-  const oddity = (error: unknown): string =>
-    `${target.kind.objects.kind} ${objectKey(object.metadata)} is not as its kind should be: ${(error as Error).message}; correct it, or its CustomResourceDefinition`;
+  const malformed = (error: unknown): string =>
+    `${target.kind.objects.kind} ${objectKey(object.metadata)} is malformed: ${(error as Error).message}; correct it, or its CustomResourceDefinition`;
   // A CRD without a schema lets malformed objects in, and one of them must not stop the other Gslbs.
   const reachedAt = (gateways?: readonly string[]): ReachedAt => {
     try {
       return target.kind.reachedAt(object, { reads, gateways, ignoresStatus });
     } catch (error) {
-      return { ...reachedNowhere(oddity(error)), isUnknown: true };
+      return { ...reachedNowhere(malformed(error)), isUnknown: true };
     }
   };
   try {
@@ -67,19 +67,20 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
       outcome: outcomeOf(target.kind.routing(object, gslb, reads), gslb, reads),
     };
   } catch (error) {
-    return { target, reads, reachedAt, outcome: outcomeOf(unusable(oddity(error)), gslb, reads) };
+    return { target, reads, reachedAt, outcome: outcomeOf(unusable(malformed(error)), gslb, reads) };
   }
 }
 
 function outcomeOf(routing: Routing, gslb: Gslb, reads: RecordedReads): ResolvedReference["outcome"] {
   if (routing.is === "pending") return { kind: "pending" };
   if (routing.is === "missing") return { kind: "failed", ...routing.why };
-  const { servers, notes, ...list } = serverList(routing.hosts, gslb, reads);
+  const { servers, notes, proxies, ...list } = serverList(routing.hosts, gslb, reads);
   const problems = [...routing.problems, ...list.problems];
   return {
     kind: "resolved",
     servers,
     ...(problems.length > 0 && { problems }),
+    ...(proxies.length > 0 && { proxies }),
     ...(notes.length > 0 && { notes }),
     ...(routing.isCanary === true && { isCanary: true }),
   };
@@ -100,7 +101,8 @@ function bySelector(
   if (found.length === 1) return { is: "found", object: found[0]! };
   const unread = unreadKind(reads, objects);
   if (unread !== undefined) return unread;
-  const message = `exactly 1 ${objects.kind} resource expected but ${found.length} were found in namespace ${namespace}; correct the labels or the selector of spec.resourceRef`;
+  const names = found.length === 0 ? "" : ` (${found.map(({ metadata }) => metadata.name).join(", ")})`;
+  const message = `exactly 1 ${objects.kind} resource expected but ${found.length} were found in namespace ${namespace}${names}; correct the labels or the selector of spec.resourceRef`;
   const isNone = found.length === 0;
   return { is: "missing", why: { reason: isNone ? "NotFound" : "NotExactlyOne", message, gone: isNone } };
 }

@@ -1,4 +1,5 @@
 import type { Listener, ListenerOwner, ParentReference, Route } from "../resources/gateway-api.ts";
+import type { Gslb } from "../resources/gslb.ts";
 import type { NotFound } from "./find-object.ts";
 import { conditionText, failedCondition, listenerFailure } from "./gateway-status.ts";
 import { gatewayState } from "./gateways.ts";
@@ -17,6 +18,12 @@ export interface Attachment {
   readonly notFound?: NotFound;
 }
 
+/** What a route is resolved for, and with. */
+export interface RouteContext {
+  readonly gslb: Gslb;
+  readonly reads: RecordedReads;
+}
+
 /** The standard listener protocols that each kind cannot use. Other protocols are implementation-specific. */
 const foreignProtocols: Readonly<Record<string, readonly string[]>> = {
   HTTPRoute: ["TLS", "TCP", "UDP"],
@@ -27,7 +34,11 @@ const foreignProtocols: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Follows one parent reference of a route. */
-export function attachmentOf(parent: ParentReference, route: Route, reads: RecordedReads): Attachment {
+export function attachmentOf(
+  parent: ParentReference,
+  route: Route,
+  { gslb, reads }: RouteContext,
+): Attachment {
   const name = parentName(parent, route);
   const refusal = refusalOf(parent, route);
   const found = listenerOwnerOf(parent, route, reads);
@@ -40,8 +51,11 @@ export function attachmentOf(parent: ParentReference, route: Route, reads: Recor
     };
 
   const owner = found.object;
-  const gateway = gatewayOf(parent, route, { reads, part: "routing" });
-  const state = gateway.is === "found" ? gatewayState(gateway.object, reads) : { outage: absenceOf(gateway) };
+  const gateway = gatewayOf(parent, route, reads);
+  const state =
+    gateway.is === "found"
+      ? gatewayState(gateway.object, { name, gslb, reads })
+      : { outage: absenceOf(gateway) };
   const set = parent.kind === "ListenerSet" ? owner : undefined;
   const unattached = set && failedCondition(set, "Accepted");
   const unprogrammed = set && failedCondition(set, "Programmed");

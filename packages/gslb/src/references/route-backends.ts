@@ -7,7 +7,7 @@ import {
   type Route,
   type RouteRule,
 } from "../resources/gateway-api.ts";
-import { isAcmeChallenge, redirect, type Backend } from "./backend.ts";
+import { failure, isAcmeChallenge, redirect, type Backend } from "./backend.ts";
 import { unreadKind, type Found } from "./find-object.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
@@ -38,7 +38,7 @@ export function routeBackends(route: Route, reads: RecordedReads): Found<RouteBa
   const refused = unread === undefined ? foreign.filter((target) => !isGranted(target, route, reads)) : [];
   const problems: ReferenceProblem[] = [...new Set(refused.map(objectKey))].map((key) => ({
     reason: "RefNotPermitted",
-    message: `no ReferenceGrant in the namespace of ${key} lets ${route.kind} ${objectKey(route.metadata)} send requests to it; make one, or take the backend out`,
+    message: `no ReferenceGrant in the namespace of ${key} lets ${route.kind} ${objectKey(route.metadata)} send requests to it; create one, or remove the backend`,
   }));
   if (unread?.why.reason === "KindUnreadable")
     problems.push({
@@ -47,7 +47,7 @@ export function routeBackends(route: Route, reads: RecordedReads): Found<RouteBa
     });
   const backends = [
     ...targets.map((target) => backendOf(target, { isRefused: refused.includes(target) })),
-    ...rules.flatMap(filterBackends),
+    ...rules.flatMap(proxyResponses),
   ];
   return { is: "found", object: { backends, problems } };
 }
@@ -78,15 +78,13 @@ function backendOf(target: Target, { isRefused }: { readonly isRefused: boolean 
     : { is: "unverifiable", description };
 }
 
-/** A rule without backends can still answer through a filter. */
-function filterBackends({ backendRefs = [], filters = [] }: RouteRule): readonly Backend[] {
-  if (backendRefs.length > 0) return [];
+/** How the proxy answers a rule that forwards nothing. Without a filter that answers, it returns an error. */
+function proxyResponses({ backendRefs = [], filters = [] }: RouteRule): readonly Backend[] {
+  if (backendRefs.some(({ weight }) => weight !== 0)) return [];
   if (filters.some(({ type }) => type === "RequestRedirect")) return redirect;
-  return filters.flatMap(({ extensionRef }) =>
-    extensionRef === undefined
-      ? []
-      : [{ is: "unverifiable", description: `filter ${extensionRef.kind} ${extensionRef.name}` }],
-  );
+  const extension = filters.find(({ extensionRef }) => extensionRef !== undefined)?.extensionRef;
+  if (extension === undefined || backendRefs.length > 0) return failure;
+  return [{ is: "unverifiable", description: `filter ${extension.kind} ${extension.name}` }];
 }
 
 const everyGrant = labelSelectorFromSpec({});

@@ -12,8 +12,7 @@ import type { ObjectKind } from "../resources/object-kind.ts";
 import { reachedAtGateways } from "./gateways.ts";
 import { commonHost } from "./listener-hosts.ts";
 import { annotatedHost, routed, type Frontend, type ReferenceKind, type Routing } from "./reference-kind.ts";
-import type { RecordedReads } from "./reference-source.ts";
-import { attachmentOf, type Attachment } from "./route-attachments.ts";
+import { attachmentOf, type Attachment, type RouteContext } from "./route-attachments.ts";
 import { routeBackends } from "./route-backends.ts";
 import { parentsOf } from "./route-parents.ts";
 
@@ -30,9 +29,9 @@ function routeKind(objects: ObjectKind, { namesHosts }: { readonly namesHosts: b
   return {
     objects,
     routing(route: Route, gslb, reads) {
-      if (namesHosts) return routeRouting(route, route.spec?.hostnames ?? [], reads);
+      if (namesHosts) return routeRouting(route, route.spec?.hostnames ?? [], { gslb, reads });
       const host = annotatedHost(gslb, objects.kind);
-      return host.is === "found" ? routeRouting(route, [host.object], reads) : host;
+      return host.is === "found" ? routeRouting(route, [host.object], { gslb, reads }) : host;
     },
     reachedAt: reachedAtGateways,
   };
@@ -48,8 +47,8 @@ interface ListenerHost {
  * Intersects a route's host names with those of its listeners. A host that no listener serves stays in the result without
  * backends, so that it is still answered with the other clusters.
  */
-function routeRouting(route: Route, hostnames: readonly string[], reads: RecordedReads): Routing {
-  const attachments = parentsOf(route).map((parent) => attachmentOf(parent, route, reads));
+function routeRouting(route: Route, hostnames: readonly string[], context: RouteContext): Routing {
+  const attachments = parentsOf(route).map((parent) => attachmentOf(parent, route, context));
   const accepting = attachments.filter(({ refusal }) => refusal === undefined);
   if (accepting.some(({ notFound }) => notFound?.is === "pending")) return { is: "pending" };
 
@@ -64,7 +63,7 @@ function routeRouting(route: Route, hostnames: readonly string[], reads: Recorde
     const notFound = attachments.find((each) => each.notFound?.is === "missing")?.notFound;
     if (served.length + unserved.length === 0 && notFound !== undefined) return notFound;
   }
-  const found = routeBackends(route, reads);
+  const found = routeBackends(route, context.reads);
   if (found.is !== "found") return found;
   const { backends, problems } = found.object;
   return routed(
@@ -103,6 +102,6 @@ function attachmentProblems(
   }
   if (unserved.length === 0) return [];
   const names = accepting.map(({ name }) => name).join(", ");
-  const message = `no listener of ${names} that ${key} attaches to takes ${unserved.join(", ")}; correct the hostnames, or the listeners`;
+  const message = `no listener of ${names} that ${key} attaches to matches ${unserved.join(", ")}; correct the route's hostnames, sectionName or port, or the listeners`;
   return [{ reason: "NoMatchingListenerHostname", message }];
 }

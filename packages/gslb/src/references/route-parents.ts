@@ -48,14 +48,10 @@ export function parentName(parent: ParentReference, route: Route): string {
 }
 
 /** The Gateway that a parent is or belongs to. */
-export function gatewayOf(
-  parent: ParentReference,
-  route: Route,
-  { reads, part }: { readonly reads: RecordedReads; readonly part?: "routing" },
-): Found<Gateway> {
+export function gatewayOf(parent: ParentReference, route: Route, reads: RecordedReads): Found<Gateway> {
   const namedBy = objectKey(route.metadata);
   if (parent.kind !== "ListenerSet")
-    return findObject(reads, gatewayObjects, { key: keyOf(parent, route), namedBy, part });
+    return findObject(reads, gatewayObjects, { key: keyOf(parent, route), namedBy });
   const set = listenerSetOf(parent, route, reads);
   if (set.is !== "found") return set;
   const { metadata, spec } = set.object;
@@ -63,7 +59,6 @@ export function gatewayOf(
   return findObject(reads, gatewayObjects, {
     key: `${namespace}/${name}`,
     namedBy: objectKey(metadata),
-    part,
   });
 }
 
@@ -75,7 +70,7 @@ export function listenerOwnerOf(
 ): Found<ListenerOwner> {
   return parent.kind === "ListenerSet"
     ? listenerSetOf(parent, route, reads)
-    : gatewayOf(parent, route, { reads, part: "routing" });
+    : gatewayOf(parent, route, reads);
 }
 
 function listenerSetOf(parent: ParentReference, route: Route, reads: RecordedReads): Found<ListenerSet> {

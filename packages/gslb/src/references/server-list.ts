@@ -6,7 +6,7 @@ import {
   isSwitchedOn,
   switchProblems,
 } from "../resources/gslb-annotations.ts";
-import type { Gslb } from "../resources/gslb.ts";
+import type { Gslb, GslbProxy } from "../resources/gslb.ts";
 import { BackendServices } from "./backend-services.ts";
 import type { Backend } from "./backend.ts";
 import type { Frontend, HostRouting } from "./reference-kind.ts";
@@ -17,17 +17,18 @@ export interface ServerList {
   readonly servers: readonly Server[];
   readonly problems: readonly ReferenceProblem[];
   readonly notes: readonly string[];
+  readonly proxies: readonly GslbProxy[];
 }
 
 /** Merges routing rules into one server per host, in order. Hosts are compared without case. */
 export function serverList(rules: readonly HostRouting[], gslb: Gslb, reads: RecordedReads): ServerList {
-  const hosts = new Map<string, { host: string; backends: Backend[]; frontends: Frontend[] }>();
+  const hosts = new Map<string, { host: string; backends: Set<Backend>; frontends: Frontend[] }>();
   for (const rule of rules) {
     const host = withoutFinalDot(rule.host);
     if (host === "") continue;
-    const merged = hosts.get(canonicalName(host)) ?? { host, backends: [], frontends: [] };
+    const merged = hosts.get(canonicalName(host)) ?? { host, backends: new Set(), frontends: [] };
     hosts.set(canonicalName(host), merged);
-    merged.backends.push(...rule.backends);
+    for (const backend of rule.backends) merged.backends.add(backend);
     if (rule.frontend !== undefined) merged.frontends.push(rule.frontend);
   }
   const services = new BackendServices(reads, {
@@ -36,11 +37,24 @@ export function serverList(rules: readonly HostRouting[], gslb: Gslb, reads: Rec
   const ignoresStatus = isSwitchedOn(gslb, ignoreDataPlaneAnnotation);
   const servers = [...hosts.values()].map(({ host, backends, frontends }) => ({
     host,
-    ...services.of(backends),
+    ...services.of([...backends]),
     ...frontendState(ignoresStatus ? frontends.map(({ gateway }) => ({ gateway })) : frontends),
   }));
   const invalid = switchProblems(gslb).map((message) => ({ reason: "InvalidAnnotation" as const, message }));
-  return { servers, problems: [...invalid, ...services.problems], notes: services.notes };
+  return {
+    servers,
+    problems: [...invalid, ...services.problems],
+    notes: services.notes,
+    proxies: proxiesOf(rules),
+  };
+}
+
+function proxiesOf(rules: readonly HostRouting[]): readonly GslbProxy[] {
+  const found = new Map<string, GslbProxy>();
+  for (const { frontend: { gateway, proxies = [] } = {} } of rules)
+    for (const service of proxies)
+      found.set(`${gateway} ${service}`, gateway === undefined ? { service } : { service, gateway });
+  return [...found.values()];
 }
 
 /** A host is served as long as one of its frontends is. */
@@ -55,7 +69,10 @@ function frontendState(frontends: readonly Frontend[]): Pick<Server, "gateways" 
   return state;
 }
 
-function distinct(frontends: readonly Frontend[], field: keyof Frontend): readonly string[] {
+function distinct(
+  frontends: readonly Frontend[],
+  field: "gateway" | "outage" | "unready",
+): readonly string[] {
   return [...new Set(frontends.flatMap((frontend) => frontend[field] ?? []))];
 }
 

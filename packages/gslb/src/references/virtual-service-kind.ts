@@ -2,22 +2,21 @@ import { objectKey } from "@meridian/kube";
 import type { ReferenceProblem } from "../decide/gslb-snapshot.ts";
 import { exposedAddressesAnnotation } from "../resources/gslb-annotations.ts";
 import { virtualServiceObjects, type IstioServer, type VirtualService } from "../resources/istio.ts";
-import { externalAddresses, serviceOutage } from "./exposed-services.ts";
 import {
   boundGateways,
   findGateway,
   gatewayServices,
   meshGateway,
   reachedAtIstioGateway,
+  serverOutage,
 } from "./istio-gateways.ts";
-import { istioBackends, type FindDelegate, type Traffic } from "./istio-routes.ts";
+import { IstioRoutes, type FindDelegate, type Traffic } from "./istio-routes.ts";
 import { commonIstioHost } from "./listener-hosts.ts";
 import {
   absenceOf,
   reachedByAll,
   reachedNowhere,
   routed,
-  teardownOf,
   unread,
   type Frontend,
   type HostRouting,
@@ -47,7 +46,7 @@ export const virtualServiceKind: ReferenceKind = {
 /** A Gateway that a VirtualService is bound to. */
 interface Binding extends Pick<Traffic, "gateway" | "workload"> {
   readonly servers: readonly IstioServer[];
-  readonly frontend: Frontend;
+  readonly frontendOf: (server: IstioServer) => Frontend;
 }
 
 /** Stands in for servers that are unknown. */
@@ -56,7 +55,7 @@ const meshBinding: Binding = {
   gateway: meshGateway,
   workload: { labels: {} },
   servers: [anyServer],
-  frontend: {},
+  frontendOf: () => ({}),
 };
 
 function virtualServiceRouting(virtualService: VirtualService, reads: RecordedReads): Routing {
@@ -68,7 +67,7 @@ function virtualServiceRouting(virtualService: VirtualService, reads: RecordedRe
 
   const problems = new Map<string, ReferenceProblem>();
   const report = (problem: ReferenceProblem): void => void problems.set(problem.message, problem);
-  const findDelegate = delegateFinder(virtualService, reads, report);
+  const routes = new IstioRoutes(virtualService, delegateFinder(virtualService, reads, report));
   const hosts = (virtualService.spec?.hosts ?? [])
     .filter((host) => !isMeshName(host))
     .flatMap((host): readonly HostRouting[] => {
@@ -79,9 +78,9 @@ function virtualServiceRouting(virtualService: VirtualService, reads: RecordedRe
           message: `no server of Gateway ${gateways.join(", ")} accepts host ${host} from VirtualService ${key}; correct the Gateway's spec.servers[].hosts, or the VirtualService's spec.hosts or spec.exportTo`,
         });
       const rules = arriving.map(({ frontend, ...traffic }) => {
-        const backends = istioBackends(virtualService, traffic, findDelegate);
+        const backends = routes.backends(traffic);
         // A Gateway without a route for the host must not contribute its addresses.
-        return backends.length === 0
+        return backends.every(({ is }) => is === "failure")
           ? { host: traffic.host, backends }
           : { host: traffic.host, backends, frontend };
       });
@@ -98,27 +97,25 @@ function bindingOf(
   const found = findGateway(gateway, virtualService, reads);
   if (found.is === "pending") return "pending";
   if (found.is === "missing")
-    return { ...meshBinding, gateway, frontend: { gateway, outage: absenceOf(found) } };
+    return { ...meshBinding, gateway, frontendOf: () => ({ gateway, outage: absenceOf(found) }) };
 
   const { servers = [], selector } = found.object.spec ?? {};
-  const [service, ...others] = gatewayServices(found.object, reads);
-  const binding = { gateway, servers: servers.length > 0 ? servers : [anyServer] };
-  if (service === undefined || others.length > 0)
-    return { ...binding, workload: { labels: { ...selector } }, frontend: { gateway } };
-  const outage = teardownOf(service, externalAddresses(service)) ?? serviceOutage(service, reads);
-  const workload = {
-    namespace: service.metadata.namespace,
-    labels: { ...selector, ...service.spec?.selector },
+  const services = gatewayServices(found.object, reads);
+  const only = services.length === 1 ? services[0] : undefined;
+  return {
+    gateway,
+    servers: servers.length > 0 ? servers : [anyServer],
+    workload: { namespace: only?.metadata.namespace, labels: { ...selector, ...only?.spec?.selector } },
+    frontendOf: (server) => ({ gateway, outage: serverOutage(server, services, reads) }),
   };
-  return { ...binding, workload, frontend: { gateway, outage } };
 }
 
 /** The servers of a Gateway that accept a host. Of a wildcard and a name that it matches, the name counts. */
 function trafficOf(
   host: string,
-  { servers, ...binding }: Binding,
+  { servers, frontendOf, ...binding }: Binding,
   virtualService: VirtualService,
-): readonly (Traffic & Pick<Binding, "frontend">)[] {
+): readonly (Traffic & { readonly frontend: Frontend })[] {
   const { namespace } = binding.workload;
   if (namespace !== undefined && !isExportedTo(virtualService, namespace)) return [];
   const [gatewayNamespace] = binding.gateway.split("/");
@@ -128,7 +125,7 @@ function trafficOf(
       const isSelected =
         from === "*" || (from === "." ? gatewayNamespace : from) === virtualService.metadata.namespace;
       const common = isSelected ? commonIstioHost(name, host) : undefined;
-      return common === undefined ? [] : [{ ...binding, server, host: common }];
+      return common === undefined ? [] : [{ ...binding, server, host: common, frontend: frontendOf(server) }];
     }),
   );
 }

@@ -29,6 +29,8 @@ export const strategyAnnotation = "k8gb.io/strategy";
 export const primaryAnnotation = "k8gb.io/primary-geotag";
 /** The TTL in seconds of a Gslb that is made of an Ingress. */
 export const ttlAnnotation = "k8gb.io/dns-ttl-seconds";
+/** Marks a Gslb that existed before its annotated Ingress came to own it. */
+export const adoptedAnnotation = "meridian/adopted";
 /** Those that are copied from an annotated Ingress to its Gslb. */
 export const copiedAnnotations: readonly string[] = [exposedAddressesAnnotation, ...switches];
 /** Those of an Ingress from which a Gslb is made. */

@@ -152,6 +152,11 @@ const status: StructuralSchema = {
         },
       },
     },
+    proxies: {
+      type: "array",
+      description: "The Services of the ingress controller or Gateways in front of the hosts.",
+      items: { type: "object", required: ["service"], properties: { service: text, gateway: text } },
+    },
     conditions: conditionsSchema,
     observedGeneration: { type: "integer", format: "int64" },
   },

@@ -80,8 +80,17 @@ export interface GslbStatus {
   readonly hosts?: string;
   readonly loadBalancer?: { readonly exposedIps?: readonly string[] };
   readonly servers?: readonly GslbServer[];
+  readonly proxies?: readonly GslbProxy[];
   readonly conditions?: readonly Condition[];
   readonly observedGeneration?: number;
+}
+
+/** The Service of an ingress controller or Gateway, recorded so that it is still known once the addresses are cleared. */
+export interface GslbProxy {
+  /** `namespace/name` */
+  readonly service: string;
+  /** The route's parent that it serves, such as `Gateway infra/edge`. Absent for an Ingress. */
+  readonly gateway?: string;
 }
 
 /** A host and the Services behind it. */

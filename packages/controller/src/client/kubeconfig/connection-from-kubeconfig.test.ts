@@ -151,7 +151,7 @@ const failures: readonly (readonly [string, string, string | undefined, RegExp])
   ["no current context", "clusters: []", undefined, /no current context/],
   ["another kind of text", "- a", undefined, /no YAML mapping/],
   ["a plugin without a system", kubeconfig, "exec", /names an exec plugin; give the option system/],
-  ["a plugin for people", kubeconfig, "person", /must talk to a person/],
+  ["a plugin for people", kubeconfig, "person", /requires interactive input/],
   ["a provider that is gone", kubeconfig, "old", /auth provider "gcp", which Kubernetes has dropped/],
   ["two ways to log in", kubeconfig, "two", /user "two": it logs in with a token and with a name/],
   ["half a certificate", kubeconfig, "half", /client certificate without its key/],

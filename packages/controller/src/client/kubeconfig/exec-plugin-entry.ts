@@ -29,7 +29,7 @@ export function execCredentialsOf(
   if (mode === "Always" && !interactive) {
     throw new ControllerError(
       "UnsupportedCredential",
-      `${exec.place.label} of the kubeconfig must talk to a person (interactiveMode: Always), but standard input is not a terminal`,
+      `${exec.place.label} of the kubeconfig requires interactive input (interactiveMode: Always), but standard input is not a terminal`,
     );
   }
   const installHint = exec.text("installHint");
