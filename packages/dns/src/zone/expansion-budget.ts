@@ -17,6 +17,7 @@ export class ExpansionBudget {
   #includes = 0;
   #names = 0;
   #bytes = 0;
+  #bitmapBytes = 0;
 
   generate({ names, bytes }: { readonly names: number; readonly bytes: number }): string | undefined {
     this.#names += names;
@@ -35,6 +36,13 @@ export class ExpansionBudget {
     if (this.#includedIds.has(id)) return this.#chargeBytes(size);
     this.#includedIds.add(id);
     return undefined;
+  }
+
+  /** Charges the RDATA of a WKS or NXT record, in which one port or type number can expand to an 8 KiB bitmap. */
+  bitmap(bytes: number): string | undefined {
+    this.#bitmapBytes += bytes;
+    if (this.#bitmapBytes <= expandedMebibytesMax * 2 ** 20) return undefined;
+    return `WKS and NXT records exceed the limit of ${expandedMebibytesMax} MiB of RDATA; remove some of them`;
   }
 
   #chargeBytes(bytes: number): string | undefined {

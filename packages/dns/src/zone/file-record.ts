@@ -2,7 +2,16 @@ import { DnsError, dnsErrorText } from "../dns-error.ts";
 import { classFromText, isTypeText, typeFromText } from "../message/codes.ts";
 import { rdataFromTokens } from "../message/rdata.ts";
 import { octetsFromText, type TextToken } from "../message/rdata-text.ts";
-import { typeA, typeCname, typeMx, typeNs, typeSoa, typeSrv } from "../message/type-numbers.ts";
+import {
+  typeA,
+  typeCname,
+  typeMx,
+  typeNs,
+  typeNxt,
+  typeSoa,
+  typeSrv,
+  typeWks,
+} from "../message/type-numbers.ts";
 import { equalNames, foldName, nameFromText, nameOctetsMax, nameToText, type Name } from "../name/name.ts";
 import type { LineTaker } from "./entry-cutter.ts";
 import { explainEntryError, explainNonAscii, explainUnknownType, notZoneData } from "./entry-hints.ts";
@@ -178,8 +187,13 @@ export class FileRecordReader implements LineTaker {
   }
 
   #addRecord(line: number, owner: Name, { ttl, type, data }: RecordFields): void {
-    const hasUnits = type === typeSoa && data[0]?.text !== "\\#";
+    const isGeneric = data[0]?.text === "\\#";
+    const hasUnits = type === typeSoa && !isGeneric;
     const rdata = rdataFromTokens(type, hasUnits ? data.map(soaToken) : data, this.#origin);
+    if ((type === typeWks || type === typeNxt) && !isGeneric) {
+      const excess = this.#budget.bitmap(rdata.length);
+      if (excess !== undefined) return this.#report.abort({ line, message: excess });
+    }
     if (targetTypes.has(type)) this.#checkTrailingDot(data.at(-1)!.text, line);
     if (type === typeSoa) {
       const apex = this.#expectedApex;
@@ -262,6 +276,7 @@ export class FileRecordReader implements LineTaker {
         const name = foldName(this.#nameOf(record.owner, line));
         if (owner === undefined || !equalNames(owner, name)) owner = name;
         this.#addRecord(line, owner, { ttl, type, data: record.data });
+        if (this.#report.isAborted) return;
         yield;
       }
     } catch (error) {

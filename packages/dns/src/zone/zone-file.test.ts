@@ -214,6 +214,9 @@ const faults: readonly (readonly [string, number, RegExp])[] = [
   [`${head}$GENERATE 1-9 a$ TXT a\n$GENERATE 1-262140 b$ TXT a\n`, 8, /limit of 262144/],
   [`${head}$GENERATE 1-9999 ${"a.".repeat(99)}$ TXT a\n`, 7, /limit of 262144/],
   [`${head}$GENERATE 1-99999 a$ TXT ${"x".repeat(200)}\n`, 7, /limit of 16 MiB/],
+  [`${head}$GENERATE 1-3000 a$ WKS "192.0.2.1 6 65535"\n`, 7, /WKS and NXT .* 16 MiB/],
+  // Each record has 8,193 octets, so the 2,048th exceeds the limit.
+  [head + "a NXT . TYPE65535\n".repeat(3_000), 2_054, /16 MiB of RDATA/],
   [`${head}$GENERATE 1-9 a$ TXT a\n$GENERATE 1-9 a$ CNAME b\n`, 8, /CNAME cannot stand beside/],
   [`${head}c CNAME a\na..b A 192.0.2.1\n TXT a\n`, 8, /empty label/],
   [`${head}x MX\n 10\n mail\n`, 7, /incomplete/],
