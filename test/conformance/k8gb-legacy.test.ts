@@ -8,7 +8,14 @@ import {
   type KubeObject,
   type ResourceType,
 } from "@meridian/kube";
-import { assertServed, ingressRules, ReferenceWorld, zone, type ObjectFields } from "./reference-world.ts";
+import {
+  assertServed,
+  ingressRules,
+  ReferenceWorld,
+  zone,
+  type ObjectFields,
+  type SeenStatus,
+} from "./reference-world.ts";
 
 // The legacy group, told to one whole cluster: k8gb's scenarios and tables of the move to the present one, and what k8gb gets
 // wrong about it (D39).
@@ -377,6 +384,20 @@ test("migration: when the successor is deleted nothing is balanced; without both
   await assertServed(world, name, address);
   assert.deepEqual(await owners(dnsEndpointType), [ownerOf(await find(legacyGslbType))]);
   assert.equal((await find(legacyGslbType))?.metadata.finalizers, undefined);
+});
+
+test("migration: a Gslb that is ignored from now on does not keep its True conditions", async () => {
+  const conditions = async (): Promise<readonly string[]> => {
+    const { status } = (await find(legacyGslbType)) as { readonly status?: SeenStatus };
+    return (status?.conditions ?? []).map(({ type, status: is, reason }) => `${type} ${is} ${reason}`);
+  };
+  await served();
+  await label(request);
+  assert.deepEqual(await conditions(), ["Accepted False LegacyIgnored"]);
+  await world.remove(gslbType, name);
+  await label({ [requested]: null, [migrated]: null });
+  await assertServed(world, name, address);
+  assert.equal((await conditions())[0], "Accepted True Accepted");
 });
 
 test("migration: no label: no successor, no finalizer, LegacyDeprecated once, whatever runs", async () => {

@@ -8,6 +8,7 @@ import {
   type KubeClient,
 } from "@meridian/controller";
 import {
+  findCondition,
   ingressType,
   isAlreadyExists,
   isNotFound,
@@ -17,6 +18,7 @@ import {
   type KubeObject,
 } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
+import { withConditions } from "../decide/gslb-conditions.ts";
 import { decideMigration, type MigrationStep } from "../decide/legacy-migration.ts";
 import { canonicalGslb, isEmbedding, specDifferences } from "../references/canonical-gslb.ts";
 import { embeddedIngress } from "../references/embedded-ingress.ts";
@@ -35,7 +37,7 @@ import { isRefusal, refusedMs } from "./refusal.ts";
 
 /** What legacy Gslbs are migrated with. */
 export interface LegacyMigrationOptions {
-  readonly client: Pick<KubeClient, "get" | "create" | "patch">;
+  readonly client: Pick<KubeClient, "get" | "create" | "patch" | "updateStatus">;
   readonly copies: Pick<
     ClusterCopies,
     "canonicalGslbs" | "legacyGslbs" | "endpoints" | "ingresses" | "optional"
@@ -56,12 +58,14 @@ export class LegacyMigrationController {
   readonly controller: Controller;
   readonly #options: LegacyMigrationOptions;
   readonly #log: Runtime["log"];
+  readonly #clock: Runtime["clock"];
   /** What users were last told. */
   readonly #told = new Map<string, string>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: LegacyMigrationOptions) {
     this.#options = options;
     this.#log = runtime.log;
+    this.#clock = runtime.clock;
     this.controller = new Controller(runtime, {
       name: "legacy-migration",
       retryMsMax: 30_000,
@@ -131,7 +135,31 @@ export class LegacyMigrationController {
     if (step.marksMigrated) await this.#mark(legacy, signal);
     this.#tell(legacy, step.tells);
     if (step.finalizer === "drop") await removeFinalizer(client, legacyGslbType, ours);
+    if (step.handsOver && legacy.metadata.deletionTimestamp === undefined)
+      await this.#markIgnored(legacy, signal);
     return undefined;
+  }
+
+  /** Replaces the conditions of a Gslb that is no longer reconciled, which would otherwise stay True. */
+  async #markIgnored(cached: Gslb, signal: AbortSignal): Promise<void> {
+    const { client } = this.#options;
+    const reason = "LegacyIgnored";
+    const accepted = findCondition(cached.status?.conditions, "Accepted");
+    if (accepted === undefined || accepted.reason === reason) return;
+    const key = objectKey(cached.metadata);
+    // This reconcile may have changed its labels or finalizers.
+    const legacy = await client.get<Gslb>(legacyGslbType, parseObjectKey(key), { signal });
+    if (legacy.status === undefined) return;
+    const message = `this Gslb is ignored; see or create Gslb ${key} of the group k8gb.io`;
+    const conditions = withConditions([], [{ type: "Accepted", status: "False", reason, message }], {
+      generation: legacy.metadata.generation,
+      now: this.#clock.now(),
+    });
+    await client.updateStatus<Gslb>(
+      legacyGslbType,
+      { ...legacy, status: { ...legacy.status, conditions } },
+      { signal },
+    );
   }
 
   /**
