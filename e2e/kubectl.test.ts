@@ -44,8 +44,8 @@ after(async () => {
 test("get gslb,dnsendpoints,zonedelegations -A shows the examples with k8gb's printer columns", async () => {
   await eventually("the examples have a status", async () => {
     const table = await fleet.kubectl("eu", ["get", "gslb,dnsendpoints,zonedelegations", "-A"]);
-    assert.match(table, /NAMESPACE\s+NAME\s+STRATEGY\s+GEOTAG\n/);
-    assert.match(table, /gslb\.k8gb\.io\/\S+\s+failover\s+eu\n/);
+    assert.match(table, /NAMESPACE\s+NAME\s+STRATEGY\s+GEOTAG\s+HEALTHY\n/);
+    assert.match(table, /gslb\.k8gb\.io\/\S+\s+failover\s+eu\s+True\n/);
     assert.match(table, /NAME\s+LOADBALANCEDZONE\s+PARENTZONE\s+NEGTTL\n/);
     assert.match(
       table,

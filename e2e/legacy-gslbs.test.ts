@@ -120,7 +120,7 @@ test("legacy-migration-dnsendpoint-handoff", async () => {
     const table = await kubectl("get", legacyGslb, name, "-o", "wide");
     assert.match(
       table,
-      /^NAME\s+STRATEGY\s+GEOTAG\s+HOSTS\n\S+\s+roundRobin\s+eu\s+legacy-migration-handoff\./,
+      /^NAME\s+STRATEGY\s+GEOTAG\s+HOSTS\s+HEALTHY\n\S+\s+roundRobin\s+eu\s+legacy-migration-handoff\./,
     );
   });
   await kubectl("label", legacyGslb, name, `${request}=true`);
