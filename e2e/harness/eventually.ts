@@ -10,7 +10,9 @@ export async function eventually<T>(
       return await check();
     } catch (error) {
       if (performance.now() > deadline) {
-        throw new Error(`${what}: not within ${options.withinMs ?? 20_000} ms`, { cause: error });
+        // The benchmarks print only the message, so it repeats the first line of the cause.
+        const [last] = String(error).split("\n");
+        throw new Error(`${what}: not within ${options.withinMs ?? 20_000} ms (${last})`, { cause: error });
       }
     }
     await new Promise((resolve) => setTimeout(resolve, options.everyMs ?? 100));
