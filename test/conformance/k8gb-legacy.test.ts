@@ -393,7 +393,7 @@ test("migration: a Gslb that is ignored from now on does not keep its True condi
   };
   await served();
   await label(request);
-  assert.deepEqual(await conditions(), ["Accepted False LegacyIgnored"]);
+  assert.deepEqual(await conditions(), ["Accepted False Superseded"]);
   await world.remove(gslbType, name);
   await label({ [requested]: null, [migrated]: null });
   await assertServed(world, name, address);

@@ -143,7 +143,7 @@ export class LegacyMigrationController {
   /** Replaces the conditions of a Gslb that is no longer reconciled, which would otherwise stay True. */
   async #markIgnored(cached: Gslb, signal: AbortSignal): Promise<void> {
     const { client } = this.#options;
-    const reason = "LegacyIgnored";
+    const reason = "Superseded";
     const accepted = findCondition(cached.status?.conditions, "Accepted");
     if (accepted === undefined || accepted.reason === reason) return;
     const key = objectKey(cached.metadata);
