@@ -13,7 +13,9 @@ test("every TypeScript block of a README or of docs compiles as a reader would p
   mkdirSync(folder, { recursive: true });
   const readmes = [
     ...readdirSync(path.join(root, "packages")).map((name) => `packages/${name}/README.md`),
-    ...readdirSync(path.join(root, "docs")).flatMap((name) => (name.endsWith(".md") ? [`docs/${name}`] : [])),
+    ...readdirSync(path.join(root, "docs"), { recursive: true, encoding: "utf8" }).flatMap((name) =>
+      name.endsWith(".md") ? [`docs/${name}`] : [],
+    ),
   ];
   let blocks = 0;
   for (const readme of readmes) {

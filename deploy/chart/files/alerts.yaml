@@ -1,4 +1,4 @@
-# Prometheus alert rules. docs/observability.md describes the metrics.
+# Prometheus alert rules. docs/monitoring.md describes the metrics.
 groups:
   - name: meridian
     rules:
