@@ -47,7 +47,8 @@ export function metricsHandler({
   alive = () => true,
 }: MetricsHandlerOptions): HttpHandler {
   return async ({ method, target }) => {
-    if (method !== "GET" && method !== "HEAD") return text(405, "use GET\n", { allow: "GET, HEAD" });
+    if (method !== "GET" && method !== "HEAD")
+      return text(405, "method not allowed; use GET\n", { allow: "GET, HEAD" });
     switch (target.split("?")[0] ?? "") {
       case "/metrics":
         return text(200, await registry.metrics(), { "content-type": registry.contentType });
@@ -56,7 +57,7 @@ export function metricsHandler({
       case "/readyz":
         return verdict(ready(), "not ready", warnings?.());
       default:
-        return text(404, "nothing is here; try /metrics, /healthz or /readyz\n");
+        return text(404, "not found; try /metrics, /healthz or /readyz\n");
     }
   };
 }

@@ -157,6 +157,16 @@ export interface HttpServerOptions {
   readonly idleMs?: number;
 }
 
+/**
+ * A running HTTP server.
+ *
+ * The head of a streamed response is sent before its first chunk is requested, and the stream waits for a slow reader.
+ * If the body throws, the stream is reset. `request.signal` aborts when the client disconnects or the server closes,
+ * but not after a completed exchange. Closing gives open requests two seconds to finish.
+ *
+ * After a 413 over HTTP/1.1, up to 16 MiB more of the body are discarded before the connection closes. An HTTP/2
+ * connection ends after a burst of about 1,000 stream resets, or more than 33 a second after that.
+ */
 export interface HttpServer extends AsyncDisposable {
   readonly local: Endpoint;
   /**
@@ -265,14 +275,23 @@ export interface Network {
   httpClient(options: HttpClientOptions): HttpClient;
 }
 
+/** The code of a `NetworkError`. */
 export type NetworkErrorCode =
+  /** Another socket is bound to the port. Stop the other listener or choose another port. */
   | "AddressInUse"
+  /** The host or simulated node does not have the address. Use one of its own. */
   | "AddressNotAvailable"
+  /** A privileged port or a firewall rule. Grant `CAP_NET_BIND_SERVICE`, use a port above 1023, or check the firewall. */
   | "PermissionDenied"
+  /** The connection was refused. Check the address and port, and that the server is running. */
   | "Refused"
+  /** No route, an unknown host name, or no free file descriptors. Check the address, routes and system limits. */
   | "Unreachable"
+  /** The connection was lost, or the peer uses another protocol or an untrusted certificate. Reconnect; check the scheme and CA. */
   | "Broken"
+  /** The client or connection was closed locally, or the server is shutting down. Create a new one or retry later. */
   | "Closed"
+  /** Connecting, an HTTP/2 PING or a TCP keepalive timed out. Check that the server is running and reachable. */
   | "Timeout";
 
 /** A failure of the network, the same from the real and from the simulated one. */

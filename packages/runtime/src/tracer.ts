@@ -39,7 +39,7 @@ export async function traced<T>(span: Span, work: (span: Span) => Promise<T>): P
     span.end();
     return result;
   } catch (error) {
-    span.end(error ?? new Error("rejected with nothing"));
+    span.end(error ?? new Error("rejected without a reason"));
     throw error;
   }
 }

@@ -165,7 +165,7 @@ test("a reply without the cookie that the server gave before is asked for again 
   };
   assert.equal(await first(), "192.0.2.1");
   forged = true;
-  assert.equal(await first(), "the reply lacked the server's cookie, and none came over TCP");
+  assert.equal(await first(), "the response had no server cookie, and the retry over TCP failed");
   // Nobody keeps asking a server in vain that gives cookies no longer.
   assert.equal(await first(), "192.0.2.66");
   forged = false;
@@ -218,7 +218,7 @@ test("E23: a reply that is malformed inside is no reply", async () => {
   });
   assert.deepEqual(await ask({ type: "TXT", deadlineMs: 600 }), {
     state: "unreachable",
-    reason: "no reply in time",
+    reason: "query timed out",
   });
 });
 
@@ -236,7 +236,7 @@ test("a signed question believes signed replies only", async () => {
   lie = true;
   assert.deepEqual(await ask({ key, deadlineMs: 600 }), {
     state: "unreachable",
-    reason: "the reply is unsigned",
+    reason: "the response is unsigned",
     unproved: true,
   });
 });

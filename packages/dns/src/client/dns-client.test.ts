@@ -149,7 +149,7 @@ test("silence everywhere is unreachable, at the deadline", async () => {
   const { sim, ask } = world();
   assert.deepEqual(await ask([8, 9], { deadlineMs: 700 }), {
     state: "unreachable",
-    reason: "no reply in time",
+    reason: "query timed out",
   });
   assert.ok(Math.abs(sim.nowMs - 700) < 1, `${sim.nowMs}`);
   assert.equal((await ask([])).state, "unreachable");
@@ -195,7 +195,7 @@ test("F16: a truncated answer without TCP is unreachable", async () => {
   const verdict = await ask([2]);
   assert.deepEqual(verdict, {
     state: "unreachable",
-    reason: "the reply was truncated, and none came over TCP",
+    reason: "the response was truncated, and the retry over TCP failed",
   });
 });
 

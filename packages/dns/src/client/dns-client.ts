@@ -45,8 +45,12 @@ const cnameStepsMax = 8;
 const notifyWaitsMs = [1_000, 2_000, 4_000, 8_000, 15_000, 1_000];
 
 /**
- * Asks name servers. Many questions share few sockets and connections; ids and ports are random, cookies are used from the
- * first question on, and what was not asked for is ignored.
+ * Queries name servers. Queries share a few UDP sockets, and one TCP or TLS connection per server. IDs and ports are
+ * random, cookies are always sent, and unsolicited responses are ignored.
+ *
+ * An unresponsive server costs one attempt, and its late response still counts. A response that is truncated, or lacks
+ * the cookie that its server sent before, is retried over TCP. A server that returns FORMERR or NOTIMP to EDNS is
+ * queried without EDNS for 15 minutes; a timeout does not have that effect.
  */
 export class DnsClient implements AsyncDisposable {
   /** For what else this package sends. */

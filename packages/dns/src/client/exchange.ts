@@ -135,7 +135,7 @@ class Exchange {
       case "badTime":
         this.#result = {
           kind: "unproved",
-          reason: "the server's clock and ours differ",
+          reason: "clock skew between this host and the server (TSIG BADTIME)",
           error: "BADTIME",
         };
         if (this.#resynced) return undefined;

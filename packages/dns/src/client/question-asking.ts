@@ -73,7 +73,7 @@ export class QuestionAsking {
     this.#question = question;
     this.#deadline = deadline;
     this.#inbox = new Inbox(parts.runtime.clock);
-    this.#reason = question.servers.length === 0 ? "no server to ask" : "no reply in time";
+    this.#reason = question.servers.length === 0 ? "no servers configured" : "query timed out";
   }
 
   /** Rejects only with the reason of the question's signal. */
@@ -138,7 +138,7 @@ export class QuestionAsking {
       this.#cancels.push(cancel);
       return true;
     } catch (error) {
-      this.#reason = `cannot send: ${error instanceof Error ? error.message : String(error)}`;
+      this.#reason = `failed to send the query: ${error instanceof Error ? error.message : String(error)}`;
       return false;
     }
   }
@@ -167,7 +167,7 @@ export class QuestionAsking {
     if (this.#lacksCookie(reply, message)) {
       // TCP shows who is there; a server that has changed its ways for good is believed without from then on.
       this.#parts.memory.forgetCookie(server);
-      return this.#fetchWhole(server, "the reply lacked the server's cookie");
+      return this.#fetchWhole(server, "the response had no server cookie");
     }
     const rcode = rcodeToText(message.rcode);
     if (rcode === "BADCOOKIE" && withEdns) {
@@ -198,7 +198,7 @@ export class QuestionAsking {
         return "nothing";
       case "badTime":
         this.#parts.memory.takeTime(server, sealed.serverSeconds);
-        this.#reason = "the server's clock and ours differ";
+        this.#reason = "clock skew between this host and the server (TSIG BADTIME)";
         return "clock";
       case "verified": {
         const message = tryParse(sealed.message);
@@ -219,11 +219,11 @@ export class QuestionAsking {
   }
 
   /** Asks over TCP, where nothing is cut; what came in a cut reply is not used. */
-  async #fetchWhole(server: Endpoint, why = "the reply was truncated"): Promise<Judged> {
+  async #fetchWhole(server: Endpoint, why = "the response was truncated"): Promise<Judged> {
     const reply = await this.#askOverStream(server);
     const message = reply === undefined ? undefined : this.#read(reply);
     if (message === undefined || typeof message === "string" || message.truncated) {
-      if (message !== "nothing") this.#reason = `${why}, and none came over TCP`;
+      if (message !== "nothing") this.#reason = `${why}, and the retry over TCP failed`;
       return "unusable";
     }
     return this.#conclude(message, server);

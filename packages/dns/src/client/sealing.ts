@@ -37,5 +37,5 @@ export function sealerFor(options: {
 
 /** Why a reply is not believed, for people. */
 export function unprovedText({ reason, error }: Extract<SealedReply, { readonly kind: "unproved" }>): string {
-  return error === undefined || reason.includes(error) ? reason : `${reason}; it claims ${error}`;
+  return error === undefined || reason.includes(error) ? reason : `${reason} (unverified error: ${error})`;
 }

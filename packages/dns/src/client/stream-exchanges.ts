@@ -147,7 +147,7 @@ export class StreamExchanges implements AsyncDisposable {
 
   async #connect(server: Endpoint, tls: DnsTlsOptions | undefined): Promise<Stream> {
     const stop = new AbortController();
-    const cancel = this.#runtime.clock.after(connectMs, () => stop.abort(new Error("no connection in time")));
+    const cancel = this.#runtime.clock.after(connectMs, () => stop.abort(new Error("connection timed out")));
     const sameFamily = this.#from !== undefined && this.#from.includes(":") === server.address.includes(":");
     const options = {
       to: server,

@@ -73,7 +73,10 @@ export class UdpExchanges implements AsyncDisposable {
     },
   ): Promise<() => void> {
     if (this.#inFlight >= exchangesMax) {
-      throw new NetworkError("Closed", `${exchangesMax} DNS messages wait for replies; ask less at once`);
+      throw new NetworkError(
+        "Closed",
+        `too many DNS queries in flight (limit ${exchangesMax}); reduce concurrency`,
+      );
     }
     let pooled: PooledSocket;
     // A concurrent send can retire the socket before this one resumes.
@@ -174,7 +177,7 @@ export class UdpExchanges implements AsyncDisposable {
       try {
         await pooled.socket[Symbol.asyncDispose]();
       } catch (error) {
-        this.#runtime.log.debug("closing a DNS client socket failed", { error });
+        this.#runtime.log.debug("failed to close a DNS client socket", { error });
       }
     })();
   }

@@ -49,8 +49,14 @@ interface Budgets {
 }
 
 /**
- * Signs answers that were composed without DNSSEC: adds RRSIG to what is authoritative, DS or its absence to referrals,
- * and turns negative answers into compact denial (RFC 9824). Synchronous; one for each thread.
+ * Signs responses to queries with DO: adds RRSIG to authoritative data, adds DS or its denial to referrals, and turns
+ * negative responses into compact denial (RFC 9824). Wildcards are signed as the queried name. Synchronous; use one per
+ * thread.
+ *
+ * Signatures are cached by the canonical record set, so all rotations of a set share one, and a flood of names does not
+ * evict those in use. Their lifetime is shortened by a jitter of up to 10%. Denials may use half of
+ * `signaturesPerSecond`. A response that does not fit with its signatures loses its optional additional records, or is
+ * truncated.
  */
 export class AnswerSigner {
   readonly counters: SigningCounters = { made: 0, reused: 0, refused: 0 };

@@ -64,7 +64,7 @@ export function keySetProblem({ origin, keys, ttl }: KeySetOptions, now: number)
     count * (recordHeadOctets + 68) +
     signatures * (recordHeadOctets + signatureOctets + origin.length);
   if (octets <= answerOctetsMax) return undefined;
-  return `the DNSKEY set of ${nameToText(origin)} takes ${octets} octets with ${count} keys, over ${answerOctetsMax}; remove keys that are out of use`;
+  return `the DNSKEY response for ${nameToText(origin)} is ${octets} bytes with ${count} keys, more than ${answerOctetsMax}; remove unused keys`;
 }
 
 function wantedKeys({ own, foreign }: SigningKeys, now: number): Uint8Array[] {

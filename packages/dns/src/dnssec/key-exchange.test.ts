@@ -69,7 +69,7 @@ class World {
 
   answer({ name, type, servers }: DnsQuestion): Verdict {
     const [server] = servers;
-    if (this.silent.has(server!.address)) return { state: "unreachable", reason: "no reply in time" };
+    if (this.silent.has(server!.address)) return { state: "unreachable", reason: "query timed out" };
     const answered = {
       state: "answered",
       authoritative: true,
@@ -276,7 +276,7 @@ test("what is known of a silent cluster stays, also over a restart, and goes wit
   const { exchange, zoneKeys } = world.clusters[0]!;
   const { unknown, active } = await exchange.round();
   assert.ok(active);
-  assert.deepEqual([...unknown], [["192.0.2.3", "_own-dnskey.p.test DNSKEY: no reply in time"]]);
+  assert.deepEqual([...unknown], [["192.0.2.3", "_own-dnskey.p.test DNSKEY: query timed out"]]);
   const tags = (keys: SigningKeys): number[] =>
     keys.foreign.map(({ dnskey }) => keyTagOf(dnskey)).toSorted((a, b) => a - b);
   const all = [2, 3, 4].map((number) => tag(testKey(number, number !== 3))).toSorted((a, b) => a - b);

@@ -49,9 +49,12 @@ interface Sighting {
 }
 
 /**
- * Keeps the keys of the clusters that answer one zone together (RFC 8901 model 2), and lets new keys of this one take over
- * when all others publish them and the parent has their DS. One round at a time, as often as the caller likes; what was
- * seen is remembered between rounds.
+ * Exchanges keys between the clusters that serve one zone (RFC 8901 model 2). It activates this cluster's new keys once
+ * all peers publish them and the parent has their DS records. Run one round at a time, at any interval; observations
+ * are kept between rounds. Peers find each other's keys at `ownKeysLabel`.
+ *
+ * Persist the peers' keys along with your own, or a restarted cluster would publish an incomplete DNSKEY set. A joining
+ * cluster must publish its key and wait as in a rollover before it is added to the delegation.
  */
 export class KeyExchange {
   readonly #options: KeyExchangeOptions;

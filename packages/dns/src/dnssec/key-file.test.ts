@@ -31,11 +31,11 @@ test("files without times are of a key that signs, and a Publish alone lets it w
 });
 
 for (const [what, change, problem] of [
-  ["another zone's", { publicText: files.publicText.replace("p.test", "q.test") }, /is of zone q\.test/],
+  ["another zone's", { publicText: files.publicText.replace("p.test", "q.test") }, /belongs to zone q\.test/],
   [
     "another pair's",
     { publicText: keyToFiles("p.test", { ...key, publicKey: new Uint8Array(64) }).publicText },
-    /is not that of/,
+    /does not match the \.private file/,
   ],
   [
     "another algorithm's",
@@ -46,22 +46,22 @@ for (const [what, change, problem] of [
   [
     "a scalar of zero",
     { privateText: files.privateText.replace(/PrivateKey: .*/, `PrivateKey: ${"A".repeat(43)}=`) },
-    /not a scalar/,
+    /not a valid P-256 scalar/,
   ],
   [
     "a short scalar",
     { privateText: files.privateText.replace(/PrivateKey: .*/, "PrivateKey: AAAA") },
-    /32 octets, not 3/,
+    /32 bytes, got 3/,
   ],
   [
     "a bad text",
     { privateText: files.privateText.replace(/PrivateKey: .*/, "PrivateKey: se(ret") },
-    /not base64/,
+    /not valid base64/,
   ],
   [
     "times out of order",
     { privateText: files.privateText.replace(/Inactive: .*/, "Inactive: 20200101000000") },
-    /follow each other/,
+    /must be in this order/,
   ],
 ] as const) {
   test(`a key of ${what} is refused, without its secret in the message`, () => {

@@ -47,13 +47,13 @@ export function keyFromFiles(zone: string, { publicText, privateText }: KeyFiles
   if (!(fields.get("Private-key-format") ?? "").startsWith("v1."))
     throw new DnsError(
       "BadKey",
-      "the private key file has no Private-key-format of v1; take the file ending in .private",
+      'the private key file has no "Private-key-format: v1.x" line; use the .private file',
     );
   const algorithm = Number.parseInt(fields.get("Algorithm") ?? "", 10);
   if (algorithm !== algorithmEcdsaP256)
     throw new DnsError(
       "BadKey",
-      `the key is of algorithm ${algorithm}; only 13 (ECDSAP256SHA256) signs here`,
+      `unsupported DNSSEC algorithm ${algorithm}; only 13 (ECDSAP256SHA256) is supported for signing`,
     );
   const dnskey = readPublicText(publicText, nameFromText(zone));
   const flags = (dnskey[0]! << 8) | dnskey[1]!;
@@ -64,7 +64,7 @@ export function keyFromFiles(zone: string, { publicText, privateText }: KeyFiles
   if (Buffer.compare(dnskeyOf(key), dnskey) !== 0)
     throw new DnsError(
       "BadKey",
-      `the .key file (tag ${keyTagOf(dnskey)}) is not that of the .private file; give both of one pair`,
+      `the .key file (tag ${keyTagOf(dnskey)}) does not match the .private file; use both files of one key pair`,
     );
   return key;
 }
@@ -104,13 +104,13 @@ export function keyFromPem(pem: string, fields: Pick<SigningKey, "secureEntryPoi
     // The cause is left out: it may quote the text.
     throw new DnsError(
       "BadKey",
-      "the text is no private key in PEM without a passphrase; write one by openssl genpkey",
+      "invalid private key: expected unencrypted PEM; generate one with openssl genpkey",
     );
   }
   if (jwk.crv !== "P-256" || jwk.d === undefined)
     throw new DnsError(
       "BadKey",
-      "the private key is not of P-256; write one by openssl genpkey -algorithm EC",
+      "the private key must use the P-256 curve; generate one with openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256",
     );
   return keyFromScalar(Uint8Array.from(Buffer.from(jwk.d, "base64url")), fields);
 }
@@ -122,18 +122,21 @@ function readPublicText(text: string, zone: Name): Uint8Array {
     if (!equalNames(nameFromText(match[1]!), zone))
       throw new DnsError(
         "BadKey",
-        `the key is of zone ${match[1]!}, not ${nameToAbsoluteText(zone)}; give that one's`,
+        `the key belongs to zone ${match[1]!}, not ${nameToAbsoluteText(zone)}; use a key for this zone`,
       );
     return rdataFromText(typeDnskey, match[2]!.trim());
   }
-  throw new DnsError("BadKey", "the public key file has no DNSKEY record; take the file ending in .key");
+  throw new DnsError("BadKey", "the public key file has no DNSKEY record; use the .key file");
 }
 
 function scalarFromText(text: string): Uint8Array {
   try {
     return octetsFromBase64(text);
   } catch {
-    throw new DnsError("BadKey", "the PrivateKey of the private key file is not base64; copy the file again");
+    throw new DnsError(
+      "BadKey",
+      "PrivateKey in the private key file is not valid base64; copy the file again",
+    );
   }
 }
 
@@ -151,7 +154,7 @@ function readTimes(fields: ReadonlyMap<string, string>): KeyTimes {
 function momentFromText(text: string, field: string): number {
   const parts = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)/.exec(text);
   if (parts === null)
-    throw new DnsError("BadKey", `${field} of the private key file is no time; write YYYYMMDDHHMMSS`);
+    throw new DnsError("BadKey", `invalid ${field} time in the private key file; expected YYYYMMDDHHMMSS`);
   const [year, month, day, hour, minute, second] = parts.slice(1).map(Number);
   return Date.UTC(year!, month! - 1, day, hour, minute, second) / 1000;
 }

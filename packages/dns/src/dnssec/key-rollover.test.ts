@@ -120,6 +120,6 @@ test("three clusters in a roll-over of both kinds fit a datagram, and a dozen ke
   assert.equal(keySetProblem({ origin, keys: { own, foreign: foreign(4) }, ttl: 60 }, 1), undefined);
   assert.match(
     keySetProblem({ origin, keys: { own, foreign: foreign(9) }, ttl: 60 }, 1)!,
-    /13 keys, over 1232/,
+    /13 keys, more than 1232/,
   );
 });

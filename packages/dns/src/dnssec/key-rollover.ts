@@ -31,7 +31,7 @@ export function introduceKey(keys: SigningKeys, key: SigningKey, now: number): S
   const tag = keyTagOf(dnskeyOf(key));
   const taken = [...keys.own.map(dnskeyOf), ...keys.foreign.map(({ dnskey }) => dnskey)].map(keyTagOf);
   if (taken.includes(tag))
-    throw new DnsError("BadKey", `a key with tag ${tag} is there already; generate another one`);
+    throw new DnsError("BadKey", `a key with tag ${tag} already exists; generate another key`);
   return { ...keys, own: [...keys.own, { ...key, times: { publish: now } }] };
 }
 
@@ -63,7 +63,10 @@ export function scheduleTakeover(
 ): SigningKeys {
   const successor = keys.own.find((key) => keyTagOf(dnskeyOf(key)) === tag);
   if (successor === undefined || keyState(successor, now) !== "published")
-    throw new DnsError("BadKey", `no key with tag ${tag} waits to sign; introduce it first`);
+    throw new DnsError(
+      "BadKey",
+      `no key with tag ${tag} is published and waiting for activation; call introduceKey first`,
+    );
   const earliest = earliestActivation(successor, sightings, delays);
   if (earliest === undefined) return keys;
   const at = Math.max(now, earliest);

@@ -50,7 +50,7 @@ test("a peer's keys are its own, with what it wants a DS for", async () => {
 
 const rsa = "257 3 8 AwEAAag=";
 for (const [what, sets, otherwise, reason] of [
-  ["that is silent", {}, { state: "unreachable", reason: "no reply in time" }, /no reply in time/],
+  ["that is silent", {}, { state: "unreachable", reason: "query timed out" }, /query timed out/],
   ["that refuses", {}, { state: "refused", rcode: "REFUSED", server }, /REFUSED/],
   ["that does not sign", {}, undefined, /does not sign/],
   [
@@ -66,7 +66,7 @@ for (const [what, sets, otherwise, reason] of [
     undefined,
     /flags 0/,
   ],
-  ["with a short key", { "_own-dnskey.p.test DNSKEY": ["257 3 13 AAAA"] }, undefined, /wrong length/],
+  ["with a short key", { "_own-dnskey.p.test DNSKEY": ["257 3 13 AAAA"] }, undefined, /invalid length/],
   [
     "with many keys",
     { "_own-dnskey.p.test DNSKEY": Array.from({ length: 7 }, (_, index) => text(testKey(10 + index, true))) },
@@ -83,7 +83,7 @@ for (const [what, sets, otherwise, reason] of [
 
 test("whether a key is published, and has its DS, is yes, no or unknown", async () => {
   const asked = { zone: "p.test", key: ksk };
-  const silent = peer({}, { state: "unreachable", reason: "no reply in time" });
+  const silent = peer({}, { state: "unreachable", reason: "query timed out" });
   assert.equal(
     await isKeyPublished(peer({ "p.test DNSKEY": [text(zsk), text(ksk)] }), asked, question),
     true,

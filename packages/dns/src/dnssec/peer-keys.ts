@@ -38,7 +38,7 @@ export async function fetchPeerKeys(
   const dnskeys = await fetchRdatas(client, { ...question, name, type: "DNSKEY" });
   if (typeof dnskeys === "string") return { state: "unknown", reason: dnskeys };
   if (dnskeys.length === 0)
-    return { state: "unknown", reason: `${name} has no DNSKEY set; the peer does not sign` };
+    return { state: "unknown", reason: `${name} has no DNSKEY records; the peer does not sign the zone` };
   const problem =
     dnskeys.length > peerKeysMax
       ? `has more than ${peerKeysMax} keys`
@@ -85,7 +85,7 @@ async function fetchRdatas(
   const asked = `${question.name} ${question.type}`;
   if (verdict.state === "unreachable") return `${asked}: ${verdict.reason}`;
   if (verdict.state === "refused") return `${asked}: ${verdict.rcode}`;
-  if (verdict.outcome === "referral") return `${asked}: the server refers to others`;
+  if (verdict.outcome === "referral") return `${asked}: the server returned a referral`;
   const type = typeFromText(question.type);
   return verdict.records
     .filter((record) => record.type === question.type)
@@ -98,8 +98,8 @@ function problemOf(dnskey: Uint8Array): string | undefined {
   if (!isZoneKey) return `has a key with flags ${flags}; only zone keys are published`;
   // RFC 8901 §6: all signers of a zone use the same algorithms, or validators would miss signatures.
   if (dnskey[3] !== algorithmEcdsaP256)
-    return `has a key of algorithm ${dnskey[3]}; all clusters sign with 13`;
-  return dnskey.length === 68 ? undefined : "has a key of a wrong length";
+    return `has a key with algorithm ${dnskey[3]}; all clusters must use algorithm 13`;
+  return dnskey.length === 68 ? undefined : "has a key of invalid length";
 }
 
 function includes(rdatas: readonly Uint8Array[], wanted: Uint8Array): boolean {

@@ -164,20 +164,20 @@ test("a file with signatures but an unsigned SOA, or with costly NSEC3, is refus
   );
   assert.match(problemsOf(`${apex}@ NSEC ns SOA\n`), /^6: .*SOA is not signed/);
   const iterations = `${signedText}@ NSEC3PARAM 1 0 151 -\n`;
-  assert.match(problemsOf(iterations), /151 more iterations .* over 150 is not served/);
+  assert.match(problemsOf(iterations), /iteration count 151 exceeds the limit of 150/);
 });
 
 test("what would void the signatures is refused: keys of ours, updates, single signatures", async () => {
   const authority = serve(signedText);
   const zone = authority.zone("p.test")!;
   const context = { clock: stillClock, log: silentLogger, answers: new AnswerSigner({ clock: stillClock }) };
-  assert.throws(() => new ZoneKeys(zone, { keys: testKeys }, context), /BadZone|signed already/);
+  assert.throws(() => new ZoneKeys(zone, { keys: testKeys }, context), /BadZone|already signed/);
   const node = new Simulation({ seed: 1 }).node({ name: "n", addresses: ["10.0.0.1"] });
   await assert.rejects(
     UpdateServer.open(node.runtime, { authority, zones: [{ zone, journal: "j", rules: [] }] }),
-    /signed elsewhere/,
+    /is pre-signed/,
   );
   const unsigned = serve(apex).zone("p.test")!;
   const set = { name: "ns.p.test", type: "RRSIG", ttl: 60, data: [signature("A", 3)] };
-  assert.match(unsigned.check(new Map([["ns.p.test", [set]]]))[0]!.message, /its SOA has no signature/);
+  assert.match(unsigned.check(new Map([["ns.p.test", [set]]]))[0]!.message, /the zone's SOA is not signed/);
 });

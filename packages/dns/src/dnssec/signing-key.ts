@@ -105,13 +105,18 @@ export function keyFromScalar(
   { secureEntryPoint, times }: Pick<SigningKey, "secureEntryPoint" | "times">,
 ): SigningKey {
   if (privateKey.length !== privateOctets)
-    throw new DnsError("BadKey", `a P-256 private key has ${privateOctets} octets, not ${privateKey.length}`);
+    throw new DnsError(
+      "BadKey",
+      `a P-256 private key must be ${privateOctets} bytes, got ${privateKey.length}`,
+    );
   checkTimes(times);
   const exchange = createECDH("prime256v1");
   try {
     exchange.setPrivateKey(privateKey);
   } catch (cause) {
-    throw new DnsError("BadKey", "the private key is not a scalar of P-256; generate another one", { cause });
+    throw new DnsError("BadKey", "the private key is not a valid P-256 scalar; generate another key", {
+      cause,
+    });
   }
   const point = exchange.getPublicKey();
   return {
@@ -127,8 +132,11 @@ function checkTimes({ publish, activate, retire, remove }: KeyTimes): void {
   if (!given.every((time, index) => Number.isFinite(time) && (index === 0 || time >= given[index - 1]!)))
     throw new DnsError(
       "BadKey",
-      "the times of a key do not follow each other; publish, activate, retire, remove",
+      "key times must be in this order: publish, activate, retire (Inactive), remove (Delete)",
     );
   if ((remove !== undefined || retire !== undefined) && activate === undefined)
-    throw new DnsError("BadKey", "a key is retired that never signed; give it a time to activate");
+    throw new DnsError(
+      "BadKey",
+      "a key with a retire (Inactive) or remove (Delete) time must also have an activate time",
+    );
 }

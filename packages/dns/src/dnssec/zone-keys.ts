@@ -36,8 +36,13 @@ export interface ZoneKeysContext {
 const waitMsMax = 60_000;
 
 /**
- * Keeps a zone signed: its key sets at the apex as the clock moves keys through their states, and the signer of its
- * answers. Closing it takes the key sets out and ends signing.
+ * Keeps a zone signed: updates the key sets at the apex as keys change state, and installs the signer. Disposing it
+ * removes the key sets and stops signing.
+ *
+ * A key with the SEP flag signs the key sets, and one without it signs the data. If there are only SEP keys, they sign
+ * everything (CSK). A key's state depends only on its times and the clock, so threads that received `signing` switch
+ * keys by themselves. If all keys have expired, the last one keeps signing: the zone is never served unsigned. The CDS
+ * delete record is never published.
  */
 export class ZoneKeys implements Disposable {
   readonly #zone: Zone;
@@ -86,15 +91,15 @@ export class ZoneKeys implements Disposable {
   set(keys: SigningKeys): void {
     const { answers, onSigning, log } = this.#context;
     if (keys.own.length === 0)
-      throw new DnsError("BadKey", `zone ${this.#zone.origin} has no key to be signed with; give it one`);
+      throw new DnsError("BadKey", `zone ${this.#zone.origin} has no signing key; add at least one`);
     if (this.#zone.presigned)
       throw new DnsError(
         "BadZone",
-        `zone ${this.#zone.origin} is signed already; take it unsigned to sign it here, or take the keys away`,
+        `zone ${this.#zone.origin} is already signed; load the unsigned zone, or remove the signing keys`,
       );
     this.#keys = keys;
     const problem = keySetProblem(this.#keySets, this.#now);
-    if (problem !== undefined) log.warn("key set is large", { zone: this.#zone.origin, problem });
+    if (problem !== undefined) log.warn("DNSKEY response is large", { zone: this.#zone.origin, problem });
     // The keys are published first: no answer may be signed with one that is not.
     this.#publish();
     this.#zone.signing = new OnlineSigner(this.signing, answers);

@@ -52,22 +52,22 @@ unknown: us
 });
 
 const broken: readonly (readonly [string, number, RegExp])[] = [
-  ["- a\n", 1, /must have the keys networks/],
-  ["networks:\n  10.2.0.0/33: us\n", 2, /10\.2\.0\.0\/33 has no prefix length from 0 to 32/],
-  ["networks:\n  10.2.3.4/16: us\n", 2, /bits set beyond its prefix/],
-  ["networks:\n  site: us\n", 2, /site is no network/],
-  ["networks:\n  10.0.0.0/8: us\n  10.0.0.0/8: eu\n", 3, /there twice/],
-  ["networks:\n  10.0.0.0/8:\n    datacenter: [a]\n", 3, /datacenter must be a text/],
+  ["- a\n", 1, /must be a mapping with the keys networks/],
+  ["networks:\n  10.2.0.0/33: us\n", 2, /10\.2\.0\.0\/33 has an invalid prefix length; it must be 0 to 32/],
+  ["networks:\n  10.2.3.4/16: us\n", 2, /has host bits set/],
+  ["networks:\n  site: us\n", 2, /site is not a valid network/],
+  ["networks:\n  10.0.0.0/8: us\n  10.0.0.0/8: eu\n", 3, /duplicate key/],
+  ["networks:\n  10.0.0.0/8:\n    datacenter: [a]\n", 3, /datacenter must be a non-empty string/],
   ["networks:\n  10.0.0.0/8:\n", 2, /must be a geo tag or a list/],
-  ["networks: 5\n", 1, /networks must be a list/],
+  ["networks: 5\n", 1, /networks must be a mapping/],
   ["countries:\n  DEU: eu\n", 2, /DEU is not an ISO 3166 code/],
-  ["countries:\n  DE: eu\n  de: us\n", 3, /de is there twice/],
-  ["unknown: eu\nunknown: us\n", 2, /unknown is there twice/],
-  ["countries:\n  DE: eu\n  DE: us\n", 3, /DE is there twice/],
-  ["continents:\n  XX: eu\n", 2, /none of the continents/],
+  ["countries:\n  DE: eu\n  de: us\n", 3, /duplicate key de/],
+  ["unknown: eu\nunknown: us\n", 2, /duplicate key unknown/],
+  ["countries:\n  DE: eu\n  DE: us\n", 3, /duplicate key DE/],
+  ["continents:\n  XX: eu\n", 2, /is not a continent code/],
   ["unknown: { a: b }\n", 1, /unknown must be a geo tag/],
-  ["\nregions: {}\n", 2, /regions is none of networks/],
-  ["networks: {\n", 2, /not YAML/],
+  ["\nregions: {}\n", 2, /unknown key regions; valid keys are networks/],
+  ["networks: {\n", 2, /invalid YAML/],
 ];
 for (const [text, line, message] of broken)
   test(`a mistake is told with its line: ${JSON.stringify(text)}`, () => {

@@ -73,7 +73,10 @@ class MapReader {
     const continents = new Map<string, readonly string[]>();
     let unknown: readonly string[] = [];
     if (root.kind !== "map" && !isYamlNull(root))
-      this.#report(root, "the map must have the keys networks, countries, continents or unknown");
+      this.#report(
+        root,
+        "the geo map must be a mapping with the keys networks, countries, continents or unknown",
+      );
     // A repeated section adds to the earlier one.
     for (const entry of root.kind === "map" ? root.entries : []) {
       const { key } = entry;
@@ -81,7 +84,10 @@ class MapReader {
       else if (key === "countries") this.#readPlaces(entry, countries);
       else if (key === "continents") this.#readPlaces(entry, continents);
       else if (key !== "unknown")
-        this.#report(entry, `${entry.label} is none of networks, countries, continents and unknown`);
+        this.#report(
+          entry,
+          `unknown key ${entry.label}; valid keys are networks, countries, continents and unknown`,
+        );
       else if (!isYamlNull(entry.value)) unknown = this.#once(entry, unknown, this.#tags(entry));
     }
     return { networks: [...networks.values()], countries, continents, unknown };
@@ -95,7 +101,7 @@ class MapReader {
         continue;
       }
       const id = `${network.octets.join(".")}/${network.prefix}`;
-      if (networks.has(id)) this.#report(entry, `networks: ${entry.key} is there twice; keep one`);
+      if (networks.has(id)) this.#report(entry, `networks: duplicate key ${entry.key}; keep one`);
       networks.set(id, { ...network, ...this.#readLocation(entry) });
     }
   }
@@ -108,7 +114,7 @@ class MapReader {
       const field = `${network.key} ${entry.key}`;
       const text = entry.value.kind === "scalar" ? entry.value.text.trim() : "";
       if (entry.key === "tags") tags = this.#once(entry, tags, this.#tags(entry, field));
-      else if (text === "") this.#report(entry, `${field} must be a text, such as eu`);
+      else if (text === "") this.#report(entry, `${field} must be a non-empty string, such as eu`);
       else values.set(entry.key, this.#once(entry, values.get(entry.key) ?? "", text));
     }
     return { values, tags };
@@ -118,11 +124,11 @@ class MapReader {
     for (const entry of this.#entries(section)) {
       const { key } = entry;
       const code = key.trim().toUpperCase();
-      if (places.has(code)) this.#report(entry, `${key} is there twice; keep one`);
+      if (places.has(code)) this.#report(entry, `duplicate key ${key}; keep one`);
       else if (section.key === "countries" && !/^[A-Z]{2}(-[A-Z0-9]{1,3})?$/.test(code))
         this.#report(entry, `${key} is not an ISO 3166 code, such as DE or US-CA`);
       else if (section.key === "continents" && !continentCodes.includes(code))
-        this.#report(entry, `${key} is none of the continents ${continentCodes.join(", ")}`);
+        this.#report(entry, `${key} is not a continent code; use one of ${continentCodes.join(", ")}`);
       else places.set(code, this.#tags(entry));
     }
   }
@@ -139,13 +145,13 @@ class MapReader {
   /** Returns `value`, and reports a key that was already set to something else. */
   #once<T extends string | readonly string[]>(entry: YamlEntry, earlier: T, value: T): T {
     if (earlier.length > 0 && String(earlier) !== String(value))
-      this.#report(entry, `${entry.key} is there twice; keep one`);
+      this.#report(entry, `duplicate key ${entry.key}; keep one`);
     return value;
   }
 
   #entries({ key, value }: YamlEntry): readonly YamlEntry[] {
     if (value.kind === "map") return value.entries;
-    if (!isYamlNull(value)) this.#report(value, `${key} must be a list of names and values`);
+    if (!isYamlNull(value)) this.#report(value, `${key} must be a mapping`);
     return [];
   }
 

@@ -13,13 +13,14 @@ export function networkFromText(text: string): GeoNetwork | string {
   const [address = "", length, ...more] = text.split("/");
   const octets = address.includes(":") ? ipv6FromText(address) : ipv4FromText(address);
   if (octets === undefined || more.length > 0)
-    return `${text} is no network; write it like 192.0.2.0/24 or 2001:db8::/32`;
+    return `${text} is not a valid network; use CIDR notation, such as 192.0.2.0/24 or 2001:db8::/32`;
   const octetCount = octets.length === 4 ? 4 : 16;
   const prefix = length === undefined ? 8 * octetCount : /^\d{1,3}$/.test(length) ? Number(length) : Infinity;
-  if (prefix > 8 * octetCount) return `${text} has no prefix length from 0 to ${8 * octetCount}`;
+  if (prefix > 8 * octetCount)
+    return `${text} has an invalid prefix length; it must be 0 to ${8 * octetCount}`;
   const isSpare = (bit: number): boolean => ((octets[bit >>> 3]! >>> (7 - (bit & 7))) & 1) !== 0;
   for (let bit = prefix; bit < 8 * octetCount; bit++)
-    if (isSpare(bit)) return `${text} has bits set beyond its prefix; clear them or lengthen the prefix`;
+    if (isSpare(bit)) return `${text} has host bits set; clear them or lengthen the prefix`;
   return { octets, octetCount, prefix };
 }
 

@@ -26,7 +26,7 @@ export function readGeoSettings(settings: GeoSettings, open: (path: string) => W
   const { database, map, fields = ["datacenter"], resolvers, pollSeconds } = settings;
   for (const field of fields)
     if (!/^[^.\s]+(\.[^.\s]+)*$/.test(field))
-      problems.push(`geo.fields: ${JSON.stringify(field)} is no dotted path; write it like country.iso_code`);
+      problems.push(`geo.fields: ${JSON.stringify(field)} is not a dotted path, such as country.iso_code`);
   const trusted: GeoNetwork[] = [];
   for (const text of resolvers ?? []) {
     const network = networkFromText(text);
@@ -34,7 +34,7 @@ export function readGeoSettings(settings: GeoSettings, open: (path: string) => W
     else trusted.push(network);
   }
   if (pollSeconds !== undefined && !(pollSeconds > 0))
-    problems.push(`geo.pollSeconds is ${pollSeconds}; it must be more than 0`);
+    problems.push(`geo.pollSeconds must be greater than 0, got ${pollSeconds}`);
   if (problems.length > 0) return { problems };
   return {
     options: {

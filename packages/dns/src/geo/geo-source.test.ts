@@ -116,7 +116,7 @@ test("G-06: a missing file is a problem told once, and all targets are answered 
     world.problems.map((found) => found.map(({ reason }) => reason)),
     [["DatabaseMissing", "MapMissing"]],
   );
-  assert.match(world.problems[0]![0]!.message, /\/geo\.mmdb is not there; answers hold all targets/);
+  assert.match(world.problems[0]![0]!.message, /\/geo\.mmdb was not found; answers include all targets/);
   world.database.write(databaseOf("eu"));
   world.map.write("");
   await world.source.refresh();
@@ -143,7 +143,7 @@ test("G-06: what was good stays when a file goes, is damaged, half written or un
       world.problems.at(-1)?.map((problem) => problem.reason),
       [reason],
     );
-    assert.match(world.problems.at(-1)![0]!.message, /the last good one stays in use/);
+    assert.match(world.problems.at(-1)![0]!.message, /the last valid version stays in use/);
   }
   world.map.write("networks: { 192.0.2.0/24: us }");
   await world.source.refresh();

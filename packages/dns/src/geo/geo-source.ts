@@ -58,9 +58,16 @@ export interface GeoStatus {
 }
 
 /**
- * Keeps a `GeoState` up to date with files: reads them again when they change, swaps whole states, and keeps what was good
- * last where a file is missing, damaged or half written. The octets of the database stay in memory, since a change of the map
- * needs them again.
+ * Keeps a `GeoState` up to date with a MaxMind database and a map. It reloads them when they change and swaps the state
+ * atomically. If a file is missing, corrupt or incomplete, it reports a `GeoProblem` and keeps the last valid version.
+ *
+ * A database is compiled in slices that do not block the thread. It stays in memory, because a change of the map needs
+ * it again. IPv4 addresses embedded in IPv6 (mapped, NAT64, 6to4) are located as IPv4.
+ *
+ * The ECS scope of a response is the widest prefix around the client that has a single location, so scopes never
+ * overlap in a resolver's cache. Because a scope covers one name, a query with a client subnet gets only the alias if
+ * its target has a geo policy; the resolver then queries the target. Subnets from resolvers outside `trusted` are
+ * echoed but not used.
  */
 export class GeoSource {
   readonly #clock: Pick<Clock, "sleep">;
@@ -171,7 +178,7 @@ export class GeoSource {
 
   #problems(): readonly GeoProblem[] {
     const meanwhile = (hasValue: boolean): string =>
-      hasValue ? "the last good one stays in use" : "answers hold all targets until it can be read";
+      hasValue ? "the last valid version stays in use" : "answers include all targets until it is loaded";
     const problems: GeoProblem[] = [];
     const add = (file: ChangingFile | undefined, of: FileState): void => {
       if (file?.isMissing === true)
@@ -232,7 +239,7 @@ class ChangingFile {
     try {
       const before = await this.#file.stamp();
       this.isMissing = before === undefined;
-      this.trouble = "is not there";
+      this.trouble = "was not found";
       if (before === undefined || before === this.#read) return undefined;
       const octets = await this.#file.read();
       // One that changed meanwhile may be half of each; the next round sees more.

@@ -36,7 +36,7 @@ export async function importMmdb(
     const left = resolve(zero);
     const right = left === unvisited || left === entered ? unvisited : resolve(one);
     if (left === entered || right === entered || path.length > depthMax)
-      throw new DnsError("BadGeoData", "the search tree has a loop; fetch the database again");
+      throw new DnsError("BadGeoData", "the search tree has a loop; download the database again");
     if (left === unvisited || right === unvisited) {
       const next = left === unvisited ? zero : one;
       made[next] = entered;

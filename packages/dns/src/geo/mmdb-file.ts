@@ -40,8 +40,7 @@ export class MmdbFile {
     this.#octets = octets;
     this.#view = new DataView(octets.buffer, octets.byteOffset, octets.byteLength);
     const metadataAt = findMetadata(octets);
-    if (metadataAt < 0)
-      throw damaged("there is no MaxMind DB metadata at the end of the file; it may be half written");
+    if (metadataAt < 0) throw damaged("MaxMind DB metadata not found; the file may be incomplete");
     this.#dataAt = metadataAt;
     this.#dataEnd = octets.length;
     // To its end, so that a file cut off within the metadata is not taken for whole.
@@ -59,7 +58,7 @@ export class MmdbFile {
     this.#dataAt = (this.nodeCount * this.#recordBits) / 4 + separatorOctets;
     this.#dataEnd = metadataAt - metadataMarker.length;
     if (this.nodeCount < 1 || this.#dataAt > this.#dataEnd)
-      throw damaged(`a search tree of ${this.nodeCount} nodes does not fit into the file`);
+      throw damaged(`the file is too short for a search tree of ${this.nodeCount} nodes`);
   }
 
   /**
@@ -86,7 +85,8 @@ export class MmdbFile {
   /** Where the record is that `child` leads to. @throws DnsError `BadGeoData` outside the data */
   recordAt(child: number): number {
     const at = child - this.nodeCount - separatorOctets + this.#dataAt;
-    if (at < this.#dataAt || at >= this.#dataEnd) throw damaged("the search tree leads out of the data");
+    if (at < this.#dataAt || at >= this.#dataEnd)
+      throw damaged("the search tree points outside the data section");
     return at;
   }
 
@@ -158,7 +158,7 @@ export class MmdbFile {
     let target = size === 3 ? 0 : octet & 7;
     for (let index = 1; index <= size + 1; index++) target = target * 256 + this.#octet(at + index);
     target += this.#dataAt + pointerBases[size]!;
-    if (this.#octet(target) >>> 5 === kind.pointer) throw damaged("a pointer leads to a pointer");
+    if (this.#octet(target) >>> 5 === kind.pointer) throw damaged("a pointer points to another pointer");
     return target;
   }
 
@@ -192,12 +192,13 @@ export class MmdbFile {
       size = [29, 285, 65_821][octets - 1]! + more;
     }
     const isCounted = found === kind.map || found === kind.array || found === kind.boolean;
-    if (!isCounted && at + size > this.#dataEnd) throw damaged("a value is cut off by the end of the data");
+    if (!isCounted && at + size > this.#dataEnd)
+      throw damaged("a value extends past the end of the data section");
     return { kind: found, size, at };
   }
 
   #octet(at: number): number {
-    if (at < this.#dataAt || at >= this.#dataEnd) throw damaged("a value lies outside the data");
+    if (at < this.#dataAt || at >= this.#dataEnd) throw damaged("a value is outside the data section");
     return this.#octets[at]!;
   }
 }
@@ -226,6 +227,7 @@ function findMetadata(octets: Uint8Array): number {
 
 function readNumber(read: (key: string) => string | undefined, key: string): number {
   const number = Number(read(key));
-  if (!Number.isSafeInteger(number)) throw damaged(`the metadata has no ${key}; the file may be damaged`);
+  if (!Number.isSafeInteger(number))
+    throw damaged(`the metadata has no valid ${key}; the file may be corrupt`);
   return number;
 }

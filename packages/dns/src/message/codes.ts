@@ -116,10 +116,7 @@ const rcodeNames: readonly string[] = [
 export function typeFromText(text: string): number {
   const number = findNumber(text, { known: inputTypeNumbers, prefix: "TYPE" });
   if (number !== undefined) return number;
-  throw new DnsError(
-    "BadRecord",
-    `record type ${JSON.stringify(text)} is not known; write its number as TYPEnnn`,
-  );
+  throw new DnsError("BadRecord", `unknown record type ${JSON.stringify(text)}; write its number as TYPEnnn`);
 }
 
 /** Whether a text names a record type. */

@@ -163,7 +163,7 @@ function readOpt(reader: OctetReader): { edns: Edns; extendedRcode: number } {
   const version = reader.uint8();
   const flags = reader.uint16();
   const end = reader.uint16() + reader.at;
-  if (end > reader.end) throw new DnsError("BadMessage", "the OPT record is cut short");
+  if (end > reader.end) throw new DnsError("BadMessage", "the OPT record is truncated");
   const options: { code: number; octets: Uint8Array }[] = [];
   const optionReader = new OctetReader(reader.octets, reader.at, end);
   while (optionReader.remaining > 0) {

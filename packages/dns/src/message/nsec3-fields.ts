@@ -8,7 +8,8 @@ export const salt: RdataField = {
   fromText(words, writer) {
     const { text } = words.next("a salt");
     const octets = text === "-" ? new Uint8Array() : octetsFromHex(text);
-    if (octets.length > 255) throw new DnsError("BadRecord", "a salt is over 255 octets; use none");
+    if (octets.length > 255)
+      throw new DnsError("BadRecord", "the salt is longer than 255 bytes; write - for no salt");
     writer.uint8(octets.length);
     writer.octets(octets);
   },
@@ -55,6 +56,6 @@ function octetsFromBase32Hex(text: string): Uint8Array {
     octets[at++] = held >>> bits;
   }
   if (at !== octets.length || at === 0 || at > 255 || octetsToBase32Hex(octets) !== text.toLowerCase())
-    throw new DnsError("BadRecord", `${JSON.stringify(text.slice(0, 80))} is not a hash in base32`);
+    throw new DnsError("BadRecord", `${JSON.stringify(text.slice(0, 80))} is not a base32hex hash`);
   return octets;
 }

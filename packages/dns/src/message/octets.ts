@@ -52,7 +52,7 @@ export class OctetWriter {
     if (needed > this.#octetsMax) {
       throw new DnsError(
         "TooLarge",
-        `more than ${this.#octetsMax} octets do not fit; use fewer or shorter records`,
+        `the data exceeds the limit of ${this.#octetsMax} bytes; use fewer or shorter records`,
       );
     }
     if (needed <= this.#octets.length) return;
@@ -122,7 +122,7 @@ export class OctetReader {
     if (this.at + count > this.end) {
       throw new DnsError(
         "BadMessage",
-        `cut short: ${count} octets expected at ${this.at}, ${this.remaining} are left`,
+        `unexpected end of data: expected ${count} bytes at offset ${this.at}, found ${this.remaining}`,
       );
     }
   }

@@ -39,7 +39,7 @@ export const ipv4: RdataField = {
   fromText(words, writer) {
     const { text } = words.next("an IPv4 address");
     const octets = ipv4FromText(text);
-    if (octets === undefined) throw badField(text, "is not an IPv4 address; write it as 192.0.2.1");
+    if (octets === undefined) throw badField(text, "is not an IPv4 address, such as 192.0.2.1");
     writer.octets(octets);
   },
   toText: (reader) => ipv4ToText(reader.take(4)),
@@ -49,7 +49,7 @@ export const ipv6: RdataField = {
   fromText(words, writer) {
     const { text } = words.next("an IPv6 address");
     const octets = ipv6FromText(text);
-    if (octets === undefined) throw badField(text, "is not an IPv6 address; write it as 2001:db8::1");
+    if (octets === undefined) throw badField(text, "is not an IPv6 address, such as 2001:db8::1");
     writer.octets(octets);
   },
   toText: (reader) => ipv6ToText(reader.take(16)),
@@ -57,14 +57,14 @@ export const ipv6: RdataField = {
 
 /** A text of at most 255 octets (RFC 1035 §3.3). */
 export const characterString: RdataField = {
-  fromText: (words, writer) => writeString(words.next("a text").text, writer),
+  fromText: (words, writer) => writeString(words.next("a string").text, writer),
   toText: (reader) => octetsToQuotedText(reader.take(reader.uint8())),
 };
 
 /** One or more character strings, to the end. */
 export const characterStrings: RdataField = {
   fromText(words, writer) {
-    writeString(words.next("a text").text, writer);
+    writeString(words.next("a string").text, writer);
     for (const { text } of words.rest()) writeString(text, writer);
   },
   toText(reader) {
@@ -76,7 +76,7 @@ export const characterStrings: RdataField = {
 
 /** Octets to the end, written as one quoted text: CAA values, URI targets. */
 export const longText: RdataField = {
-  fromText: (words, writer) => writer.octets(octetsFromText(words.next("a text").text)),
+  fromText: (words, writer) => writer.octets(octetsFromText(words.next("a string").text)),
   toText: (reader) => octetsToQuotedText(reader.rest()),
 };
 
@@ -90,7 +90,10 @@ export const caaTag: RdataField = {
   toText(reader) {
     const text = octetsToText(reader.take(reader.uint8()));
     if (!caaTagText.test(text))
-      throw new DnsError("BadMessage", `a CAA tag is ${JSON.stringify(text)}, not letters and digits`);
+      throw new DnsError(
+        "BadMessage",
+        `invalid CAA tag ${JSON.stringify(text)}: it must be letters and digits`,
+      );
     return text;
   },
 };
@@ -100,7 +103,7 @@ const caaTagText = /^[0-9A-Za-z]{1,255}$/;
 /** Octets to the end, in hexadecimal digits that may have blanks between them. */
 export const hexRest: RdataField = {
   fromText(words, writer) {
-    const first = words.next("hexadecimal digits").text;
+    const first = words.next("hexadecimal data").text;
     const text =
       first +
       words
@@ -116,7 +119,7 @@ export const hexRest: RdataField = {
 /** Octets to the end, in base64 that may have blanks between. */
 export const base64Rest: RdataField = {
   fromText(words, writer) {
-    const first = words.next("base64 text").text;
+    const first = words.next("base64 data").text;
     writer.octets(
       octetsFromBase64(
         first +
@@ -177,11 +180,14 @@ export const typeBitmap: RdataField = {
       const window = reader.uint8();
       const length = reader.uint8();
       if (window <= last || length === 0 || length > 32)
-        throw new DnsError("BadMessage", `a type bitmap has a block ${window} of ${length} octets`);
+        throw new DnsError(
+          "BadMessage",
+          `invalid type bitmap: window ${window} (${length} bytes) is out of order or has an invalid length`,
+        );
       last = window;
       const bits = reader.take(length);
       if (bits.at(-1) === 0)
-        throw new DnsError("BadMessage", `a type bitmap has a block ${window} that ends with no type`);
+        throw new DnsError("BadMessage", `invalid type bitmap: window ${window} ends with a zero byte`);
       for (let bit = 0; bit < bits.length * 8; bit++) {
         if ((bits[bit >>> 3]! & (0x80 >>> (bit & 7))) !== 0) types.push(typeToText((window << 8) | bit));
       }
@@ -193,7 +199,7 @@ export const typeBitmap: RdataField = {
 /** @throws DnsError `BadRecord` */
 export function octetsFromHex(text: string): Uint8Array {
   if (text.length % 2 !== 0 || !/^[0-9a-fA-F]*$/.test(text))
-    throw badField(text, "is not a whole number of hexadecimal octets");
+    throw badField(text, "is not an even number of hexadecimal digits");
   return Uint8Array.from({ length: text.length / 2 }, (_, index) =>
     Number.parseInt(text.slice(2 * index, 2 * index + 2), 16),
   );
@@ -251,7 +257,8 @@ function domainName(name: "compressible" | "plain"): RdataField {
 
 function writeString(text: string, writer: OctetWriter): void {
   const octets = octetsFromText(text);
-  if (octets.length > 255) throw badField(text, "is over 255 octets; split it into several quoted texts");
+  if (octets.length > 255)
+    throw badField(text, "is longer than 255 bytes; split it into several quoted strings");
   writer.uint8(octets.length);
   writer.octets(octets);
 }

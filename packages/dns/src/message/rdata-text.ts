@@ -24,7 +24,7 @@ export function tokenizeRdata(text: string): TextToken[] {
     if (quoted && at >= text.length) {
       throw new DnsError(
         "BadRecord",
-        `a quoted text is not closed in ${JSON.stringify(text.slice(0, 80))}; add a "`,
+        `unterminated quoted string in ${JSON.stringify(text.slice(0, 80))}; add the closing "`,
       );
     }
     tokens.push({ text: text.slice(start, at), quoted });

@@ -111,7 +111,7 @@ export function rdataFromTokens(type: number, tokens: readonly TextToken[], orig
   const fields = parsersByType.get(type);
   if (tokens[0]?.text === "\\#" && !tokens[0].quoted) return genericRdata(type, tokens);
   if (fields === undefined) {
-    throw new DnsError("BadRecord", `data of ${typeToMnemonic(type)} must be in the form \\# length hex`);
+    throw new DnsError("BadRecord", `${typeToMnemonic(type)} data must be in the form \\# length hex`);
   }
   const writer = new OctetWriter();
   let at = 0;
@@ -134,7 +134,7 @@ export function rdataFromTokens(type: number, tokens: readonly TextToken[], orig
   if (at < tokens.length) {
     throw new DnsError(
       "BadRecord",
-      `${typeToMnemonic(type)} data has more than its fields: remove ${JSON.stringify(tokens[at]!.text)}`,
+      `${typeToMnemonic(type)} data has too many fields; remove ${JSON.stringify(tokens[at]!.text)}`,
     );
   }
   return writer.take();
@@ -155,7 +155,7 @@ export function rdataInMessageToText(type: number, reader: OctetReader): string 
   const start = reader.at;
   const texts = fields.map((field) => field.toText(reader));
   if (reader.remaining > 0)
-    throw new DnsError("BadMessage", `${typeToText(type)} data has ${reader.remaining} octets too many`);
+    throw new DnsError("BadMessage", `${typeToText(type)} data has ${reader.remaining} trailing bytes`);
   if (fields.at(-1)!.needsText && texts.at(-1) === "")
     return genericText(rdataInMessageToWire(type, new OctetReader(reader.octets, start, reader.end)));
   return texts.filter((text) => text !== "").join(" ");
@@ -184,7 +184,7 @@ export function rdataInMessageToWire(type: number, reader: OctetReader): Uint8Ar
     writer.octets(readName(reader));
   }
   if (reader.remaining > 0)
-    throw new DnsError("BadMessage", `${typeToText(type)} data has ${reader.remaining} octets too many`);
+    throw new DnsError("BadMessage", `${typeToText(type)} data has ${reader.remaining} trailing bytes`);
   return writer?.take() ?? reader.octets.slice(start, reader.end);
 }
 
@@ -217,14 +217,14 @@ function genericRdata(type: number, tokens: readonly TextToken[]): Uint8Array {
   if (rdata.length !== length) {
     throw new DnsError(
       "BadRecord",
-      `\\# says ${length} octets and ${rdata.length} follow; correct one of them`,
+      `\\# declares ${length} bytes but ${rdata.length} follow; correct the length or the data`,
     );
   }
   // RFC 3597 §5: the form is allowed for known types, and then the data must be that type's.
   try {
     rdataToText(type, rdata);
   } catch (error) {
-    throw new DnsError("BadRecord", `\\# data is not that of ${typeToText(type)}`, { cause: error });
+    throw new DnsError("BadRecord", `\\# data is not valid for type ${typeToText(type)}`, { cause: error });
   }
   return rdata;
 }

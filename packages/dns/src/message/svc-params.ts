@@ -52,7 +52,7 @@ function writeParams(tokens: readonly TextToken[], writer: OctetWriter): void {
     // `alpn="h2,h3"`: the tokenizer ends the word at the quote.
     if (value === "" && tokens[index + 1]?.quoted === true) value = tokens[++index]!.text;
     const key = keyFromText(keyText);
-    if (params.has(key)) throw bad(`parameter ${keyText} is given twice`);
+    if (params.has(key)) throw bad(`duplicate parameter ${keyText}`);
     params.set(key, valueFromText(key, value));
   }
   checkMandatory(params);
@@ -72,14 +72,14 @@ function checkReadsAgain(text: string, octets: Uint8Array): void {
     throw new DnsError("BadMessage", `SVCB parameters are malformed: ${text}`, { cause: error });
   }
   if (!equalOctets(writer.take(), octets))
-    throw new DnsError("BadMessage", `SVCB parameters are not in the order of RFC 9460: ${text}`);
+    throw new DnsError("BadMessage", `SVCB parameters are not in canonical form (RFC 9460): ${text}`);
 }
 
 function keyFromText(text: string): number {
   const known = keyNames.indexOf(text.toLowerCase());
   if (known >= 0) return known;
   if (!/^key[0-9]{1,5}$/.test(text))
-    throw bad(`parameter ${JSON.stringify(text)} is not known; write its number as keyNNN`);
+    throw bad(`unknown parameter ${JSON.stringify(text)}; write its number as keyNNN`);
   return readInteger(text.slice(3), 16);
 }
 
@@ -108,7 +108,7 @@ function valueFromText(key: number, value: string | undefined): Uint8Array {
     }
     case "alpn":
       for (const id of splitList(octetsFromText(text))) {
-        if (id.length === 0 || id.length > 255) throw bad("an alpn id has 1 to 255 octets");
+        if (id.length === 0 || id.length > 255) throw bad("an alpn ID must be 1 to 255 bytes");
         writer.uint8(id.length);
         writer.octets(id);
       }
@@ -120,7 +120,7 @@ function valueFromText(key: number, value: string | undefined): Uint8Array {
     case "ipv6hint":
       for (const address of text.split(",")) {
         const octets = name === "ipv4hint" ? ipv4FromText(address) : ipv6FromText(address);
-        if (octets === undefined) throw bad(`${JSON.stringify(address)} is no address for ${name}`);
+        if (octets === undefined) throw bad(`${JSON.stringify(address)} is not a valid ${name} address`);
         writer.octets(octets);
       }
       break;
@@ -184,7 +184,9 @@ function checkMandatory(params: ReadonlyMap<number, Uint8Array>): void {
   while (reader.remaining > 0) {
     const key = reader.uint16();
     if (key === mandatoryKey || key === previous || !params.has(key)) {
-      throw bad(`mandatory lists ${keyToText(key)}, which must be another parameter of this record, once`);
+      throw bad(
+        `invalid key ${keyToText(key)} in mandatory; list only other parameters of this record, each once`,
+      );
     }
     previous = key;
   }

@@ -80,7 +80,7 @@ const hostIdentity: RdataParser = {
     const keyAlgorithm = nextInteger(words, 255);
     const { text } = words.next("a host identity tag");
     const tag = octetsFromHex(text);
-    if (tag.length > 255) throw badField(text, "is over 255 octets");
+    if (tag.length > 255) throw badField(text, "is longer than 255 bytes");
     const key = octetsFromBase64(words.next("a public key").text);
     writer.uint8(tag.length);
     writer.uint8(keyAlgorithm);
@@ -120,7 +120,7 @@ const atmAddress = formatted(/^(\+[0-9.]+|[0-9a-f.]+)$/i, "an E.164 or AESA addr
 /** The data of DOA, where `-` stands for none. */
 const objectData: RdataParser = {
   fromText(words, writer) {
-    const text = [words.next("base64 text"), ...words.rest()].map((token) => token.text).join("");
+    const text = [words.next("base64 data"), ...words.rest()].map((token) => token.text).join("");
     if (text !== "-") writer.octets(octetsFromBase64(text));
   },
 };

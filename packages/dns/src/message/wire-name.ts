@@ -18,13 +18,16 @@ export function readName(reader: OctetReader): Name {
   let runStart = at;
   let jumped = false;
   for (;;) {
-    if (at >= end) throw new DnsError("BadMessage", `a name runs past the end at ${at}`);
+    if (at >= end) throw new DnsError("BadMessage", `truncated name at offset ${at}`);
     const octet = octets[at]!;
     if (octet >= 0xc0) {
-      if (at + 1 >= end) throw new DnsError("BadMessage", `a compression pointer is cut at ${at}`);
+      if (at + 1 >= end) throw new DnsError("BadMessage", `truncated compression pointer at offset ${at}`);
       const target = ((octet & 0x3f) << 8) | octets[at + 1]!;
       if (target >= runStart || target < headerOctets) {
-        throw new DnsError("BadMessage", `the compression pointer at ${at} does not point back to a name`);
+        throw new DnsError(
+          "BadMessage",
+          `the compression pointer at offset ${at} does not point back to a name`,
+        );
       }
       if (!jumped) reader.at = at + 2;
       jumped = true;
@@ -32,10 +35,10 @@ export function readName(reader: OctetReader): Name {
       runStart = target;
       continue;
     }
-    if (octet > 63) throw new DnsError("BadMessage", `reserved label type at ${at}`);
+    if (octet > 63) throw new DnsError("BadMessage", `reserved label type at offset ${at}`);
     if (name.length + octet + 1 > nameOctetsMax)
-      throw new DnsError("BadMessage", `a name is over ${nameOctetsMax} octets`);
-    if (at + 1 + octet > end) throw new DnsError("BadMessage", `a label runs past the end at ${at}`);
+      throw new DnsError("BadMessage", `a name is longer than ${nameOctetsMax} bytes`);
+    if (at + 1 + octet > end) throw new DnsError("BadMessage", `truncated label at offset ${at}`);
     for (const last = at + octet; at <= last; at++) name.push(octets[at]!);
     if (octet !== 0) continue;
     if (!jumped) reader.at = at;

@@ -26,7 +26,7 @@ const backslash = 0x5c;
 export function nameFromText(text: string, origin?: Name): Name {
   if (text === ".") return rootName;
   if (text === "@" && origin !== undefined) return origin;
-  if (text === "") throw new DnsError("BadName", "a name is empty; write . for the root");
+  if (text === "") throw new DnsError("BadName", "the name is empty; write . for the root");
   // No more than it takes: V8 keeps arrays of up to 64 octets on its heap, which is many times cheaper.
   const octets = new Uint8Array(Math.min(nameOctetsMax, text.length + 1 + (origin ?? rootName).length));
   let labelAt = 0;
@@ -52,7 +52,7 @@ export function nameFromText(text: string, origin?: Name): Name {
     if (at - labelAt > labelOctetsMax) {
       throw new DnsError(
         "BadName",
-        `name ${quote(text)} has a label over ${labelOctetsMax} octets; shorten it`,
+        `name ${quote(text)} has a label longer than ${labelOctetsMax} bytes; shorten it`,
       );
     }
     if (at >= nameOctetsMax - 1) throw tooLong(text);
@@ -151,7 +151,7 @@ export function readEscape(text: string, index: number): { readonly octet: numbe
   }
   throw new DnsError(
     "BadName",
-    `${quote(text)} has a bad escape; write \\DDD with 000 to 255, or \\ and one printable character`,
+    `${quote(text)} has an invalid escape; write \\DDD with 000 to 255, or \\ and one printable character`,
   );
 }
 
@@ -183,6 +183,6 @@ function quote(text: string): string {
 function tooLong(text: string): DnsError {
   return new DnsError(
     "BadName",
-    `name ${quote(text)} is over ${nameOctetsMax} octets in wire form; shorten it`,
+    `name ${quote(text)} is longer than ${nameOctetsMax} bytes in wire format; shorten it`,
   );
 }

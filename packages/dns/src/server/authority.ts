@@ -63,10 +63,20 @@ const udpOctetsMin = 512;
 const udpOctetsMax = 4_096;
 
 /**
- * Answers DNS messages from zones: synchronous, bytes to bytes, never throwing.
+ * Answers DNS messages from its zones. `answer` is synchronous, belongs to one thread and never throws. No packet makes
+ * it loop, recurse or allocate by a count in the packet.
  *
- * A zone belongs to at most one authority. Changes of a zone show in the next answer. Worker threads answer from the same
- * memory: `share` gives them what their `AnswerCore` needs.
+ * A zone belongs to at most one authority, and its changes are visible in the next response. `share` returns what a
+ * worker thread's `AnswerCore` needs to answer from the same memory.
+ *
+ * The rcode of an alias chain is that of its last step (RFC 6604). A DNAME chain ends when it returns to the same DNAME
+ * with a longer name, so `a DNAME b.a` yields the DNAME and one CNAME, as in NSD. The parent side answers DS at a
+ * delegation. The SOA of a negative response has the lower of its TTL and its minimum. The question is echoed exactly,
+ * and owner names take its case. Weighted responses are counted for up to 32 group tags (`drawnFor`).
+ *
+ * A response has an OPT record only if the query had one. A client subnet is echoed, with scope 0 if the answer does
+ * not depend on it. An invalid query gets an error response. Only responses, incomplete headers and packets from ports
+ * that could cause a loop are dropped.
  */
 export class Authority {
   onNotify: TakeNotify | undefined;
@@ -162,7 +172,10 @@ export class Authority {
     const present = this.#zones.get(origin);
     if (present?.zone === zone) return;
     if (tree.servedBy !== undefined)
-      throw new DnsError("BadZone", `zone ${origin} is served by another authority; remove it there first`);
+      throw new DnsError(
+        "BadZone",
+        `zone ${origin} is already served by another Authority; remove it from that one first`,
+      );
     if (present !== undefined) present.zone.tree.servedBy = undefined;
     tree.servedBy = { treeReplaced: () => this.#serveTree(zone) };
     this.#serveTree(zone);

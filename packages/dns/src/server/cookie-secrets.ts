@@ -42,7 +42,10 @@ export class CookieSecrets {
   set({ active, accepted = [] }: CookieSecretOctets): void {
     const all = [active, ...accepted];
     if (all.length > secretsMax || all.some((secret) => secret.length !== secretOctets)) {
-      throw new DnsError("BadRecord", `cookie secrets are one to ${secretsMax} of ${secretOctets} octets`);
+      throw new DnsError(
+        "BadRecord",
+        `expected 1 to ${secretsMax} cookie secrets of ${secretOctets} bytes each`,
+      );
     }
     Atomics.add(this.#words, 0, 1);
     all.forEach((secret, index) => this.#octets.set(secret, index * secretOctets));

@@ -39,19 +39,19 @@ export function dohHandler({ answer, requests, path, onQuestion }: DohHandlerOpt
 
   const answerDeferred = async (message: Uint8Array, request: HttpRequest): Promise<HttpResponse> => {
     const pipeline = requests();
-    if (pipeline === undefined) return failure(400, "this is no question");
+    if (pipeline === undefined) return failure(400, "the message is not a DNS query");
     if (pending >= requestsMax)
-      return failure(503, "too many requests at once; come again", { "retry-after": "1" });
+      return failure(503, "too many concurrent requests; retry later", { "retry-after": "1" });
     pending++;
     try {
       const client = new ReusedClient("https", request.client);
       let only: Uint8Array | undefined;
       for await (const part of pipeline.handle({ message, client, signal: request.signal })) {
         if (only !== undefined)
-          return failure(400, "an answer of several messages has no form in HTTP; use TLS");
+          return failure(400, "multi-message responses are not supported over HTTPS; use TCP or TLS");
         only = part;
       }
-      return only === undefined ? failure(400, "this is no question") : dnsResponse(only);
+      return only === undefined ? failure(400, "the message is not a DNS query") : dnsResponse(only);
     } finally {
       pending--;
     }
@@ -65,7 +65,7 @@ export function dohHandler({ answer, requests, path, onQuestion }: DohHandlerOpt
     const length = answer(message, 0, message.length, client, output);
     if (length === deferred) return answerDeferred(message, request);
     // What gets silence over UDP gets an answer that HTTP needs: nobody may wait for ever.
-    if (length === 0) return failure(400, "this is no question");
+    if (length === 0) return failure(400, "the message is not a DNS query");
     return dnsResponse(output.slice(0, length));
   };
 }
@@ -74,25 +74,25 @@ export function dohHandler({ answer, requests, path, onQuestion }: DohHandlerOpt
 function messageOf(request: HttpRequest, path: string): Uint8Array | HttpResponse {
   const { method, target, headers, body } = request;
   const mark = target.indexOf("?");
-  if ((mark < 0 ? target : target.slice(0, mark)) !== path) return failure(404, "nothing is here");
+  if ((mark < 0 ? target : target.slice(0, mark)) !== path) return failure(404, "not found");
   if (method === "GET") return messageOfQuery(mark < 0 ? "" : target.slice(mark + 1));
-  if (method !== "POST") return failure(405, "use GET or POST", { allow: "GET, POST" });
+  if (method !== "POST") return failure(405, "method not allowed; use GET or POST", { allow: "GET, POST" });
   const type = headers["content-type"]?.split(";")[0]?.trim().toLowerCase();
-  if (type !== mediaType) return failure(415, `send ${mediaType}`, { accept: mediaType });
-  if (body.length > dohQuestionOctetsMax) return failure(413, "the question is too long");
-  return body.length < headerOctets ? failure(400, "the message is shorter than its header") : body;
+  if (type !== mediaType) return failure(415, `Content-Type must be ${mediaType}`, { accept: mediaType });
+  if (body.length > dohQuestionOctetsMax) return failure(413, "the query is too long");
+  return body.length < headerOctets ? failure(400, "the message is shorter than a DNS header") : body;
 }
 
 function messageOfQuery(query: string): Uint8Array | HttpResponse {
   const found = query.split("&", 16).find((part) => part.startsWith("dns="));
-  if (found === undefined) return failure(400, "the parameter dns is missing");
+  if (found === undefined) return failure(400, "missing query parameter: dns");
   const text = found.slice(4);
-  if (text.length > Math.ceil((dohQuestionOctetsMax * 4) / 3))
-    return failure(414, "the question is too long");
+  if (text.length > Math.ceil((dohQuestionOctetsMax * 4) / 3)) return failure(414, "the query is too long");
   // Base64url without padding (RFC 8484 §6); one letter more than whole groups is half an octet.
-  if (!/^[A-Za-z0-9_-]*$/.test(text) || text.length % 4 === 1) return failure(400, "dns is not base64url");
+  if (!/^[A-Za-z0-9_-]*$/.test(text) || text.length % 4 === 1)
+    return failure(400, "the dns parameter is not valid base64url");
   const message = new Uint8Array(Buffer.from(text, "base64url"));
-  return message.length < headerOctets ? failure(400, "the message is shorter than its header") : message;
+  return message.length < headerOctets ? failure(400, "the message is shorter than a DNS header") : message;
 }
 
 function dnsResponse(message: Uint8Array): HttpResponse {

@@ -56,16 +56,20 @@ export function registerDnsMetrics(registry: Registry, sources: DnsMetricsSource
   const { authority, server, rateLimit, queryLog, threads, geo, geoTags, parts } = sources;
   const metrics = new ScrapedMetrics(registry);
 
-  metrics.counter("meridian_dns_queries_total", "Messages answered.", () => authority.counters.queries);
-  metrics.counter("meridian_dns_questions_total", "Questions by stream transport.", {
-    label: "transport",
-    values: () => [
-      ["tcp", server.counters.tcpQuestions],
-      ["tls", server.counters.tlsQuestions],
-      ["https", server.counters.httpsQuestions],
-    ],
-  });
-  metrics.counter("meridian_dns_responses_total", "Answers by response code.", {
+  metrics.counter("meridian_dns_queries_total", "DNS queries answered.", () => authority.counters.queries);
+  metrics.counter(
+    "meridian_dns_questions_total",
+    "DNS queries received over TCP, TLS and HTTPS, by transport.",
+    {
+      label: "transport",
+      values: () => [
+        ["tcp", server.counters.tcpQuestions],
+        ["tls", server.counters.tlsQuestions],
+        ["https", server.counters.httpsQuestions],
+      ],
+    },
+  );
+  metrics.counter("meridian_dns_responses_total", "DNS responses, by response code.", {
     label: "rcode",
     // Few of the codes ever occur; those that did not have no series.
     values: () =>
@@ -73,13 +77,13 @@ export function registerDnsMetrics(registry: Registry, sources: DnsMetricsSource
         .map((count, rcode) => [rcodeToText(rcode), count] as const)
         .filter(([, count]) => count > 0),
   });
-  metrics.counter("meridian_dns_question_types_total", "Answers by the type asked for.", {
+  metrics.counter("meridian_dns_question_types_total", "DNS responses, by query type.", {
     label: "type",
     values: () => [...authority.counters.types],
   });
   metrics.counter(
     "meridian_dns_cookies_total",
-    "Server cookies that clients sent, by what they were worth.",
+    "Server cookies received from clients, by validation result.",
     {
       label: "verdict",
       values: () => [
@@ -90,33 +94,41 @@ export function registerDnsMetrics(registry: Registry, sources: DnsMetricsSource
   );
   metrics.counter(
     "meridian_dns_dropped_total",
-    "Messages that get no answer: headers cut short, answers, ports that would answer back.",
+    "Messages dropped without a response: incomplete headers, responses, and source ports that could cause a loop.",
     () => authority.counters.dropped,
   );
-  metrics.counter("meridian_dns_truncated_total", "Answers with TC.", () => authority.counters.truncated);
-  metrics.counter("meridian_dns_notifies_total", "NOTIFY messages taken.", () => authority.counters.notifies);
+  metrics.counter(
+    "meridian_dns_truncated_total",
+    "Responses with the TC bit set.",
+    () => authority.counters.truncated,
+  );
+  metrics.counter(
+    "meridian_dns_notifies_total",
+    "NOTIFY messages accepted.",
+    () => authority.counters.notifies,
+  );
   metrics.counter(
     "meridian_dns_faults_total",
-    "Messages answered SERVFAIL since answering them threw.",
+    "Queries answered with SERVFAIL because of an internal error.",
     () => authority.counters.faults,
   );
   metrics.counter(
     "meridian_dns_udp_requests_lost_total",
-    "Datagrams lost since too many that need more than a lookup were under way.",
+    "UDP requests such as updates and TSIG-signed queries, dropped because too many were in progress.",
     () => server.counters.udpRequestsLost,
   );
   metrics.counter(
     "meridian_dns_udp_answers_lost_total",
-    "Answers of the main thread lost since too many waited for the network to take them.",
+    "UDP responses dropped because the main thread's send queue was full.",
     () => server.counters.udpAnswersLost,
   );
-  metrics.gauge("meridian_dns_zone_serial", "Serial of each zone served.", {
+  metrics.gauge("meridian_dns_zone_serial", "SOA serial of each served zone.", {
     label: "zone",
     values: () => authority.zones.map((zone) => [zone.origin, zone.serial]),
   });
   metrics.gauge(
     "meridian_dns_tcp_connections",
-    "TCP and TLS connections open.",
+    "Open TCP and TLS connections.",
     () => server.counters.tcpOpen,
   );
   metrics.counter(
@@ -124,29 +136,37 @@ export function registerDnsMetrics(registry: Registry, sources: DnsMetricsSource
     "TCP and TLS connections accepted.",
     () => server.counters.tcpConnections,
   );
-  metrics.counter("meridian_dns_tcp_closed_total", "TCP and TLS connections broken off, by reason.", {
-    label: "reason",
-    values: () => [
-      ["evicted", server.counters.tcpEvicted],
-      ["expired", server.counters.tcpExpired],
-      ["reset", server.counters.tcpReset],
-    ],
-  });
+  metrics.counter(
+    "meridian_dns_tcp_closed_total",
+    "TCP and TLS connections that were evicted, timed out or reset, by reason.",
+    {
+      label: "reason",
+      values: () => [
+        ["evicted", server.counters.tcpEvicted],
+        ["expired", server.counters.tcpExpired],
+        ["reset", server.counters.tcpReset],
+      ],
+    },
+  );
   if (rateLimit !== undefined) registerRateLimit(metrics, rateLimit);
   if (threads !== undefined) {
-    metrics.counter("meridian_dns_thread_datagrams_total", "Datagrams of answering threads, by event.", {
-      label: "event",
-      values: () => {
-        const { received, answered, unsendable, deferred, deferredLost } = threads();
-        return Object.entries({ received, answered, unsendable, deferred, deferred_lost: deferredLost });
+    metrics.counter(
+      "meridian_dns_thread_datagrams_total",
+      "UDP datagrams handled by worker threads, by event.",
+      {
+        label: "event",
+        values: () => {
+          const { received, answered, unsendable, deferred, deferredLost } = threads();
+          return Object.entries({ received, answered, unsendable, deferred, deferred_lost: deferredLost });
+        },
       },
-    });
+    );
   }
   if (geo !== undefined) registerGeo(metrics, geo);
   if (geoTags !== undefined) registerDrawn(metrics, authority, geoTags);
   if (parts !== undefined) registerParts(metrics, parts);
   if (queryLog !== undefined) {
-    metrics.counter("meridian_dns_query_log_lines_total", "Lines of the query log, by what became of them.", {
+    metrics.counter("meridian_dns_query_log_lines_total", "Query log lines, by outcome.", {
       label: "outcome",
       values: () => [
         ["written", queryLog.counters.written],
@@ -168,25 +188,25 @@ function registerParts(metrics: ScrapedMetrics, parts: PartCounters): void {
       outcomes.map((outcome) => [outcome, part.counters[outcome]]);
     metrics.counter(name, help, { label: "outcome", values });
   };
-  register(["meridian_dns_updates_total", "Dynamic updates, by what became of them."], updates, [
+  register(["meridian_dns_updates_total", "Dynamic updates (RFC 2136), by outcome."], updates, [
     "applied",
     "unchanged",
     "refused",
   ]);
-  register(["meridian_dns_transfers_out_total", "Transfers that others asked for."], transfersOut, [
+  register(["meridian_dns_transfers_out_total", "Outgoing zone transfers, by outcome."], transfersOut, [
     "whole",
     "incremental",
     "current",
     "refused",
     "broken",
   ]);
-  register(["meridian_dns_transfers_in_total", "Transfers asked of primaries."], transfersIn, [
+  register(["meridian_dns_transfers_in_total", "Incoming zone transfers, by outcome."], transfersIn, [
     "whole",
     "incremental",
     "current",
     "failed",
   ]);
-  register(["meridian_dns_notifies_sent_total", "Changes that other servers were told of."], notifier, [
+  register(["meridian_dns_notifies_sent_total", "NOTIFY messages sent, by outcome."], notifier, [
     "acknowledged",
     "rejected",
     "unanswered",
@@ -194,7 +214,7 @@ function registerParts(metrics: ScrapedMetrics, parts: PartCounters): void {
   register(
     [
       "meridian_dns_signatures_total",
-      "Signatures of the main thread, which answers streams and what threads leave to it; refused are answers.",
+      "DNSSEC signatures on the main thread, by outcome. The outcome refused counts responses over the signing rate limit.",
     ],
     signer,
     ["made", "reused", "refused"],
@@ -204,22 +224,26 @@ function registerParts(metrics: ScrapedMetrics, parts: PartCounters): void {
 function registerGeo(metrics: ScrapedMetrics, geo: () => GeoStatus): void {
   metrics.gauge(
     "meridian_dns_geo_database_built_seconds",
-    "When the geo database in use was made, since the epoch; 0 where there is none.",
+    "Build time of the loaded geo database as a Unix timestamp, or 0 if none is loaded.",
     () => geo().databaseBuildEpochSeconds ?? 0,
   );
   metrics.gauge(
     "meridian_dns_geo_map_entries",
-    "Networks and places of the geo map in use.",
+    "Networks, countries and continents in the loaded geo map.",
     () => geo().mapEntries,
   );
-  metrics.gauge("meridian_dns_geo_problems", "What is wrong with the geo database and map, by reason.", {
-    label: "reason",
-    values: () => geo().problems.map(({ reason }) => [reason, 1]),
-  });
+  metrics.gauge(
+    "meridian_dns_geo_problems",
+    "1 for each current problem with the geo database or map, by reason.",
+    {
+      label: "reason",
+      values: () => geo().problems.map(({ reason }) => [reason, 1]),
+    },
+  );
 }
 
 function registerDrawn(metrics: ScrapedMetrics, authority: Authority, geoTags: () => Iterable<string>): void {
-  metrics.counter("meridian_dns_weighted_answers_total", "Answers by the geo tag that weights drew.", {
+  metrics.counter("meridian_dns_weighted_answers_total", "Weighted responses, by the selected geo tag.", {
     label: "geotag",
     values: () => {
       const others = authority.drawnFor("");
@@ -231,10 +255,14 @@ function registerDrawn(metrics: ScrapedMetrics, authority: Authority, geoTags: (
 
 function registerRateLimit(metrics: ScrapedMetrics, rateLimit: RateLimit): void {
   for (const outcome of ["slipped", "dropped"] as const) {
-    metrics.counter(`meridian_dns_rate_limit_${outcome}_total`, `Answers ${outcome} by the rate limit.`, {
-      label: "class",
-      values: () => responseClassNames.map((name, kind) => [name, rateLimit.counters[outcome][kind] ?? 0]),
-    });
+    metrics.counter(
+      `meridian_dns_rate_limit_${outcome}_total`,
+      `Responses ${outcome} by response rate limiting, by response class.`,
+      {
+        label: "class",
+        values: () => responseClassNames.map((name, kind) => [name, rateLimit.counters[outcome][kind] ?? 0]),
+      },
+    );
   }
 }
 

@@ -14,7 +14,8 @@ export class ProxySources {
   constructor(networks: readonly string[]) {
     this.#networks = networks.map((text) => {
       const network = networkFromText(text);
-      if (typeof network === "string") throw new DnsError("BadRecord", `cannot take a proxy: ${network}`);
+      if (typeof network === "string")
+        throw new DnsError("BadRecord", `invalid PROXY protocol source: ${network}`);
       return network;
     });
   }

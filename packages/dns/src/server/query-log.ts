@@ -99,7 +99,7 @@ export class QueryLog implements AsyncDisposable {
       this.#written += lines.length;
     } catch (error) {
       this.#failed += lines.length;
-      this.#runtime.log.warn("writing the query log failed", { error, lines: lines.length });
+      this.#runtime.log.warn("failed to write the query log", { error, lines: lines.length });
       return false;
     }
     return lines.length >= linesMax;

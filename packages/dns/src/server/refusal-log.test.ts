@@ -27,7 +27,7 @@ const updateOf = (name: string): Uint8Array =>
 function keeping(): { readonly log: Logger; readonly lines: LogFields[] } {
   const lines: LogFields[] = [];
   const warn = (message: string, fields: LogFields = {}): void => {
-    assert.equal(message, "a DNS request was refused");
+    assert.equal(message, "DNS request refused");
     lines.push(fields);
   };
   return { log: { ...silentLogger, warn }, lines };
@@ -71,14 +71,22 @@ test("wrong signatures, refused transfers and refused updates are told with clie
     [
       question("p.test", "AXFR"),
       5,
-      { what: "transfer", reason: "no rule gives the zone to this client or key" },
+      { what: "transfer", reason: "no transfer rule allows this client or key" },
     ],
     [signed(question("p.test", "AXFR")), 5, { what: "transfer", key: "k" }],
-    [updateOf("allowed.p.test"), 5, { what: "update", reason: "it is not signed", key: undefined }],
+    [
+      updateOf("allowed.p.test"),
+      5,
+      { what: "update", reason: "the update is not signed with TSIG", key: undefined },
+    ],
     [
       signed(updateOf("other.p.test")),
       5,
-      { what: "update", key: "k", reason: "the rules do not give its key all of these names and types" },
+      {
+        what: "update",
+        key: "k",
+        reason: "the update rules do not allow this key to change these names or types",
+      },
     ],
     [signed(updateOf("allowed.p.test")), 0, undefined],
     [signed(question("p.test", "SOA")), 0, undefined],

@@ -61,7 +61,7 @@ export class RefusalLog {
     const more = told?.more ?? 0;
     const others = this.#others;
     this.#others = 0;
-    this.#log.warn("a DNS request was refused", {
+    this.#log.warn("DNS request refused", {
       ...details,
       ...fields,
       ...(more === 0 ? {} : { more }),

@@ -197,7 +197,7 @@ test("what a handler throws is told as SERVFAIL, signed, and logged", async () =
     },
   });
   assert.equal((await sendSigned(update)).rcode, 2);
-  assert.deepEqual(logged, ["answering a DNS request failed"]);
+  assert.deepEqual(logged, ["failed to answer a DNS request"]);
 });
 
 test("what is refused says why and repeats the client subnet, with scope 0", async () => {

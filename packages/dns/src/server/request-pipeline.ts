@@ -49,8 +49,14 @@ const extendedErrors = new Map<number, number>([
 const messageOctetsMax = 65_535;
 
 /**
- * The one way of all messages that need more than a lookup, the same for every transport: header, signature, then whoever
- * answers that kind, then the signature of the answer. No answer is ever larger with its signature than its client takes.
+ * Handles every message that needs more than a lookup, on any transport: checks the header, verifies TSIG, calls the
+ * handler and signs the response. A response that does not fit with its signature is truncated.
+ *
+ * TSIG is checked in the order key, MAC, time, truncation. A key is valid only for its own algorithm, and a MAC may be
+ * truncated only as far as that allows (`hmac-sha256-128`). Every message of a transfer is signed.
+ *
+ * Invalid signatures and refused transfers and updates are logged with client, key and reason. Repeats are logged once
+ * a minute with a count, and there are at most 100 lines a minute.
  */
 export function createRequestPipeline(options: RequestPipelineOptions): RequestPipeline {
   const { clock } = options;
@@ -178,7 +184,7 @@ async function* dispatch(
   }
   const handler = handlerFor(request, { head, options });
   if (typeof handler === "number") {
-    if (handler === rcode.refused) request.onRefused?.("nothing here answers such requests");
+    if (handler === rcode.refused) request.onRefused?.("this request type is not enabled");
     yield composeEmptyAnswer(head, { rcode: handler, extendedError: extendedErrors.get(handler) });
     return;
   }
@@ -193,7 +199,7 @@ async function* dispatch(
     // A transfer that was begun and cannot go on: only the end of the connection tells the client.
     if (answered) throw error;
     // A fault of ours, or of the disk: the client should hear of it, and whoever runs the server should see it.
-    options.log.error("answering a DNS request failed", {
+    options.log.error("failed to answer a DNS request", {
       error,
       opcode: head.opcode,
       client: request.client.address,

@@ -81,7 +81,15 @@ const httpRequestMs = 8_000;
 const httpIdleMs = 20_000;
 
 /**
- * Serves an authority over UDP and TCP, and over TLS and HTTPS where asked. All transports pass the same function.
+ * Serves an authority over UDP and TCP, and optionally over TLS and HTTPS. All transports use the same answer function.
+ *
+ * Pipelined TCP queries are answered in order, with one write per read. Responses that need more than a lookup follow
+ * when they are ready. A client that does not read its responses is not read from. Idle connections hold no buffers.
+ * Responses are padded (RFC 8467) if the query was.
+ *
+ * Over HTTPS, sizes are checked before decoding, and `max-age` is the lowest TTL. A PROXY header (at most 512 bytes)
+ * precedes each datagram and each connection, before the TLS handshake. The client that it names is used for limits,
+ * cookies, geo answers and logs.
  *
  * @throws NetworkError when an endpoint cannot be bound; those already bound are closed again
  * @throws DnsError `BadRecord` for a network of proxies that is none

@@ -249,7 +249,7 @@ export class TcpSession implements StreamSink {
         }
       }
     } catch (error) {
-      if (!signal.aborted) this.#host.log.warn("answering a request failed", { error });
+      if (!signal.aborted) this.#host.log.warn("failed to answer a TCP request", { error });
       // The client is left with part of an answer, or none: it must not wait for the rest.
       this.reset("reset");
     }

@@ -62,12 +62,12 @@ export class TlsIdentityFiles implements AsyncDisposable {
       onIdentity(identity);
       this.#served = textOf(identity);
       this.#complained = undefined;
-      this.#runtime.log.info("serving another certificate", { path: certificate.path });
+      this.#runtime.log.info("TLS certificate reloaded", { path: certificate.path });
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       if (reason === this.#complained) return;
       this.#complained = reason;
-      this.#runtime.log.warn("the certificate before stays: the new one cannot be used", {
+      this.#runtime.log.warn("failed to reload the TLS certificate; keeping the previous one", {
         path: certificate.path,
         error,
       });

@@ -63,7 +63,7 @@ export class UdpRequests implements Disposable {
     try {
       for await (const answer of requests.handle({ ...request, signal })) reply(answer);
     } catch (error) {
-      if (!signal.aborted) this.#options.log.warn("answering a request failed", { error });
+      if (!signal.aborted) this.#options.log.warn("failed to answer a UDP request", { error });
     }
     this.#pending--;
   }

@@ -56,7 +56,7 @@ export class KeptCopy {
       await this.#copy.write(snapshot, checkedAtMs);
     } catch (error) {
       this.mark(dirty);
-      this.#log.warn("the copy of a secondary zone cannot be stored", { error });
+      this.#log.warn("failed to save the secondary zone to disk", { error });
     }
   }
 }

@@ -37,7 +37,7 @@ export class RecordLoader {
     const what = problem?.owner === undefined ? "" : `${nameToText(problem.owner)}: `;
     throw new DnsError(
       "BadTransfer",
-      `cannot use the transfer of ${nameToText(this.#origin)}: ${what}${problem?.message ?? "it has no records"}`,
+      `rejected the transfer of ${nameToText(this.#origin)}: ${what}${problem?.message ?? "it has no records"}`,
     );
   }
 

@@ -75,8 +75,8 @@ function readRecord(reader: OctetReader, names: KnownNames): WireRecord {
   const owner = readOwner(reader, names);
   const { type, class: recordClass, ttl, rdata } = readRecordFields(reader);
   if (type === 0 || type === typeOpt || type === typeTsig || (type >= typeMetaMin && type <= typeAny))
-    throw new DnsError("BadMessage", `${typeToText(type)} is no zone data; the sender is broken`);
+    throw new DnsError("BadMessage", `record type ${typeToText(type)} is not allowed in a zone transfer`);
   if (recordClass !== classIn)
-    throw new DnsError("BadMessage", `a record of class ${recordClass} is in a transfer of class IN`);
+    throw new DnsError("BadMessage", `unexpected record class ${recordClass} in a transfer of class IN`);
   return { owner, type, ttl, rdata: names.pool.keep(rdataInMessageToWire(type, rdata)) };
 }

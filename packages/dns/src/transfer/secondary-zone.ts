@@ -61,11 +61,18 @@ const firstRetryMs = 1_000;
 const firstRetryMaxMs = 60_000;
 
 /**
- * A zone kept as its primaries have it: checked by serial, transferred incrementally where possible, applied as one step
- * with exactly the primary's serial, and not answered from once its expire time has passed without a primary in reach.
+ * Keeps a zone in sync with its primaries, by IXFR where possible and otherwise by AXFR. Each transfer is applied
+ * atomically, with the primary's serial. Out-of-zone records are ignored. Add `zone` to an authority once; it is not
+ * ready until it has content.
  *
- * Give `zone` to an authority once; it is not ready until there is content. A NOTIFY only leads to a check: nothing in it
- * is believed.
+ * After the SOA expire time without a primary, the zone returns SERVFAIL, and then accepts any serial, even an older
+ * one. A copy on disk is served immediately after a restart, until the same expire time.
+ *
+ * A full transfer is built separately, in slices of about 5 ms. If 4,000 or more names differ, the zone's memory is
+ * swapped, and the IXFR history for downstream secondaries restarts.
+ *
+ * NOTIFY is accepted only from a primary, identified by its key if it has one and otherwise by address. Its content is
+ * not trusted: it only triggers a serial check, at most once a second.
  */
 export class SecondaryZone implements AsyncDisposable {
   readonly zone: Zone;
@@ -130,7 +137,7 @@ export class SecondaryZone implements AsyncDisposable {
    */
   static async open(runtime: Runtime, options: SecondaryZoneOptions): Promise<SecondaryZone> {
     if (options.primaries.length === 0)
-      throw new DnsError("BadZone", `secondary zone ${options.origin} has no primary; name at least one`);
+      throw new DnsError("BadZone", `secondary zone ${options.origin} has no primary; add at least one`);
     const secondary = new SecondaryZone(runtime, options);
     await secondary.#loadCopy();
     secondary.#running = secondary.#run();
@@ -191,7 +198,7 @@ export class SecondaryZone implements AsyncDisposable {
       } catch (error) {
         if (signal.aborted) return;
         // Nothing above is meant to throw; whatever did must not end the following of the zone.
-        this.#log.error("checking a secondary zone failed", { error });
+        this.#log.error("unexpected error while refreshing a secondary zone", { error });
         this.#fail(String(error));
       }
       await this.#copy?.storeIfDue(this.zone, this.#checkedAtMs);
@@ -248,16 +255,17 @@ export class SecondaryZone implements AsyncDisposable {
       signal: this.#stop.signal,
     });
     if (verdict.state === "unreachable") return { problem: verdict.reason };
-    if (verdict.state === "refused") return { problem: `it answers ${verdict.rcode}` };
+    if (verdict.state === "refused") return { problem: `the SOA query returned ${verdict.rcode}` };
     const soa = verdict.records.find(
       (record) => record.type === "SOA" && foldNameText(record.name) === this.zone.origin,
     );
-    if (soa === undefined || !verdict.authoritative) return { problem: "it has no authority for the zone" };
+    if (soa === undefined || !verdict.authoritative)
+      return { problem: "the primary is not authoritative for the zone" };
     const serial = Number(soa.data.split(" ")[2]);
     if (serial === this.zone.serial) return "same";
     return isNewerSerial(serial, this.zone.serial)
       ? "newer"
-      : { problem: `its serial ${serial} is older than ours, ${this.zone.serial}` };
+      : { problem: `the primary's serial ${serial} is older than the local serial ${this.zone.serial}` };
   }
 
   /** Fetches and applies; what went wrong, or `undefined`. */
@@ -276,7 +284,7 @@ export class SecondaryZone implements AsyncDisposable {
       });
       switch (outcome.kind) {
         case "refused":
-          return `it answers the transfer with ${outcome.rcode}`;
+          return `the transfer request returned ${outcome.rcode}`;
         case "unreachable":
         case "broken":
           return outcome.reason;
@@ -298,7 +306,7 @@ export class SecondaryZone implements AsyncDisposable {
       this.#transfers++;
       this.#copy?.mark("content");
       if (outcome.foreignRecords > 0)
-        this.#log.warn("a primary sent records outside the zone", { records: outcome.foreignRecords });
+        this.#log.warn("ignored out-of-zone records from a primary", { records: outcome.foreignRecords });
       return undefined;
     }
   }
@@ -322,8 +330,7 @@ export class SecondaryZone implements AsyncDisposable {
       return;
     }
     const nameServers = apex.find((set) => set.type === "NS");
-    if (nameServers === undefined)
-      throw new DnsError("BadTransfer", "the zone would be left without name servers");
+    if (nameServers === undefined) throw new DnsError("BadTransfer", "the zone would have no NS records");
     changes.set(
       zone.origin,
       apex.filter((set) => set.type !== "NS"),
@@ -336,7 +343,7 @@ export class SecondaryZone implements AsyncDisposable {
 
   #succeed(): void {
     const { clock, random } = this.#runtime;
-    if (this.#at !== "current") this.#log.info("secondary zone is served", { serial: this.zone.serial });
+    if (this.#at !== "current") this.#log.info("secondary zone is up to date", { serial: this.zone.serial });
     this.#at = "current";
     this.#checkedAtMs = clock.now();
     this.zone.setReady();
@@ -350,7 +357,7 @@ export class SecondaryZone implements AsyncDisposable {
 
   #fail(problem: string): void {
     const { clock, random } = this.#runtime;
-    if (this.#problem === undefined) this.#log.warn("secondary zone could not be checked", { problem });
+    if (this.#problem === undefined) this.#log.warn("failed to refresh a secondary zone", { problem });
     this.#problem = problem;
     const retryMs =
       this.#at === "empty"
@@ -386,7 +393,7 @@ export class SecondaryZone implements AsyncDisposable {
         this.#expireAfter(leftMs);
       }
     } catch (error) {
-      this.#log.warn("the copy of a secondary zone cannot be used", { error });
+      this.#log.warn("failed to load the secondary zone from disk", { error });
     }
   }
 }

@@ -66,7 +66,9 @@ export async function exchangeTransfer(runtime: Runtime, asked: TransferAsked): 
   // The primary has proved its time: one more try with its clock (RFC 8945 §5.2.3).
   const offsetSeconds = first.serverSeconds - Math.floor(runtime.clock.now() / 1000);
   const second = await exchangeOnce(runtime, asked, offsetSeconds);
-  return second.kind === "badTime" ? { kind: "broken", reason: "the primary's clock is off" } : second;
+  return second.kind === "badTime"
+    ? { kind: "broken", reason: "clock skew between this host and the primary (TSIG BADTIME)" }
+    : second;
 }
 
 type Attempt = TransferOutcome | { readonly kind: "badTime"; readonly serverSeconds: number };
@@ -137,9 +139,9 @@ async function receive(
     for await (const chunk of connection.received) {
       watch.heard();
       for (const frame of frames.read(chunk)) {
-        if (typeof frame === "string") return broken("a message has an impossible length");
+        if (typeof frame === "string") return broken("a message has an invalid length");
         if (frame[0] !== message[0] || frame[1] !== message[1] || (frame[2]! & 0xf8) !== 0x80)
-          return broken("a message is no reply to the request");
+          return broken("a response does not match the request");
         const verdict = signed?.verifyNext(frame) ?? { kind: "verified" as const, message: frame };
         if (verdict.kind === "badTime") return verdict;
         if (verdict.kind === "unproved")
@@ -163,7 +165,7 @@ async function receive(
       error instanceof Error && error.name === "NetworkError" ? error.message : dnsErrorText(error),
     );
   }
-  return broken("the connection ended before the transfer did");
+  return broken("the connection closed before the transfer was complete");
 }
 
 function broken(reason: string): TransferOutcome {
@@ -195,7 +197,9 @@ class Watch {
     this.#idleMs = idleMs;
     this.#heardMs = clock.monotonicMs();
     this.#cancelIdle = clock.after(idleMs, () => this.#checkIdle());
-    this.#cancelTotal = clock.after(totalMs, () => this.stop(new Error("the transfer took too long")));
+    this.#cancelTotal = clock.after(totalMs, () =>
+      this.stop(new Error("the transfer exceeded its time limit")),
+    );
   }
 
   get signal(): AbortSignal {
@@ -217,7 +221,7 @@ class Watch {
 
   #checkIdle(): void {
     const leftMs = this.#heardMs + this.#idleMs - this.#clock.monotonicMs();
-    if (leftMs <= 0) this.stop(new Error("the primary fell silent"));
+    if (leftMs <= 0) this.stop(new Error("timed out waiting for data from the primary"));
     else this.#cancelIdle = this.#clock.after(leftMs, () => this.#checkIdle());
   }
 }

@@ -203,9 +203,15 @@ test("differences are applied to whole owners, and must fit exactly", () => {
   const wrong = (removed: WireRecord[], added: WireRecord[]): (() => unknown) => {
     return () => applyDeltas(held, [step(1, removed, added)]);
   };
-  assert.throws(wrong([a("www.p.test", "192.0.2.9")], []), { code: "BadTransfer", message: /not there/ });
+  assert.throws(wrong([a("www.p.test", "192.0.2.9")], []), {
+    code: "BadTransfer",
+    message: /does not exist/,
+  });
   assert.throws(wrong([a("nx.p.test")], []), { code: "BadTransfer" });
-  assert.throws(wrong([], [a("www.p.test", "192.0.2.2")]), { code: "BadTransfer", message: /there already/ });
+  assert.throws(wrong([], [a("www.p.test", "192.0.2.2")]), {
+    code: "BadTransfer",
+    message: /already exists/,
+  });
 });
 
 test("a TTL changes with all records of its set", () => {

@@ -25,7 +25,10 @@ interface ParsedRule {
   readonly grants: readonly { readonly key: string | undefined; readonly clients: GeoNetwork | undefined }[];
 }
 
-/** Decides by zone, key and address. Where no rule is about a zone, nobody is allowed. */
+/**
+ * Authorizes transfers by zone, key and address. Of the rules at or above a zone, only the most specific applies.
+ * Without a rule, the transfer is refused.
+ */
 export class TransferPolicy {
   readonly #rules: readonly ParsedRule[];
 
@@ -61,7 +64,8 @@ function parseGrant({ key, clients }: AccessGrant): ParsedRule["grants"][number]
 
 function parseNetwork(text: string): GeoNetwork {
   const network = networkFromText(text);
-  if (typeof network === "string") throw new DnsError("BadRecord", `cannot allow clients: ${network}`);
+  if (typeof network === "string")
+    throw new DnsError("BadRecord", `invalid client network in a transfer rule: ${network}`);
   return network;
 }
 

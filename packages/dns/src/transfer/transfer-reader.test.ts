@@ -91,15 +91,20 @@ for (const [name, messages, have, expected] of good) {
 const bad: readonly [string, readonly string[], number | undefined, RegExp][] = [
   ["no SOA first", ["@ a SOA5"], undefined, /does not begin/],
   ["a foreign record first", ["x.other.test SOA5"], undefined, /does not begin/],
-  ["an SOA with another serial in it", ["SOA5 @ a SOA6 b SOA5"], undefined, /another SOA with 6/],
-  ["a second copy of the SOA in the middle", ["SOA5 @ SOA5 a SOA5"], undefined, /goes on behind/],
-  ["an SOA below the apex", ["SOA5 @ SOA5@a.p.test SOA5"], undefined, /below the zone's apex/],
-  ["records behind its end", ["SOA5 @ a SOA5 b"], undefined, /goes on behind/],
-  ["nothing in it", ["SOA5 SOA5"], undefined, /nothing between/],
-  ["differences from another serial", ["SOA5 SOA3 a SOA5 b SOA5"], 4, /from serial 3/],
-  ["differences that were not asked for", ["SOA5 SOA4 a SOA5 b SOA5"], undefined, /from serial 4/],
-  ["a step that goes back", ["SOA5 SOA4 a SOA3 b SOA5"], 4, /back to 3/],
-  ["a step that stays", ["SOA5 SOA4 a SOA4 b SOA5"], 4, /back to 4/],
+  ["an SOA with another serial in it", ["SOA5 @ a SOA6 b SOA5"], undefined, /another SOA with serial 6/],
+  [
+    "a second copy of the SOA in the middle",
+    ["SOA5 @ SOA5 a SOA5"],
+    undefined,
+    /records after the final SOA/,
+  ],
+  ["an SOA below the apex", ["SOA5 @ SOA5@a.p.test SOA5"], undefined, /below the zone apex/],
+  ["records behind its end", ["SOA5 @ a SOA5 b"], undefined, /records after the final SOA/],
+  ["nothing in it", ["SOA5 SOA5"], undefined, /no records between/],
+  ["differences from another serial", ["SOA5 SOA3 a SOA5 b SOA5"], 4, /starts at serial 3/],
+  ["differences that were not asked for", ["SOA5 SOA4 a SOA5 b SOA5"], undefined, /starts at serial 4/],
+  ["a step that goes back", ["SOA5 SOA4 a SOA3 b SOA5"], 4, /to 3, which is not newer/],
+  ["a step that stays", ["SOA5 SOA4 a SOA4 b SOA5"], 4, /to 4, which is not newer/],
   ["steps with a gap", ["SOA9 SOA4 a SOA5 b SOA6 c SOA9 SOA9"], 4, /next begins at 6/],
   ["an empty message", ["SOA5 @", ""], undefined, /no records/],
 ];
@@ -111,9 +116,9 @@ for (const [name, messages, have, expected] of bad) {
 
 test("a transfer over the limits is given up where it exceeds them", () => {
   const endless = Array.from({ length: 60 }, (_, index) => (index === 0 ? "SOA5 @" : "a b"));
-  assert.throws(() => read(endless), { code: "BadTransfer", message: /over 100 records/ });
+  assert.throws(() => read(endless), { code: "BadTransfer", message: /limit of 100 records/ });
   assert.throws(() => read(endless, undefined, { octetsMax: 500 }), {
     code: "BadTransfer",
-    message: /500 octets/,
+    message: /500 bytes/,
   });
 });

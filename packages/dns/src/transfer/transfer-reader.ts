@@ -82,7 +82,7 @@ export class TransferReader {
     this.#octets += octets;
     if (this.#seen > this.#limits.recordsMax || this.#octets > this.#limits.octetsMax) {
       throw bad(
-        `it is over ${this.#limits.recordsMax} records or ${this.#limits.octetsMax} octets; raise the limit`,
+        `it exceeds the limit of ${this.#limits.recordsMax} records or ${this.#limits.octetsMax} bytes; raise the limit`,
       );
     }
     if (records.length === 0) throw bad("a message has no records");
@@ -100,12 +100,13 @@ export class TransferReader {
   #take(record: WireRecord): void {
     if (!isAtOrBelow(record.owner, this.#origin)) {
       if (this.#state.at === "start") throw bad("it does not begin with the zone's SOA");
-      if (this.#state.at === "end") throw bad("it goes on behind its last SOA");
+      if (this.#state.at === "end") throw bad("it has records after the final SOA");
       this.foreignRecords++;
       return;
     }
     const isSoa = record.type === typeSoa;
-    if (isSoa && !equalNames(record.owner, this.#origin)) throw bad("an SOA stands below the zone's apex");
+    if (isSoa && !equalNames(record.owner, this.#origin))
+      throw bad("it has an SOA record below the zone apex");
     switch (this.#state.at) {
       case "start":
         if (!isSoa) throw bad("it does not begin with the zone's SOA");
@@ -128,7 +129,7 @@ export class TransferReader {
         else this.#endStep(record);
         break;
       case "end":
-        throw bad("it goes on behind its last SOA");
+        throw bad("it has records after the final SOA");
     }
   }
 
@@ -140,8 +141,9 @@ export class TransferReader {
       return;
     }
     if (isSoa) {
-      if (serial !== this.#serial()) throw bad(`it has differences from serial ${serial}, which is not ours`);
-      throw bad("it has nothing between its SOA records, not even the name servers");
+      if (serial !== this.#serial())
+        throw bad(`the IXFR starts at serial ${serial}, which is not the local serial`);
+      throw bad("it has no records between its SOA records");
     }
     if (this.#startWhole !== undefined) this.#takeWhole = this.#startWhole();
     this.#takeWhole(this.#soa!);
@@ -152,14 +154,16 @@ export class TransferReader {
   #endWhole(record: WireRecord): void {
     // An SOA in the middle, or a zone that changed meanwhile: what came so far is of no one moment.
     if (soaSerial(record) !== this.#serial())
-      throw bad(`it begins with serial ${this.#serial()} and has another SOA with ${soaSerial(record)}`);
+      throw bad(
+        `it begins with serial ${this.#serial()} but has another SOA with serial ${soaSerial(record)}`,
+      );
     this.#state = { at: "end" };
   }
 
   #startAdding(record: WireRecord): void {
     const from = soaSerial(this.#removed[0]!);
     if (!isNewerSerial(soaSerial(record), from))
-      throw bad(`a step leads from serial ${from} back to ${soaSerial(record)}`);
+      throw bad(`an IXFR delta goes from serial ${from} to ${soaSerial(record)}, which is not newer`);
     this.#added = [record];
     this.#state = { at: "adding" };
   }
@@ -173,7 +177,7 @@ export class TransferReader {
       added: this.#added,
     });
     if (soaSerial(record) !== toSerial)
-      throw bad(`a step leads to serial ${toSerial} and the next begins at ${soaSerial(record)}`);
+      throw bad(`an IXFR delta ends at serial ${toSerial} but the next begins at ${soaSerial(record)}`);
     if (toSerial === this.#serial()) {
       this.#state = { at: "end" };
       return;
@@ -195,5 +199,5 @@ export class TransferReader {
 }
 
 function bad(problem: string): DnsError {
-  return new DnsError("BadTransfer", `cannot use the transfer: ${problem}`);
+  return new DnsError("BadTransfer", `rejected the transfer: ${problem}`);
 }

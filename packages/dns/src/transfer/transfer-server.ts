@@ -63,11 +63,13 @@ const waitingMax = 1_000;
 const sliceMs = 4;
 
 /**
- * Gives zones away: AXFR (RFC 5936) and IXFR (RFC 1995), one transfer per zone and peer at a time.
+ * Serves AXFR (RFC 5936) and IXFR (RFC 1995), one transfer per zone and client at a time. A client that reads nothing
+ * for 10 s is disconnected.
  *
- * What goes out is every record of the zone, whatever policy would choose among them in an answer: a zone of balanced
- * names is transferred as its healthy view, not as one client's. A transfer is of one moment, however the zone changes
- * meanwhile. The journal of a zone begins with its first transfer.
+ * A transfer is a consistent snapshot of every record, regardless of answer policies. Names without records (`data:
+ * []`) are omitted. The IXFR history starts with a zone's first transfer, and its deltas are condensed to their net
+ * effect. A client with an older serial gets the full zone. A client that is up to date, or whose response does not fit
+ * UDP, gets a single SOA.
  */
 export class TransferServer {
   readonly counters: TransferCounters = {
@@ -113,12 +115,12 @@ export class TransferServer {
       return yield this.#refuse(message, { rcode: rcode.notImp });
     const by = { key, address: client.address };
     if (!this.#policy.allows(asked.zone, by)) {
-      request.onRefused?.("no rule gives the zone to this client or key");
+      request.onRefused?.("no transfer rule allows this client or key");
       return yield this.#refuse(message, { rcode: rcode.refused, extendedError: prohibited });
     }
     const zone = this.#zones.zone(asked.origin);
     if (zone === undefined) {
-      request.onRefused?.("the zone is not served here");
+      request.onRefused?.("not authoritative for the zone");
       return yield this.#refuse(message, { rcode: rcode.notAuth });
     }
     if (!zone.ready) return yield this.#refuse(message, { rcode: rcode.servFail, extendedError: notReady });
@@ -167,7 +169,8 @@ export class TransferServer {
     const goOn = (): void => {
       stopWaiting?.();
       request.signal.throwIfAborted();
-      if (!open || clock.monotonicMs() > deadline) throw new Error("the peer took the transfer too slowly");
+      if (!open || clock.monotonicMs() > deadline)
+        throw new Error("transfer timed out: the client reads too slowly");
     };
     let done = false;
     let records = 0;

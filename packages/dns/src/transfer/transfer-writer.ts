@@ -138,6 +138,6 @@ export class TransferWriter {
 function tooLarge({ owner, rdata }: WireRecord): DnsError {
   return new DnsError(
     "TooLarge",
-    `a record of ${owner.length + 10 + rdata.length} octets fits into no message; make its data shorter`,
+    `a record of ${owner.length + 10 + rdata.length} bytes is too large for a DNS message; shorten its data`,
   );
 }

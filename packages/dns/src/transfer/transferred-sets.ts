@@ -55,7 +55,10 @@ export function applyDeltas(
   };
   for (const { removed, added, fromSerial, toSerial } of deltas) {
     const differs = (record: string, what: string): DnsError =>
-      new DnsError("BadTransfer", `the step from serial ${fromSerial} to ${toSerial} ${what}: ${record}`);
+      new DnsError(
+        "BadTransfer",
+        `the IXFR delta from serial ${fromSerial} to ${toSerial} ${what}: ${record}`,
+      );
     for (const record of removed) {
       if (record.type === typeSoa) continue;
       const text = open(record);
@@ -63,13 +66,13 @@ export function applyDeltas(
       const type = typeToText(record.type);
       const set = sets.get(type);
       if (set?.data.delete(dataKey(type, rdataToText(record.type, record.rdata))) !== true)
-        throw differs(text, "removes a record that is not there");
+        throw differs(text, "removes a record that does not exist");
       if (set.data.size === 0) sets.delete(type);
     }
     for (const record of added) {
       if (record.type === typeSoa) continue;
       const text = open(record);
-      if (!add(owners, record)) throw differs(text, "adds a record that is there already");
+      if (!add(owners, record)) throw differs(text, "adds a record that already exists");
     }
   }
   return new Map([...owners].map(([owner, sets]) => [owner, closeSets(sets)]));

@@ -135,7 +135,7 @@ export class ZoneNotifier implements AsyncDisposable {
   async #send(telling: Telling): Promise<void> {
     const { zone, target } = telling;
     const stop = new AbortController();
-    const cancel = (): void => stop.abort(new Error("there is newer to tell"));
+    const cancel = (): void => stop.abort(new Error("the NOTIFY was cancelled"));
     telling.place = "sending";
     telling.sentMs = this.#runtime.clock.monotonicMs();
     telling.cancel = cancel;
@@ -152,15 +152,14 @@ export class ZoneNotifier implements AsyncDisposable {
       else if (result.rcode === "NOERROR") this.counters.acknowledged++;
       else this.counters.rejected++;
       if (result?.rcode !== "NOERROR") {
-        this.#runtime.log.debug("a server did not take a NOTIFY", {
+        this.#runtime.log.debug("NOTIFY was not acknowledged", {
           zone: zone.origin,
           server: formatEndpoint(target),
           rcode: result?.rcode,
         });
       }
     } catch (error) {
-      if (!stop.signal.aborted)
-        this.#runtime.log.warn("a NOTIFY could not be sent", { zone: zone.origin, error });
+      if (!stop.signal.aborted) this.#runtime.log.warn("failed to send NOTIFY", { zone: zone.origin, error });
     }
     // Otherwise the next telling has begun already.
     if (telling.cancel === cancel) telling.place = "idle";

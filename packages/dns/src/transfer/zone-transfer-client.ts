@@ -70,7 +70,10 @@ export interface ZoneTransferCounters {
   failed: number;
 }
 
-/** Fetches zones from their primaries: incrementally where it can be, signed where a key is given. */
+/**
+ * Fetches zones from their primaries, with TSIG if a key is given. With `haveSerial`, `fetchZone` can return the
+ * removed and added record sets, or report that the zone is current. A failure is never reported as an empty zone.
+ */
 export class ZoneTransferClient {
   readonly counters: ZoneTransferCounters = { whole: 0, incremental: 0, current: 0, failed: 0 };
   readonly #runtime: Runtime;
@@ -97,7 +100,7 @@ export class ZoneTransferClient {
    */
   async fetchZone(question: ZoneTransferQuestion): Promise<ZoneTransfer> {
     const { zone, primaries, haveSerial, signal } = question;
-    let failure: ZoneTransfer = { kind: "unreachable", reason: "no primary to ask" };
+    let failure: ZoneTransfer = { kind: "unreachable", reason: "no primaries configured" };
     for (const primary of primaries) {
       const server = { address: primary.address, port: primary.port };
       const outcome = await this.fetchRecords({ zone, primary, haveSerial, signal });

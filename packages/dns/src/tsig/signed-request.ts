@@ -73,19 +73,21 @@ export class SignedRequest {
   /** Verifies the one reply to this request. May be called again with another: a forged reply spoils nothing. */
   verify(reply: Uint8Array): SingleReplyVerdict {
     const search = findTsig(reply);
-    if (search.kind === "none") return { kind: "unproved", reason: "the reply is unsigned" };
-    if (search.kind === "malformed") return { kind: "unproved", reason: "the reply's TSIG is malformed" };
+    if (search.kind === "none") return { kind: "unproved", reason: "the response is unsigned" };
+    if (search.kind === "malformed")
+      return { kind: "unproved", reason: "the response has a malformed TSIG record" };
     return this.#check(reply, search.record, { priorMac: this.#mac, before: [], timersOnly: false });
   }
 
   /** Verifies the next of several replies; the first must be signed, and after that each hundredth at least. */
   verifyNext(reply: Uint8Array): ReplyVerdict {
     const search = findTsig(reply);
-    if (search.kind === "malformed") return { kind: "unproved", reason: "the reply's TSIG is malformed" };
+    if (search.kind === "malformed")
+      return { kind: "unproved", reason: "the response has a malformed TSIG record" };
     if (search.kind === "none") {
-      if (this.#first) return { kind: "unproved", reason: "the reply is unsigned" };
+      if (this.#first) return { kind: "unproved", reason: "the response is unsigned" };
       if (this.#unsigned.length >= unsignedMax)
-        return { kind: "unproved", reason: `${unsignedMax + 1} messages in a row are unsigned` };
+        return { kind: "unproved", reason: `${unsignedMax + 1} consecutive messages are unsigned` };
       this.#unsigned.push(reply.slice());
       return { kind: "pending", message: reply };
     }
@@ -117,9 +119,9 @@ export class SignedRequest {
       !equalNames(record.keyName, preparedKey(key).name) ||
       !equalNames(record.algorithm, preparedKey(key).algorithm)
     )
-      return { kind: "unproved", reason: "the reply is signed with another key", ...claim };
+      return { kind: "unproved", reason: "the response is signed with a different TSIG key", ...claim };
     if (record.mac.length === 0)
-      return { kind: "unproved", reason: "the reply has a TSIG without a MAC", ...claim };
+      return { kind: "unproved", reason: "the response has a TSIG record without a MAC", ...claim };
     const stripped = stripTsig(reply, record);
     const whole = computeMac(key, {
       priorMac: context.priorMac,
@@ -130,15 +132,23 @@ export class SignedRequest {
     // Servers never have a reason to cut their MAC where we did not ask for it.
     const isWhole = record.mac.length >= (key.macOctetsMin ?? macOctets(key.algorithm));
     if (!isWhole || !isStartOfMac(record.mac, whole))
-      return { kind: "unproved", reason: "the reply's MAC is wrong", ...claim };
+      return { kind: "unproved", reason: "the response has an invalid TSIG MAC", ...claim };
     if (record.error === tsigError.badTime) {
       const serverSeconds = readServerTime(record.otherData);
       if (serverSeconds !== undefined) return { kind: "badTime", serverSeconds };
     }
     if (Math.abs(this.#nowSeconds() - record.timeSigned) > record.fudge)
-      return { kind: "unproved", reason: "the reply's time is off", ...claim };
+      return {
+        kind: "unproved",
+        reason: "the response's TSIG time is outside the allowed clock skew",
+        ...claim,
+      };
     if (record.error !== 0)
-      return { kind: "unproved", reason: `the server says ${tsigErrorToText(record.error)}`, ...claim };
+      return {
+        kind: "unproved",
+        reason: `the server returned TSIG error ${tsigErrorToText(record.error)}`,
+        ...claim,
+      };
     return { kind: "verified", message: stripped };
   }
 

@@ -32,7 +32,7 @@ for (const [text, message] of [
   [`key ci { algorithm hmac-sha256; secret = "${secret}"; };`, /^line 1: expected ";"/],
   [`\nkey ci { algorithm "${secret}"; secret hmac-sha256; };`, /^line 2: the algorithm of key ci/],
   [`key "${secret}" { algorithm hmac-sha256; };`, /^line 1: the key has no secret/],
-  [`key "${secret.repeat(3)}" { algorithm hmac-sha256; secret "${secret}"; };`, /no domain name/],
+  [`key "${secret.repeat(3)}" { algorithm hmac-sha256; secret "${secret}"; };`, /not a valid domain name/],
 ] as const)
   test(`a key file error has no secret: ${message.source}`, () => {
     assert.throws(() => parseTsigKeyFile(text), { code: "BadKey", message });

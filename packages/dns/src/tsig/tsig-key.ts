@@ -42,17 +42,17 @@ export function parseTsigKey({ name, algorithm, secret }: TsigKeyText): TsigKey 
     folded = nameToText(foldName(nameFromText(name.trim())));
   } catch {
     // Not quoted: it may be a whole `algorithm:name:secret` in the wrong field.
-    throw new DnsError("BadKey", "the name of a key is no domain name; write it as both sides have it");
+    throw new DnsError("BadKey", "the TSIG key name is not a valid domain name");
   }
   const known = readAlgorithm(algorithm.trim(), folded);
   const octets = readBase64(secret);
   if (octets === undefined) {
-    throw new DnsError("BadKey", `the secret of key ${folded} is not base64; copy it again`);
+    throw new DnsError("BadKey", `the secret of key ${folded} is not valid base64`);
   }
   if (octets.length < secretOctetsMin) {
     throw new DnsError(
       "BadKey",
-      `the secret of key ${folded} has ${octets.length} octets, under ${secretOctetsMin}; make a longer one`,
+      `the secret of key ${folded} is ${octets.length} bytes; it must be at least ${secretOctetsMin}`,
     );
   }
   return { name: folded, secret: octets, ...known };
@@ -71,7 +71,7 @@ function readAlgorithm(text: string, key: string): Pick<TsigKey, "algorithm" | "
     const shown = /^(hmac|gss|md5|sha)[\w.-]{0,24}$/i.test(text) ? `algorithm "${text}"` : "the algorithm";
     throw new DnsError(
       "BadKey",
-      `${shown} of key ${key} is not taken; use one of ${[...algorithmsByName.keys()].join(", ")}`,
+      `${shown} of key ${key} is not supported; use one of ${[...algorithmsByName.keys()].join(", ")}`,
     );
   }
   if (bits === undefined) return { algorithm };
@@ -84,7 +84,7 @@ function readAlgorithm(text: string, key: string): Pick<TsigKey, "algorithm" | "
   ) {
     throw new DnsError(
       "BadKey",
-      `${text} of key ${key} cuts the MAC to a length that is not allowed; leave out the -${bits}`,
+      `${text} of key ${key} has an invalid MAC truncation length; remove the -${bits}`,
     );
   }
   return { algorithm, macOctetsMin: octets };

@@ -308,11 +308,11 @@ test("a reply is not believed unsigned, with another key, without a MAC, cut, or
   const reply = signerFor(request).sign(answers[0]!);
   const cases: readonly (readonly [Uint8Array, RegExp])[] = [
     [answers[0]!, /unsigned/],
-    [changed(reply, { keyName: nameFromText("other") }), /another key/],
-    [changed(reply, { algorithm: nameFromText("hmac-sha512") }), /another key/],
+    [changed(reply, { keyName: nameFromText("other") }), /different TSIG key/],
+    [changed(reply, { algorithm: nameFromText("hmac-sha512") }), /different TSIG key/],
     [changed(reply, { mac: new Uint8Array(), error: 16 }), /without a MAC/],
-    [changed(reply, { mac: new Uint8Array(32) }), /MAC is wrong/],
-    [changed(reply, { timeSigned: 1 }), /MAC is wrong/],
+    [changed(reply, { mac: new Uint8Array(32) }), /invalid TSIG MAC/],
+    [changed(reply, { timeSigned: 1 }), /invalid TSIG MAC/],
     [Uint8Array.of(...reply, 1), /malformed/],
   ];
   for (const [message, reason] of cases) {
@@ -324,7 +324,7 @@ test("a reply is not believed unsigned, with another key, without a MAC, cut, or
   assert.ok(search.kind === "found");
   const slow = new TsigSigner({ key, clock: clockAt(1_000), request: search.record });
   const verdict = request.verify(slow.sign(answers[0]!));
-  assert.ok(verdict.kind === "unproved" && /time is off/.test(verdict.reason));
+  assert.ok(verdict.kind === "unproved" && /outside the allowed clock skew/.test(verdict.reason));
 });
 
 test("no octets make the search throw", () => {

@@ -33,18 +33,18 @@ export async function findPrimary(
       recursionDesired: true,
       ...(signal === undefined ? {} : { signal }),
     });
-    if (verdict.state === "unreachable") return `cannot ask for ${name} ${type}: ${verdict.reason}`;
-    if (verdict.state === "refused") return `cannot ask for ${name} ${type}: ${verdict.rcode}`;
+    if (verdict.state === "unreachable") return `failed to resolve ${name} ${type}: ${verdict.reason}`;
+    if (verdict.state === "refused") return `failed to resolve ${name} ${type}: ${verdict.rcode}`;
     return verdict.records.filter((record) => record.type === type);
   };
   const soas = await ask(zone, "SOA");
   if (typeof soas === "string") return { reason: soas };
   const soa = soas.find((record) => foldNameText(record.name) === foldNameText(zone));
-  if (soa === undefined) return { reason: `${zone} is no zone there: it has no SOA` };
+  if (soa === undefined) return { reason: `no SOA record found for ${zone}; check that it is a zone apex` };
   const mname = soa.data.split(" ")[0]!;
   const answers = await Promise.all([ask(mname, "A"), ask(mname, "AAAA")]);
   const addresses = answers.flatMap((answer) => (typeof answer === "string" ? [] : answer));
   if (addresses.length > 0) return { servers: addresses.map(({ data }) => ({ address: data, port })) };
   const reason = answers.find((answer) => typeof answer === "string");
-  return { reason: reason ?? `the primary of ${zone}, ${mname}, has no address there` };
+  return { reason: reason ?? `no address found for ${mname}, the primary of ${zone}` };
 }

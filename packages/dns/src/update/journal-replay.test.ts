@@ -111,8 +111,8 @@ test("a check reads a journal as a start does, tells what it would say, and writ
   );
   const cases = [
     [whole.slice(0, -3), undefined],
-    [damaged, new RegExp(`${path} of zone u.test is damaged at octet ${firstOctets} of ${whole.length}`)],
-    [strange, /one of its records is nothing that zone u.test can hold/],
+    [damaged, new RegExp(`${path} of zone u.test is corrupt at byte ${firstOctets} of ${whole.length}`)],
+    [strange, /one of its records cannot be applied to zone u.test/],
   ] as const;
   for (const [content, message] of cases) {
     await sim.complete(disk.replace(path, content));

@@ -53,7 +53,7 @@ export async function replayJournal(
     signal?.throwIfAborted();
     if (clock.monotonicMs() - toldMs < progressMs) return;
     toldMs = clock.monotonicMs();
-    log.info("an update journal is being put on top of its zone", { path, zone: zone.origin, ...progress() });
+    log.info("replaying the update journal", { path, zone: zone.origin, ...progress() });
   };
 
   signal?.throwIfAborted();
@@ -69,7 +69,7 @@ export async function replayJournal(
   if (tornOctets > 0 && records.isDamaged) {
     throw new DnsError(
       "BadJournal",
-      `journal ${path} of zone ${zone.origin} is damaged at octet ${wholeOctets} of ${octets.length}, and whole records follow; restore it from a backup, or cut it there and lose them`,
+      `journal ${path} of zone ${zone.origin} is corrupt at byte ${wholeOctets} of ${octets.length}; restore it from a backup, or truncate it there and lose the later updates`,
     );
   }
   const { owners, seen, hasChanges } = changes;
@@ -105,7 +105,7 @@ class Changes {
     try {
       value = decodeEntry(payload);
     } catch (cause) {
-      throw this.#unreadable(`the record at octet ${at}`, cause);
+      throw this.#unreadable(`the record at byte ${at}`, cause);
     }
     if (this.#head === undefined) {
       this.#head = value as Partial<JournalHead>;
@@ -133,7 +133,7 @@ class Changes {
     if (baseSerial === serial) return;
     throw new DnsError(
       "BadJournal",
-      `journal ${this.#path} stands on serial ${baseSerial} of zone ${origin}, and the zone's file has ${serial}; put the old file back, or remove the journal and with it all updates since`,
+      `journal ${this.#path} is based on serial ${baseSerial} of zone ${origin}, but the zone file has serial ${serial}; restore the old zone file, or delete the journal and lose its updates`,
     );
   }
 
@@ -158,14 +158,14 @@ class Changes {
     if (format === "meridian update journal 1" && origin === this.#zone.origin) return;
     throw new DnsError(
       "BadJournal",
-      `${this.#path} is not the journal of zone ${this.#zone.origin} but of ${origin ?? "something else"}; give each zone a path of its own`,
+      `journal ${this.#path} belongs to ${origin ?? "an unknown zone"}, not to zone ${this.#zone.origin}; give each zone its own journal`,
     );
   }
 
   #unreadable(what: string, cause: unknown): DnsError {
     return new DnsError(
       "BadJournal",
-      `journal ${this.#path}: ${what} is nothing that zone ${this.#zone.origin} can hold; it was written by another version`,
+      `journal ${this.#path}: ${what} cannot be applied to zone ${this.#zone.origin}; it may have been written by another version`,
       { cause },
     );
   }

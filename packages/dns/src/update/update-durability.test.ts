@@ -154,7 +154,7 @@ test("a torn end is cut off; damage before the end is told with file and place, 
     damaged[at]! ^= 1;
     await sim.complete(node.runtime.disk.replace(path, damaged));
     const start = at < 10 ? 0 : at < sizes[0]! ? undefined : sizes[0];
-    const place = start === undefined ? "octet \\d+" : `octet ${start} `;
+    const place = start === undefined ? "byte \\d+" : `byte ${start} `;
     await assert.rejects(sim.complete(open(node.restart())), (error: Error & { code?: string }) => {
       assert.equal(error.code, "BadJournal");
       assert.match(error.message, new RegExp(`${path}.*${place}`));
@@ -169,8 +169,8 @@ test("a journal of another content or another zone is not put on top", async () 
   const { update } = await sim.complete(open(node.runtime));
   await sim.complete(update(add("a", "192.0.2.1")));
   const others = [
-    [fileText.replace("4294967290", "4294967291"), /stands on serial 4294967290.*4294967291/],
-    [fileText.replace("u.test", "v.test"), /of u\.test/],
+    [fileText.replace("4294967290", "4294967291"), /is based on serial 4294967290.*4294967291/],
+    [fileText.replace("u.test", "v.test"), /belongs to u\.test/],
   ] as const;
   for (const [text, message] of others)
     await assert.rejects(sim.complete(open(node.restart(), text)), (error: Error) =>
@@ -226,8 +226,11 @@ test("rules change, and a zone ends and begins to take updates, while the server
   server.setRules(zone.origin, [{ key: "k", match: "exact", name: "b.u.test" }]);
   assert.equal(await sim.complete(update(add("a", "192.0.2.2"))), 5);
   assert.equal(await sim.complete(update(add("b", "192.0.2.2"))), 0);
-  assert.throws(() => UpdateServer.checkRules("u.test", [{ key: "k", match: "exact" }]), /has none; name it/);
-  assert.throws(() => server.setRules("u.test", [{ key: "k", match: "exact" }]), /has none; name it/);
+  assert.throws(
+    () => UpdateServer.checkRules("u.test", [{ key: "k", match: "exact" }]),
+    /but no name; add a name/,
+  );
+  assert.throws(() => server.setRules("u.test", [{ key: "k", match: "exact" }]), /but no name; add a name/);
   assert.equal(await sim.complete(update(add("b", "192.0.2.3"))), 0, "the rules before stay");
 
   const underWay = update(add("b", "192.0.2.4"));

@@ -83,7 +83,7 @@ export class UpdateJournal implements AsyncDisposable {
       wholeOctets,
     } = await replayJournal(runtime, reading);
     if (octets > 0) {
-      runtime.log.warn("the torn end of an update journal was cut off; it was never acknowledged", {
+      runtime.log.warn("removed an incomplete, unacknowledged record from the end of the update journal", {
         ...{ path, zone: zone.origin, octets },
       });
     }

@@ -73,7 +73,7 @@ function isAbout({ name, below }: ParsedRule, owner: Name): boolean {
 
 function parseRule(zone: string, { key, match, name, types }: UpdateRule): ParsedRule {
   if (match === "exact" && name === undefined) {
-    throw new DnsError("BadName", `the rule of key ${key} matches exactly one name and has none; name it`);
+    throw new DnsError("BadName", `the update rule for key ${key} has match "exact" but no name; add a name`);
   }
   return {
     key: foldNameText(key),

@@ -72,8 +72,13 @@ const waitingMax = 1_000;
 const nameServersMax = 200;
 
 /**
- * Takes dynamic updates (RFC 2136): only signed ones, by rules for each key, all or nothing, one serial step for each
- * message. NOERROR means that the change is on the disk and in the answers; it is in no answer before it is on the disk.
+ * Accepts dynamic updates (RFC 2136) that are signed with TSIG and allowed by a rule for their key. Each is atomic and
+ * increments the serial once. NOERROR means that the change is on disk and being served; it is never served before it
+ * is on disk.
+ *
+ * The zone file is never written. The journal is replayed over it when the server opens, in slices and with progress in
+ * the log. An incomplete last record, which was never acknowledged, is truncated. Corruption before the end, or a zone
+ * file with another serial, is a `BadJournal` error.
  */
 export class UpdateServer implements AsyncDisposable {
   readonly counters: UpdateCounters = { applied: 0, unchanged: 0, refused: 0 };
@@ -115,7 +120,7 @@ export class UpdateServer implements AsyncDisposable {
     if (zone.presigned)
       throw new DnsError(
         "BadZone",
-        `zone ${zone.origin} is signed elsewhere, and an update would void its signatures; send updates to who signs it`,
+        `zone ${zone.origin} is pre-signed, and updates would invalidate its signatures; send updates to the server that signs it`,
       );
     const policy = new UpdatePolicy(zone.origin, rules);
     const { journal, seen: known } = await UpdateJournal.open(this.#runtime, { path, zone, signal });
@@ -174,7 +179,7 @@ export class UpdateServer implements AsyncDisposable {
   #decide(request: VerifiedRequest): Promise<number> | number {
     const { message, key, signature, signal, onRefused = () => {} } = request;
     if (key === undefined) {
-      onRefused("it is not signed");
+      onRefused("the update is not signed with TSIG");
       return rcode.refused;
     }
     const update = readUpdate(message);
@@ -182,7 +187,7 @@ export class UpdateServer implements AsyncDisposable {
     const origin = nameToText(foldName(update.zone));
     const target = this.#targets.get(origin);
     if (target === undefined) {
-      onRefused("the zone takes no updates here");
+      onRefused("updates are not enabled for the zone");
       return this.#authority.zone(origin) === undefined ? rcode.notAuth : rcode.refused;
     }
     return this.#queue(target, { update, key, signature, signal, onRefused });
@@ -192,7 +197,7 @@ export class UpdateServer implements AsyncDisposable {
     let isQueued = false;
     const queue = async (): Promise<number> => {
       if (!target.policy.knows(signed.key)) {
-        signed.onRefused("no rule is about its key");
+        signed.onRefused("no update rule names this key");
         return rcode.refused;
       }
       if (target.waiting >= waitingMax) return rcode.servFail;
@@ -250,7 +255,7 @@ export class UpdateServer implements AsyncDisposable {
       prescan(update.updates, update.zone);
     if (unmet !== rcode.noError) return unmet;
     if (!policy.allows(key, update.updates, draft)) {
-      onRefused("the rules do not give its key all of these names and types");
+      onRefused("the update rules do not allow this key to change these names or types");
       return rcode.refused;
     }
     applyUpdates(update.updates, draft);
@@ -263,7 +268,9 @@ export class UpdateServer implements AsyncDisposable {
     const [problem] = prepared.problems;
     if (problem === undefined && (change.step.nameServers?.length ?? 0) <= nameServersMax)
       return { ...change, prepared };
-    onRefused("it would break its zone", { ...(problem ?? { problem: "too many name servers" }) });
+    onRefused("the update would make the zone invalid", {
+      ...(problem ?? { problem: "too many name servers" }),
+    });
     return rcode.refused;
   }
 
@@ -273,7 +280,7 @@ export class UpdateServer implements AsyncDisposable {
       const slices = new WorkSlices(this.#runtime.clock);
       await journal.compactIfLarge(zone, { slices, seen: seen.known() });
     } catch (error) {
-      this.#runtime.log.warn("compacting an update journal failed; the next update tries again", {
+      this.#runtime.log.warn("failed to compact the update journal; retrying after the next update", {
         error,
         zone: zone.origin,
       });

@@ -155,7 +155,7 @@ const lies: readonly {
       signed[signed.length - 10]! ^= 1;
       return [signed];
     },
-    reason: /MAC is wrong/,
+    reason: /invalid TSIG MAC/,
   },
   {
     name: "a server that does not know the key",
@@ -183,7 +183,7 @@ for (const { name, script, reason, error } of lies) {
 test("silence over UDP is asked again, then over TCP, and is unreachable at the deadline", async () => {
   const { sim, scripted, update } = world();
   const seen = await scripted(2, () => []);
-  assert.deepEqual(await update(), { state: "unreachable", reason: "no reply in time" });
+  assert.deepEqual(await update(), { state: "unreachable", reason: "update timed out" });
   assert.deepEqual(seen, ["udp", "udp", "tcp"]);
   assert.ok(Math.abs(sim.nowMs - 5_000) < 1, `${sim.nowMs}`);
 });
@@ -285,7 +285,7 @@ test("the primary is found by the SOA; without one, nothing is sent", async () =
   const seen = await scripted(2, good);
   assert.deepEqual(await update({ primary: { findAt: [at(4)] } }), { state: "applied", server: at(2) });
   const missing = await update({ zone: "x.u.test", changes: [], primary: { findAt: [at(4)] } });
-  assert.ok(missing.state === "unreachable" && /no zone there/.test(missing.reason));
+  assert.ok(missing.state === "unreachable" && /no SOA record found/.test(missing.reason));
   assert.deepEqual(seen, ["udp"]);
 });
 

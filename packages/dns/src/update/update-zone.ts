@@ -93,7 +93,7 @@ export async function updateZone(client: DnsClient, options: UpdateZoneOptions):
           macOctets: macOctets(key.algorithm),
           otherOctets: 0,
         }));
-  let verdict: UpdateVerdict = { state: "unreachable", reason: "no server to ask" };
+  let verdict: UpdateVerdict = { state: "unreachable", reason: "no servers configured" };
   for (const [index, server] of found.servers.entries()) {
     const leftMs = (deadline - clock.monotonicMs()) / (found.servers.length - index);
     if (leftMs <= 0) break;
@@ -117,7 +117,7 @@ export async function updateZone(client: DnsClient, options: UpdateZoneOptions):
 function judge(result: Awaited<ReturnType<typeof exchange>>, server: Endpoint): UpdateVerdict {
   switch (result.kind) {
     case "silent":
-      return { state: "unreachable", reason: "no reply in time" };
+      return { state: "unreachable", reason: "update timed out" };
     case "unproved": {
       const { reason, error } = result;
       return { state: "unproved", reason, server, ...(error === undefined ? {} : { error }) };

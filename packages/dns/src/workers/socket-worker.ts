@@ -148,7 +148,7 @@ export class SocketWorker {
     const isSteady = clock.monotonicMs() - this.#startedMs >= steadyMs;
     this.#faults = isSteady ? 1 : this.#faults + 1;
     const waitMs = this.#faults === 1 ? 0 : Math.min(waitMsMax, waitMsFirst * 2 ** (this.#faults - 2));
-    log.warn("a dns worker thread ended; another takes its socket", { ...this.local, error, waitMs });
+    log.warn("DNS worker thread exited; restarting it", { ...this.local, error, waitMs });
     this.#cancelRestart = clock.after(waitMs, () => {
       this.#past = sumCounters([this.#past, ended.counters]);
       this.#thread = this.#startThread(this.#place, false);

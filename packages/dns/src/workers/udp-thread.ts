@@ -27,7 +27,9 @@ export class UdpThread {
       worker.on("error", (error) => (failure = error));
       worker.on("exit", (code) => {
         this.hasEnded = true;
-        resolve(failure ?? (code === 0 ? undefined : new Error(`the thread ended with code ${code}`)));
+        resolve(
+          failure ?? (code === 0 ? undefined : new Error(`the worker thread exited with code ${code}`)),
+        );
       });
     });
     this.ready = new Promise((resolve, reject) => {
@@ -36,7 +38,9 @@ export class UdpThread {
         control.releaseDeferred();
         onDeferred(message);
       });
-      void this.ended.then((error) => reject(error ?? new Error("the thread ended before it was ready")));
+      void this.ended.then((error) =>
+        reject(error ?? new Error("the worker thread exited before it was ready")),
+      );
     });
     // Whoever does not wait for it learns of the end by `ended`.
     this.ready.catch(() => {});

@@ -19,7 +19,7 @@ import { ZonePages } from "./zone-pages.ts";
  * to its event loop before it ends, so there are no timers and no promises here.
  */
 
-if (parentPort === null) throw new Error("this file is the program of a worker thread");
+if (parentPort === null) throw new Error("this module must run in a worker thread");
 const port = parentPort;
 const start = workerData as WorkerStart;
 const control = new WorkerControl(start.control);

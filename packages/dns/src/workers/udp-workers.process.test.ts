@@ -206,7 +206,7 @@ test(
     const answers = [1, 2, 3].map(() => ask(socket.local, question("www.p.test")));
     for (const { answers: records } of await Promise.all(answers)) assert.equal(records.length, 2);
     assert.equal(starts, 3);
-    const expected = "a dns worker thread ended; another takes its socket";
+    const expected = "DNS worker thread exited; restarting it";
     assert.deepEqual(
       warnings.map(({ message, error }) => [message, error instanceof Error]),
       [

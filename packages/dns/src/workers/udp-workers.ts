@@ -49,11 +49,15 @@ interface WrittenByThread {
 const answerOctetsMax = 65_535;
 
 /**
- * Threads that answer datagrams from an authority's shared memory, each blocked in `recvmmsg` on a socket of its own;
- * the kernel spreads clients over the sockets of a port. What needs more than a lookup comes to the main thread, is
- * answered there by the function and the deferral given to `serveUdp`, and leaves through the same socket.
+ * Worker threads that answer UDP queries from an authority's shared memory. Each blocks in `recvmmsg` on its own
+ * socket, and the kernel distributes clients over the sockets of a port. Requires `mmsgAvailability`.
  *
- * Only where `mmsgAvailability` says so.
+ * UPDATE, NOTIFY, transfers and TSIG-signed queries go to the main thread, which answers them with the functions given
+ * to `serveUdp`. Their responses leave through the same socket.
+ *
+ * The sockets belong to the process, so a thread that crashes loses only its current batch, and its replacement reads
+ * the rest. A new thread first answers synthetic queries to warm up the JIT compiler. On shutdown, queued datagrams are
+ * answered first. Large zones use transparent huge pages unless the system disables them.
  */
 export class UdpWorkers {
   readonly #runtime: Runtime;
@@ -145,17 +149,20 @@ export class UdpWorkers {
     const sockets = [openMmsgSocket(options)];
     const [{ local, receiveBufferBytes }] = sockets as [MmsgSocket];
     while (sockets.length < this.#options.threads) sockets.push(openMmsgSocket(local));
-    log.info("datagrams are answered by threads", {
+    log.info("started UDP worker threads", {
       datapath: "mmsg",
       ...local,
       threads: sockets.length,
       receiveBufferBytes,
     });
     if (receiveBufferBytes < receiveBufferBytesAsked)
-      log.warn("the receive buffers are small: bursts may be lost; raise net.core.rmem_max", {
-        receiveBufferBytes,
-        receiveBufferBytesAsked,
-      });
+      log.warn(
+        "UDP receive buffers are smaller than requested, so bursts may be dropped; raise net.core.rmem_max",
+        {
+          receiveBufferBytes,
+          receiveBufferBytesAsked,
+        },
+      );
     return sockets;
   }
 

@@ -92,7 +92,7 @@ export class Arena {
     if (needed > max) {
       throw new DnsError(
         "TooLarge",
-        `a zone needs more than ${max} octets of memory; serve its names as several zones`,
+        `the zone exceeds the memory limit of ${max} bytes; split it into several zones`,
       );
     }
     const wanted = Math.max(needed, present + Math.max(stepOctetsMin, present >>> 1));

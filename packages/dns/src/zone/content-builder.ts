@@ -289,6 +289,6 @@ function sharedSuffix(
 function tooLarge(): DnsError {
   return new DnsError(
     "TooLarge",
-    `more than ${bodyOctetsMax} octets do not fit; use fewer or shorter records`,
+    `the record set exceeds the limit of ${bodyOctetsMax} bytes; use fewer or shorter records`,
   );
 }

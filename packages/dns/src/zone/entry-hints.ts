@@ -17,7 +17,7 @@ export function notZoneData({ tokens, problem }: ZoneEntry, isFirstRecord: boole
   if (tokens.some(({ text, quoted }) => !quoted && text.includes("\0")))
     return "NUL byte (binary data, or damaged UTF-16); save the file as UTF-8, or convert BIND's raw format with named-compilezone";
   if (isFirstRecord && problem === undefined && !tokens.some(isType))
-    return "this line is no directive and has no known record type; check that this is a zone file, and start comments with ;";
+    return "this line is not a directive and has no known record type; check that this is a zone file, and start comments with ;";
   return undefined;
 }
 
@@ -30,7 +30,7 @@ export function explainUnknownType(tokens: readonly TextToken[], index: number, 
   if (!tokens.slice(index + 1, index + 4).some((token) => !token.quoted && isTypeText(token.text)))
     return /^\d/.test(text)
       ? `the record has no type before ${quoted}; write it as NAME TTL TYPE DATA`
-      : `record type ${quoted} is not known; correct it, or write its number as TYPEnnn`;
+      : `unknown record type ${quoted}; correct it, or write its number as TYPEnnn`;
   if (/^-?\d[\d.,]*[a-z\d]*$/i.test(text)) return `${quoted} is not a TTL; write a time such as 300 or 1h30m`;
   if (isIndented && index === 0)
     return `an indented line has no owner name, so ${quoted} is read as the type; remove the indentation`;

@@ -180,7 +180,8 @@ export class FileRecordReader implements LineTaker {
       const owner = foldName(this.#nameOf(tokens[0]!.text, line));
       this.#owner = previous !== undefined && equalNames(previous, owner) ? previous : owner;
     }
-    if (this.#owner === undefined) throw bad("the first record has no owner; start its line with the name");
+    if (this.#owner === undefined)
+      throw bad("the first record has no owner name; start the line with a name");
     this.#addRecord(line, this.#owner, readFields(tokens, continued ? 0 : 1));
     if (entry.nonAscii !== undefined)
       this.#report.warn("non-ascii", { line, message: explainNonAscii(entry.nonAscii) });
@@ -252,7 +253,7 @@ export class FileRecordReader implements LineTaker {
         return this.#generate(line, new GenerateDirective(value, extra, fields.data), fields);
       }
       default:
-        throw bad(`${directive} is no directive; use $ORIGIN, $TTL, $INCLUDE or $GENERATE`);
+        throw bad(`unknown directive ${directive}; use $ORIGIN, $TTL, $INCLUDE or $GENERATE`);
     }
   }
 
@@ -292,7 +293,7 @@ export class FileRecordReader implements LineTaker {
 
   #nameOf(text: string, line: number): Name {
     if (this.#origin === undefined && !endsWithDot(text)) {
-      const message = `${JSON.stringify(text)} is relative and there is no origin; add $ORIGIN or end the name with a dot`;
+      const message = `${JSON.stringify(text)} is a relative name, but no origin is set; add $ORIGIN or end the name with a dot`;
       // Every following name would fail in the same way.
       this.#report.abort({ line, message });
     }
@@ -380,10 +381,10 @@ function readFields(tokens: readonly TextToken[], start: number): RecordFields {
     const recordClass = classFromText(text);
     const seconds = secondsFromText(text);
     if (ttl === undefined && seconds !== undefined) {
-      if (seconds > ttlMax) throw bad(`TTL ${text} is over ${ttlMax} seconds; write less`);
+      if (seconds > ttlMax) throw bad(`TTL ${text} exceeds the maximum of ${ttlMax} seconds`);
       ttl = seconds;
     } else if (!classSeen && recordClass !== undefined) {
-      if (recordClass !== 1) throw bad(`class ${text} is not served; write IN or leave it out`);
+      if (recordClass !== 1) throw bad(`class ${text} is not supported; write IN or omit the class`);
       classSeen = true;
     } else if (!windowsAgingTimestamp.test(text)) {
       break;

@@ -182,7 +182,7 @@ export class NodeTable {
     const arena = this.#arena;
     const size = this.#segments.length;
     if (size === directoryMax)
-      throw new DnsError("TooLarge", "too many names of a zone have the same hash; serve fewer of them");
+      throw new DnsError("TooLarge", "too many names in the zone have the same hash; remove some of them");
     const at = arena.allocate(2 * size);
     const { words } = arena;
     const former = words[header.table]!;

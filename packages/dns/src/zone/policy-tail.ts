@@ -62,7 +62,10 @@ function buildChoice(
     writer.words[tableAt + 3 * index + 2] = geoTagId(tag);
   });
   if (total > 0x7fff_ffff)
-    throw new DnsError("BadRecord", `the weights add up to ${total}, over 2147483647; use smaller ones`);
+    throw new DnsError(
+      "BadRecord",
+      `the weights add up to ${total}, more than the maximum of 2147483647; use smaller weights`,
+    );
   return setFlag.choice;
 }
 

@@ -45,7 +45,7 @@ export interface OwnerContent {
 
 /** Sets at one name: each is looked at for each other, so thousands would keep a server from its answers (CVE-2024-1737). */
 export const typesPerNameMax = 256;
-export const tooManyTypes: string = `a name has at most ${typesPerNameMax} types of records; use several names`;
+export const tooManyTypes: string = `a name can have at most ${typesPerNameMax} record types; use several names`;
 
 /** Where record sets are to go. */
 export interface Destination {
@@ -76,7 +76,7 @@ export function buildChanges(
     for (const set of sets) {
       const message = isNamed(set, { name, owner })
         ? addText(entry.sets, set)
-        : `the record set is named ${set.name} but stands under ${owner}; use one name`;
+        : `the record set is named ${set.name} but is listed under ${owner}; the names must match`;
       if (message !== undefined) report(message, set.type);
     }
   }
@@ -123,7 +123,7 @@ export function addSet(sets: WireSet[], set: WireSet): string | undefined {
     sets.push(set);
   } else if (isPlain(other) && isPlain(set)) sets[index] = joinSets(other, set);
   else
-    return "there is another set of this type, and sets with weights or places cannot be joined; keep one of them";
+    return "duplicate record set of this type; sets with a weighted or geo policy cannot be merged, so keep only one";
   return undefined;
 }
 
@@ -156,7 +156,7 @@ function readOwner(
   try {
     const name = foldName(nameFromText(owner));
     if (isAtOrBelow(name, origin)) return name;
-    report(`${owner} is not in the zone ${nameToText(origin)}; give it to the zone that it belongs to`);
+    report(`${owner} is not in the zone ${nameToText(origin)}; add it to the zone that contains it`);
   } catch (error) {
     report(dnsErrorText(error));
   }
@@ -185,21 +185,22 @@ function conflictOf(
   if (!isSole && type !== typeNs && type !== typeSoa) return undefined;
   const atApex = equalNames(name, origin);
   if (atApex && (type === typeSoa || type === typeNs))
-    return "the SOA and NS of the apex are the zone's own; set them with setSoa and setNameServers";
-  if (type === typeSoa) return "an SOA stands only at the apex of a zone; remove it";
+    return "SOA and NS records at the apex must be set with setSoa and setNameServers";
+  if (type === typeSoa) return "an SOA record is allowed only at the zone apex; remove it";
   if (type === typeNs && isWildcardName(name))
-    return "a wildcard cannot be delegated (RFC 4592 §4.2); name the delegated zone";
+    return "a wildcard cannot be delegated (RFC 4592 §4.2); use an explicit name";
   if (type === typeDname && isWildcardName(name))
-    return "a wildcard cannot own a DNAME (RFC 4592 §4.4); remove one of them";
+    return "a wildcard cannot have a DNAME record (RFC 4592 §4.4); use an explicit name";
   if (type === typeCname && atApex)
     return "the apex cannot be a CNAME (RFC 1034 §3.6.2); use A and AAAA, or HTTPS";
-  if (isSole && set.rdatas.length > 1) return `a name owns one ${typeToText(type)} only; keep one`;
+  if (isSole && set.rdatas.length > 1)
+    return `a name can have only one ${typeToText(type)} record; remove the others`;
   const isBeside = (other: WireSet): boolean => other !== set && other.rdatas.length > 0;
   // What signing makes may stand beside an alias (RFC 4035 §2.5), and is told of as such.
   if (type === typeCname && sets.some((other) => isBeside(other) && !signatureTypes.has(other.type)))
-    return "a CNAME cannot stand beside other data (RFC 1034 §3.6.2); remove the CNAME or the rest";
+    return "a CNAME cannot coexist with other records (RFC 1034 §3.6.2); remove the CNAME or the other records";
   if (type === typeDname && !atApex && sets.some((other) => other.type === typeNs && other.rdatas.length > 0))
-    return "a DNAME cannot stand at a zone cut (RFC 6672 §2.3); remove the DNAME or the NS set";
+    return "a DNAME is not allowed at a delegation (RFC 6672 §2.3); remove the DNAME or the NS records";
   return undefined;
 }
 
@@ -209,7 +210,7 @@ export const signatureTypes: ReadonlySet<number> = new Set([typeRrsig, typeNsec,
 /** Signatures beside data that is not signed would be bogus to everybody who validates. */
 function signatureProblem({ type }: WireSet): string | undefined {
   if (!signatureTypes.has(type)) return undefined;
-  return `${typeToText(type)} is of a zone that was signed elsewhere, and this one is not: its SOA has no signature; take the whole signed zone, or the zone unsigned`;
+  return `${typeToText(type)} records are not allowed because the zone's SOA is not signed; load the fully signed zone, or remove them`;
 }
 
 /** Each denial hashes three names so often. Over it validators take the zone for unsigned anyway (RFC 9276 §3.2). */
@@ -219,7 +220,7 @@ function iterationsProblem({ rdatas }: WireSet): string | undefined {
   for (const rdata of rdatas) {
     const iterations = (rdata[2]! << 8) | rdata[3]!;
     if (iterations > iterationsMax)
-      return `NSEC3 with ${iterations} more iterations costs more than it hides, and over ${iterationsMax} is not served; sign the zone with 0 (RFC 9276)`;
+      return `NSEC3 iteration count ${iterations} exceeds the limit of ${iterationsMax}; sign the zone with 0 iterations (RFC 9276)`;
   }
   return undefined;
 }
@@ -229,5 +230,5 @@ function isMetaType(type: number): boolean {
 }
 
 function metaTypeText(type: number): string {
-  return `${typeToText(type)} is a type of questions or messages, not of zone data; remove it`;
+  return `${typeToText(type)} is a query or meta type and is not allowed in a zone; remove it`;
 }

@@ -49,6 +49,12 @@ const sliceBytes = 1 << 15;
  *
  * The zone's origin is the owner of the SOA record; `origin`, where given, must be the same and is what relative names
  * start from. An RRset with several TTLs gets the lowest, and a warning. Addresses rotate.
+ *
+ * Uncommon types such as LOC, APL and EUI48 are read in their presentation format, but the library writes their data as
+ * `\# length hex`, and some of their mnemonics as `TYPEnnn`.
+ *
+ * A zone whose SOA has an RRSIG is `presigned`. It is served with all of its signatures, and with NSEC3 (any salt,
+ * opt-out) if the apex has NSEC3PARAM and otherwise with NSEC, so that either chain can be replaced while it is served.
  */
 export function parseZoneFile(text: string, options: ZoneFileOptions = {}): ZoneFileResult {
   const reader = new ZoneFileReader(options);

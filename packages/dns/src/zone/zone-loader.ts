@@ -118,7 +118,7 @@ export class ZoneLoader implements FileRecordTaker {
   end(): Zone | undefined {
     const soa = this.#soa;
     if (soa === undefined) {
-      this.#report({ line: 0, message: "the zone has no SOA record; add one for its apex" });
+      this.#report({ line: 0, message: "the zone has no SOA record; add one at the apex" });
       return undefined;
     }
     if (this.#isElsewhere) return undefined;
@@ -151,7 +151,7 @@ export class ZoneLoader implements FileRecordTaker {
       const [found, wanted] = [nameToText(owner), nameToText(this.#expected!)];
       this.#report({
         line,
-        message: `the SOA is of ${found}, not of the zone ${wanted}; correct one of them`,
+        message: `the SOA owner ${found} does not match the zone origin ${wanted}; correct one of them`,
       });
       return;
     }
@@ -210,7 +210,7 @@ export class ZoneLoader implements FileRecordTaker {
       const { line } = sets[0]!;
       const cause = `${nameToText(owner)} is not in the zone ${nameToText(tree.origin)}`;
       if (this.#warn === undefined)
-        this.#report({ line, message: `${cause}; give it to the zone that it belongs to` });
+        this.#report({ line, message: `${cause}; add it to the zone that contains it` });
       else
         this.#warn("out-of-zone", {
           line,
@@ -311,7 +311,7 @@ export class ZoneLoader implements FileRecordTaker {
     const sets = this.#join(tree.origin, [], this.#apexSets);
     const servers = sets.find((set) => set.type === typeNs);
     if (servers === undefined) {
-      this.#report({ line: 0, message: `the zone has no NS record at ${origin}; name at least one server` });
+      this.#report({ line: 0, message: `the zone has no NS record at ${origin}; add at least one` });
       return undefined;
     }
     const given = sets.filter((set) => set !== servers);
@@ -328,7 +328,7 @@ export class ZoneLoader implements FileRecordTaker {
     if (this.#signatureLine >= 0 && !isSigned && !this.#takesAnySignatures) {
       const line = this.#signatureLine;
       const message =
-        "the zone has signatures or denials, but its SOA is not signed; take the whole signed zone, or the zone unsigned";
+        "the zone has RRSIG, NSEC, NSEC3 or NSEC3PARAM records, but its SOA is not signed; load the fully signed zone, or remove them";
       this.#report({ line, message });
       return undefined;
     }

@@ -59,8 +59,7 @@ export function* readEntries(text: string, firstLine: number): Generator<ZoneEnt
       if (depth++ === 0) openedAt = line;
       at++;
     } else if (character === ")") {
-      if (depth === 0)
-        entry.problem ??= { line, message: "a ) closes nothing; remove it or add the ( before" };
+      if (depth === 0) entry.problem ??= { line, message: "unmatched ); remove it or add the opening (" };
       depth = Math.max(0, depth - 1);
       at++;
     } else if (character === '"') {
@@ -72,7 +71,7 @@ export function* readEntries(text: string, firstLine: number): Generator<ZoneEnt
         const word = text.slice(start, at++);
         entry.tokens.push({ text: needsEscapes ? escapeBytes(word) : word, quoted: true });
       } else {
-        const message = 'a quoted text does not end on its line; add the closing "';
+        const message = 'unterminated quoted string; add the closing "';
         entry.problem ??= { line: startLine, message };
       }
     } else {
@@ -84,8 +83,7 @@ export function* readEntries(text: string, firstLine: number): Generator<ZoneEnt
       entry.tokens.push({ text: needsEscapes ? escapeBytes(word) : word, quoted: false });
     }
   }
-  if (depth > 0)
-    entry.problem ??= { line: openedAt, message: "a ( is not closed; add the ) behind the last field" };
+  if (depth > 0) entry.problem ??= { line: openedAt, message: "unmatched (; add ) after the last field" };
   if (entry.tokens.length > 0 || entry.problem !== undefined) yield entry;
 }
 

@@ -62,8 +62,12 @@ interface Step {
 }
 
 /**
- * One zone's data, as bytes in shared memory that answers are copied from. The content of an answer is always that of one
- * moment, in this thread and in others. One thread changes it.
+ * One zone's records, stored in shared memory in wire format. One thread changes the zone, and every response, in any
+ * thread, reflects a single version of it.
+ *
+ * Responses wait while a change is published, for about 1 µs per changed name, and one that overlaps a change is built
+ * again. The serial advances once per effective change (RFC 1982) and never decreases. The apex NS set is exactly the
+ * name servers given.
  */
 export class Zone {
   /** Folded to lower case, without the trailing dot; `.` for the root. */
@@ -212,7 +216,10 @@ export class Zone {
    */
   async adopt(other: Zone, slices: WorkSlices): Promise<void> {
     if (other.origin !== this.origin || other.tree.servedBy !== undefined)
-      throw new DnsError("BadZone", `zone ${this.origin} cannot take over what zone ${other.origin} has`);
+      throw new DnsError(
+        "BadZone",
+        `zone ${this.origin} cannot adopt zone ${other.origin}; the origins must match, and the adopted zone must not be in use by an Authority`,
+      );
     let contents: readonly OwnerChange[] | undefined;
     for (let isOld = true; isOld;) {
       const { generation } = this.#tree;
@@ -325,7 +332,7 @@ export class Zone {
     if (problem === undefined) return contents;
     throw new DnsError(
       "BadZone",
-      `cannot put ${problem.owner} ${problem.type} into ${this.origin}: ${problem.message}`,
+      `cannot add ${problem.owner} ${problem.type} to zone ${this.origin}: ${problem.message}`,
     );
   }
 
@@ -371,7 +378,7 @@ export class Zone {
   /** The apex as it would be with the present serial, so that it can be compared. */
   #buildApex(apex: ZoneApex): Int32Array {
     if (apex.nameServers.length === 0)
-      throw new DnsError("BadZone", `zone ${this.origin} has no name server; name at least one`);
+      throw new DnsError("BadZone", `zone ${this.origin} has no name servers; add at least one`);
     return buildApex(this.#builder, { ...apex, soa: { ...apex.soa, serial: this.serial } });
   }
 }

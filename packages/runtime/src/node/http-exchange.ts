@@ -62,7 +62,7 @@ export class HttpExchange {
       if (body.kind === "too large") await this.#refuseBody(body.unread);
       else await this.#send(await this.#ask(body.octets));
     } catch (error) {
-      this.#options.log.debug("http exchange broke", { target: this.#request.url, error });
+      this.#options.log.debug("http request aborted", { target: this.#request.url, error });
       this.#break();
     }
     await this.#closed;
@@ -85,7 +85,7 @@ export class HttpExchange {
     } catch (error) {
       if (!this.#abort.signal.aborted)
         log.error("http handler failed", { method: request.method, target, error });
-      return plainText(500, "the server failed to answer this request\n");
+      return plainText(500, "internal server error\n");
     }
   }
 
@@ -137,7 +137,7 @@ export class HttpExchange {
   }
 
   #abandon(): void {
-    this.#abort.abort(new NetworkError("Closed", "the client went away"));
+    this.#abort.abort(new NetworkError("Closed", "the client disconnected"));
     if (this.#body !== undefined) this.#drop(this.#body);
   }
 
@@ -152,7 +152,7 @@ export class HttpExchange {
     if (!isHttp2(response)) response.destroy();
     // Not by `close`, which may end the stream properly before it resets it. In a later turn, since a reset from
     // within the delivery of the connection's data may stay unsent (Node 20).
-    else setImmediate(() => response.stream?.destroy(new Error("the answer was broken off")));
+    else setImmediate(() => response.stream?.destroy(new Error("the response was aborted")));
   }
 }
 

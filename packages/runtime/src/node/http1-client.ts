@@ -75,14 +75,14 @@ export class Http1Connections implements Carrier {
       if (signal?.aborted === true) throw signal.reason;
       // The server closed a kept connection just when we chose it: it has not seen the request.
       if (outgoing.reusedSocket && isReset(error) && isRepeatable(method)) return "declined";
-      throw networkFailure(`cannot ask ${this.#options.origin} for ${method} ${target}`, error);
+      throw networkFailure(`${method} ${target} to ${this.#options.origin} failed`, error);
     } finally {
       clearTimeout(connecting);
     }
   }
 
   async close(): Promise<void> {
-    this.#closing.abort(new NetworkError("Closed", "the client was disposed; make a new one"));
+    this.#closing.abort(new NetworkError("Closed", "the HTTP client is closed; create a new one"));
     this.#agent.destroy();
   }
 
@@ -119,7 +119,9 @@ export class Http1Connections implements Carrier {
       await new Promise<void>((resolve, reject) => {
         incoming.once("error", reject);
         incoming.once("end", resolve);
-        incoming.once("close", () => reject(new Error("the connection was closed before the end")));
+        incoming.once("close", () =>
+          reject(new Error("the connection closed before the response was complete")),
+        );
         incoming.on("data", (chunk: Uint8Array) => {
           if (refusal !== undefined || signal?.aborted === true) return;
           try {
@@ -131,11 +133,11 @@ export class Http1Connections implements Carrier {
         });
         if (incoming.destroyed && !incoming.readableEnded) reject(new Error("the connection is closed"));
       });
-      if (refusal !== undefined || signal?.aborted === true) throw new Error("the reader has left");
+      if (refusal !== undefined || signal?.aborted === true) throw new Error("the response was cancelled");
     } catch (error) {
       if (refusal !== undefined) throw refusal.reason;
       if (signal?.aborted === true) throw signal.reason;
-      throw networkFailure(`cannot read the answer of ${this.#options.origin}`, error);
+      throw networkFailure(`cannot read the response from ${this.#options.origin}`, error);
     }
   }
 
@@ -147,7 +149,7 @@ export class Http1Connections implements Carrier {
       for await (const chunk of incoming as AsyncIterable<Uint8Array>) yield plainOctets(chunk);
     } catch (error) {
       if (signal?.aborted === true) throw signal.reason;
-      throw networkFailure(`cannot read the answer of ${this.#options.origin}`, error);
+      throw networkFailure(`cannot read the response from ${this.#options.origin}`, error);
     }
   }
 }
@@ -157,7 +159,7 @@ function head(outgoing: ClientRequest): Promise<IncomingMessage> {
     outgoing.once("response", resolve);
     outgoing.on("error", reject);
     // After `101 Switching Protocols`, which nobody asked for, Node closes without an error.
-    outgoing.once("close", () => reject(new Error("the server closed it without an answer")));
+    outgoing.once("close", () => reject(new Error("the server closed the connection without a response")));
   });
 }
 
@@ -174,5 +176,5 @@ function isReset(error: unknown): boolean {
 }
 
 function timedOut(): Error {
-  return Object.assign(new Error(`no connection within ${connectTimeoutMs} ms`), { code: "ETIMEDOUT" });
+  return Object.assign(new Error(`connection timed out after ${connectTimeoutMs} ms`), { code: "ETIMEDOUT" });
 }

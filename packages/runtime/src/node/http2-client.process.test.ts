@@ -205,7 +205,7 @@ describe("the HTTP/2 client", () => {
     await using client = new NodeHttpClient({ origin: originOf(server) });
     await assert.rejects(client.request({ method: "GET", target: "/" }), {
       code: "Broken",
-      message: /certificate was not accepted; check the CA/,
+      message: /certificate verification failed; check the CA/,
     });
     await using lax = new NodeHttpClient({ origin: originOf(server), tls: { insecureSkipVerify: true } });
     await assert.rejects(lax.request({ method: "GET", target: "/" }), { code: "Broken", message: /broke/ });

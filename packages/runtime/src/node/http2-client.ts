@@ -114,7 +114,7 @@ export class Http2Connection implements Carrier {
     if (this.#session.destroyed) return;
     this.#failure ??= new NetworkError(
       "Closed",
-      `the client of ${this.#origin} was disposed; make a new one`,
+      `the HTTP client for ${this.#origin} is closed; create a new one`,
     );
     const closed = new Promise<void>((resolve) => this.#session.once("close", () => resolve()));
     this.#session.destroy(this.#failure as Error, constants.NGHTTP2_NO_ERROR);
@@ -168,7 +168,7 @@ export class Http2Connection implements Carrier {
         if (signal?.aborted === true) return reject(signal.reason);
         // RFC 9113 §8.7: a refused stream was not processed, whatever its method.
         if (stream.rstCode === constants.NGHTTP2_REFUSED_STREAM) return resolve("declined");
-        const error = this.#broken(`cannot ask ${this.#origin} for ${method} ${target}`, failure);
+        const error = this.#broken(`${method} ${target} to ${this.#origin} failed`, failure);
         // A kept connection that breaks under the next request was closed before it came.
         const stale = answeredBefore && error.code === "Broken" && this.#session.destroyed;
         if (stale && isRepeatable(method)) resolve("declined");
@@ -209,7 +209,8 @@ export class Http2Connection implements Carrier {
     let refusal: { readonly reason: unknown } | undefined;
     await new Promise<void>((resolve) => {
       const onClose = (): void => {
-        if (!stream.readableEnded) failure ??= new Error("the stream was closed before its end");
+        if (!stream.readableEnded)
+          failure ??= new Error("the stream closed before the response was complete");
         resolve();
       };
       if (stream.destroyed) return onClose();
@@ -236,15 +237,12 @@ export class Http2Connection implements Carrier {
     if (signal?.aborted === true) throw signal.reason;
     // Node ends the body of a cancelled stream as if it were whole.
     if (failure !== undefined || stream.aborted || stream.rstCode !== constants.NGHTTP2_NO_ERROR) {
-      throw this.#broken(`cannot read the answer of ${this.#origin}`, failure);
+      throw this.#broken(`cannot read the response from ${this.#origin}`, failure);
     }
   }
 
   #broken(attempt: string, failure: unknown): NetworkError {
-    return networkFailure(
-      attempt,
-      this.#failure ?? failure ?? new Error("the server broke the exchange off"),
-    );
+    return networkFailure(attempt, this.#failure ?? failure ?? new Error("the server aborted the request"));
   }
 }
 

@@ -25,7 +25,7 @@ export async function listenOn(
     });
   });
   // Accepting can fail for want of file descriptors; the listener stays and accepts again later.
-  server.on("error", (error) => options.log.warn("accepting a connection failed", { error }));
+  server.on("error", (error) => options.log.warn("failed to accept a connection", { error }));
   const bound = server.address();
   return { address, port: bound !== null && typeof bound === "object" ? bound.port : port };
 }

@@ -6,48 +6,50 @@ interface Meaning {
   readonly remedy: string;
 }
 
-const closed: Meaning = { code: "Broken", remedy: "the connection broke; connect again" };
+const closed: Meaning = { code: "Broken", remedy: "connection lost" };
 const unreachable: Meaning = {
   code: "Unreachable",
-  remedy: "no way leads there; check the address and the routes",
+  remedy: "host or network unreachable; check the address and routes",
 };
-const timeout: Meaning = { code: "Timeout", remedy: "no answer; check that it runs and can be reached" };
+const timeout: Meaning = {
+  code: "Timeout",
+  remedy: "timed out; check that the server is running and reachable",
+};
 const exhausted: Meaning = {
   code: "Unreachable",
-  remedy: "this system is out of resources; raise its limits or wait",
+  remedy: "out of system resources; raise the limits or retry later",
 };
 
 /** What the errors of Node mean, by their code. */
 const meanings: ReadonlyMap<string, Meaning> = new Map([
   [
     "EADDRINUSE",
-    { code: "AddressInUse", remedy: "the port is taken; stop what listens there or choose another port" },
+    {
+      code: "AddressInUse",
+      remedy: "address already in use; stop the other listener or choose another port",
+    },
   ],
   [
     "EADDRNOTAVAIL",
-    { code: "AddressNotAvailable", remedy: "this machine does not have that address; use one of its own" },
+    { code: "AddressNotAvailable", remedy: "address not available; use an address of this host" },
   ],
   [
     "EACCES",
     {
       code: "PermissionDenied",
-      remedy:
-        "the system does not allow it; use a port above 1023 or grant the privilege (CAP_NET_BIND_SERVICE)",
+      remedy: "permission denied; use a port above 1023 or grant CAP_NET_BIND_SERVICE",
     },
   ],
-  ["EPERM", { code: "PermissionDenied", remedy: "the system does not allow it; check its packet filter" }],
-  ["ECONNREFUSED", { code: "Refused", remedy: "nothing listens there; check address and port" }],
+  ["EPERM", { code: "PermissionDenied", remedy: "operation not permitted; check the firewall" }],
+  ["ECONNREFUSED", { code: "Refused", remedy: "connection refused; check the address and port" }],
   ["EHOSTUNREACH", unreachable],
   ["ENETUNREACH", unreachable],
   ["EHOSTDOWN", unreachable],
   ["ENETDOWN", unreachable],
-  ["EINVAL", { code: "Unreachable", remedy: "the address does not fit the socket; check its family" }],
-  [
-    "EAFNOSUPPORT",
-    { code: "Unreachable", remedy: "this system has no such address family; use another address" },
-  ],
-  ["ENOTFOUND", { code: "Unreachable", remedy: "the name does not exist; check it" }],
-  ["EAI_AGAIN", { code: "Unreachable", remedy: "the name could not be looked up; check the resolver" }],
+  ["EINVAL", { code: "Unreachable", remedy: "invalid address for this socket; check the IP family" }],
+  ["EAFNOSUPPORT", { code: "Unreachable", remedy: "address family not supported; use another address" }],
+  ["ENOTFOUND", { code: "Unreachable", remedy: "host not found; check the name" }],
+  ["EAI_AGAIN", { code: "Unreachable", remedy: "name resolution failed; check the resolver" }],
   ["EMFILE", exhausted],
   ["ENFILE", exhausted],
   ["ENOBUFS", exhausted],
@@ -57,7 +59,7 @@ const meanings: ReadonlyMap<string, Meaning> = new Map([
   ["ECONNRESET", closed],
   ["ECONNABORTED", closed],
   ["EPIPE", closed],
-  ["EPROTO", { code: "Broken", remedy: "the peer does not speak this protocol; check scheme and port" }],
+  ["EPROTO", { code: "Broken", remedy: "protocol error; check the scheme and port" }],
 ]);
 
 /**
@@ -78,7 +80,10 @@ function meaningOf(cause: unknown): Meaning {
   const meaning = meanings.get(code);
   if (meaning !== undefined) return meaning;
   if (isCertificateCode(code)) {
-    return { code: "Broken", remedy: "the certificate was not accepted; check the CA and the names in it" };
+    return {
+      code: "Broken",
+      remedy: "certificate verification failed; check the CA and the certificate's names",
+    };
   }
   return closed;
 }

@@ -106,7 +106,7 @@ export class NodeDisk implements Disk {
   #locate(path: string): string {
     if (path.startsWith("/") || path.split("/").includes("..")) {
       throw new Error(
-        `cannot use the path ${JSON.stringify(path)}: paths are relative to the disk and never leave it`,
+        `invalid path ${JSON.stringify(path)}: it must be relative to the data folder and must not contain ..`,
       );
     }
     return join(this.#root, path);
@@ -203,7 +203,7 @@ class NodeDiskLog implements DiskLog {
   #write(work: () => Promise<void>): Promise<void> {
     return this.#inOrder(async () => {
       if (this.#failure !== undefined) {
-        throw new Error(`cannot write to ${this.#path}: an earlier write failed; open the log again`, {
+        throw new Error(`cannot write to ${this.#path}: an earlier write failed; reopen the log`, {
           cause: this.#failure,
         });
       }
@@ -217,7 +217,7 @@ class NodeDiskLog implements DiskLog {
   }
 
   #checkOpen(): void {
-    if (this.#closed) throw new Error(`cannot write to ${this.#path}: this log was closed; open it again`);
+    if (this.#closed) throw new Error(`cannot write to ${this.#path}: the log is closed; reopen it`);
   }
 }
 

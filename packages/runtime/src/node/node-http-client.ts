@@ -37,7 +37,7 @@ export class NodeHttpClient implements HttpClient {
     if (request.compressed !== true) return this.#exchange(request);
     const headers = { ...request.headers, "accept-encoding": "gzip" };
     const response = await this.#exchange({ ...request, headers });
-    return gunzipped(response, `cannot read the answer of ${this.#options.origin}`);
+    return gunzipped(response, `cannot read the response from ${this.#options.origin}`);
   }
 
   async #exchange(request: HttpClientRequest): Promise<HttpClientResponse> {
@@ -53,7 +53,7 @@ export class NodeHttpClient implements HttpClient {
       if (tries === triesMax) {
         throw new NetworkError(
           "Closed",
-          `${this.#options.origin} declines all requests; it may be closing, try later`,
+          `${this.#options.origin} refused the request repeatedly and may be shutting down; retry later`,
         );
       }
     }
@@ -61,10 +61,7 @@ export class NodeHttpClient implements HttpClient {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closing.abort(
-      new NetworkError(
-        "Closed",
-        `cannot ask ${this.#options.origin}: this client was disposed; make a new one`,
-      ),
+      new NetworkError("Closed", `the HTTP client for ${this.#options.origin} is closed; create a new one`),
     );
     await this.#opening?.catch(() => {});
     await Promise.all([...this.#carriers].map((carrier) => carrier.close()));

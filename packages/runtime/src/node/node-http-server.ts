@@ -100,7 +100,7 @@ class HttpDoor {
     try {
       this.server.setSecureContext(secureContextOf(tls));
     } catch (error) {
-      throw networkFailure("cannot use the certificate and key given", error);
+      throw networkFailure("cannot load the TLS certificate and key", error);
     }
   }
 
@@ -207,5 +207,5 @@ function secureContextOf(tls: TlsServerIdentity): SecureContextOptions {
 }
 
 function closingError(): NetworkError {
-  return new NetworkError("Closed", "the server is closing; connect again once it is back");
+  return new NetworkError("Closed", "the server is shutting down; retry later");
 }

@@ -93,7 +93,7 @@ describe("this machine", () => {
   it("kills a command that takes too long, or that nobody waits for any more", async () => {
     await assert.rejects(
       system.runCommand(command("exec sleep 600", { timeoutMs: 50 })),
-      /did not end within 50 ms/,
+      /timed out after 50 ms/,
     );
     const reason = new Error("enough");
     const stop = new AbortController();
@@ -108,8 +108,8 @@ describe("this machine", () => {
 
   it("keeps arguments, and what a command printed, out of its errors", async () => {
     const scripts: Readonly<Record<string, readonly [words: RegExp, timeoutMs: number]>> = {
-      "kill -9 $$": [/sh was ended by SIGKILL/, 20_000],
-      "exec sleep 600": [/did not end within 300 ms/, 300],
+      "kill -9 $$": [/sh was terminated by SIGKILL/, 20_000],
+      "exec sleep 600": [/timed out after 300 ms/, 300],
       "exec yes": [/maxBuffer/, 20_000],
     };
     for (const [script, [words, timeoutMs]] of Object.entries(scripts)) {

@@ -71,7 +71,7 @@ function runCommand(command: Command): Promise<CommandResult> {
     };
     const onAbort = (): void => fail(signal?.reason);
     signal?.addEventListener("abort", onAbort, { once: true });
-    const onTimeout = (): void => fail(new Error(`${file} did not end within ${timeoutMs} ms`));
+    const onTimeout = (): void => fail(new Error(`${file} timed out after ${timeoutMs} ms`));
     let timer = timeoutMs > 0 ? setTimeout(onTimeout, timeoutMs) : undefined;
     child.stdout?.on("data", (chunk: Buffer) => {
       stdout = Buffer.concat([stdout, chunk]);
@@ -98,7 +98,7 @@ function runCommand(command: Command): Promise<CommandResult> {
       clearTimeout(timer);
       signal?.removeEventListener("abort", onAbort);
       const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
-      if (exitCode === null) reject(new Error(`${file} was ended by ${endedBy}`));
+      if (exitCode === null) reject(new Error(`${file} was terminated by ${endedBy}`));
       else resolve({ exitCode, stdout: text(stdout), stderr: text(stderr) });
     });
   });

@@ -70,7 +70,7 @@ function handshakeOf(tls: StreamTls): Handshake {
     });
     return { secureContext, ALPNProtocols: [...tls.protocols] };
   } catch (error) {
-    throw networkFailure("cannot use the certificate and key given", error);
+    throw networkFailure("cannot load the TLS certificate and key", error);
   }
 }
 
@@ -129,7 +129,10 @@ class NodeStreamConnection implements StreamConnection {
   secure(received: Uint8Array): void {
     const raw = this.#raw;
     if (this.#handshake === undefined || this.#socket !== raw) {
-      throw new NetworkError("Closed", "cannot begin TLS: the server has no certificate, or TLS has begun");
+      throw new NetworkError(
+        "Closed",
+        "cannot start TLS: the server has no certificate, or TLS has already started",
+      );
     }
     if (raw.destroyed) return;
     raw.removeAllListeners("data").removeAllListeners("end").removeAllListeners("drain");

@@ -119,7 +119,7 @@ class NodeTcpConnection implements TcpConnection {
   async write(octets: Uint8Array): Promise<void> {
     this.#throwIfUnusable();
     if (this.#ended !== undefined) {
-      throw new NetworkError("Closed", `${this.#attempt("write to")}: our side was ended; connect again`);
+      throw new NetworkError("Closed", `${this.#attempt("write to")}: write after end`);
     }
     // Copied: the caller may reuse the octets as soon as they were accepted.
     if (this.#socket.write(copyOctets(octets))) return;
@@ -184,12 +184,9 @@ class NodeTcpConnection implements TcpConnection {
 
   #broken(): NetworkError {
     if (this.#destroyed) {
-      return new NetworkError(
-        "Closed",
-        `${this.#attempt("use")}: it was destroyed on this side; connect again`,
-      );
+      return new NetworkError("Closed", `${this.#attempt("use")}: it was closed locally`);
     }
-    return this.#failure ?? new NetworkError("Broken", `${this.#attempt("use")}: it broke; connect again`);
+    return this.#failure ?? new NetworkError("Broken", `${this.#attempt("use")}: connection lost`);
   }
 
   #attempt(verb: string): string {

@@ -118,7 +118,7 @@ async function bindSocket(asked: Endpoint, log: Logger): Promise<Socket> {
   try {
     socket.setRecvBufferSize(receiveBufferBytes);
   } catch (error) {
-    log.debug("udp receive buffer stays at its default", { error });
+    log.debug("failed to set the udp receive buffer size; using the default", { error });
   }
   return socket;
 }

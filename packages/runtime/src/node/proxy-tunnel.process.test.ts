@@ -73,7 +73,7 @@ describe("a client behind a proxy", () => {
       assert.deepEqual(await through("me%40home:s3cr3t"), ["at /a"]);
       assert.deepEqual(proxy.asked, [`me@home:s3cr3t@127.0.0.1:${server.local.port}`]);
       await assert.rejects(through("me%40home:wr0ng"), (error: Error) => {
-        assert.match(error.message, /the proxy .* does not connect to 127\.0\.0\.1:\d+/);
+        assert.match(error.message, /the proxy .* failed to connect to 127\.0\.0\.1:\d+/);
         assert.ok(!error.message.includes("wr0ng"));
         return true;
       });

@@ -75,12 +75,12 @@ function proxyTlsOptions(proxy: URL, { caPem }: TunnelEnd): ConnectionOptions {
 const socksVersion = 5;
 const socksFailures: readonly string[] = [
   "",
-  "a failure of the proxy",
-  "not allowed",
+  "general SOCKS server failure",
+  "connection not allowed by ruleset",
   "network unreachable",
   "host unreachable",
   "connection refused",
-  "time to live exceeded",
+  "TTL expired",
   "command not supported",
   "address type not supported",
 ];
@@ -94,14 +94,14 @@ async function openBySocks(proxy: URL, to: TunnelEnd, signal: AbortSignal): Prom
     // Methods: 0 is nobody, 2 is name and password.
     socket.write(user === "" ? Buffer.of(socksVersion, 1, 0) : Buffer.of(socksVersion, 2, 0, 2));
     const [version, method] = await reader.read(2);
-    if (version !== socksVersion) throw refused(proxy, target, "no SOCKS 5");
+    if (version !== socksVersion) throw refused(proxy, target, "not a SOCKS5 proxy");
     if (method === 2) {
       const [name, word] = [Buffer.from(user), Buffer.from(password)];
       socket.write(Buffer.concat([Buffer.of(1, name.length), name, Buffer.of(word.length), word]));
       const [, status] = await reader.read(2);
-      if (status !== 0) throw refused(proxy, target, "the name or the password is wrong");
+      if (status !== 0) throw refused(proxy, target, "invalid username or password");
     } else if (method !== 0) {
-      throw refused(proxy, target, "it wants to know who asks; put user:password@ before its address");
+      throw refused(proxy, target, "authentication required (add user:password@ to the proxy URL)");
     }
     const port = Buffer.of(to.port >> 8, to.port & 0xff);
     socket.write(Buffer.concat([Buffer.of(socksVersion, 1, 0), socksAddress(to.hostname), port]));
@@ -171,6 +171,6 @@ function loginOf(url: URL): { readonly user: string; readonly password: string }
 
 /** Without name and password of the proxy. */
 function refused(proxy: URL, target: string, said: string): NetworkError {
-  const message = `the proxy ${proxy.protocol}//${proxy.host} does not connect to ${target}: ${said}; check the proxy and its exceptions`;
+  const message = `the proxy ${proxy.protocol}//${proxy.host} failed to connect to ${target}: ${said}; check the proxy and its exclusion list`;
   return new NetworkError("Refused", message);
 }

@@ -45,9 +45,9 @@ export function readRequestBody(
       return resolve({ kind: "whole", octets: plainOctets(octets) });
     });
     request.once("error", reject);
-    request.once("close", () => reject(new Error("the client went away within its request")));
+    request.once("close", () => reject(new Error("the client disconnected before the request was complete")));
     // HTTP/2 knows no such limit of its own.
-    const timer = setTimeout(() => reject(new Error("the request did not arrive in time")), requestMs);
+    const timer = setTimeout(() => reject(new Error("timed out reading the request")), requestMs);
     timer.unref();
     const cancel = (): void => clearTimeout(timer);
     request.once("end", cancel).once("close", cancel);

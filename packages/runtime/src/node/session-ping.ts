@@ -32,10 +32,7 @@ export function watchSession(session: Http2Session, times: PingTimes = defaultPi
     if (restMs > 1) return wait(restMs);
     const deadline = setTimeout(() => {
       session.destroy(
-        new NetworkError(
-          "Timeout",
-          `the peer did not answer a PING within ${times.answerMs} ms; connect again`,
-        ),
+        new NetworkError("Timeout", `connection lost: HTTP/2 PING timed out after ${times.answerMs} ms`),
       );
     }, times.answerMs);
     deadline.unref();
@@ -47,7 +44,7 @@ export function watchSession(session: Http2Session, times: PingTimes = defaultPi
     });
     if (!sent) {
       clearTimeout(deadline);
-      session.destroy(new NetworkError("Broken", "the connection takes no PING any more; connect again"));
+      session.destroy(new NetworkError("Broken", "connection lost: failed to send an HTTP/2 PING"));
     }
   };
 

@@ -92,7 +92,7 @@ async function withinTime<T>(
   if (signal.aborted) onAbort();
   signal.addEventListener("abort", onAbort, { once: true });
   const timer = setTimeout(() => {
-    const message = `cannot connect to ${origin}: no answer within ${connectTimeoutMs} ms; check that it runs and can be reached`;
+    const message = `cannot connect to ${origin}: timed out after ${connectTimeoutMs} ms; check that the server is running and reachable`;
     bound.abort(new NetworkError("Timeout", message));
   }, connectTimeoutMs);
   try {
@@ -119,7 +119,7 @@ function pinMismatch({ origin, tls }: HttpClientOptions, socket: TLSSocket): Net
   if (fingerprint !== undefined && tls.pinnedSha256.map(hex).includes(hex(fingerprint))) return undefined;
   return new NetworkError(
     "Broken",
-    `cannot connect to ${origin}: the certificate was not accepted; its SHA-256 fingerprint ${fingerprint} is not pinned`,
+    `cannot connect to ${origin}: certificate verification failed; its SHA-256 fingerprint ${fingerprint} is not pinned`,
   );
 }
 

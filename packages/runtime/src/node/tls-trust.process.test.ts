@@ -50,7 +50,7 @@ async function requestEach(
   }
 }
 
-const rejected = /the certificate was not accepted/;
+const rejected = /certificate verification failed/;
 
 test("the system's CAs are trusted by default, and no others", async () => {
   for (const { server } of [inFile, inDirectory, extra]) await requestEach([server]);

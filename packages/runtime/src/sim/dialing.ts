@@ -61,15 +61,15 @@ export async function dial(dialing: Dialing): Promise<WireEnd> {
       settle();
     }
     function giveUp(reason: unknown): void {
-      end.reset("the connection attempt was given up");
+      end.reset("the connection attempt was cancelled");
       finish(() => reject(reason));
     }
     function expire(): void {
-      const message = `cannot connect to ${formatEndpoint(to)}: no answer within ${dialing.timeoutMs} ms; check that it runs and can be reached`;
+      const message = `cannot connect to ${formatEndpoint(to)}: timed out after ${dialing.timeoutMs} ms; check that the server is running and reachable`;
       giveUp(new NetworkError("Timeout", message));
     }
     function refuse(): void {
-      const message = `cannot connect to ${formatEndpoint(to)}: nothing listens there; check address and port`;
+      const message = `cannot connect to ${formatEndpoint(to)}: connection refused; check the address and port`;
       giveUp(new NetworkError("Refused", message));
     }
   });

@@ -46,7 +46,7 @@ export class Fabric {
     for (const address of host.addresses) {
       const owner = this.#byAddress.get(address);
       if (owner !== undefined)
-        throw new Error(`cannot give ${address} to ${host.name}: it belongs to ${owner.name}`);
+        throw new Error(`cannot assign ${address} to ${host.name}: it belongs to ${owner.name}`);
       this.#byAddress.set(address, host);
     }
     this.#hosts.push(host);
@@ -60,7 +60,7 @@ export class Fabric {
     const host = this.#hosts.find((candidate) => candidate.name === name);
     if (host === undefined) {
       throw new Error(
-        `there is no node ${name}; there are ${this.#hosts.map((other) => other.name).join(", ")}`,
+        `node ${name} not found; the nodes are ${this.#hosts.map((other) => other.name).join(", ")}`,
       );
     }
     return host;

@@ -75,7 +75,7 @@ class PortTable<T extends { readonly local: Endpoint }> {
     if (this.#taken(address, port)) {
       throw new NetworkError(
         "AddressInUse",
-        `cannot bind ${formatEndpoint(asked)}: the port is taken; stop what listens there or choose another port`,
+        `cannot bind ${formatEndpoint(asked)}: address already in use; stop the other listener or choose another port`,
       );
     }
     const bound = create({ address, port });

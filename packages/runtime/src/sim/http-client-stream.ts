@@ -66,9 +66,7 @@ export class ClientStream {
         this.#end();
         return this.#settle.resolve("declined");
       case "failed":
-        return this.fail(
-          new NetworkError("Broken", "the server broke the answer off before its end; ask again"),
-        );
+        return this.fail(new NetworkError("Broken", "the server aborted the response"));
     }
   }
 

@@ -42,17 +42,15 @@ export class SimHttpClient implements HttpClient {
   async request(request: HttpClientRequest): Promise<HttpClientResponse> {
     request.signal?.throwIfAborted();
     if (!this.#place.boot.alive) return never();
-    if (this.#proxied) throw new NetworkError("Unreachable", "the simulated network has no proxies");
+    if (this.#proxied)
+      throw new NetworkError("Unreachable", "the simulated network does not support proxies");
     for (let tries = 1; ; tries++) {
       if (this.#closed) throw closedError(this.#address);
       const session = await withSignal(this.#place.boot, this.#openSession(), request.signal);
       const response = await session.exchange(request);
       if (response !== "declined") return response;
       if (tries === triesMax) {
-        throw new NetworkError(
-          "Closed",
-          `the server at ${this.#address} is closing; try again once it is back`,
-        );
+        throw new NetworkError("Closed", `the server at ${this.#address} is shutting down; retry later`);
       }
     }
   }
@@ -146,7 +144,7 @@ class ClientSession {
   }
 
   destroy(error: NetworkError): void {
-    this.#end.reset("the client was disposed");
+    this.#end.reset("the client was closed");
     this.#fail(error);
   }
 
@@ -183,7 +181,7 @@ class ClientSession {
 }
 
 function closedError(address: string): NetworkError {
-  return new NetworkError("Closed", `cannot ask ${address}: this HTTP client was disposed; make a new one`);
+  return new NetworkError("Closed", `the HTTP client for ${address} is closed; create a new one`);
 }
 
 /** The promise's outcome, or the signal's reason if that comes first. */

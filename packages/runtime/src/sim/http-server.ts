@@ -91,13 +91,13 @@ class ServerConnection {
   startClosing(): void {
     this.#closing = true;
     this.#send({ kind: "goaway" });
-    const reason = new NetworkError("Closed", "the server is closing; connect again once it is back");
+    const reason = new NetworkError("Closed", "the server is shutting down; retry later");
     for (const stream of this.#streams.values()) stream.abort(reason);
     this.#closeWhenIdle();
   }
 
   destroy(): void {
-    this.#end.reset("the server closed");
+    this.#end.reset("the server shut down");
     this.#closed();
   }
 
@@ -146,7 +146,7 @@ class ServerConnection {
       if (!request.signal.aborted) {
         log.error("http handler failed", { method: request.method, target: request.target, error });
       }
-      return plainText(500, "the server failed to answer this request\n");
+      return plainText(500, "internal server error\n");
     }
   }
 
@@ -200,7 +200,7 @@ class ServerStream {
   abandon(reason?: NetworkError): void {
     this.#abandoned = true;
     this.#abort.abort(
-      reason ?? new NetworkError("Closed", `the client at ${formatEndpoint(this.#end.remote)} went away`),
+      reason ?? new NetworkError("Closed", `the client at ${formatEndpoint(this.#end.remote)} disconnected`),
     );
     this.#dropBody();
     this.#wake();

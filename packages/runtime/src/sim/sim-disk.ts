@@ -133,7 +133,7 @@ class SimDiskLog implements DiskLog {
   }
 
   #checkOpen(): void {
-    if (this.#closed) throw new Error(`cannot write to ${this.#path}: this log was closed; open it again`);
+    if (this.#closed) throw new Error(`cannot write to ${this.#path}: the log is closed; reopen it`);
   }
 }
 
@@ -141,7 +141,7 @@ function checkPath(path: string): void {
   const parts = path.split("/");
   if (path.startsWith("/") || parts.includes("..")) {
     throw new Error(
-      `cannot use the path ${JSON.stringify(path)}: paths are relative to the disk and never leave it`,
+      `invalid path ${JSON.stringify(path)}: it must be relative to the data folder and must not contain ..`,
     );
   }
 }

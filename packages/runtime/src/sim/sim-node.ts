@@ -125,7 +125,7 @@ export class SimNode {
     this.#host.datagramPorts.releaseAll();
     this.#host.connectionPorts.releaseAll();
     for (const end of [...this.#host.wireEnds]) {
-      end.die(kind === "process" ? "the other side's process has ended" : undefined);
+      end.die(kind === "process" ? "the peer's process exited" : undefined);
     }
     if (kind === "process") this.#platter.loseProcess();
     else this.#platter.losePower();

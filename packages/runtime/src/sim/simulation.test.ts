@@ -67,7 +67,10 @@ describe("the simulation", () => {
     await simulation.run({ until: () => ticks === 20 });
     assert.deepEqual([simulation.nowMs, ticks], [200, 20]);
     await assert.rejects(simulation.run({ untilMs: 300, until: () => ticks === 100 }), /seed 42/);
-    await assert.rejects(new Simulation({ seed: 5 }).run({ until: () => false }), /seed 5.*nothing is left/);
+    await assert.rejects(
+      new Simulation({ seed: 5 }).run({ until: () => false }),
+      /seed 5.*no timers are pending/,
+    );
   });
 
   it("shows each step to its observers when all has settled, and stops at what they throw", async () => {

@@ -57,10 +57,16 @@ export interface NodeOptions {
 }
 
 /**
- * Several nodes in one process, under a seed: virtual time, a virtual network and disks that lose data.
+ * Runs several nodes in one process from a seed, with virtual time, a virtual network and disks that lose unsynced
+ * data.
  *
- * One virtual timer fires at a time, and all promise work that follows from it settles before the next. As long as
- * the nodes' code reaches the outside only through its `Runtime`, equal seeds give equal runs, to the octet.
+ * One timer fires at a time, and all resulting promises settle before the next. If the nodes do all I/O through their
+ * `Runtime`, the same seed gives the same run, byte for byte. Each link, node and disk has its own random source, so a
+ * new draw in one does not affect the others.
+ *
+ * A crashed node's timers never fire, its promises stay pending, and its sockets and abort listeners are removed.
+ * `serveUdp` overwrites its buffers after each call, to expose code that keeps them. Unlike on Linux, keepalive also
+ * probes while data is unacknowledged.
  */
 export class Simulation {
   readonly seed: number;
@@ -174,7 +180,7 @@ export class Simulation {
    * Rejects with what a timer's callback or an observer throws, and when `until` was given but never held.
    */
   async run(options: RunOptions = {}): Promise<void> {
-    if (this.#running) throw new Error("the simulation runs already; await the earlier run first");
+    if (this.#running) throw new Error("the simulation is already running; await the previous run first");
     this.#running = true;
     try {
       await this.#run(options);
@@ -203,8 +209,8 @@ export class Simulation {
         if (Number.isFinite(untilMs)) this.#world.nowMs = Math.max(this.nowMs, untilMs);
         if (until === undefined) return;
         throw new Error(
-          `at ${this.nowMs.toFixed(3)} ms of seed ${this.seed} the awaited condition does not hold, ` +
-            (Number.isFinite(untilMs) ? "and the time is up" : "and nothing is left to happen"),
+          `at ${this.nowMs.toFixed(3)} ms of seed ${this.seed} the awaited condition is still false, ` +
+            (Number.isFinite(untilMs) ? "and the time limit was reached" : "and no timers are pending"),
         );
       }
       this.#world.nowMs = timer.atMs;

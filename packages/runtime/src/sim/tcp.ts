@@ -86,8 +86,8 @@ export class SimTcpConnection implements TcpConnection {
 
   destroy(): void {
     if (this.#failure !== undefined) return;
-    this.#end.reset("the other side broke it off");
-    this.#fail(this.#error("Closed", "destroyed on this side"));
+    this.#end.reset("connection reset by peer");
+    this.#fail(this.#error("Closed", "closed locally"));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -143,7 +143,7 @@ export class SimTcpConnection implements TcpConnection {
 
   #error(code: NetworkErrorCode, reason: string): NetworkError {
     const between = `${formatEndpoint(this.local)} and ${formatEndpoint(this.remote)}`;
-    return new NetworkError(code, `the connection between ${between} is closed (${reason}); connect again`);
+    return new NetworkError(code, `the connection between ${between} is closed (${reason})`);
   }
 
   #change(): Promise<void> {

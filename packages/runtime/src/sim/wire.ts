@@ -162,7 +162,7 @@ export class WireEnd {
     if (!this.open || retry === undefined) return;
     const { world, tcp } = this.#fabric;
     if (world.nowMs - retry.sinceMs >= tcp.giveUpMs) {
-      return this.#break("Timeout", `the peer acknowledged nothing for ${tcp.giveUpMs} ms`);
+      return this.#break("Timeout", `no acknowledgement from the peer for ${tcp.giveUpMs} ms`);
     }
     retry.pauseMs = Math.min(retry.pauseMs * 2, tcp.retransmitMaxMs);
     retry.timer = plan(retry.pauseMs);
@@ -179,7 +179,7 @@ export class WireEnd {
         if (peer.open) peer.reader?.receive(message);
       });
     } else if (peer.host.powered && this.open) {
-      peer.#sendReset("the other side has no such connection any more");
+      peer.#sendReset("connection reset by peer");
     }
   }
 
@@ -198,9 +198,9 @@ export class WireEnd {
     this.#deathCheck = undefined;
     if (!this.open) return;
     if (!this.#fabric.reachable(this.host, peer.host)) {
-      this.#break("Timeout", "the peer answered no keepalive probe");
+      this.#break("Timeout", "keepalive timed out");
     } else if (!peer.open) {
-      this.#break("Broken", "the other side has no such connection any more");
+      this.#break("Broken", "connection reset by peer");
     }
   }
 
@@ -210,7 +210,7 @@ export class WireEnd {
     world.trace.add(world.nowMs, `connection ${this.#describe()} broken`);
     const between = `${formatEndpoint(this.local)} and ${formatEndpoint(this.#other.local)}`;
     this.#forget();
-    const error = new NetworkError(code, `the connection between ${between} broke: ${reason}; connect again`);
+    const error = new NetworkError(code, `the connection between ${between} was lost: ${reason}`);
     this.boot.enter(() => this.reader?.broken(error));
   }
 

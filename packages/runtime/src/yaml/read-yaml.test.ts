@@ -52,9 +52,9 @@ const chain = (length: number, wrap: (alias: string) => string): string =>
   `- &a0 x\n${Array.from({ length }, (_, at) => `- &a${at + 1} ${wrap(`*a${at}`)}\n`).join("")}`;
 
 for (const [input, line, reason] of [
-  ["a: 1\nb: |hunter2\n", 2, /not YAML/],
-  ["a: 1\nb: >hunter2\n", 2, /not YAML/],
-  ["a: 1\nb: ]hunter2\n", 2, /not YAML/],
+  ["a: 1\nb: |hunter2\n", 2, /invalid YAML/],
+  ["a: 1\nb: >hunter2\n", 2, /invalid YAML/],
+  ["a: 1\nb: ]hunter2\n", 2, /invalid YAML/],
   ['a: "\\Uhunter2"\n', 1, /backslash/],
   ["a: @hunter2\n", 1, /reserved character/],
   ["a: *hunter2\n", 1, /alias has no anchor/],

@@ -33,7 +33,7 @@ const syntaxReasons: Partial<Record<ErrorCode, string>> = {
 export function syntaxError(line: number, code: ErrorCode): YamlError {
   const reason =
     syntaxReasons[code] ?? "unexpected character; check the indentation, or put the value in quotes";
-  return new YamlError(line, `this is not YAML: ${reason}`);
+  return new YamlError(line, `invalid YAML: ${reason}`);
 }
 
 /** Text copied from a web page often has U+00A0, which looks like a space but is not YAML whitespace. */

@@ -25,13 +25,13 @@ export function mmsgAvailability(): MmsgAvailability {
 
 /** As `mmsgAvailability`, for a machine that says this of itself. */
 export function probeMmsg(machine: { readonly platform: string; readonly arch: string }): MmsgAvailability {
-  if (machine.platform !== "linux") return unavailable(`${machine.platform} has no recvmmsg`);
+  if (machine.platform !== "linux") return unavailable(`recvmmsg is not supported on ${machine.platform}`);
   if (!architectures.includes(machine.arch) || endianness() !== "LE")
-    return unavailable(`the layout of C structures on ${machine.arch} is not known here`);
+    return unavailable(`unsupported architecture ${machine.arch}`);
   try {
     loadLibc();
   } catch (error) {
-    return unavailable(`koffi cannot be loaded: ${firstLineOf(error)}`);
+    return unavailable(`failed to load koffi: ${firstLineOf(error)}`);
   }
   try {
     return exchangeOver("127.0.0.1");
@@ -41,7 +41,7 @@ export function probeMmsg(machine: { readonly platform: string; readonly arch: s
   try {
     return exchangeOver("::1");
   } catch (error) {
-    return unavailable(`a round trip over loopback failed: ${firstLineOf(error)}`);
+    return unavailable(`the loopback self-test failed: ${firstLineOf(error)}`);
   }
 }
 
@@ -72,12 +72,12 @@ function exchangeOver(address: string): MmsgAvailability {
     batch.serve(answer, { wait: true });
   if (seen.join() === expected.join()) return { available: true };
   return unavailable(
-    `a round trip over loopback gave ${seen.join() || "nothing"} instead of ${expected.join()}`,
+    `the loopback self-test received ${seen.join() || "nothing"} instead of ${expected.join()}`,
   );
 }
 
 function describeDatagram(isQuestion: boolean, length: number, isSound: boolean): string {
-  return `${isQuestion ? "question" : "answer"} of ${length}${isSound ? "" : " spoilt"}`;
+  return `${isQuestion ? "query" : "response"} of ${length} bytes${isSound ? "" : " (corrupt)"}`;
 }
 
 function unavailable(reason: string): MmsgAvailability {

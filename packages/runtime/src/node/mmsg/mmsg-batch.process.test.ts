@@ -31,8 +31,8 @@ test("a machine of another kind has no such sockets, and is told why", () => {
     { platform: "linux", arch: "s390x" },
   ].map((machine) => probeMmsg(machine));
   assert.deepEqual(reasons, [
-    { available: false, reason: "win32 has no recvmmsg" },
-    { available: false, reason: "the layout of C structures on s390x is not known here" },
+    { available: false, reason: "recvmmsg is not supported on win32" },
+    { available: false, reason: "unsupported architecture s390x" },
   ]);
 });
 

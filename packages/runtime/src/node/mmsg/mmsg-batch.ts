@@ -31,8 +31,11 @@ export interface ServeMmsgOptions {
 }
 
 /**
- * Receives many datagrams with one system call, answers each in place, and sends the answers with another. One thread
- * has one. Nothing is allocated for a datagram or a batch.
+ * Receives up to 64 datagrams with one system call, answers each in place, and sends the responses with another,
+ * without allocating. Use one per thread. A receive blocks the thread for at most 40 ms.
+ *
+ * Datagrams are never truncated. A socket on a wildcard address replies from the queried address. A response that the
+ * kernel rejects is counted and does not delay the others.
  */
 export class MmsgBatch implements Disposable {
   /** Numbers since it was made. */

@@ -87,7 +87,7 @@ function bindSocket(libc: Libc, asked: Endpoint, { shared }: { readonly shared: 
   const attempt = `cannot listen on UDP ${formatEndpoint(asked)}`;
   const address = composeSocketAddress(asked);
   if (address === undefined)
-    throw networkFailure(attempt, Object.assign(new Error("no address"), { code: "EINVAL" }));
+    throw networkFailure(attempt, Object.assign(new Error("invalid IP address"), { code: "EINVAL" }));
   const isV6 = address[0] === addressFamily.v6;
   const fd = libc.socket(address[0]!, datagramCloseOnExec, 0);
   if (fd < 0) throw networkFailure(attempt, libcError(libc, "socket"));
