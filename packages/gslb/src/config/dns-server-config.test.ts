@@ -26,7 +26,7 @@ for (const [variable, value, message] of [
   ["MERIDIAN_RATE_LIMIT", "slip=", /set slip to a whole number from 0 to 100$/],
   ["MERIDIAN_RATE_LIMIT", "logOnly=2", /set logOnly to true or false$/],
   ["MERIDIAN_TCP", "idleMs=5", /set idleMs to a whole number from 100 /],
-  ["MERIDIAN_PROXIES", "nginx", /hold networks/],
+  ["MERIDIAN_PROXIES", "nginx", /list of networks/],
   ["MERIDIAN_SHUTDOWN_DELAY_SECONDS", "5s", /whole number from 0 to 3600/],
 ] as const)
   test(`${variable}=${value} is refused`, () => {

@@ -27,7 +27,11 @@ export function parseDnsServerConfig(reader: EnvironmentReader): DnsServerConfig
   const isUnlimited = parseChoice(reader.text("MERIDIAN_RATE_LIMIT"), ["off", "false", "no"]) !== undefined;
   const proxies = reader.list("MERIDIAN_PROXIES", "10.0.0.0/24");
   for (const proxy of proxies.filter((text) => typeof networkFromText(text) === "string"))
-    reader.refuse("MERIDIAN_PROXIES", "hold networks, for example 10.0.0.0/24", proxy);
+    reader.refuse(
+      "MERIDIAN_PROXIES",
+      "be a comma-separated list of networks, for example 10.0.0.0/24",
+      proxy,
+    );
   return {
     rateLimit: isUnlimited ? "off" : parseOptions(reader, "MERIDIAN_RATE_LIMIT", rateLimitRanges),
     tcp: parseOptions(reader, "MERIDIAN_TCP", tcpLimitRanges),
@@ -52,7 +56,11 @@ function parseOptions(
     const [, given = "", text = ""] = /^(\w+)\s*=(.*)$/s.exec(item) ?? [];
     const name = parseChoice(given, names);
     if (name === undefined) {
-      reader.refuse(variable, `hold name=value pairs with these names: ${names.join(", ")}`, item);
+      reader.refuse(
+        variable,
+        `be a comma-separated list of name=value pairs with these names: ${names.join(", ")}`,
+        item,
+      );
       continue;
     }
     const range = ranges[name]!;

@@ -18,10 +18,10 @@ const cases: readonly Case[] = [
   {
     name: "a TTL that is no number",
     zones: "example.com:cloud.example.com:30x",
-    expect: /parent:zone:seconds/,
+    expect: /parent:zone:negativeTTL/,
   },
-  { name: "a part too few", zones: "example.com:cloud.example.com", expect: /parent:zone:seconds/ },
-  { name: "a part too many", zones: "example.com:cloud.example.com:30:1", expect: /parent:zone:seconds/ },
+  { name: "a part too few", zones: "example.com:cloud.example.com", expect: /parent:zone:negativeTTL/ },
+  { name: "a part too many", zones: "example.com:cloud.example.com:30:1", expect: /parent:zone:negativeTTL/ },
   {
     name: "two zones with two parents",
     zones: "example.com:cloud.example.com:30;example.org:cloud.example.org:50",
@@ -82,7 +82,7 @@ const cases: readonly Case[] = [
   {
     name: "a zone that is named twice",
     zones: "example.com:cloud.example.com:30;example.com:Cloud.example.com:50",
-    expect: /Cloud.example.com is named twice/,
+    expect: /Cloud.example.com is listed twice/,
   },
   { name: "nothing", zones: "", expect: [] },
 ];
@@ -151,8 +151,28 @@ test("a fleet that is found by names, which carry no case, has no geo tags with 
     (parseOperatorConfig({ ...base, ...environment }).problems ?? []).map(({ message }) => message);
   const tags = { CLUSTER_GEO_TAG: "US", EXT_GSLB_CLUSTERS_GEO_TAGS: "EU,za" };
   const [own = "", listed = "", ...more] = problemsOf({ ...tags, MERIDIAN_GEO_TAGS: "dynamic" });
-  assert.match(own, /^CLUSTER_GEO_TAG is "US"; it must be us where .*; or set MERIDIAN_GEO_TAGS=static/);
-  assert.match(listed, /^EXT_GSLB_CLUSTERS_GEO_TAGS is "EU"; it must be eu where /);
+  assert.match(
+    own,
+    /^CLUSTER_GEO_TAG is "US"; it must be lower case \(us\), .*; or set MERIDIAN_GEO_TAGS=static/,
+  );
+  assert.match(listed, /^EXT_GSLB_CLUSTERS_GEO_TAGS is "EU"; it must be lower case \(eu\), /);
   assert.deepEqual(more, []);
   assert.deepEqual(problemsOf(tags), []);
+});
+
+function messagesOf(environment: Readonly<Record<string, string>>): readonly string[] {
+  const required = { CLUSTER_GEO_TAG: "eu", EDGE_DNS_SERVERS: "192.0.2.53" };
+  return (parseOperatorConfig({ ...required, ...environment }).problems ?? []).map(({ message }) => message);
+}
+
+test("zones on separate lines get an error that names the separator", () => {
+  const messages = messagesOf({ DNS_ZONES: "a.test:cloud.a.test:30\nb.test:cloud.b.test:30\n" });
+  assert.equal(messages.length, 1);
+  assert.match(messages[0]!, /^DNS_ZONES is .* separated by ";"/);
+});
+
+test("a quoted geo tag is reported once, and not as an error in DNS_ZONES", () => {
+  assert.deepEqual(messagesOf({ CLUSTER_GEO_TAG: '"eu"', DNS_ZONES: "a.test:cloud.a.test:30" }), [
+    String.raw`CLUSTER_GEO_TAG is "\"eu\""; it must be this cluster's geo tag (letters, digits and hyphens, without quotes), for example eu`,
+  ]);
 });

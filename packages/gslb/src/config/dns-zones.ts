@@ -28,7 +28,7 @@ export function parseDnsZones(
     if (parts.length !== 3 || !/^\d+$/.test(ttl)) {
       reader.refuse(
         "DNS_ZONES",
-        `hold entries of the form parent:zone:seconds, for example ${example}`,
+        `be a list of parent:zone:negativeTTL separated by ";", for example ${example};example.org:cloud.example.org:30`,
         entry,
       );
       continue;
@@ -37,14 +37,14 @@ export function parseDnsZones(
     const isTwice = zones.some(
       (each) => canonicalName(each.loadBalancedZone) === canonicalName(loadBalancedZone),
     );
-    const problem = isTwice ? `${loadBalancedZone} is named twice` : zonePairProblem(zone, of);
+    const problem = isTwice ? `${loadBalancedZone} is listed twice` : zonePairProblem(zone, of);
     if (problem === undefined)
       zones.push({
         ...zone,
         loadBalancedZone: canonicalName(loadBalancedZone),
         parentZone: canonicalName(parentZone),
       });
-    else reader.refuse("DNS_ZONES", `name usable zones, for example ${example}: ${problem}`, entry);
+    else reader.refuse("DNS_ZONES", `list valid zones: ${problem}`, entry);
   }
   return zones;
 }

@@ -49,11 +49,12 @@ export class EnvironmentReader {
   refuse(variable: string, rule: string, value: string = this.text(variable)): void {
     const isSecret = secretVariables.has(variable);
     const shown = isSecret ? "[hidden]" : JSON.stringify(hideUserInfo(value));
+    const state = value === "" ? "not set" : shown;
     const name = this.#origins.get(variable) ?? variable;
     this.problems.push({
       variable,
       value: isSecret ? "" : hideUserInfo(value),
-      message: `${name} is ${shown}; it must ${rule}`,
+      message: `${name} is ${state}; it must ${rule}`,
     });
   }
 
@@ -107,7 +108,7 @@ export class EnvironmentReader {
   list(variable: string, example: string): readonly string[] {
     const items = splitList(this.text(variable));
     if (new Set(items).size < items.length)
-      this.refuse(variable, `name each item once, for example ${example}`);
+      this.refuse(variable, `not contain duplicates, for example ${example}`);
     return items;
   }
 }

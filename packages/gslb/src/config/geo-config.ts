@@ -21,7 +21,7 @@ export function parseGeoConfig(reader: EnvironmentReader): GeoConfig {
   for (const field of fields.filter((each) => !/^[^.\s]+(\.[^.\s]+)*$/.test(each)))
     reader.refuse(
       "MERIDIAN_GEOIP_FIELDS",
-      "hold dotted paths, for example country.iso_code,continent.code",
+      "be a comma-separated list of dotted field paths, for example country.iso_code,continent.code",
       field,
     );
   const databasePath = reader.text("MERIDIAN_GEOIP_DATABASE");
@@ -44,7 +44,11 @@ function parseResolvers(reader: EnvironmentReader): readonly GeoNetwork[] | unde
   return texts.flatMap((text) => {
     const network = networkFromText(text);
     if (typeof network !== "string") return network;
-    reader.refuse("MERIDIAN_GEOIP_RESOLVERS", `hold networks, for example 192.0.2.0/24 (${network})`, text);
+    reader.refuse(
+      "MERIDIAN_GEOIP_RESOLVERS",
+      `be a comma-separated list of networks, for example 192.0.2.0/24 (${network})`,
+      text,
+    );
     return [];
   });
 }

@@ -26,7 +26,7 @@ export function parseInfobloxConfig(reader: EnvironmentReader): InfobloxConfig {
   if (!isHost(host))
     reader.refuse("INFOBLOX_GRID_HOST", "be a host name or an IPv4 address, for example 10.0.0.1");
   for (const variable of ["INFOBLOX_WAPI_USERNAME", "INFOBLOX_WAPI_PASSWORD"])
-    if (!reader.isSet(variable)) reader.refuse(variable, "be set where INFOBLOX_GRID_HOST is");
+    if (!reader.isSet(variable)) reader.refuse(variable, "be set when INFOBLOX_GRID_HOST is set");
   return {
     host: canonicalName(host),
     port: reader.integer("INFOBLOX_WAPI_PORT", { fallback: 443, min: 1, max: 65_535 }),
@@ -53,9 +53,15 @@ function parseVerification(reader: EnvironmentReader): Pick<InfobloxConfig, "ser
   // The output of `openssl x509 -fingerprint -sha256` can be pasted whole.
   const pins = reader.list(variable, "3F:0A:...").map((pin) => pin.replace(/^sha256 fingerprint=|:/gi, ""));
   if (!pins.every((pin) => /^[0-9a-f]{64}$/i.test(pin)))
-    reader.refuse(variable, "hold SHA-256 fingerprints of 64 hex digits, with or without colons");
+    reader.refuse(
+      variable,
+      "be a comma-separated list of SHA-256 fingerprints of 64 hex digits, with or without colons",
+    );
   if (pins.length > 0 && reader.isSet("MERIDIAN_INFOBLOX_CA_FILE"))
-    reader.refuse("MERIDIAN_INFOBLOX_CA_FILE", `be unset when ${variable} is set, which replaces it`);
+    reader.refuse(
+      "MERIDIAN_INFOBLOX_CA_FILE",
+      `be unset when ${variable} is set, because fingerprints replace CA verification`,
+    );
   return {
     ...(serverName === "" ? {} : { serverName: canonicalName(serverName) }),
     ...(pins.length === 0 ? {} : { pinnedSha256: pins }),

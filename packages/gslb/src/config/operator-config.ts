@@ -113,12 +113,12 @@ export function parseOperatorConfig(
   const deprecations: string[] = [];
   const givenTag = reader.text("CLUSTER_GEO_TAG");
   if (!isGeoTag(givenTag))
-    reader.refuse("CLUSTER_GEO_TAG", "be this cluster's geo tag: letters, digits and -, for example eu");
+    reader.refuse("CLUSTER_GEO_TAG", `be this cluster's geo tag (${geoTagRule(givenTag)}), for example eu`);
   const tags = reader.list("EXT_GSLB_CLUSTERS_GEO_TAGS", "eu,us");
   for (const tag of tags.filter((each) => !isGeoTag(each)))
     reader.refuse(
       "EXT_GSLB_CLUSTERS_GEO_TAGS",
-      "hold geo tags: letters, digits and -, for example eu,us",
+      `be a comma-separated list of geo tags (${geoTagRule(tag)}), for example eu,us`,
       tag,
     );
   // Tags that differ only in case have the same name server, so they are one cluster. Peers know it by the list's spelling.
@@ -135,7 +135,8 @@ export function parseOperatorConfig(
     peerGeoTags,
     areGeoTagsDynamic: parseGeoTagMode(reader, { geoTag, peerGeoTags, provider }),
     peers,
-    zones: parseDnsZones(reader, { geoTags: [geoTag, ...peerGeoTags], prefix }),
+    // An invalid tag is already reported, and would make every zone's name server name invalid too.
+    zones: parseDnsZones(reader, { geoTags: [geoTag, ...peerGeoTags].filter(isGeoTag), prefix }),
     edgeDnsServers: parseEdgeDnsServers(
       reader,
       deprecations,
@@ -189,10 +190,18 @@ function isGeoTag(text: string): boolean {
   return /^[\p{L}\p{N}-]+$/u.test(text);
 }
 
+/** `docker run --env-file` and `kubectl create configmap --from-env-file` keep the quotes around a value. */
+function geoTagRule(invalidTag: string): string {
+  return `letters, digits and hyphens${/["']/.test(invalidTag) ? ", without quotes" : ""}`;
+}
+
 function parseNamespace(reader: EnvironmentReader): string {
   const namespace = reader.text("POD_NAMESPACE", "k8gb");
   if (!/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(namespace))
-    reader.refuse("POD_NAMESPACE", "be a namespace name: lower-case letters, digits and -, for example k8gb");
+    reader.refuse(
+      "POD_NAMESPACE",
+      "be a namespace name (lower-case letters, digits and hyphens), for example k8gb",
+    );
   return namespace;
 }
 
@@ -201,7 +210,7 @@ function parsePeers(
   peerGeoTags: readonly string[],
 ): ReadonlyMap<string, readonly Endpoint[]> {
   const peers = new Map<string, Endpoint[]>();
-  const rule = "hold geotag=address:port, for example us=127.0.1.2:5300";
+  const rule = "be a comma-separated list of geotag=address:port, for example us=127.0.1.2:5300";
   for (const item of reader.list("MERIDIAN_PEERS", "us=127.0.1.2:5300,za=127.0.1.3:5300")) {
     const equals = item.indexOf("=");
     const tag = parseChoice(item.slice(0, Math.max(0, equals)), peerGeoTags);
@@ -209,7 +218,11 @@ function parsePeers(
     if (server === undefined || !(isIpv4(server.host) || isIpv6(server.host))) {
       reader.refuse("MERIDIAN_PEERS", rule, item);
     } else if (tag === undefined) {
-      reader.refuse("MERIDIAN_PEERS", "name only peers that EXT_GSLB_CLUSTERS_GEO_TAGS lists", item);
+      reader.refuse(
+        "MERIDIAN_PEERS",
+        "use only geo tags of other clusters in EXT_GSLB_CLUSTERS_GEO_TAGS",
+        item,
+      );
     } else peers.set(tag, [...(peers.get(tag) ?? []), { address: server.host, port: server.port }]);
   }
   return peers;
@@ -221,7 +234,7 @@ function parseEdgeDnsServers(
   areOptional: boolean,
 ): readonly ServerAddress[] {
   const example = "10.0.0.2:53,[2001:db8::53]";
-  const rule = `hold servers as host or host:port, for example ${example}`;
+  const rule = `be a comma-separated list of host or host:port, for example ${example}`;
   const items = reader.list("EDGE_DNS_SERVERS", example);
   if (reader.isSet("EDGE_DNS_SERVERS")) {
     return items.flatMap((item) => {
@@ -231,18 +244,16 @@ function parseEdgeDnsServers(
     });
   }
   if (reader.isSet("EDGE_DNS_SERVER_PORT"))
-    deprecations.push(
-      "EDGE_DNS_SERVER_PORT is deprecated: write the port into EDGE_DNS_SERVERS, as host:port",
-    );
+    deprecations.push("EDGE_DNS_SERVER_PORT is deprecated: add the port to EDGE_DNS_SERVERS, as host:port");
   const port = reader.integer("EDGE_DNS_SERVER_PORT", { fallback: 53, min: 1, max: 65_535 });
   if (reader.isSet("EDGE_DNS_SERVER")) {
     deprecations.push("EDGE_DNS_SERVER is deprecated: use EDGE_DNS_SERVERS");
     const server = parseServerAddress(reader.text("EDGE_DNS_SERVER"), port);
-    if (server === undefined) reader.refuse("EDGE_DNS_SERVER", "be a host name or an address");
+    if (server === undefined) reader.refuse("EDGE_DNS_SERVER", "be a host name or an IP address");
     return server === undefined ? [] : [{ host: server.host, port }];
   }
   if (!areOptional)
-    reader.refuse("EDGE_DNS_SERVERS", `be set, unless MERIDIAN_PEERS names every peer: ${rule}`);
+    reader.refuse("EDGE_DNS_SERVERS", `${rule} (optional only if MERIDIAN_PEERS lists every peer)`);
   return [];
 }
 
@@ -250,7 +261,11 @@ function parseAddresses(reader: EnvironmentReader, variable: string): readonly s
   const addresses = reader.list(variable, "192.0.2.1,2001:db8::1");
   // k8gb takes IPv4 only here; a cluster behind NAT64, or without IPv4, has no other means to say where it is.
   for (const address of addresses.filter((each) => familyOf(each) === undefined))
-    reader.refuse(variable, "hold IP addresses, for example 192.0.2.1,2001:db8::1", address);
+    reader.refuse(
+      variable,
+      "be a comma-separated list of IP addresses, for example 192.0.2.1,2001:db8::1",
+      address,
+    );
   return addresses;
 }
 
@@ -270,7 +285,7 @@ function parseGeoTagMode(
     if (tag !== tag.toLowerCase())
       reader.refuse(
         tag === geoTag ? "CLUSTER_GEO_TAG" : "EXT_GSLB_CLUSTERS_GEO_TAGS",
-        `be ${tag.toLowerCase()} where clusters are found by DNS names, which carry no case; or set MERIDIAN_GEO_TAGS=static and list all clusters`,
+        `be lower case (${tag.toLowerCase()}), because clusters are discovered through case-insensitive DNS names; or set MERIDIAN_GEO_TAGS=static and list all clusters`,
         tag,
       );
   return isDynamic;
@@ -283,12 +298,12 @@ function parseProvider(reader: EnvironmentReader): OperatorConfig["provider"] {
   if (isExternalDns && isInfoblox)
     reader.refuse(
       "EXTDNS_ENABLED",
-      "be false where INFOBLOX_GRID_HOST is set: one provider writes the delegation",
+      "be false when INFOBLOX_GRID_HOST is set, because only one provider can write the delegation",
     );
   if (rfc2136 !== undefined && (isExternalDns || isInfoblox))
     reader.refuse(
       "MERIDIAN_RFC2136_SERVERS",
-      `be unset where ${isInfoblox ? "INFOBLOX_GRID_HOST" : "EXTDNS_ENABLED"} is set: one provider writes the delegation`,
+      `be unset when ${isInfoblox ? "INFOBLOX_GRID_HOST" : "EXTDNS_ENABLED"} is set, because only one provider can write the delegation`,
     );
   if (rfc2136 !== undefined) return { kind: "rfc2136", rfc2136 };
   if (isInfoblox) return { kind: "infoblox", infoblox: parseInfobloxConfig(reader) };

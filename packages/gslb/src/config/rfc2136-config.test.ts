@@ -47,17 +47,17 @@ const refused: readonly {
   {
     name: "a server that is none",
     environment: { MERIDIAN_RFC2136_SERVERS: "10.0.0.53:0" },
-    says: /^MERIDIAN_RFC2136_SERVERS is "10\.0\.0\.53:0"; it must hold servers/,
+    says: /^MERIDIAN_RFC2136_SERVERS is "10\.0\.0\.53:0"; it must be either soa or a comma-separated list of host/,
   },
   {
     name: "soa beside a server",
     environment: { MERIDIAN_RFC2136_SERVERS: "soa,10.0.0.53" },
-    says: /^MERIDIAN_RFC2136_SERVERS is "soa"; it must hold servers/,
+    says: /^MERIDIAN_RFC2136_SERVERS is "soa"; it must be either soa or a comma-separated list of host/,
   },
   {
     name: "a key without its zone",
     environment: { MERIDIAN_RFC2136_KEYS: "us-key" },
-    says: /^MERIDIAN_RFC2136_KEYS is "us-key"; it must hold zone=key, for example/,
+    says: /^MERIDIAN_RFC2136_KEYS is "us-key"; it must be a comma-separated list of zone=key, for example/,
   },
   {
     name: "a key where updates are unsigned",
@@ -67,12 +67,12 @@ const refused: readonly {
   {
     name: "a key file without a server",
     environment: { MERIDIAN_RFC2136_SERVERS: "", MERIDIAN_RFC2136_KEY_FILE: "/keys/update.key" },
-    says: /^MERIDIAN_RFC2136_KEY_FILE is .*; it must be unset where MERIDIAN_RFC2136_SERVERS is/,
+    says: /^MERIDIAN_RFC2136_KEY_FILE is .*; it must be used with MERIDIAN_RFC2136_SERVERS;/,
   },
   {
     name: "a second provider",
     environment: { EXTDNS_ENABLED: "true" },
-    says: /^MERIDIAN_RFC2136_SERVERS is "10\.0\.0\.53"; it must be unset where EXTDNS_ENABLED is set/,
+    says: /^MERIDIAN_RFC2136_SERVERS is "10\.0\.0\.53"; it must be unset when EXTDNS_ENABLED is set/,
   },
   {
     name: "Infoblox beside it",
@@ -81,7 +81,7 @@ const refused: readonly {
       INFOBLOX_WAPI_USERNAME: "u",
       INFOBLOX_WAPI_PASSWORD: "p",
     },
-    says: /must be unset where INFOBLOX_GRID_HOST is set/,
+    says: /must be unset when INFOBLOX_GRID_HOST is set/,
   },
 ];
 for (const { name, environment, says } of refused) {

@@ -28,14 +28,17 @@ export function parseRfc2136Config(reader: EnvironmentReader): Rfc2136Config | u
   const [servers, ...others] = variables;
   if (!reader.isSet(servers)) {
     for (const variable of others.filter((each) => reader.isSet(each)))
-      reader.refuse(variable, `be unset where ${servers} is; set that to the primary of the parent zone`);
+      reader.refuse(variable, `be used with ${servers}; set that to the parent zone's primary server`);
     return undefined;
   }
   const keyFile = reader.text("MERIDIAN_RFC2136_KEY_FILE");
   const unsigned = reader.flag("MERIDIAN_RFC2136_UNSIGNED", false);
   const keyNames = parseKeyNames(reader);
   if (unsigned && (keyFile !== "" || keyNames.size > 0))
-    reader.refuse("MERIDIAN_RFC2136_UNSIGNED", "be false where a key is named: a key signs");
+    reader.refuse(
+      "MERIDIAN_RFC2136_UNSIGNED",
+      "be false when MERIDIAN_RFC2136_KEY_FILE or MERIDIAN_RFC2136_KEYS is set",
+    );
   return {
     servers: parseServers(reader),
     keyFile: keyFile === "" ? undefined : keyFile,
@@ -52,7 +55,7 @@ function parseServers(reader: EnvironmentReader): readonly ServerAddress[] {
     if (server === undefined || item.toLowerCase() === soaWord)
       reader.refuse(
         "MERIDIAN_RFC2136_SERVERS",
-        `hold servers as host or host:port, or be ${soaWord}, for example 10.0.0.53,[2001:db8::53]:5353`,
+        `be either ${soaWord} or a comma-separated list of host or host:port, for example 10.0.0.53,[2001:db8::53]:5353`,
         item,
       );
     return server ?? [];
@@ -66,7 +69,7 @@ function parseKeyNames(reader: EnvironmentReader): ReadonlyMap<string, string> {
     if (more.length > 0 || hostNameProblem(zone) !== undefined || hostNameProblem(key) !== undefined)
       reader.refuse(
         "MERIDIAN_RFC2136_KEYS",
-        "hold zone=key, for example example.com=eu-key,example.org=other-key",
+        "be a comma-separated list of zone=key, for example example.com=eu-key,example.org=other-key",
         // A key pasted as algorithm:name:secret must not reach the log.
         item.replace(/:.*/s, ":[hidden]"),
       );

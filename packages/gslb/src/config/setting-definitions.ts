@@ -1,227 +1,347 @@
-/** One setting of the operator, however it is given. */
+/** One setting of the operator, which can be given as an environment variable, a flag or a key of the config file. */
 export interface SettingDefinition {
   /** The environment variable: k8gb's, or one of our own that starts with `MERIDIAN_`. */
   readonly variable: string;
-  /** The flag without `--`, in kebab-case: k8gb's field where that says what it is. */
+  /** The flag without `--`, in kebab-case. */
   readonly flag: string;
-  /** How the value is called in the help. */
+  /** The placeholder for the value in the help. */
   readonly value: string;
+  /** The heading under which the setting is listed. */
+  readonly group: string;
+  readonly description: string;
+  /** Absent if the setting has no default, or the default depends on other settings. */
+  readonly default?: string;
+  /** The description followed by the default. */
   readonly help: string;
-  /** Never shown: not in logs, not in problems. */
+  /** The value never appears in logs or errors. */
   readonly isSecret?: true;
-  /** Given in k8gb, and without effect here. */
+  /** Accepted for compatibility with k8gb, and has no effect. */
   readonly isIgnored?: true;
 }
 
-type Row = readonly [variable: string, flag: string, value: string, help: string];
+type Row = readonly [variable: string, flag: string, value: string, description: string, fallback?: string];
 
-const rows: readonly Row[] = [
-  ["CLUSTER_GEO_TAG", "cluster-geo-tag", "TAG", "this cluster's geo tag"],
-  ["EXT_GSLB_CLUSTERS_GEO_TAGS", "ext-gslb-clusters-geo-tags", "TAGS", "the other clusters' geo tags: eu,us"],
-  ["DNS_ZONES", "dns-zones", "ZONES", "parent:zone:negative TTL, several with ;"],
-  [
-    "EDGE_DNS_SERVERS",
-    "edge-dns-servers",
-    "SERVERS",
-    "servers to look other clusters up at: 10.0.0.2:53,ns.test",
+const ignoredGroup = "Ignored k8gb settings";
+
+// Longer explanations, which only the manual shows, are in scripts/reference/settings.ts.
+const groups: Readonly<Record<string, readonly Row[]>> = {
+  Cluster: [
+    ["CLUSTER_GEO_TAG", "cluster-geo-tag", "TAG", "This cluster's geo tag, such as eu (required)"],
+    [
+      "DNS_ZONES",
+      "dns-zones",
+      "ZONES",
+      "Zones to serve, as parent:zone:negativeTTL, separated by semicolons",
+    ],
+    [
+      "EDGE_DNS_SERVERS",
+      "edge-dns-servers",
+      "SERVERS",
+      "DNS servers that resolve peers' name servers and load balancer host names, as host or host:port",
+    ],
+    [
+      "CLUSTER_EXPOSED_IPS",
+      "cluster-exposed-ips",
+      "ADDRESSES",
+      "Public addresses of this cluster, used instead of the discovered ones",
+    ],
+    [
+      "MERIDIAN_ADDRESS_GRACE_SECONDS",
+      "address-grace-seconds",
+      "SECONDS",
+      "Grace period before a removed load balancer address is withdrawn",
+      "300",
+    ],
+    ["POD_NAMESPACE", "pod-namespace", "NAMESPACE", "Namespace of the operator's own objects", "k8gb"],
+    [
+      "MERIDIAN_LEADER_ELECTION",
+      "leader-election",
+      "BOOL",
+      "Elect a leader, so that several replicas can run",
+      "false",
+    ],
+    [
+      "MERIDIAN_LEASE_SECONDS",
+      "lease-seconds",
+      "SECONDS",
+      "How long the DNS server keeps reporting this cluster's targets after the operator stalls",
+      "30",
+    ],
   ],
-  ["EDGE_DNS_SERVER", "edge-dns-server", "HOST", "deprecated: use --edge-dns-servers"],
-  ["EDGE_DNS_SERVER_PORT", "edge-dns-server-port", "PORT", "deprecated: use --edge-dns-servers"],
-  [
-    "CLUSTER_EXPOSED_IPS",
-    "cluster-exposed-ips",
-    "ADDRESSES",
-    "where this cluster is reached, instead of what is found",
+  Peers: [
+    [
+      "EXT_GSLB_CLUSTERS_GEO_TAGS",
+      "ext-gslb-clusters-geo-tags",
+      "TAGS",
+      "Geo tags of the other clusters, such as us,za",
+    ],
+    [
+      "MERIDIAN_GEO_TAGS",
+      "geo-tags",
+      "MODE",
+      "static uses only the listed clusters; dynamic also discovers others",
+    ],
+    [
+      "MERIDIAN_PEERS",
+      "peers",
+      "PEERS",
+      "Peer addresses to use instead of glue records, as geotag=address:port",
+    ],
+    [
+      "RECONCILE_REQUEUE_SECONDS",
+      "reconcile-requeue-seconds",
+      "SECONDS",
+      "Interval between polls of each peer",
+      "30",
+    ],
+    ["MERIDIAN_NOTIFY", "notify", "BOOL", "Send and accept NOTIFY messages, in addition to polling", "true"],
+    [
+      "MERIDIAN_PEER_DEADLINE_MS",
+      "peer-deadline-ms",
+      "MS",
+      "Timeout for a query to a peer or an edge DNS server, including retries",
+      "2000",
+    ],
+    [
+      "MERIDIAN_PEER_PROOF",
+      "peer-proof",
+      "MODE",
+      "TSIG authentication of peers: preferred or required",
+      "preferred",
+    ],
   ],
-  [
-    "COREDNS_SERVICE_TYPE",
-    "core-dns-service-type",
-    "TYPE",
-    "of the DNS Service: ClusterIP (default), LoadBalancer ...",
+  "DNS server": [
+    [
+      "MERIDIAN_RATE_LIMIT",
+      "rate-limit",
+      "OPTIONS",
+      "Response rate limiting: off, or options such as perSecond=5000,slip=2",
+    ],
+    ["MERIDIAN_TCP", "tcp", "OPTIONS", "TCP limits, such as connectionsPerClientMax=1000"],
+    [
+      "MERIDIAN_PROXIES",
+      "proxies",
+      "NETWORKS",
+      "Networks of load balancers that send PROXY protocol v2 headers",
+    ],
+    [
+      "MERIDIAN_SHUTDOWN_DELAY_SECONDS",
+      "shutdown-delay-seconds",
+      "SECONDS",
+      "How long to keep answering queries after SIGTERM",
+      "5",
+    ],
+    [
+      "MERIDIAN_WEIGHTS",
+      "weights",
+      "MODE",
+      "Weighted answers: choice returns one cluster's addresses; order returns all, sorted by a weighted draw",
+      "choice",
+    ],
+    [
+      "MERIDIAN_TXT_TARGETS",
+      "txt-targets",
+      "MODE",
+      "TXT targets of a DNSEndpoint: records returns one record each; strings joins them in one record",
+      "records",
+    ],
+    [
+      "MERIDIAN_RECORD_TTL",
+      "record-ttl",
+      "SECONDS",
+      "TTL of DNSEndpoint records whose recordTTL is unset or 0",
+      "60",
+    ],
   ],
-  ["GLUEA_PREFIX", "glue-a-prefix", "TEXT", "with what the names of name servers begin (default gslb-ns-)"],
-  ["NS_RECORD_TTL", "ns-record-ttl", "SECONDS", "TTL of the delegation (default 30)"],
-  [
-    "RECONCILE_REQUEUE_SECONDS",
-    "reconcile-requeue-seconds",
-    "SECONDS",
-    "how often peers are asked (default 30)",
+  Delegation: [
+    [
+      "MERIDIAN_DNS_ADDRESSES",
+      "dns-addresses",
+      "ADDRESSES",
+      "Public addresses of this cluster's DNS server, for its glue records",
+    ],
+    [
+      "COREDNS_SERVICE_TYPE",
+      "core-dns-service-type",
+      "TYPE",
+      "Type of the DNS Service: ClusterIP, LoadBalancer, NodePort or ExternalName",
+      "ClusterIP",
+    ],
+    ["GLUEA_PREFIX", "glue-a-prefix", "TEXT", "Prefix of the clusters' name server names", "gslb-ns-"],
+    ["NS_RECORD_TTL", "ns-record-ttl", "SECONDS", "TTL of the NS and glue records", "30"],
+    [
+      "ZONE_DELEGATION_RECONCILE_REQUEUE_SECONDS",
+      "zone-delegation-reconcile-requeue-seconds",
+      "SECONDS",
+      "Interval between checks of each delegation",
+      "300",
+    ],
+    [
+      "ZONE_DELEGATION_RECOVERY_SECONDS",
+      "zone-delegation-recovery-seconds",
+      "SECONDS",
+      "Maximum backoff before a failed delegation is retried",
+      "30",
+    ],
+    ["EXTDNS_ENABLED", "ext-dns-enabled", "BOOL", "Write the delegation through external-dns", "false"],
   ],
-  [
-    "ZONE_DELEGATION_RECONCILE_REQUEUE_SECONDS",
-    "zone-delegation-reconcile-requeue-seconds",
-    "SECONDS",
-    "how often delegations are checked (default 300)",
+  "RFC 2136": [
+    [
+      "MERIDIAN_RFC2136_SERVERS",
+      "rfc2136-servers",
+      "SERVERS",
+      "Write the delegation by dynamic update to these primary servers, as host or host:port",
+    ],
+    ["MERIDIAN_RFC2136_KEY_FILE", "rfc2136-key-file", "PATH", "File of TSIG keys that sign the updates"],
+    [
+      "MERIDIAN_RFC2136_KEYS",
+      "rfc2136-keys",
+      "KEYS",
+      "Name of the TSIG key for each parent zone, as zone=key",
+    ],
+    ["MERIDIAN_RFC2136_UNSIGNED", "rfc2136-unsigned", "BOOL", "Send updates without TSIG", "false"],
   ],
-  [
-    "ZONE_DELEGATION_RECOVERY_SECONDS",
-    "zone-delegation-recovery-seconds",
-    "SECONDS",
-    "the longest wait between tries for a delegation that failed (default 30)",
+  Infoblox: [
+    [
+      "INFOBLOX_GRID_HOST",
+      "infoblox-grid-host",
+      "HOST",
+      "Write the delegation to the Infoblox grid at this host name or IPv4 address",
+    ],
+    ["INFOBLOX_WAPI_PORT", "infoblox-wapi-port", "PORT", "WAPI HTTPS port", "443"],
+    ["INFOBLOX_WAPI_USERNAME", "infoblox-wapi-username", "NAME", "WAPI user name"],
+    [
+      "INFOBLOX_WAPI_PASSWORD",
+      "infoblox-wapi-password",
+      "TEXT",
+      "WAPI password; avoid the flag, which shows in the process list",
+    ],
+    [
+      "INFOBLOX_WAPI_VERSION",
+      "infoblox-wapi-version",
+      "VERSION",
+      "WAPI version, with or without the v",
+      "v2",
+    ],
+    [
+      "INFOBLOX_HTTP_REQUEST_TIMEOUT",
+      "infoblox-http-request-timeout",
+      "SECONDS",
+      "Timeout for a WAPI request",
+      "20",
+    ],
+    ["INFOBLOX_DNS_VIEW", "infoblox-dns-view", "VIEW", "DNS view to write the delegation to", "default"],
+    [
+      "MERIDIAN_INFOBLOX_CA_FILE",
+      "infoblox-ca-file",
+      "PATH",
+      "PEM file of CAs to verify the grid's certificate with, instead of the system's",
+    ],
+    [
+      "MERIDIAN_INFOBLOX_SERVER_NAME",
+      "infoblox-server-name",
+      "HOST",
+      "Name to verify in the grid's certificate, instead of the grid host",
+    ],
+    [
+      "MERIDIAN_INFOBLOX_CERT_SHA256",
+      "infoblox-cert-sha256",
+      "HASHES",
+      "Accept only grid certificates with these SHA-256 fingerprints",
+    ],
+    [
+      "MERIDIAN_INFOBLOX_IGNORE_OTHER_VIEWS",
+      "infoblox-ignore-other-views",
+      "BOOL",
+      "Allow other DNS views to hold a different delegation of the zone",
+      "false",
+    ],
   ],
-  [
-    "POD_NAMESPACE",
-    "pod-namespace",
-    "NAMESPACE",
-    "where the operator keeps objects of its own (default k8gb)",
+  GeoIP: [
+    [
+      "MERIDIAN_GEOIP_DATABASE",
+      "geoip-database",
+      "PATH",
+      "MaxMind database that locates clients and targets",
+    ],
+    ["MERIDIAN_GEOIP_FIELDS", "geoip-fields", "PATHS", "Database fields to compare, in order", "datacenter"],
+    [
+      "MERIDIAN_GEOIP_CONFIG_MAP",
+      "geoip-config-map",
+      "NAME",
+      "ConfigMap with a geo map of networks, countries and continents",
+      "meridian-geo-map",
+    ],
+    ["MERIDIAN_GEOIP_MAP", "geoip-map", "PATH", "Geo map file to use instead of the ConfigMap"],
+    [
+      "MERIDIAN_GEOIP_RESOLVERS",
+      "geoip-resolvers",
+      "NETWORKS",
+      "Trust EDNS Client Subnet only from resolvers in these networks",
+    ],
   ],
-  ["EXTDNS_ENABLED", "ext-dns-enabled", "BOOL", "external-dns writes the delegation"],
-  ["INFOBLOX_GRID_HOST", "infoblox-grid-host", "HOST", "the Infoblox grid that holds the delegation"],
-  ["INFOBLOX_WAPI_PORT", "infoblox-wapi-port", "PORT", "its port (default 443)"],
-  ["INFOBLOX_WAPI_USERNAME", "infoblox-wapi-username", "NAME", "its user"],
-  [
-    "INFOBLOX_WAPI_PASSWORD",
-    "infoblox-wapi-password",
-    "TEXT",
-    "its password; a flag shows it to all who list processes",
+  Monitoring: [
+    [
+      "METRICS_ADDRESS",
+      "metrics-address",
+      "ADDR:PORT",
+      "Listen address for /metrics, /healthz and /readyz",
+      "0.0.0.0:8080",
+    ],
+    ["LOG_LEVEL", "log-level", "LEVEL", "Log level: trace, debug, info, warn or error", "info"],
+    [
+      "LOG_FORMAT",
+      "log-format",
+      "FORMAT",
+      "Log format: simple (text on stderr) or json (on stdout)",
+      "simple",
+    ],
+    ["TRACING_ENABLED", "tracing-enabled", "BOOL", "Export OpenTelemetry traces", "false"],
+    [
+      "TRACING_SAMPLING_RATIO",
+      "tracing-sampling-ratio",
+      "RATIO",
+      "Fraction of traces to keep, from 0 to 1",
+      "1",
+    ],
+    [
+      "OTEL_EXPORTER_OTLP_ENDPOINT",
+      "otel-exporter-otlp-endpoint",
+      "ADDR:PORT",
+      "OTLP/HTTP collector, as host:port or a URL; other OTEL_* variables also apply",
+      "localhost:4318",
+    ],
   ],
-  ["INFOBLOX_WAPI_VERSION", "infoblox-wapi-version", "VERSION", "its WAPI version (default v2)"],
-  [
-    "INFOBLOX_HTTP_REQUEST_TIMEOUT",
-    "infoblox-http-request-timeout",
-    "SECONDS",
-    "bound on a call (default 20)",
+  "Deprecated settings": [
+    ["EDGE_DNS_SERVER", "edge-dns-server", "HOST", "Deprecated: use EDGE_DNS_SERVERS"],
+    ["EDGE_DNS_SERVER_PORT", "edge-dns-server-port", "PORT", "Deprecated: add the port to EDGE_DNS_SERVERS"],
   ],
-  [
-    "INFOBLOX_HTTP_POOL_CONNECTIONS",
-    "infoblox-http-pool-connections",
-    "N",
-    "ignored: each session has its own connection",
+  [ignoredGroup]: [
+    ["COREDNS_EXPOSED", "core-dns-exposed", "BOOL", "Ignored, as in k8gb"],
+    [
+      "INFOBLOX_HTTP_POOL_CONNECTIONS",
+      "infoblox-http-pool-connections",
+      "N",
+      "Ignored: each WAPI session has its own connection",
+    ],
+    ["NO_COLOR", "no-color", "BOOL", "Ignored: logs are never coloured"],
   ],
-  ["INFOBLOX_DNS_VIEW", "infoblox-dns-view", "VIEW", "its view of the zone (default default)"],
-  [
-    "METRICS_ADDRESS",
-    "metrics-address",
-    "ADDR:PORT",
-    "where /metrics, /healthz and /readyz are (default 0.0.0.0:8080)",
-  ],
-  ["TRACING_ENABLED", "tracing-enabled", "BOOL", "whether spans are exported"],
-  [
-    "TRACING_SAMPLING_RATIO",
-    "tracing-sampling-ratio",
-    "RATIO",
-    "the share of traces that is kept (default 1.0)",
-  ],
-  [
-    "OTEL_EXPORTER_OTLP_ENDPOINT",
-    "otel-exporter-otlp-endpoint",
-    "ADDR:PORT",
-    "OTLP/HTTP collector (default localhost:4318); other OTEL_* variables apply too",
-  ],
-  ["LOG_LEVEL", "log-level", "LEVEL", "debug, info (default), warn, error or trace"],
-  [
-    "LOG_FORMAT",
-    "log-format",
-    "FORMAT",
-    "simple: text on standard error (default); json: on standard output",
-  ],
-  [
-    "MERIDIAN_DNS_ADDRESSES",
-    "dns-addresses",
-    "ADDRESSES",
-    "where the own DNS server is reached from outside",
-  ],
-  ["MERIDIAN_GEO_TAGS", "geo-tags", "MODE", "static: only listed clusters take part; dynamic: others join"],
-  ["MERIDIAN_INFOBLOX_CA_FILE", "infoblox-ca-file", "PATH", "PEM file of CAs to verify the grid with"],
-  [
-    "MERIDIAN_INFOBLOX_SERVER_NAME",
-    "infoblox-server-name",
-    "HOST",
-    "name to verify in the grid's certificate",
-  ],
-  [
-    "MERIDIAN_INFOBLOX_CERT_SHA256",
-    "infoblox-cert-sha256",
-    "HASHES",
-    "accept only grid certificates with these fingerprints",
-  ],
-  [
-    "MERIDIAN_INFOBLOX_IGNORE_OTHER_VIEWS",
-    "infoblox-ignore-other-views",
-    "BOOL",
-    "allow other delegations of the zone in other views",
-  ],
-  ["MERIDIAN_PEERS", "peers", "PEERS", "geotag=address:port,...: where to ask peers, where glue cannot tell"],
-  ["MERIDIAN_NOTIFY", "notify", "BOOL", "tell peers of changes, and listen to them (default true)"],
-  [
-    "MERIDIAN_ADDRESS_GRACE_SECONDS",
-    "address-grace-seconds",
-    "SECONDS",
-    "how long addresses stand that an object shows no more (default 300)",
-  ],
-  ["MERIDIAN_PEER_DEADLINE_MS", "peer-deadline-ms", "MS", "bound on a question to a peer (default 2000)"],
-  [
-    "MERIDIAN_PEER_PROOF",
-    "peer-proof",
-    "MODE",
-    "preferred (default), or required: only peers with the key are believed",
-  ],
-  [
-    "MERIDIAN_LEADER_ELECTION",
-    "leader-election",
-    "BOOL",
-    "there may be several replicas, of which one writes",
-  ],
-  [
-    "MERIDIAN_LEASE_SECONDS",
-    "lease-seconds",
-    "SECONDS",
-    "how long the word of a dead operator counts (default 30)",
-  ],
-  [
-    "MERIDIAN_SHUTDOWN_DELAY_SECONDS",
-    "shutdown-delay-seconds",
-    "SECONDS",
-    "how long DNS is still served after SIGTERM (default 5)",
-  ],
-  [
-    "MERIDIAN_RATE_LIMIT",
-    "rate-limit",
-    "OPTIONS",
-    "response rate limiting: off, or for example perSecond=5000,slip=2",
-  ],
-  ["MERIDIAN_TCP", "tcp", "OPTIONS", "TCP limits, for example connectionsPerClientMax=1000"],
-  ["MERIDIAN_PROXIES", "proxies", "NETWORKS", "load balancers that send PROXY protocol v2 headers"],
-  ["MERIDIAN_WEIGHTS", "weights", "MODE", "choice (default), or order as k8gb has it"],
-  ["MERIDIAN_TXT_TARGETS", "txt-targets", "MODE", "records (default), or strings as k8gb has it"],
-  ["MERIDIAN_RECORD_TTL", "record-ttl", "SECONDS", "of records whose DNSEndpoint says none (default 60)"],
-  ["MERIDIAN_GEOIP_DATABASE", "geoip-database", "PATH", "a MaxMind DB"],
-  ["MERIDIAN_GEOIP_FIELDS", "geoip-fields", "PATHS", "what of its records is compared (default datacenter)"],
-  ["MERIDIAN_GEOIP_MAP", "geoip-map", "PATH", "a map of networks, countries and continents"],
-  [
-    "MERIDIAN_GEOIP_CONFIG_MAP",
-    "geoip-config-map",
-    "NAME",
-    "the ConfigMap with such a map (default meridian-geo-map)",
-  ],
-  [
-    "MERIDIAN_GEOIP_RESOLVERS",
-    "geoip-resolvers",
-    "NETWORKS",
-    "resolvers whose client subnets are used (default all)",
-  ],
-  [
-    "MERIDIAN_RFC2136_SERVERS",
-    "rfc2136-servers",
-    "SERVERS",
-    "primaries of parent zones, which take dynamic updates",
-  ],
-  ["MERIDIAN_RFC2136_KEY_FILE", "rfc2136-key-file", "PATH", "TSIG keys that sign updates"],
-  ["MERIDIAN_RFC2136_KEYS", "rfc2136-keys", "KEYS", "zone=key,...: which key is for which parent zone"],
-  ["MERIDIAN_RFC2136_UNSIGNED", "rfc2136-unsigned", "BOOL", "updates are not signed"],
-  ["COREDNS_EXPOSED", "core-dns-exposed", "BOOL", "ignored, as in k8gb"],
-  ["NO_COLOR", "no-color", "BOOL", "ignored: logs have no colours"],
-];
+};
 
 const secretVariables: readonly string[] = ["INFOBLOX_WAPI_PASSWORD"];
-const ignoredVariables: readonly string[] = ["COREDNS_EXPOSED", "INFOBLOX_HTTP_POOL_CONNECTIONS", "NO_COLOR"];
 
-/** Every setting that the operator knows, k8gb's first. */
-export const settingDefinitions: readonly SettingDefinition[] = rows.map(([variable, flag, value, help]) => ({
-  ...{ variable, flag, value, help },
-  ...(secretVariables.includes(variable) ? { isSecret: true } : {}),
-  ...(ignoredVariables.includes(variable) ? { isIgnored: true } : {}),
-}));
+/** Every setting of the operator, ordered by group. */
+export const settingDefinitions: readonly SettingDefinition[] = Object.entries(groups).flatMap(
+  ([group, rows]) =>
+    rows.map(([variable, flag, value, description, fallback]) => ({
+      ...{ variable, flag, value, group, description },
+      ...(fallback === undefined
+        ? { help: description }
+        : { help: `${description} (default ${fallback})`, default: fallback }),
+      ...(secretVariables.includes(variable) ? { isSecret: true } : {}),
+      ...(group === ignoredGroup ? { isIgnored: true } : {}),
+    })),
+);
 
 /** The key of a setting in a file: its flag in camelCase. `nsRecordTtl`, `dnsZones`. */
 export function settingKey({ flag }: SettingDefinition): string {
