@@ -23,50 +23,69 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
+          description: A DNSEndpoint holds DNS records. Meridian serves those labelled
+            k8gb.io/dnstype=local, and writes one for each Gslb.
           properties:
             apiVersion:
               type: string
+              description: The API group and version of this object.
             kind:
               type: string
+              description: The kind of this object.
             metadata:
               type: object
             spec:
               type: object
+              description: The records to publish.
               properties:
                 endpoints:
                   type: array
+                  description: The record sets, each with a name and a type.
                   items:
                     type: object
                     properties:
                       dnsName:
                         type: string
+                        description: The DNS name of the records.
                       recordType:
                         type: string
+                        description: The record type, such as A, AAAA, CNAME, TXT or NS.
                       recordTTL:
                         type: integer
                         format: int64
+                        description: The TTL of the records, in seconds.
                       targets:
                         type: array
+                        description: The record data, such as IP addresses.
                         items:
                           type: string
                       labels:
                         type: object
+                        description: Labels of the record set. Meridian keeps the strategy and the
+                          weights here.
                         additionalProperties:
                           type: string
                       setIdentifier:
                         type: string
+                        description: Distinguishes record sets with the same name and type in
+                          external-dns. Meridian's DNS server ignores it.
                       providerSpecific:
                         type: array
+                        description: Options for an external-dns provider.
                         items:
                           type: object
                           properties:
                             name:
                               type: string
+                              description: The name of the option.
                             value:
                               type: string
+                              description: The value of the option.
             status:
               type: object
+              description: The status that external-dns reports.
               properties:
                 observedGeneration:
                   type: integer
                   format: int64
+                  description: The metadata.generation that this status is based on.

@@ -36,25 +36,30 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
+          description: A Gslb of the deprecated k8gb.absa.oss API group. Use the k8gb.io
+            group for new Gslbs.
           properties:
             apiVersion:
               type: string
+              description: The API group and version of this object.
             kind:
               type: string
+              description: The kind of this object.
             metadata:
               type: object
             spec:
               type: object
               required:
                 - strategy
-              description: Which hosts are balanced, and how the clusters that answer are
-                chosen.
+              description: The hosts to balance, and the strategy for them. Set either
+                resourceRef or ingress.
               properties:
                 strategy:
                   type: object
                   required:
                     - type
-                  description: How the clusters that answer are chosen.
+                  description: How the clusters in a DNS answer are chosen. Use the same strategy
+                    in every cluster.
                   properties:
                     type:
                       type: string
@@ -63,43 +68,59 @@ spec:
                       type: object
                       additionalProperties:
                         type: integer
-                      description: "Shares of the answers by geo tag, for roundRobin: {eu: 5, us: 3}."
+                      description: "For roundRobin only: each cluster's relative share of the answers,
+                        by geo tag, such as {eu: 5, us: 3}. A weight is from 0
+                        to 1000."
                     primaryGeoTag:
                       type: string
-                      description: The cluster that answers alone while it is healthy, for failover.
+                      description: "For failover: the geo tag of the cluster that gets all traffic
+                        while it is healthy."
                     dnsTtlSeconds:
                       type: integer
-                      description: How long resolvers may keep an answer; 30 by default.
+                      description: The TTL of the answers, in seconds. Unset or 0 means 30.
                     splitBrainThresholdSeconds:
                       type: integer
-                      description: How long the last targets of an unreachable cluster are believed;
-                        not at all by default.
+                      description: How long an unreachable cluster's last known addresses stay in the
+                        answers, in seconds. Unset or 0 removes them as soon as
+                        the cluster is found unreachable.
                 resourceRef:
                   type: object
-                  description: "The object whose hosts are balanced: Ingress, Service,
-                    VirtualService or a route, by name or as the one that the
-                    labels match."
+                  description: The object whose hosts are balanced, selected by name or by labels.
                   properties:
                     apiVersion:
                       type: string
+                      description: The API group and version of the object, such as
+                        networking.k8s.io/v1.
                     kind:
                       type: string
+                      description: Ingress, Service, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute,
+                        UDPRoute or VirtualService.
                     name:
                       type: string
+                      description: The name of the object. Takes precedence over matchLabels and
+                        matchExpressions.
                     namespace:
                       type: string
+                      description: The namespace of the object. Defaults to the Gslb's namespace.
                     fieldPath:
                       type: string
+                      description: Accepted for compatibility with ObjectReference, and not used.
                     resourceVersion:
                       type: string
+                      description: Accepted for compatibility with ObjectReference, and not used.
                     uid:
                       type: string
+                      description: Accepted for compatibility with ObjectReference, and not used.
                     matchLabels:
                       type: object
+                      description: Labels that the object must have. The selector must match exactly
+                        one object.
                       additionalProperties:
                         type: string
                     matchExpressions:
                       type: array
+                      description: Label selector requirements that the object must meet, in addition
+                        to matchLabels.
                       items:
                         type: object
                         required:
@@ -108,10 +129,13 @@ spec:
                         properties:
                           key:
                             type: string
+                            description: The label key.
                           operator:
                             type: string
+                            description: In, NotIn, Exists or DoesNotExist.
                           values:
                             type: array
+                            description: The label values, for In and NotIn.
                             items:
                               type: string
                             x-kubernetes-list-type: atomic
@@ -119,55 +143,73 @@ spec:
                   x-kubernetes-map-type: atomic
                 ingress:
                   type: object
+                  description: An Ingress spec, from which the operator creates an Ingress with
+                    the Gslb's name. Ignored if resourceRef is set.
                   properties:
                     ingressClassName:
                       type: string
+                      description: The IngressClass of the Ingress.
                     backend:
                       type: object
+                      description: The defaultBackend of the Ingress, for requests that match no rule.
                       properties:
                         resource:
                           type: object
+                          description: A backend other than a Service, in the same namespace. Its health
+                            cannot be checked.
                           required:
                             - kind
                             - name
                           properties:
                             apiGroup:
                               type: string
+                              description: The API group of the object.
                             kind:
                               type: string
+                              description: The kind of the object.
                             name:
                               type: string
+                              description: The name of the object.
                           x-kubernetes-map-type: atomic
                         service:
                           type: object
+                          description: A Service in the same namespace.
                           required:
                             - name
                           properties:
                             name:
                               type: string
+                              description: The name of the Service.
                             port:
                               type: object
+                              description: The port of the Service, by name or by number.
                               properties:
                                 name:
                                   type: string
+                                  description: The port name.
                                 number:
                                   type: integer
                                   format: int32
+                                  description: The port number.
                               x-kubernetes-map-type: atomic
                     tls:
                       type: array
+                      description: The TLS configuration of the Ingress.
                       items:
                         type: object
                         properties:
                           hosts:
                             type: array
+                            description: The hosts that the certificate covers.
                             items:
                               type: string
                             x-kubernetes-list-type: atomic
                           secretName:
                             type: string
+                            description: The Secret that holds the certificate and its key.
                     rules:
                       type: array
+                      description: The host rules of the Ingress.
                       items:
                         type: object
                         required:
@@ -175,13 +217,16 @@ spec:
                         properties:
                           host:
                             type: string
+                            description: The host to balance. It must be in a load-balanced zone.
                           http:
                             type: object
+                            description: The HTTP routes of the host.
                             required:
                               - paths
                             properties:
                               paths:
                                 type: array
+                                description: The paths and their backends.
                                 items:
                                   type: object
                                   required:
@@ -190,43 +235,57 @@ spec:
                                   properties:
                                     backend:
                                       type: object
+                                      description: The backend that serves this path.
                                       properties:
                                         resource:
                                           type: object
+                                          description: A backend other than a Service, in the same namespace. Its health
+                                            cannot be checked.
                                           required:
                                             - kind
                                             - name
                                           properties:
                                             apiGroup:
                                               type: string
+                                              description: The API group of the object.
                                             kind:
                                               type: string
+                                              description: The kind of the object.
                                             name:
                                               type: string
+                                              description: The name of the object.
                                           x-kubernetes-map-type: atomic
                                         service:
                                           type: object
+                                          description: A Service in the same namespace.
                                           required:
                                             - name
                                           properties:
                                             name:
                                               type: string
+                                              description: The name of the Service.
                                             port:
                                               type: object
+                                              description: The port of the Service, by name or by number.
                                               properties:
                                                 name:
                                                   type: string
+                                                  description: The port name.
                                                 number:
                                                   type: integer
                                                   format: int32
+                                                  description: The port number.
                                               x-kubernetes-map-type: atomic
                                     path:
                                       type: string
+                                      description: The URL path to match.
                                     pathType:
                                       type: string
+                                      description: "How the path is matched: Exact, Prefix or ImplementationSpecific."
                                 x-kubernetes-list-type: atomic
             status:
               type: object
+              description: The state of the Gslb as this cluster sees it.
               required:
                 - geoTag
                 - healthyRecords
@@ -234,34 +293,45 @@ spec:
               properties:
                 serviceHealth:
                   type: object
+                  description: "The health of each host in this cluster: Healthy, Unhealthy or
+                    NotFound."
                   additionalProperties:
                     type: string
                 healthyRecords:
                   type: object
+                  description: The addresses that the strategy selected for each host, from all
+                    clusters.
                   additionalProperties:
                     type: array
                     items:
                       type: string
                 geoTag:
                   type: string
+                  description: The geo tag of this cluster.
                 hosts:
                   type: string
+                  description: The hosts of the Gslb, separated by commas.
                 loadBalancer:
                   type: object
+                  description: Where clients reach the hosts in this cluster.
                   properties:
                     exposedIps:
                       type: array
+                      description: This cluster's addresses for the hosts.
                       items:
                         type: string
                 servers:
                   type: array
+                  description: The hosts and their backend Services.
                   items:
                     type: object
                     properties:
                       host:
                         type: string
+                        description: The host name.
                       services:
                         type: array
+                        description: The Services that serve the host.
                         items:
                           type: object
                           required:
@@ -270,8 +340,10 @@ spec:
                           properties:
                             name:
                               type: string
+                              description: The name of the Service.
                             namespace:
                               type: string
+                              description: The namespace of the Service.
                 proxies:
                   type: array
                   description: The Services of the ingress controller or Gateways in front of the
@@ -283,10 +355,14 @@ spec:
                     properties:
                       service:
                         type: string
+                        description: The Service, as namespace/name.
                       gateway:
                         type: string
+                        description: The route's parent that it serves, such as Gateway infra/edge.
+                          Absent for an Ingress.
                 conditions:
                   type: array
+                  description: The current state of the object, with one condition per type.
                   items:
                     type: object
                     required:
@@ -298,27 +374,33 @@ spec:
                     properties:
                       lastTransitionTime:
                         type: string
+                        description: When the condition's status last changed.
                         format: date-time
                       message:
                         type: string
+                        description: A human-readable explanation.
                         maxLength: 32768
                       observedGeneration:
                         type: integer
                         format: int64
+                        description: The metadata.generation that this status is based on.
                         minimum: 0
                       reason:
                         type: string
+                        description: A machine-readable cause, in CamelCase.
                         minLength: 1
                         maxLength: 1024
                         pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       status:
                         type: string
+                        description: True, False or Unknown.
                         enum:
                           - "True"
                           - "False"
                           - Unknown
                       type:
                         type: string
+                        description: The condition type, such as Accepted.
                         maxLength: 316
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -326,3 +408,4 @@ spec:
                 observedGeneration:
                   type: integer
                   format: int64
+                  description: The metadata.generation that this status is based on.

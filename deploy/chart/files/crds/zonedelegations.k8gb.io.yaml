@@ -34,15 +34,20 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
+          description: A ZoneDelegation makes this cluster serve a load-balanced zone, and
+            maintains the delegation in the parent zone.
           properties:
             apiVersion:
               type: string
+              description: The API group and version of this object.
             kind:
               type: string
+              description: The kind of this object.
             metadata:
               type: object
             spec:
               type: object
+              description: The zone and its parent.
               required:
                 - dnsZoneNegTTL
                 - loadBalancedZone
@@ -50,23 +55,33 @@ spec:
               properties:
                 loadBalancedZone:
                   type: string
+                  description: The zone that the clusters serve, such as cloud.example.com. It
+                    must be a subdomain of parentZone.
                 parentZone:
                   type: string
+                  description: The zone that holds the NS and glue records, such as example.com.
                 dnsZoneNegTTL:
                   type: integer
+                  description: How long resolvers may cache a negative answer, in seconds.
                 doFinalize:
                   type: boolean
                   default: false
+                  description: Whether deleting this object removes this cluster's records from
+                    the parent zone. If true, the zone is served until they have
+                    expired from caches.
               x-kubernetes-validations:
                 - rule: self.loadBalancedZone != self.parentZone
                   message: loadBalancedZone must not equal parentZone
                 - rule: self.loadBalancedZone.endsWith('.' + self.parentZone)
-                  message: loadBalancedZone must be subdomain
+                  message: loadBalancedZone must be a subdomain of parentZone
             status:
               type: object
+              description: The state of the delegation as this cluster sees it.
               properties:
                 dnsServers:
                   type: array
+                  description: The DNS servers of all clusters, with one entry per address. A
+                    server keeps its last known addresses while lookups fail.
                   items:
                     type: object
                     required:
@@ -75,10 +90,13 @@ spec:
                     properties:
                       address:
                         type: string
+                        description: An IPv4 or IPv6 address of the name server.
                       name:
                         type: string
+                        description: The name of the name server, such as gslb-ns-eu-cloud.example.com.
                 conditions:
                   type: array
+                  description: The current state of the object, with one condition per type.
                   items:
                     type: object
                     required:
@@ -90,27 +108,33 @@ spec:
                     properties:
                       lastTransitionTime:
                         type: string
+                        description: When the condition's status last changed.
                         format: date-time
                       message:
                         type: string
+                        description: A human-readable explanation.
                         maxLength: 32768
                       observedGeneration:
                         type: integer
                         format: int64
+                        description: The metadata.generation that this status is based on.
                         minimum: 0
                       reason:
                         type: string
+                        description: A machine-readable cause, in CamelCase.
                         minLength: 1
                         maxLength: 1024
                         pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                       status:
                         type: string
+                        description: True, False or Unknown.
                         enum:
                           - "True"
                           - "False"
                           - Unknown
                       type:
                         type: string
+                        description: The condition type, such as Accepted.
                         maxLength: 316
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
@@ -118,3 +142,4 @@ spec:
                 observedGeneration:
                   type: integer
                   format: int64
+                  description: The metadata.generation that this status is based on.

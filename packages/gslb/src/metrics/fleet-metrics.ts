@@ -9,7 +9,7 @@ export function registerFleetMetrics(registry: Registry, readings: BalancerReadi
   const registers = [registry];
   const convergence = new Histogram({
     name: "meridian_gslb_convergence_seconds",
-    help: "From a change that this cluster sees, of its endpoints or of what a peer says, to the answer of its DNS server.",
+    help: "Time from observing a change to serving the new answer, by cause: endpoints (in this cluster) or peer.",
     labelNames: ["cause"],
     buckets: convergenceBuckets,
     registers,
@@ -28,10 +28,14 @@ export function registerFleetMetrics(registry: Registry, readings: BalancerReadi
   };
   flag(
     "meridian_operator_vouching",
-    "1 while the operator vouches for what the DNS server says of this cluster; 0 when that is kept back.",
+    "1 while the operator renews its lease on the DNS server; 0 once the lease has expired and this cluster's targets are withheld from peers.",
     () => readings.isVouching,
   );
-  flag("meridian_operator_leading", "1 where this replica writes what is decided.", () => readings.isLeading);
+  flag(
+    "meridian_operator_leading",
+    "1 if this replica is the leader, which writes Gslb statuses and DNSEndpoints.",
+    () => readings.isLeading,
+  );
 }
 
 function registerPeers(registry: Registry, readings: BalancerReadings): void {
@@ -55,22 +59,22 @@ function registerPeers(registry: Registry, readings: BalancerReadings): void {
       },
     });
   };
-  gauge("up", "1 where a peer answered when it was last asked about a zone.", ({ isUp }) => [
+  gauge("up", "1 if the peer answered when it was last queried for the zone.", ({ isUp }) => [
     [{}, isUp ? 1 : 0],
   ]);
   gauge(
     "age_seconds",
-    "How long ago a peer last answered about a zone; absent where it never did.",
+    "Time since the peer last answered for the zone. Absent if it has not answered since start-up.",
     ({ ageSeconds }) => (ageSeconds === undefined ? [] : [[{}, ageSeconds]]),
   );
   gauge(
     "view_serial",
-    "Serial of a peer's own view as last transferred; absent where it is asked for each host.",
+    "Serial of the last zone transfer from the peer. Absent if there has been none.",
     ({ serial }) => (serial === undefined ? [] : [[{}, serial]]),
   );
   gauge(
     "mode",
-    "1 for how a peer is asked now: by copies of its view, by questions for each host, or nothing works.",
+    "1 for the way the peer's targets are read: copy (zone transfer), questions (a query per host) or nothing (neither works).",
     (peer) => modes.map((mode) => [{ mode }, peer.mode === mode ? 1 : 0]),
   );
 }
@@ -78,7 +82,7 @@ function registerPeers(registry: Registry, readings: BalancerReadings): void {
 function registerDelegations(registry: Registry, readings: BalancerReadings): void {
   new Counter({
     name: "meridian_delegation_passes_total",
-    help: "Passes over a zone's delegation in its parent, by what came of them.",
+    help: "Reconciles of a zone's delegation in the parent zone, by outcome: ensured, failed or withdrawn.",
     labelNames: ["zone", "provider", "outcome"],
     registers: [registry],
     collect() {

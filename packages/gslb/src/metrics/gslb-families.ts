@@ -21,39 +21,57 @@ const zeroCauses: readonly ChangeCause[] = ["failover", "emptied"];
 /** Gslbs that are looked at between two pauses: a scrape must not keep the DNS server waiting. */
 const gslbsPerTurn = 100;
 
-const families: Readonly<Record<string, readonly [type: "gauge" | "counter", help: string]>> = {
-  k8gb_gslb_reconciliation_loops_total: ["counter", "Passes over a Gslb that found nothing wrong with it."],
+/** Every family also has the labels `namespace` and `name`. */
+type Family = readonly [type: "gauge" | "counter", labels: readonly string[], help: string];
+
+const families: Readonly<Record<string, Family>> = {
+  k8gb_gslb_reconciliation_loops_total: ["counter", [], "Successful reconciles of a Gslb."],
   k8gb_gslb_errors_total: [
     "counter",
-    "Passes over a Gslb that failed, or in which something is wrong with it.",
+    [],
+    "Reconciles of a Gslb that failed, or ended with Accepted or ResolvedRefs False.",
   ],
-  k8gb_gslb_service_status_num: ["gauge", "Hosts of a Gslb by the state of their Services."],
-  k8gb_gslb_healthy_records: ["gauge", "Addresses that a Gslb's hosts are answered with."],
+  k8gb_gslb_service_status_num: [
+    "gauge",
+    ["status"],
+    "Hosts of a Gslb by their health in this cluster: Healthy, Unhealthy or NotFound.",
+  ],
+  k8gb_gslb_healthy_records: ["gauge", [], "Addresses in the answers for a Gslb's hosts."],
   k8gb_gslb_healthy_local_records: [
     "gauge",
-    "Addresses of this cluster among those that a Gslb's hosts are answered with.",
+    ["geotag"],
+    "Addresses of this cluster in the answers for a Gslb's hosts.",
   ],
   k8gb_gslb_status_count_for_roundrobin: [
     "gauge",
-    "Addresses answered for hosts of a Gslb of type roundRobin, by the state of this cluster's Services.",
+    ["status"],
+    "Addresses in the answers for a roundRobin Gslb, by the hosts' health in this cluster.",
   ],
   k8gb_gslb_status_count_for_geoip: [
     "gauge",
-    "Addresses answered for hosts of a Gslb of type geoip, by the state of this cluster's Services.",
+    ["status"],
+    "Addresses in the answers for a geoip Gslb, by the hosts' health in this cluster.",
   ],
   k8gb_gslb_status_count_for_failover: [
     "gauge",
-    "Addresses answered for hosts of a Gslb of type failover, by the state of this cluster's Services.",
+    ["status"],
+    "Addresses in the answers for a failover Gslb, by the hosts' health in this cluster and its role, such as Healthy_primary or Unhealthy_secondary.",
   ],
-  k8gb_endpoint_status_num: ["gauge", "Addresses in a Gslb's DNSEndpoint by name."],
+  k8gb_endpoint_status_num: ["gauge", ["dns_name"], "Addresses of each DNS name in a Gslb's DNSEndpoint."],
   meridian_gslb_cluster_addresses: [
     "gauge",
-    "Addresses of each cluster for each host, and what the cluster does for it.",
+    ["host", "geotag", "family", "state"],
+    "Usable addresses of each cluster for a host, by state: serving, standby, drained (weight 0), unhealthy, unreachable or unknown (not yet queried).",
   ],
-  meridian_gslb_false_conditions: ["gauge", "1 for each condition of a Gslb that is False, with its reason."],
+  meridian_gslb_false_conditions: [
+    "gauge",
+    ["condition", "reason"],
+    "1 for each condition of a Gslb that is False. Other conditions have no series.",
+  ],
   meridian_gslb_cluster_changes_total: [
     "counter",
-    "Times that a host was answered from other clusters than before, by cause.",
+    ["cause"],
+    "Changes of the clusters that serve a host, by cause: failover, failback, emptied (none left), revived (none before), joined, left or moved.",
   ],
 };
 
@@ -65,9 +83,9 @@ export function registerGslbFamilies(registry: Registry, readings: BalancerReadi
   let passing: Promise<Lines> | undefined;
   // Who asks for several families asks for them at once.
   const lines = (): Promise<Lines> => (passing ??= pass(readings).finally(() => (passing = undefined)));
-  for (const [name, [type, help]] of Object.entries(families)) {
+  for (const [name, [type, labels, help]] of Object.entries(families)) {
     const family = {
-      ...{ name, help, type, aggregator: "sum" },
+      ...{ name, help, type, aggregator: "sum", labelNames: ["namespace", "name", ...labels] },
       get: async () => ({ ...{ name, help, type, aggregator: "sum" }, values: (await lines()).of(name) }),
       reset() {},
     };

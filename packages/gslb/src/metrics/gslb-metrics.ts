@@ -33,7 +33,7 @@ export function registerGslbMetrics(
   registerGslbFamilies(registry, readings);
   new Gauge({
     name: "k8gb_runtime_info",
-    help: "Always 1; its labels tell what runs.",
+    help: "Build information; always 1. The go_version label holds the Node.js version.",
     labelNames: ["namespace", "k8gb_version", "go_version", "arch", "os", "git_sha"],
     registers,
   }).set(
@@ -49,7 +49,7 @@ export function registerGslbMetrics(
   );
   const calls = new Histogram({
     name: "k8gb_infoblox_request_duration",
-    help: "Seconds that calls to the Infoblox grid take.",
+    help: "Duration of Infoblox WAPI requests, in seconds.",
     labelNames: ["request", "success"],
     buckets: wapiBuckets,
     registers,
@@ -70,10 +70,22 @@ interface Registered {
 /** k8gb has these, and never counts them; here they count. */
 function registerInfobloxCounters({ registry, readings, init }: Registered): void {
   const rows = [
-    ["zone_updates_total", "Passes that found or made a delegation right in the grid.", "ensured"],
-    ["zone_update_errors_total", "Passes that could not.", "failed"],
-    ["heartbeats_total", "As zone updates: there is no heartbeat record.", "ensured"],
-    ["heartbeat_errors_total", "As failed zone updates.", "failed"],
+    [
+      "zone_updates_total",
+      "Successful reconciles of a delegation in Infoblox. The name label holds the zone.",
+      "ensured",
+    ],
+    [
+      "zone_update_errors_total",
+      "Failed reconciles of a delegation in Infoblox. The name label holds the zone.",
+      "failed",
+    ],
+    [
+      "heartbeats_total",
+      "Same as k8gb_infoblox_zone_updates_total; no heartbeat record is written.",
+      "ensured",
+    ],
+    ["heartbeat_errors_total", "Same as k8gb_infoblox_zone_update_errors_total.", "failed"],
   ] as const;
   for (const [name, help, count] of rows)
     new Counter({

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { compileSchema, validateCustomResourceDefinition, type Json } from "@meridian/kube";
+import {
+  compileSchema,
+  validateCustomResourceDefinition,
+  type Json,
+  type StructuralSchema,
+} from "@meridian/kube";
 import { customResourceDefinitions } from "./custom-resource-definitions.ts";
 
 const schemaOf = (name: string): ReturnType<typeof compileSchema> => {
@@ -125,4 +130,17 @@ test("the health policy defaults to Any, and not in the legacy group, which does
   const defaulted = (kind: string): unknown => schemaOf(kind).applyDefaults({ spec: { strategy } });
   assert.deepEqual(defaulted("gslbs.k8gb.io"), { spec: { strategy, serviceHealthPolicy: "Any" } });
   assert.deepEqual(defaulted("gslbs.k8gb.absa.oss"), { spec: { strategy } });
+});
+
+test("every kind and field has a description for kubectl explain", () => {
+  const undescribed = (schema: StructuralSchema, path: string): string[] =>
+    Object.entries((schema.items ?? schema).properties ?? {}).flatMap(([name, field]) => [
+      ...(field.description === undefined ? [path + name] : []),
+      ...undescribed(field, `${path}${name}.`),
+    ]);
+  for (const { metadata, spec } of customResourceDefinitions) {
+    const schema = spec.versions[0]!.schema!.openAPIV3Schema!;
+    assert.ok(schema.description, metadata.name);
+    assert.deepEqual(undescribed(schema, ""), ["metadata"], metadata.name);
+  }
 });

@@ -1,68 +1,102 @@
 import type { CustomResourceDefinition, PrinterColumn, StructuralSchema } from "@meridian/kube";
 import type { GslbConditionType } from "../decide/gslb-conditions.ts";
-import { conditionsSchema, generatorAnnotation } from "./schema-parts.ts";
+import {
+  conditionsSchema,
+  generatorAnnotation,
+  objectFields,
+  observedGeneration,
+  text,
+  textMap,
+  texts,
+} from "./schema-parts.ts";
 import { gslbType, legacyGslbType } from "./resource-types.ts";
 
-const text: StructuralSchema = { type: "string" };
-const integer: StructuralSchema = { type: "integer" };
-const texts: StructuralSchema = { type: "array", items: text };
-const atomicTexts: StructuralSchema = { ...texts, "x-kubernetes-list-type": "atomic" };
-const textMap: StructuralSchema = { type: "object", additionalProperties: text };
+const atomicList = { "x-kubernetes-list-type": "atomic" } as const;
+const atomicMap = { "x-kubernetes-map-type": "atomic" } as const;
 
-const backend: StructuralSchema = {
-  type: "object",
-  properties: {
-    resource: {
-      type: "object",
-      required: ["kind", "name"],
-      properties: { apiGroup: text, kind: text, name: text },
-      "x-kubernetes-map-type": "atomic",
-    },
-    service: {
-      type: "object",
-      required: ["name"],
-      properties: {
-        name: text,
-        port: {
-          type: "object",
-          properties: { name: text, number: { type: "integer", format: "int32" } },
-          "x-kubernetes-map-type": "atomic",
+function backend(description: string): StructuralSchema {
+  return {
+    type: "object",
+    description,
+    properties: {
+      resource: {
+        type: "object",
+        description: "A backend other than a Service, in the same namespace. Its health cannot be checked.",
+        required: ["kind", "name"],
+        properties: {
+          apiGroup: text("The API group of the object."),
+          kind: text("The kind of the object."),
+          name: text("The name of the object."),
+        },
+        ...atomicMap,
+      },
+      service: {
+        type: "object",
+        description: "A Service in the same namespace.",
+        required: ["name"],
+        properties: {
+          name: text("The name of the Service."),
+          port: {
+            type: "object",
+            description: "The port of the Service, by name or by number.",
+            properties: {
+              name: text("The port name."),
+              number: { type: "integer", format: "int32", description: "The port number." },
+            },
+            ...atomicMap,
+          },
         },
       },
     },
+  };
+}
+
+const paths: StructuralSchema = {
+  type: "array",
+  description: "The paths and their backends.",
+  items: {
+    type: "object",
+    required: ["backend", "pathType"],
+    properties: {
+      backend: backend("The backend that serves this path."),
+      path: text("The URL path to match."),
+      pathType: text("How the path is matched: Exact, Prefix or ImplementationSpecific."),
+    },
   },
+  ...atomicList,
 };
 
 const ingress: StructuralSchema = {
   type: "object",
+  description:
+    "An Ingress spec, from which the operator creates an Ingress with the Gslb's name. Ignored if resourceRef is set.",
   properties: {
-    ingressClassName: text,
-    backend,
+    ingressClassName: text("The IngressClass of the Ingress."),
+    backend: backend("The defaultBackend of the Ingress, for requests that match no rule."),
     tls: {
       type: "array",
-      items: { type: "object", properties: { hosts: atomicTexts, secretName: text } },
+      description: "The TLS configuration of the Ingress.",
+      items: {
+        type: "object",
+        properties: {
+          hosts: { ...texts("The hosts that the certificate covers."), ...atomicList },
+          secretName: text("The Secret that holds the certificate and its key."),
+        },
+      },
     },
     rules: {
       type: "array",
+      description: "The host rules of the Ingress.",
       items: {
         type: "object",
         required: ["http"],
         properties: {
-          host: text,
+          host: text("The host to balance. It must be in a load-balanced zone."),
           http: {
             type: "object",
+            description: "The HTTP routes of the host.",
             required: ["paths"],
-            properties: {
-              paths: {
-                type: "array",
-                items: {
-                  type: "object",
-                  required: ["backend", "pathType"],
-                  properties: { backend, path: text, pathType: text },
-                },
-                "x-kubernetes-list-type": "atomic",
-              },
-            },
+            properties: { paths },
           },
         },
       },
@@ -70,51 +104,61 @@ const ingress: StructuralSchema = {
   },
 };
 
+const unusedReferenceField = text("Accepted for compatibility with ObjectReference, and not used.");
+
 const resourceRef: StructuralSchema = {
   type: "object",
-  description:
-    "The object whose hosts are balanced: Ingress, Service, VirtualService or a route, by name or as the one that the labels match.",
+  description: "The object whose hosts are balanced, selected by name or by labels.",
   properties: {
-    apiVersion: text,
-    kind: text,
-    name: text,
-    namespace: text,
-    fieldPath: text,
-    resourceVersion: text,
-    uid: text,
-    matchLabels: textMap,
+    apiVersion: text("The API group and version of the object, such as networking.k8s.io/v1."),
+    kind: text("Ingress, Service, HTTPRoute, GRPCRoute, TLSRoute, TCPRoute, UDPRoute or VirtualService."),
+    name: text("The name of the object. Takes precedence over matchLabels and matchExpressions."),
+    namespace: text("The namespace of the object. Defaults to the Gslb's namespace."),
+    fieldPath: unusedReferenceField,
+    resourceVersion: unusedReferenceField,
+    uid: unusedReferenceField,
+    matchLabels: textMap("Labels that the object must have. The selector must match exactly one object."),
     matchExpressions: {
       type: "array",
+      description: "Label selector requirements that the object must meet, in addition to matchLabels.",
       items: {
         type: "object",
         required: ["key", "operator"],
-        properties: { key: text, operator: text, values: atomicTexts },
+        properties: {
+          key: text("The label key."),
+          operator: text("In, NotIn, Exists or DoesNotExist."),
+          values: { ...texts("The label values, for In and NotIn."), ...atomicList },
+        },
       },
-      "x-kubernetes-list-type": "atomic",
+      ...atomicList,
     },
   },
-  "x-kubernetes-map-type": "atomic",
+  ...atomicMap,
 };
 
 const strategy: StructuralSchema = {
   type: "object",
   required: ["type"],
-  description: "How the clusters that answer are chosen.",
+  description: "How the clusters in a DNS answer are chosen. Use the same strategy in every cluster.",
   properties: {
-    type: { type: "string", description: "roundRobin, failover or geoip." },
+    type: text("roundRobin, failover or geoip."),
     weight: {
       type: "object",
-      additionalProperties: integer,
-      description: "Shares of the answers by geo tag, for roundRobin: {eu: 5, us: 3}.",
+      additionalProperties: { type: "integer" },
+      description:
+        "For roundRobin only: each cluster's relative share of the answers, by geo tag, such as {eu: 5, us: 3}. A weight is from 0 to 1000.",
     },
-    primaryGeoTag: {
-      type: "string",
-      description: "The cluster that answers alone while it is healthy, for failover.",
+    primaryGeoTag: text(
+      "For failover: the geo tag of the cluster that gets all traffic while it is healthy.",
+    ),
+    dnsTtlSeconds: {
+      type: "integer",
+      description: "The TTL of the answers, in seconds. Unset or 0 means 30.",
     },
-    dnsTtlSeconds: { type: "integer", description: "How long resolvers may keep an answer; 30 by default." },
     splitBrainThresholdSeconds: {
       type: "integer",
-      description: "How long the last targets of an unreachable cluster are believed; not at all by default.",
+      description:
+        "How long an unreachable cluster's last known addresses stay in the answers, in seconds. Unset or 0 removes them as soon as the cluster is found unreachable.",
     },
   },
 };
@@ -123,30 +167,44 @@ const serviceHealthPolicy: StructuralSchema = {
   type: "string",
   enum: ["Any", "All"],
   default: "Any",
-  description: "Whether one healthy Service behind a host is enough, or all must be.",
+  description: "Whether a host is healthy when any of its backends is healthy, or only when all of them are.",
 };
 
 const status: StructuralSchema = {
   type: "object",
+  description: "The state of the Gslb as this cluster sees it.",
   required: ["geoTag", "healthyRecords", "serviceHealth"],
   properties: {
-    serviceHealth: textMap,
-    healthyRecords: { type: "object", additionalProperties: texts },
-    geoTag: text,
-    hosts: text,
-    loadBalancer: { type: "object", properties: { exposedIps: texts } },
+    serviceHealth: textMap("The health of each host in this cluster: Healthy, Unhealthy or NotFound."),
+    healthyRecords: {
+      type: "object",
+      description: "The addresses that the strategy selected for each host, from all clusters.",
+      additionalProperties: { type: "array", items: { type: "string" } },
+    },
+    geoTag: text("The geo tag of this cluster."),
+    hosts: text("The hosts of the Gslb, separated by commas."),
+    loadBalancer: {
+      type: "object",
+      description: "Where clients reach the hosts in this cluster.",
+      properties: { exposedIps: texts("This cluster's addresses for the hosts.") },
+    },
     servers: {
       type: "array",
+      description: "The hosts and their backend Services.",
       items: {
         type: "object",
         properties: {
-          host: text,
+          host: text("The host name."),
           services: {
             type: "array",
+            description: "The Services that serve the host.",
             items: {
               type: "object",
               required: ["name", "namespace"],
-              properties: { name: text, namespace: text },
+              properties: {
+                name: text("The name of the Service."),
+                namespace: text("The namespace of the Service."),
+              },
             },
           },
         },
@@ -155,15 +213,24 @@ const status: StructuralSchema = {
     proxies: {
       type: "array",
       description: "The Services of the ingress controller or Gateways in front of the hosts.",
-      items: { type: "object", required: ["service"], properties: { service: text, gateway: text } },
+      items: {
+        type: "object",
+        required: ["service"],
+        properties: {
+          service: text("The Service, as namespace/name."),
+          gateway: text(
+            "The route's parent that it serves, such as Gateway infra/edge. Absent for an Ingress.",
+          ),
+        },
+      },
     },
     conditions: conditionsSchema,
-    observedGeneration: { type: "integer", format: "int64" },
+    observedGeneration,
   },
 };
 
 function definition(
-  group: string,
+  { group, description }: { readonly group: string; readonly description: string },
   specProperties: Readonly<Record<string, StructuralSchema>>,
   moreColumns: readonly PrinterColumn[] = [],
 ): CustomResourceDefinition {
@@ -191,14 +258,14 @@ function definition(
           schema: {
             openAPIV3Schema: {
               type: "object",
+              description,
               properties: {
-                apiVersion: text,
-                kind: text,
-                metadata: { type: "object" },
+                ...objectFields,
                 spec: {
                   type: "object",
                   required: ["strategy"],
-                  description: "Which hosts are balanced, and how the clusters that answer are chosen.",
+                  description:
+                    "The hosts to balance, and the strategy for them. Set either resourceRef or ingress.",
                   properties: specProperties,
                 },
                 status,
@@ -223,14 +290,19 @@ function conditionColumn(type: GslbConditionType, options: { readonly priority?:
 
 /** k8gb's `gslbs.k8gb.io` with `status.conditions`, `status.observedGeneration` and columns of conditions added. */
 export const gslbDefinition: CustomResourceDefinition = definition(
-  gslbType.group,
+  {
+    group: gslbType.group,
+    description: "A Gslb balances the hosts of an Ingress, Service or route across clusters through DNS.",
+  },
   { strategy, serviceHealthPolicy, resourceRef, ingress },
   [conditionColumn("Accepted", { priority: 1 }), conditionColumn("ResolvedRefs", { priority: 1 })],
 );
 
 /** The legacy group's definition: the same without `serviceHealthPolicy`. */
-export const legacyGslbDefinition: CustomResourceDefinition = definition(legacyGslbType.group, {
-  strategy,
-  resourceRef,
-  ingress,
-});
+export const legacyGslbDefinition: CustomResourceDefinition = definition(
+  {
+    group: legacyGslbType.group,
+    description: "A Gslb of the deprecated k8gb.absa.oss API group. Use the k8gb.io group for new Gslbs.",
+  },
+  { strategy, resourceRef, ingress },
+);

@@ -5,24 +5,54 @@ export const generatorAnnotation: Readonly<Record<string, string>> = {
   "controller-gen.kubebuilder.io/version": "v0.21.0",
 };
 
+/** A string field. */
+export function text(description: string): StructuralSchema {
+  return { type: "string", description };
+}
+
+/** A list of strings. */
+export function texts(description: string): StructuralSchema {
+  return { type: "array", description, items: { type: "string" } };
+}
+
+/** A map from string to string. */
+export function textMap(description: string): StructuralSchema {
+  return { type: "object", description, additionalProperties: { type: "string" } };
+}
+
+/** The fields that every object has. The API server does not allow a description on `metadata`. */
+export const objectFields: Readonly<Record<string, StructuralSchema>> = {
+  apiVersion: text("The API group and version of this object."),
+  kind: text("The kind of this object."),
+  metadata: { type: "object" },
+};
+
+/** `status.observedGeneration` */
+export const observedGeneration: StructuralSchema = {
+  type: "integer",
+  format: "int64",
+  description: "The metadata.generation that this status is based on.",
+};
+
 /** `status.conditions` as the API conventions describe them. */
 export const conditionsSchema: StructuralSchema = {
   type: "array",
+  description: "The current state of the object, with one condition per type.",
   items: {
     type: "object",
     required: ["lastTransitionTime", "message", "reason", "status", "type"],
     properties: {
-      lastTransitionTime: { type: "string", format: "date-time" },
-      message: { type: "string", maxLength: 32768 },
-      observedGeneration: { type: "integer", format: "int64", minimum: 0 },
+      lastTransitionTime: { ...text("When the condition's status last changed."), format: "date-time" },
+      message: { ...text("A human-readable explanation."), maxLength: 32768 },
+      observedGeneration: { ...observedGeneration, minimum: 0 },
       reason: {
-        type: "string",
+        ...text("A machine-readable cause, in CamelCase."),
         minLength: 1,
         maxLength: 1024,
         pattern: "^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$",
       },
-      status: { type: "string", enum: ["True", "False", "Unknown"] },
-      type: { type: "string", maxLength: 316 },
+      status: { ...text("True, False or Unknown."), enum: ["True", "False", "Unknown"] },
+      type: { ...text("The condition type, such as Accepted."), maxLength: 316 },
     },
   },
   "x-kubernetes-list-type": "map",
