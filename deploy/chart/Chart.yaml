@@ -1,6 +1,6 @@
 apiVersion: v2
 name: meridian
-description: Global load balancing for Kubernetes over plain DNS
+description: Global load balancing for Kubernetes over DNS
 type: application
 version: 0.1.0
 appVersion: 0.1.0

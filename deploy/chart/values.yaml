@@ -1,86 +1,103 @@
 # Every section except `meridian` uses the keys of k8gb's chart, so a k8gb values file works unchanged.
 # Helm's NOTES output lists any keys that this chart ignores.
+# docs/reference/chart-values.md is generated from the comments below: run `npm run docs:reference` after a change.
 
+# The operator's settings that Meridian shares with k8gb.
 k8gb:
-  # This cluster's name in Gslb strategies.
+  # This cluster's geo tag: its name in Gslb strategies. Must be different in each cluster.
   clusterGeoTag: eu
   # The geo tags of all clusters, separated by commas.
   extGslbClustersGeoTags: eu,us
-  # The zones to serve. May be empty if applications bring their own ZoneDelegations.
+  # The zones to serve, each with parentZone, loadBalancedZone and dnsZoneNegTTL (300 seconds if omitted).
+  # May be empty if applications bring their own ZoneDelegations.
   dnsZones:
     - parentZone: example.com
       loadBalancedZone: cloud.example.com
-      dnsZoneNegTTL: 30 # 300 if omitted
+      dnsZoneNegTTL: 30
   # DNS servers, as host or host:port, that resolve the other clusters' name servers in the parent zone.
   edgeDNSServers: [1.1.1.1]
   # Replaces the discovered addresses of applications and of the DNS server, for clusters behind NAT.
   clusterExposedIPs: []
   # Prefix of the clusters' name server names.
   glueAPrefix: gslb-ns-
+  # TTL of the NS and glue records, in seconds.
   nsRecordTTL: 30
-  # How often peers are polled.
+  # Interval between polls of each peer.
   reconcileRequeueSeconds: 30
-  # How often delegations are checked, and the longest wait before a failed one is retried.
+  # Interval between checks of each delegation.
   zoneDelegationReconcileRequeueSeconds: 300
+  # Maximum backoff before a failed delegation is retried.
   zoneDelegationRecoverySeconds: 60
   log:
-    format: simple # or json
+    # Log format: simple or json.
+    format: simple
+    # Log level: trace, debug, info, warn or error.
     level: info
   # Install and upgrade the CRDs. They are kept on uninstall.
   deployCrds: true
   # Also install gslbs.k8gb.absa.oss. Defaults to meridian.replaceK8gb, because with this CRD
   # `kubectl get gslb` shows only the legacy group.
   installLegacyCrds: null
-  # Create the ServiceAccount, its roles and their bindings.
+  # Create the ServiceAccount and its RBAC roles and bindings.
   deployRbac: true
-  # Serves /metrics and the probes, on IPv4 and IPv6.
+  # Listen address for /metrics and the probes. The host must be 0.0.0.0 or [::]; both serve IPv4 and IPv6.
   metricsAddress: 0.0.0.0:8080
   # Create a Service for the metrics.
   exposeMetrics: false
   serviceMonitor:
+    # Create a ServiceMonitor for the Prometheus Operator, and the metrics Service.
     enabled: false
+    # Extra labels for the ServiceMonitor.
     labels: {}
-  # Reject Gslbs with malformed address annotations. Needs Kubernetes 1.31.
   validatingAdmissionPolicy:
+    # Reject Gslbs with malformed address annotations. Needs Kubernetes 1.31.
     enabled: false
-  # Sized for 1,000 Gslbs; see docs/performance.md. There is no CPU limit, because throttling delays DNS answers.
+  # Sized for 1,000 Gslbs; see docs/sizing.md. There is no CPU limit, because throttling delays DNS answers.
   resources:
     requests:
       cpu: 100m
       memory: 128Mi
     limits:
       memory: 256Mi
-  # The image runs as user 65532 and works under any other.
+  # The container's security context. The image runs as user 65532 and works under any other.
   securityContext:
     runAsNonRoot: true
     readOnlyRootFilesystem: true
     allowPrivilegeEscalation: false
     capabilities:
       drop: [ALL]
+  # Tolerations for the Pods.
   tolerations: []
+  # Extra annotations for the Pods.
   podAnnotations: {}
+  # Extra labels for the Pods.
   podLabels: {}
 
+# Values that k8gb's chart does not have. An unknown key in this section is an error.
 meridian:
   image:
-    # No image is published. Build and push your own: docs/packaging.md.
+    # The image repository. No image is published, so build and push your own; see docs/packaging.md.
     repository: localhost/meridian
-    # Defaults to the chart's appVersion.
+    # The image tag. Defaults to the chart's appVersion.
     tag: ""
+    # Pins the image to a sha256 digest.
     digest: ""
+    # Always, IfNotPresent or Never.
     pullPolicy: IfNotPresent
-  # Set when upgrading a k8gb release to this chart, and keep it set: docs/from-k8gb.md.
+  # Set when upgrading a k8gb release to this chart, and keep it set; see docs/from-k8gb.md.
   replaceK8gb: false
   # Let an upgrade change the geo tag or remove the load balancer. Otherwise the chart assumes that a values file is missing.
   allowDisruptiveUpgrade: false
-  # Every replica answers DNS. The elected leader also writes Gslb statuses and DNSEndpoints.
+  # Number of Pods. Every replica answers DNS. The elected leader also writes Gslb statuses and DNSEndpoints.
   replicas: 2
   # How long a terminating Pod keeps answering. Must exceed the time your load balancer needs to stop using it.
   shutdownDelaySeconds: 15
   # How long a new Pod must be ready before a rollout removes an old one.
   minReadySeconds: 5
   podDisruptionBudget:
+    # Create a PodDisruptionBudget.
     enabled: true
+    # The number or percentage of Pods that may be evicted at once.
     maxUnavailable: 1
   # The DNS server's public addresses, if they cannot be read from the Service or a labelled Ingress.
   dnsAddresses: []
@@ -95,11 +112,10 @@ meridian:
   tcp: ""
   # Networks of load balancers that send PROXY protocol v2 headers. Must not include Meridian's own Pods.
   proxies: []
-  # Write the delegation to the parent zone by dynamic update.
   rfc2136:
-    # Primary servers of the parent zones, as host or host:port. Empty disables it.
+    # Write the delegation by dynamic update to these primary servers, as host or host:port. Empty disables it.
     servers: []
-    # Contents of the TSIG key file. Pass it with --set-file.
+    # Contents of the TSIG key file that signs the updates. Pass it with --set-file.
     key: ""
   infoblox:
     # A ConfigMap with the grid's CA certificates under the key ca.crt.
@@ -114,53 +130,67 @@ meridian:
     # The source of a volume named geoip that holds a MaxMind database, for example
     # { persistentVolumeClaim: { claimName: geoip } }. The database is reloaded when it changes.
     volume: {}
+    # The database's file name in that volume.
     file: geoip.mmdb
     # The database fields to compare, in order.
     fields: [datacenter]
     # Locations of networks that no database knows, for example { networks: { 10.1.0.0/16: eu } }.
     map: {}
   networkPolicy:
-    # Admit only DNS and metrics traffic.
+    # Create a NetworkPolicy that admits only DNS and metrics traffic.
     enabled: false
     # NetworkPolicy peers that may read metrics.
     metricsFrom:
       - namespaceSelector: {}
     # Egress rules; empty allows everything. Must allow the API server, the parent's servers and the other clusters.
     egress: []
-  # Alert rules for the Prometheus Operator.
   prometheusRule:
+    # Create a PrometheusRule with Meridian's alerts; see docs/monitoring.md.
     enabled: false
+    # Extra labels for the PrometheusRule.
     labels: {}
-  # A ConfigMap for Grafana's dashboard sidecar.
   grafanaDashboard:
+    # Create a ConfigMap with a Grafana dashboard.
     enabled: false
+    # The labels by which Grafana's dashboard sidecar finds the ConfigMap.
     labels:
       grafana_dashboard: "1"
-  # Defaults to the release's name, or to k8gb if k8gb.deployRbac is false.
+  # Name of the ServiceAccount. Defaults to <release>-meridian (<release> if that contains "meridian"),
+  # or to k8gb if k8gb.deployRbac is false.
   serviceAccountName: ""
+  # The Pods' security context.
   podSecurityContext:
     seccompProfile:
       type: RuntimeDefault
-  # Empty spreads the replicas over nodes where possible.
+  # Topology spread constraints for the Pods. Empty spreads the replicas over nodes where possible.
   topologySpreadConstraints: []
+  # Node selector for the Pods.
   nodeSelector: {}
+  # Affinity rules for the Pods.
   affinity: {}
+  # PriorityClass of the Pods.
   priorityClassName: ""
-  # Any other setting from `meridian operator --help`, as a container's env entries.
+  # Any other setting from docs/reference/settings.md, as a container's env entries.
   extraEnv: []
+  # Extra volumes for the Pods.
   extraVolumes: []
+  # Extra volume mounts for the operator's container.
   extraVolumeMounts: []
+  # Init containers for the Pods.
   initContainers: []
+  # Sidecar containers for the Pods.
   extraContainers: []
 
 # The DNS Service, <release>-coredns. No CoreDNS is deployed; the Service keeps the name and keys that it has in k8gb.
 coredns:
+  # ClusterIP, NodePort or LoadBalancer; see docs/expose-dns.md.
   serviceType: ClusterIP
   # Accepts name, annotations, clusterIP, clusterIPs, externalIPs, externalTrafficPolicy, ipFamilyPolicy,
   # loadBalancerClass, loadBalancerIP and loadBalancerSourceRanges.
   # A new LoadBalancer defaults to externalTrafficPolicy Local, which preserves client addresses.
   service: {}
-  # Only the first entry's servicePort (or port), nodePort and use_tcp are read. The peer key needs TCP.
+  # The Service's ports. Only the first entry's servicePort (or port), nodePort and use_tcp are read.
+  # Zone transfers between peers need TCP.
   servers:
     - servicePort: 53
       zones:
@@ -169,62 +199,92 @@ coredns:
 # Write the delegation through external-dns: Route 53, Azure DNS, Cloudflare and others.
 # The keys are those of external-dns's own chart.
 extdns:
+  # Write the delegation to a DNSEndpoint for external-dns; see docs/delegate-zone.md.
   enabled: false
-  # Set to false to use an external-dns that you run yourself.
+  # Deploy external-dns. Set to false to use one that you run yourself.
   deploy: true
   image:
+    # The image repository.
     repository: registry.k8s.io/external-dns/external-dns
-    # Defaults to the version that Meridian is tested with.
+    # The image tag. Defaults to the version that Meridian is tested with.
     tag: ""
   provider:
+    # The external-dns provider that hosts the parent zone. Webhook providers need deploy: false.
     name: aws
-  # Defaults to the parent zones.
+  # The zones that external-dns may change. Defaults to the parent zones, and must include them.
   domainFilters: []
-  # Default to k8gb-<geo tag> and k8gb-<geo tag>-. Both must contain the geo tag.
+  # Owner ID in the TXT registry. Must contain the geo tag. Defaults to k8gb-<geo tag>.
   txtOwnerId: ""
+  # Prefix of the TXT registry's records. Must contain the geo tag. Defaults to k8gb-<geo tag>-.
   txtPrefix: ""
+  # Interval between synchronizations.
   interval: 20s
+  # Which changes external-dns may make. Only sync deletes records.
   policy: sync
+  # Log level of external-dns.
   logLevel: info
+  # Selects the DNSEndpoints that external-dns publishes.
   labelFilter: k8gb.io/dnstype=extdns
+  # The record types that external-dns writes. Must include NS and A, and AAAA for IPv6 glue.
   managedRecordTypes: [A, AAAA, CNAME, NS]
-  # A list of arguments, or a map from flag to value.
+  # Extra arguments, as a list or as a map from flag to value.
   extraArgs: null
+  # Environment variables, such as the provider's credentials.
   env: []
+  # Extra volumes for the Pod.
   extraVolumes: []
+  # Extra volume mounts for the container.
   extraVolumeMounts: []
   serviceAccount:
+    # Create the ServiceAccount.
     create: true
+    # Name of the ServiceAccount. Defaults to the name of the external-dns Deployment.
     name: ""
+    # Extra labels for the ServiceAccount.
     labels: {}
+    # Annotations for the ServiceAccount, such as a cloud IAM role.
     annotations: {}
+  # Extra labels for the Pod.
   podLabels: {}
+  # Annotations for the Pod.
   podAnnotations: {}
+  # Resource requests and limits for the container.
   resources: {}
 
 # Write the delegation to an Infoblox grid. Create the Secret "infoblox" with the keys
 # INFOBLOX_WAPI_USERNAME and INFOBLOX_WAPI_PASSWORD. The grid's certificate is always verified.
 infoblox:
+  # Use Infoblox as the provider; see docs/infoblox.md.
   enabled: false
+  # Host name or IPv4 address of the grid.
   gridHost: 10.0.0.1
+  # WAPI version.
   wapiVersion: 2.3.1
+  # WAPI HTTPS port.
   wapiPort: 443
+  # Timeout for a WAPI request, in seconds.
   httpRequestTimeout: 20
+  # The DNS view to write the delegation to.
   dnsView: default
 
-# These three grant the RBAC permissions for each platform's resources.
 gatewayapi:
+  # Grant the RBAC permissions to read Gateway API resources.
   enabled: true
 istio:
+  # Grant the RBAC permissions to read Istio VirtualServices and Gateways.
   enabled: true
 openshift:
+  # Grant the RBAC permission to set an Ingress's host on OpenShift, and let OpenShift assign external-dns's user ID.
   enabled: false
 
 tracing:
+  # Export OpenTelemetry traces.
   enabled: false
   # An OTLP/HTTP collector. The chart does not deploy one.
   endpoint: localhost:4318
+  # Fraction of traces to keep, from 0 to 1. Unset keeps all.
   samplingRatio: null
 
 global:
+  # Image pull secrets for all Pods.
   imagePullSecrets: []

@@ -1,4 +1,4 @@
-# Prometheus alert rules. docs/monitoring.md describes the metrics.
+# Prometheus alert rules. docs/reference/metrics.md describes the metrics.
 groups:
   - name: meridian
     rules:
@@ -7,48 +7,48 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.geotag }} does not answer about {{ $labels.zone }}"
-          description: Its DNS server or the way there is down, or nobody knows its address. Ask it by hand - dig @<its address> SOA {{ $labels.zone }}.
+          summary: "Peer {{ $labels.geotag }} is unreachable for zone {{ $labels.zone }}"
+          description: The peer's DNS server is down, the network path to it is blocked, or its address is unknown. Find the address in the ZoneDelegation's status.dnsServers and run dig @ADDRESS SOA {{ $labels.zone }}.
       - alert: MeridianHostUnanswered
-        # Where nobody serves there is no series of these states, and so no sum that could be 0.
+        # If no cluster serves the host, these states have no series, so comparing their sum with 0 would never match.
         expr: >-
           group without (geotag, family, state) (meridian_gslb_cluster_addresses)
           unless sum without (geotag, family, state) (meridian_gslb_cluster_addresses{state=~"serving|drained"}) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.host }} is answered with no address"
-          description: No cluster serves it. See the conditions of Gslb {{ $labels.namespace }}/{{ $labels.name }}.
+          summary: "Host {{ $labels.host }} has no addresses"
+          description: No reachable cluster is healthy for this host. Run kubectl describe gslb -n {{ $labels.namespace }} {{ $labels.name }} in each cluster.
       - alert: MeridianFailover
         expr: increase(meridian_gslb_cluster_changes_total{cause="failover"}[10m]) > 0
         labels: { severity: warning }
         annotations:
           summary: "Gslb {{ $labels.namespace }}/{{ $labels.name }} failed over"
-          description: Its primary cluster serves it no more; the event ClustersChanged says why.
+          description: Traffic moved away from the primary cluster. The Gslb's ClustersChanged event gives the cause.
       - alert: MeridianGslbBroken
         expr: group without (condition, reason) (meridian_gslb_false_conditions{condition=~"Accepted|ResolvedRefs|Programmed"})
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Gslb {{ $labels.namespace }}/{{ $labels.name }} cannot be brought about"
-          description: Its conditions Accepted, ResolvedRefs and Programmed say what is wrong with it.
+          summary: "Gslb {{ $labels.namespace }}/{{ $labels.name }} has a configuration error"
+          description: Its Accepted, ResolvedRefs or Programmed condition is False. Run kubectl describe gslb -n {{ $labels.namespace }} {{ $labels.name }}.
       - alert: MeridianDelegationFails
         expr: increase(meridian_delegation_passes_total{outcome="failed"}[15m]) > 0 and ignoring (outcome) increase(meridian_delegation_passes_total{outcome="ensured"}[15m]) == 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "the delegation of {{ $labels.zone }} cannot be written"
-          description: What is delegated stays. The condition Programmed of its ZoneDelegation says why.
+          summary: "Updates to the delegation of {{ $labels.zone }} are failing"
+          description: The existing records in the parent zone are unchanged. The ZoneDelegation's Programmed condition has the error.
       - alert: MeridianOperatorDead
         expr: meridian_operator_vouching == 0
         labels: { severity: critical }
         annotations:
-          summary: the operator does not work, and peers are told nothing of this cluster
-          description: See its log and /healthz; it is to be started again.
+          summary: The Meridian operator has stalled
+          description: Its lease has expired, so this replica answers peers with SERVFAIL. Check its log and /healthz, and restart the Pod.
       - alert: MeridianSlowConvergence
         expr: histogram_quantile(0.9, sum by (le) (rate(meridian_gslb_convergence_seconds_bucket[15m]))) > 1
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: changes take more than a second to be answered
-          description: The API server is slow, or the operator has too little CPU.
+          summary: Changes take more than 1 second to reach DNS answers
+          description: The 90th percentile has been above 1 second for 15 minutes. Check the operator's CPU usage and throttling, and the API server's latency.
