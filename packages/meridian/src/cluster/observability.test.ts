@@ -157,11 +157,16 @@ test("Metrics: Prometheus' linter has nothing against any name, label or help, a
   const registry = fleet.registries.get("eu")!;
   assert.deepEqual(await lintMetrics(registry), []);
   const docs = fileURLToPath(new URL("../../../../docs/", import.meta.url));
-  const page = await readFile(`${docs}monitoring.md`, "utf8");
-  const ofGslb = /^(k8gb|meridian_(gslb|peer|delegation|operator|dns_weighted))_/;
-  const registered = registry.getMetricsAsArray().flatMap(({ name }) => (ofGslb.test(name) ? [name] : []));
-  const named = new Set([...page.matchAll(/`((?:k8gb|meridian)_[a-z0-9_]+)`/g)].map(([, name]) => name));
-  assert.deepEqual([...named].sort(), registered.toSorted(), "docs/monitoring.md names each, and no other");
+  const page = await readFile(`${docs}reference/metrics.md`, "utf8");
+  const rows = new Map(
+    [...page.matchAll(/^\| `(\w+)` +\|[^|]+\|([^|]+)\|/gm)].map(([, name, labels]) => [name, labels]),
+  );
+  for (const { name } of registry.getMetricsAsArray()) {
+    const documented = rows.get(name)?.match(/\w+/g) ?? [];
+    assert.ok(rows.has(name), `${name} is missing from docs/reference/metrics.md`);
+    for (const line of await series(fleet, "eu", name))
+      assert.deepEqual((line.match(/\w+(?==")/g) ?? []).toSorted(), documented.toSorted(), line);
+  }
   for (const file of ["alerts.yaml", "dashboard.json"]) {
     const text = await readFile(`${docs}../deploy/chart/files/${file}`, "utf8");
     for (const [name] of text.matchAll(/\b(?:k8gb|meridian)_[a-z0-9_]+/g))

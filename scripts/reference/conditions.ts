@@ -1,0 +1,515 @@
+import { blocks, code, table } from "./markdown.ts";
+
+// pages.test.ts fails if these reasons differ from those in the code.
+
+interface Condition {
+  readonly type: string;
+  readonly about: string;
+  readonly reasons: readonly (readonly [
+    reason: string,
+    status: "True" | "False" | "Unknown",
+    meaning: string,
+    action?: string,
+  ])[];
+}
+
+const gslbConditions: readonly Condition[] = [
+  {
+    type: "Accepted",
+    about:
+      "Whether the spec is valid and the Gslb may use its hosts. A rejected host does not affect other hosts or Gslbs.",
+    reasons: [
+      ["Accepted", "True", "The spec is valid and there are no host conflicts."],
+      [
+        "AcceptedWithWarnings",
+        "True",
+        "A failover Gslb has no usable primary.",
+        "See `NoPrimary` under [StrategyEffective](#strategyeffective).",
+      ],
+      [
+        "InvalidSpec",
+        "False",
+        "A field of `spec.strategy` is invalid. The previous answers are kept, without targets known to be down.",
+        "Correct the field that the message names.",
+      ],
+      [
+        "HostInvalid",
+        "False",
+        "A host is not a valid DNS name, is too long, or uses a reserved name such as `localtargets-*`.",
+        "Rename the host.",
+      ],
+      [
+        "HostOutsideZones",
+        "False",
+        "A host is not in any load-balanced zone.",
+        "Rename the host, or add the zone to `DNS_ZONES` or as a ZoneDelegation.",
+      ],
+      [
+        "HostConflict",
+        "False",
+        "Another Gslb has the host. The older one wins, unless it refers to a canary Ingress.",
+        "Remove the host from one of them.",
+      ],
+      [
+        "TooManyRecords",
+        "False",
+        "The Gslb's hosts times this cluster's addresses exceed 50,000. The remaining hosts are rejected.",
+        "Split the Gslb, or expose fewer addresses.",
+      ],
+      [
+        "UnknownCluster",
+        "False",
+        "`spec.strategy.weight` has a geo tag that is not a configured cluster. That weight is ignored.",
+        "Remove the weight, or add the tag to `EXT_GSLB_CLUSTERS_GEO_TAGS`.",
+      ],
+      ["NoHosts", "False", "The referenced object has no hosts.", "Add a host to its rules or hostnames."],
+      [
+        "Superseded",
+        "False",
+        "This legacy Gslb is ignored, because it was migrated or a `k8gb.io` Gslb has the same name.",
+        "Edit the `k8gb.io` Gslb, or create it if it is missing.",
+      ],
+    ],
+  },
+  {
+    type: "ResolvedRefs",
+    about:
+      "Whether the referenced object, its backends and this cluster's addresses were found. [References and health](../references.md)\nhas the rules. With several problems, the reason is that of the first and the message lists all.",
+    reasons: [
+      ["ResolvedRefs", "True", "Everything was found. The message names the source of the addresses."],
+      [
+        "NotFound",
+        "False",
+        "The referenced object does not exist, or the selector matches nothing.",
+        "Create the object, or correct `spec.resourceRef`.",
+      ],
+      [
+        "NotExactlyOne",
+        "False",
+        "The selector matches several objects. The last known hosts and addresses stay in use.",
+        "Narrow the selector, or refer by name.",
+      ],
+      [
+        "UnsupportedKind",
+        "False",
+        "The `apiVersion` or `kind` of `spec.resourceRef` is not supported.",
+        "Use a kind that the message lists.",
+      ],
+      [
+        "InvalidReference",
+        "False",
+        "The reference is missing or incomplete, `k8gb.io/hostname` is needed, or the API server rejected the embedded Ingress.",
+        "Correct the field that the message names.",
+      ],
+      [
+        "NotOwned",
+        "False",
+        "An Ingress with the Gslb's name has another owner and differs from `spec.ingress`.",
+        "Refer to it with `spec.resourceRef`, or rename one of them.",
+      ],
+      [
+        "KindNotServed",
+        "False",
+        "The CRD of the referenced kind is not installed.",
+        "Install the Gateway API or Istio CRDs.",
+      ],
+      [
+        "KindUnreadable",
+        "False",
+        "The operator cannot list a kind that it needs.",
+        "Check its RBAC permissions, and the chart values `gatewayapi.enabled` and `istio.enabled`.",
+      ],
+      [
+        "RefNotPermitted",
+        "False",
+        "A route's backend is in another namespace, and no ReferenceGrant allows it.",
+        "Create a ReferenceGrant in the backend's namespace.",
+      ],
+      [
+        "NoMatchingListenerHostname",
+        "False",
+        "No Gateway listener or Istio server accepts a host.",
+        "Compare the route's hosts, `sectionName` and port with the Gateway's.",
+      ],
+      [
+        "RouteNotAccepted",
+        "False",
+        "No parent Gateway accepts the route.",
+        "Check the route's `status.parents` and the listener's `allowedRoutes`.",
+      ],
+      ["PortNotFound", "False", "A backend uses a port that its Service does not have.", "Correct the port."],
+      [
+        "InvalidBackend",
+        "False",
+        "An AWS load balancer action or an Istio delegate is missing or malformed.",
+        "Correct the annotation or VirtualService that the message names.",
+      ],
+      [
+        "InvalidAnnotation",
+        "False",
+        "A boolean `meridian/` annotation has another value, and is ignored.",
+        'Set it to `"true"` or `"false"`.',
+      ],
+      [
+        "BackendUnverifiable",
+        "False",
+        "A host is unhealthy, and has a backend whose health cannot be checked.",
+        'To count it as healthy, annotate the Gslb with `meridian/assume-healthy: "true"`.',
+      ],
+      [
+        "DataPlaneUnavailable",
+        "False",
+        "The Gateway or ingress controller is down, so this cluster's addresses are withdrawn.",
+        'Repair it. If it does serve traffic, annotate the Gslb with `meridian/ignore-data-plane-status: "true"`.',
+      ],
+      [
+        "ExposedAddressesUnresolved",
+        "False",
+        "An address is invalid or cannot be determined, or a load balancer's host name does not resolve.",
+        "Check the address [annotations](annotations.md) and `EDGE_DNS_SERVERS`.",
+      ],
+      [
+        "AddressesMissing",
+        "False",
+        "The referenced object no longer reports its addresses. They are kept for `MERIDIAN_ADDRESS_GRACE_SECONDS`.",
+        "Check the ingress or Gateway controller before the grace period ends.",
+      ],
+    ],
+  },
+  {
+    type: "Programmed",
+    about: "Whether the Gslb's DNSEndpoint has the current records.",
+    reasons: [
+      ["Programmed", "True", "The DNSEndpoint is up to date."],
+      ["NothingToPublish", "False", "There are no records to publish.", "See `Accepted` and `ResolvedRefs`."],
+      [
+        "DNSEndpointNotOwned",
+        "False",
+        "A DNSEndpoint with the Gslb's name belongs to something else.",
+        "Delete that DNSEndpoint, or rename the Gslb.",
+      ],
+      [
+        "RecordRefused",
+        "False",
+        "The DNS server cannot serve a record, for example because an older DNSEndpoint has its name.",
+        "Delete or correct the DNSEndpoint that the message names.",
+      ],
+      [
+        "WriteRefused",
+        "False",
+        "The API server rejected the DNSEndpoint. The hosts are still answered; only the object is out of date.",
+        "Check admission policies, quotas and RBAC permissions.",
+      ],
+    ],
+  },
+  {
+    type: "Healthy",
+    about:
+      "Whether this cluster can serve the hosts. A host that it cannot serve is still answered with the addresses of healthy peers.",
+    reasons: [
+      ["Healthy", "True", "Every host has healthy backends and an address."],
+      [
+        "Unhealthy",
+        "False",
+        "No host is healthy in this cluster.",
+        "Check the Services that the message names, and their Pods' readiness.",
+      ],
+      ["PartlyUnhealthy", "False", "Some hosts are unhealthy in this cluster.", "As for `Unhealthy`."],
+      [
+        "NoAddress",
+        "False",
+        "A host has healthy backends, but this cluster has no address to publish for it.",
+        "Check the referenced object's `status.loadBalancer`. If no controller sets it, annotate the Gslb with `k8gb.io/exposed-ip-addresses`.",
+      ],
+      ["NoHosts", "Unknown", "No host is accepted.", "See `Accepted` and `ResolvedRefs`."],
+    ],
+  },
+  {
+    type: "PeersReachable",
+    about:
+      "Whether the other clusters answer queries for the hosts. A peer is reported only after it has been unreachable for 10\nseconds, so that a restart does not rewrite every Gslb. DNS answers and `meridian explain` do not wait for that.",
+    reasons: [
+      ["PeersReachable", "True", "Every peer answers."],
+      ["NoPeers", "True", "There are no peers, or no host is accepted."],
+      [
+        "PeerUnreachable",
+        "False",
+        "The peers in the message do not answer.",
+        "Check the ZoneDelegation's `PeersReachable` condition, and the path to the peer's DNS port.",
+      ],
+    ],
+  },
+  {
+    type: "PeersCarry",
+    about:
+      "Whether the other clusters have a Gslb for the hosts too. Only peers that share the TSIG key report this, so the condition\nis absent without one.",
+    reasons: [
+      ["PeersCarry", "True", "All reporting peers have a matching Gslb."],
+      [
+        "HostNotCarried",
+        "False",
+        "A peer has no Gslb for a host. It still answers for the host, with the other clusters' addresses.",
+        "Create the Gslb there, unless this is intended.",
+      ],
+    ],
+  },
+  {
+    type: "GeoReady",
+    about:
+      "Whether the DNS server can locate clients and targets. Only a Gslb with the `geoip` strategy has this condition.",
+    reasons: [
+      ["GeoReady", "True", "Answers depend on the client's location."],
+      [
+        "NoGeoData",
+        "False",
+        "There is no GeoIP database or geo map, so answers contain all targets.",
+        "Configure one; see [Strategies](../strategies.md).",
+      ],
+      [
+        "DatabaseMissing",
+        "False",
+        "The database file does not exist or cannot be read.",
+        "Check `MERIDIAN_GEOIP_DATABASE` and its volume.",
+      ],
+      ["DatabaseUnusable", "False", "The file is not a valid MaxMind database.", "Replace the file."],
+      [
+        "MapMissing",
+        "False",
+        "The geo map's file or ConfigMap cannot be read, or the ConfigMap has no key `geo.yaml`.",
+        "Check `MERIDIAN_GEOIP_MAP` or the ConfigMap.",
+      ],
+      ["MapUnusable", "False", "The geo map is invalid.", "Correct the entry that the message names."],
+      [
+        "TargetsNotLocated",
+        "False",
+        "Some clusters' addresses have no location, so no client is matched to them.",
+        "Add their networks to the geo map, or set `MERIDIAN_GEOIP_FIELDS` to fields that the database has.",
+      ],
+    ],
+  },
+  {
+    type: "StrategyEffective",
+    about:
+      "False if the strategy falls back to plain round robin. The condition is absent until that first happens.",
+    reasons: [
+      ["StrategyEffective", "True", "The strategy is in effect again."],
+      [
+        "NoPrimary",
+        "False",
+        "The `primaryGeoTag` of a failover Gslb is unset or is not a known cluster.",
+        "Set it to a cluster's geo tag.",
+      ],
+      [
+        "NoWeights",
+        "False",
+        "No known cluster has a weight above 0.",
+        "Give one a weight, or remove `spec.strategy.weight`.",
+      ],
+    ],
+  },
+];
+
+const zoneConditions: readonly Condition[] = [
+  {
+    type: "Accepted",
+    about: "Whether the spec is valid.",
+    reasons: [
+      ["Accepted", "True", "The zone is served."],
+      [
+        "AcceptedWithWarnings",
+        "True",
+        "The zone is served, but the object differs from its entry in `DNS_ZONES`.",
+        "Make the two agree.",
+      ],
+      [
+        "InvalidZone",
+        "False",
+        "The zone cannot be served as specified. If the object was valid before, its previous zone is still served.",
+        "Correct the problem in the message.",
+      ],
+    ],
+  },
+  {
+    type: "Programmed",
+    about:
+      "Whether this cluster's NS and glue records have been written; see [Delegate the zone](../delegate-zone.md).",
+    reasons: [
+      [
+        "Programmed",
+        "True",
+        "The provider has the records. With external-dns, this means that its DNSEndpoint is written.",
+      ],
+      [
+        "DelegatedByHand",
+        "True",
+        "No provider is configured, and the parent zone delegates to this cluster.",
+      ],
+      [
+        "NoProvider",
+        "Unknown",
+        "No provider is configured, and the delegation has not been seen in the parent zone.",
+        "Add the records in the message to the parent zone, or configure a provider.",
+      ],
+      [
+        "OwnAddressUnknown",
+        "False",
+        "The public address of this cluster's DNS server is unknown.",
+        "See [Expose DNS](../expose-dns.md), or set `MERIDIAN_DNS_ADDRESSES`.",
+      ],
+      [
+        "ProviderFailed",
+        "False",
+        "The provider returned an error. The operator retries.",
+        "Check the error in the message, the credentials and the network path.",
+      ],
+      [
+        "Withdrawing",
+        "False",
+        "This cluster's records are being removed from the parent zone.",
+        "Wait for the parent zone to change and the NS TTL to expire.",
+      ],
+      ["NotAccepted", "False", "The spec is invalid.", "See `Accepted`."],
+    ],
+  },
+  {
+    type: "PeersReachable",
+    about: "Whether the other clusters' DNS servers are known and answer for the zone.",
+    reasons: [
+      ["PeersReachable", "True", "Every peer has an address and answers."],
+      ["NoPeers", "True", "There are no other clusters."],
+      [
+        "ServersUnknown",
+        "False",
+        "A peer's name server has no known address.",
+        "Check that its glue record exists and resolves at `EDGE_DNS_SERVERS`.",
+      ],
+      [
+        "PeerUnreachable",
+        "False",
+        "A peer has an address but does not answer.",
+        "Run `dig @ADDRESS SOA ZONE` from this cluster, with the address from `status.dnsServers`.",
+      ],
+      [
+        "TransferFailed",
+        "False",
+        "Zone transfers from a peer fail. Failover still works over UDP, but hosts without a Gslb in this cluster are not discovered.",
+        "Expose the peer's DNS port over TCP.",
+      ],
+    ],
+  },
+];
+
+const events: readonly (readonly [reason: string, type: string, object: string, meaning: string])[] = [
+  [
+    "ClustersChanged",
+    "Normal; Warning if no cluster is left",
+    "Gslb",
+    "A host is now served by different clusters. The message has the old and new clusters and the cause.",
+  ],
+  [
+    "ReconcileError",
+    "Warning",
+    "Gslb",
+    "`ResolvedRefs` is False. As in k8gb, this replaces the condition's reason, except for `AddressesMissing` and the next row.",
+  ],
+  [
+    "ExposedIPResolutionError",
+    "Warning",
+    "Gslb",
+    "`ResolvedRefs` is False with the reason `ExposedAddressesUnresolved`.",
+  ],
+  [
+    "HostsWithoutGslb",
+    "Normal",
+    "ZoneDelegation",
+    "Some hosts have a Gslb only in other clusters, and are answered from what those clusters report.",
+  ],
+  [
+    "RecordRefused",
+    "Warning",
+    "DNSEndpoint",
+    "Some of its records are invalid or conflict with others, and are not served.",
+  ],
+  [
+    "AnnotationRefused",
+    "Warning",
+    "Ingress",
+    "Its `k8gb.io/` annotations are invalid, or the API server rejected the Gslb made from them.",
+  ],
+  [
+    "GslbNotOwned",
+    "Warning",
+    "Ingress",
+    "A Gslb with the Ingress's name exists and cannot be adopted. Delete it, or remove `k8gb.io/strategy`.",
+  ],
+  [
+    "KeysRefused",
+    "Warning",
+    "Secret",
+    "A Secret labelled `meridian/dns-keys` is invalid. Its previous keys stay in use.",
+  ],
+  [
+    "SigningKeysKept",
+    "Warning",
+    "Secret",
+    "A zone's DNSSEC keys were removed, but stay in use because the parent may still have the DS record. See [Security](../security.md).",
+  ],
+  [
+    "LegacyDeprecated",
+    "Warning",
+    "Legacy Gslb",
+    "The Gslb is in the deprecated `k8gb.absa.oss` group. See [Migrate from k8gb](../from-k8gb.md).",
+  ],
+  ["LegacyMigrated", "Normal", "Legacy Gslb", "The Gslb was migrated to `k8gb.io`, and can be deleted."],
+  [
+    "LegacyIgnored",
+    "Warning",
+    "Legacy Gslb",
+    "The Gslb is ignored, because it was migrated or a `k8gb.io` Gslb has the same name.",
+  ],
+  [
+    "LegacyMigrationRefused",
+    "Warning",
+    "Legacy Gslb",
+    "The API server rejected the new objects. The legacy Gslb stays in effect.",
+  ],
+];
+
+/** Every reason that the page describes. */
+export const documentedReasons: readonly string[] = [
+  ...[...gslbConditions, ...zoneConditions].flatMap(({ reasons }) => reasons),
+  ...events,
+].map(([reason]) => reason);
+
+function section(title: string, { about, reasons }: Condition): string {
+  const rows = reasons.map(([reason, status, meaning, action = ""]) => [
+    code(reason),
+    status,
+    meaning,
+    action,
+  ]);
+  return blocks(`### ${title}`, about, table(["Reason", "Status", "Meaning", "What to do"], rows));
+}
+
+export function conditionsPage(): string {
+  return blocks(
+    "# Conditions and events",
+    `Every reason in the conditions of a Gslb or ZoneDelegation and in the operator's events, and what to do about it. To start
+from a symptom, see [Troubleshooting](../troubleshooting.md).`,
+    `\`kubectl get gslb\` shows \`Healthy\`, \`kubectl get gslbs.k8gb.io -o wide\` adds \`Accepted\` and \`ResolvedRefs\`, and
+\`kubectl describe\` shows all conditions and events. k8gb's own CRDs prune conditions, so with them only the events remain.`,
+    "## Gslb conditions",
+    ...gslbConditions.map((condition) => section(condition.type, condition)),
+    "## ZoneDelegation conditions",
+    ...zoneConditions.map((condition) => section(`ZoneDelegation ${condition.type}`, condition)),
+    "## Events",
+    `A condition that becomes False, or changes its reason or message while False, is also recorded as a Warning event with the
+same reason. So is \`AcceptedWithWarnings\`. A condition that returns to True is recorded as a Normal event.
+\`NothingToPublish\`, \`NotAccepted\` and \`NoPrimary\` get no event, because they follow from another condition. The other
+events are:`,
+    table(
+      ["Reason", "Type", "Object", "Meaning"],
+      events.map(([reason, ...rest]) => [code(reason), ...rest]),
+    ),
+  );
+}
