@@ -141,10 +141,10 @@ export function assembleDelegating(runtime: Runtime, options: DelegatingOptions)
       isAnswering = true;
       zones.enqueueAll();
       watchDelegations(copies, zones, config.podNamespace);
-      tasks.start("edge servers", (signal) => edgeServers.run(signal));
-      tasks.start("ConfigMap of zones", (signal) => configMap.run(signal, tasks));
+      tasks.start("resolve edge DNS servers", (signal) => edgeServers.run(signal));
+      tasks.start("write the CoreDNS zone ConfigMap", (signal) => configMap.run(signal, tasks));
       if (config.provider.kind === "externalDns")
-        tasks.start("left delegations", (signal) => left.run(signal));
+        tasks.start("clean up former delegations", (signal) => left.run(signal));
     },
   };
 }

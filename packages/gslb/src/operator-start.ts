@@ -48,7 +48,7 @@ export async function bringUp(
   feeder.open();
   tasks.start("lease", (signal) => parts.replica.lease.run(signal));
   parts.delegating.start();
-  if (keyExchanges !== undefined) tasks.start("keys of peers", (signal) => keyExchanges.run(signal));
+  if (keyExchanges !== undefined) tasks.start("DNSSEC key exchange", (signal) => keyExchanges.run(signal));
   runtime.log.info("the operator is ready", {
     geoTag: config.geoTag,
     gslbs: copies.gslbs.lister.size,
@@ -68,7 +68,7 @@ async function readCluster(
   await whileWaiting(copies.start(tasks), signal);
   await retrying(runtime, signal, () => ensureNamespace(client, config.podNamespace, signal));
   await retrying(runtime, signal, () => memory.load(signal).catch(ignoreForbidden));
-  tasks.start("peer memory", (ending) => memory.run(ending));
+  tasks.start("persist peer state", (ending) => memory.run(ending));
 }
 
 /**
@@ -82,7 +82,7 @@ async function readKeys(
 ): Promise<void> {
   const { signal } = tasks;
   const loading = new Promise<"loaded" | "forbidden">((resolve) => {
-    tasks.start("keys in Secrets", async () => {
+    tasks.start("watch key Secrets", async () => {
       // Loaded first, so that a zone is never signed without the known keys of its peers.
       await retrying(runtime, signal, () =>
         keyMemory.load(signal).catch((error: unknown) => {
@@ -121,7 +121,7 @@ async function observeCluster(
   await atMost(runtime, { ms: firstRoundMs, signal }, observed);
   fleetHosts.load();
   // However long that takes: until all claims are known, any host may be a Gslb's.
-  tasks.start("forgetting hosts of peers", async () => {
+  tasks.start("prune persisted peer state", async () => {
     await whileWaiting(observed, signal);
     memory.retain((host) => gslbs.claims.holder(host) !== undefined || fleetHosts.has(host));
   });
@@ -143,7 +143,7 @@ function startReconciling(runtime: Runtime, parts: OperatorParts, options: Opera
   parts.legacy.start();
   tasks.start(
     "gslbs",
-    parts.replica.lease.vital("the reconciling of Gslbs", (signal) => gslbs.run(signal)),
+    parts.replica.lease.vital("the Gslb controller", (signal) => gslbs.run(signal)),
   );
   const annotated = new AnnotatedIngressController(runtime, {
     ...{ client, copies, events },
@@ -225,7 +225,7 @@ async function retrying(runtime: Runtime, signal: AbortSignal, attempt: () => Pr
       return await attempt();
     } catch (error) {
       signal.throwIfAborted();
-      runtime.log.warn("a step of the start failed; trying again", { error });
+      runtime.log.warn("a startup step failed; retrying", { error });
       const waitMsMax = isForbidden(error) ? forbiddenRetryMs : 5_000;
       await runtime.clock.sleep(Math.min(waitMsMax, 100 * 2 ** failures), signal);
     }

@@ -56,7 +56,7 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
   const parts = assembleOperator(runtime, options, tasks);
   const ready = bringUp(runtime, parts, options);
   ready.catch((error: unknown) => {
-    if (!tasks.signal.aborted) runtime.log.error("the operator cannot start", { error });
+    if (!tasks.signal.aborted) runtime.log.error("failed to start the operator", { error });
   });
   // The next start answers what is stored until it has heard the peers. Rejects only where it is stopped already.
   const flushWrites = (): Promise<void> =>

@@ -96,8 +96,8 @@ export function assembleReplica(runtime: Runtime, options: ReplicaOptions): Repl
       onUpdate: (_old, object) => fleetHosts.touchEndpoint(object),
       onDelete: (object) => fleetHosts.touchEndpoint(object),
     });
-    election.start("leading", (ending) => leading.run(ending));
-    tasks.start("hosts of the fleet", (ending) => fleetHosts.controller.run(ending));
+    election.start("leader election", (ending) => leading.run(ending));
+    tasks.start("fleet-hosts controller", (ending) => fleetHosts.controller.run(ending));
   };
   const resign = (): void => election.abort(new Error("this replica is shutting down"));
   return { leading, lease, fleetHosts, hints, start, resign };

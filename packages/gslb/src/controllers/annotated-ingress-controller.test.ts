@@ -38,7 +38,7 @@ test("a Gslb that the API server refuses is made when it takes it, also where no
   const running = annotated.controller.run(stop.signal);
   await world.clock.advance(1_000);
   assert.equal(tries, 1);
-  assert.match(told.join(), /^AnnotationRefused: the API server refuses the Gslb .*: a quota$/);
+  assert.match(told.join(), /^AnnotationRefused: the API server rejected the Gslb .*: a quota$/);
   await world.clock.advance(61_000);
   assert.equal(tries, 2);
   stop.abort();

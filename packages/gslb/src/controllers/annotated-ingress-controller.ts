@@ -109,7 +109,7 @@ export class AnnotatedIngressController {
     ) {
       // That of an Ingress of before is being collected.
       if (controllerOf(current)?.kind === "Ingress") return undefined;
-      const message = `Gslb ${key} exists and is not this Ingress'; delete it, or take the annotation ${strategyAnnotation} away`;
+      const message = `Gslb ${key} already exists and is not owned by this Ingress; delete the Gslb, or remove the annotation ${strategyAnnotation}`;
       events.record(ingress, { type: "Warning", reason: "GslbNotOwned", message });
       return undefined;
     }
@@ -124,12 +124,12 @@ export class AnnotatedIngressController {
       await client.apply(gslbType, desired, { fieldManager, force: true, signal });
     } catch (error) {
       if (!isRefusal(error)) throw error;
-      const message = `the API server refuses the Gslb of annotation ${strategyAnnotation}: ${error.status.message ?? error.message}`;
+      const message = `the API server rejected the Gslb generated from annotation ${strategyAnnotation}: ${error.status.message ?? error.message}`;
       events.record(ingress, { type: "Warning", reason: "AnnotationRefused", message });
       return { requeueAfterMs: refusedMs };
     }
     if (current === undefined)
-      this.#log.info("made a Gslb from the annotations of an Ingress; a Gslb of its own says more", {
+      this.#log.info("created a Gslb from Ingress annotations; write a Gslb manifest to use all options", {
         ingress: key,
       });
     return undefined;

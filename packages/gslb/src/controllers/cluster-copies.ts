@@ -91,7 +91,7 @@ export class ClusterCopies implements ReferenceSource {
   async start(tasks: TaskScope): Promise<void> {
     this.optional.start();
     for (const informer of this.#always)
-      tasks.start(`copy of ${informer.type.plural}`, (signal) => informer.run(signal));
+      tasks.start(`informer for ${informer.type.plural}`, (signal) => informer.run(signal));
     await Promise.all(this.#always.map((informer) => informer.synced));
   }
 

@@ -191,7 +191,7 @@ function watchZones({ tasks, copies, zones }: TriggerTargets, restoreZones: () =
     },
     onDelete(zone) {
       zones.controller.enqueue(zone.metadata.name ?? "");
-      tasks.start("restoring zones", restoreZones);
+      tasks.start("recreate ZoneDelegations", restoreZones);
     },
   });
 }

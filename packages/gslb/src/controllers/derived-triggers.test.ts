@@ -272,7 +272,7 @@ test("F-05: a backend that is not granted counts as missing: under All it takes 
   const seen = (): readonly string[] => {
     const { status } = world.gslbs.latest("demo/far")!.plan;
     const resolved = status.conditions?.find(({ type }) => type === "ResolvedRefs");
-    return [status.serviceHealth[host("far")]!, resolved!.reason, resolved!.message.split(" lets ")[0]!];
+    return [status.serviceHealth[host("far")]!, resolved!.reason, resolved!.message.split(" allows ")[0]!];
   };
   await world.start();
   const untold = "no ReferenceGrant in the namespace of other/t";

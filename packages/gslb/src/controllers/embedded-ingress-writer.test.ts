@@ -91,7 +91,10 @@ test("an Ingress of that name that is somebody else's is left alone", async () =
     metadata: { name: "app", namespace: "demo" },
     spec: { rules: [] },
   });
-  assert.match((await write(server))!, /^NotOwned: Ingress demo\/app exists and is not this Gslb's/);
+  assert.match(
+    (await write(server))!,
+    /^NotOwned: Ingress demo\/app already exists and is not owned by this Gslb/,
+  );
   assert.equal(server.writes, 0);
 });
 
@@ -100,7 +103,7 @@ test("an Ingress that the API server refuses is told, and other failures are tri
   server.failure = invalid({ group: "networking.k8s.io", kind: "Ingress" }, "app", []);
   assert.match(
     (await write(server))!,
-    /^InvalidReference: the API server refuses the Ingress of spec.ingress/,
+    /^InvalidReference: the API server rejected the Ingress generated from spec.ingress/,
   );
   server.failure = new Error("away");
   await assert.rejects(write(server), /away/);

@@ -153,7 +153,7 @@ export class FleetHosts {
   touchZone(zone: string): void {
     this.#dirty.add(canonicalName(zone));
     if (this.#dirty.size > 1) return;
-    this.#options.tasks.start("hosts that peers carry", async () => {
+    this.#options.tasks.start("sync hosts declared by peers", async () => {
       await Promise.resolve();
       const zones = [...this.#dirty];
       this.#dirty.clear();
@@ -172,7 +172,7 @@ export class FleetHosts {
     if (!this.#hosts.has(host)) return;
     this.#touched.add(host);
     if (this.#touched.size > 1) return;
-    this.#options.tasks.start("hosts of which peers say something else", async () => {
+    this.#options.tasks.start("plan hosts declared by peers", async () => {
       await Promise.resolve();
       const hosts = [...this.#touched];
       this.#touched.clear();
@@ -356,7 +356,7 @@ export class FleetHosts {
     if (hosts.length === 0 || object === undefined) return;
     const shown = hosts.slice(0, shownMax).join(", ");
     const more = hosts.length > shownMax ? ` and ${hosts.length - shownMax} more` : "";
-    const message = `no Gslb here names ${shown}${more}; they are answered from what the clusters say that carry them`;
+    const message = `this cluster has no Gslb for ${shown}${more}; it answers with the targets and strategy that its peers publish`;
     this.#options.events.record(object, { type: "Normal", reason: "HostsWithoutGslb", message });
   }
 }

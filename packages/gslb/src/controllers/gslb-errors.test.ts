@@ -97,7 +97,7 @@ test("an Ingress that the API server refuses is made when it takes it, also wher
   const stored = world.truth.get<Gslb>(gslbType, { namespace: "demo", name: "app" });
   assert.match(
     findCondition(stored?.status?.conditions, "ResolvedRefs")?.message ?? "",
-    /refuses the Ingress/,
+    /rejected the Ingress/,
   );
   await world.clock.advance(61_000);
   assert.notEqual(made(), undefined);

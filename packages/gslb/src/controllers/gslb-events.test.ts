@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Condition } from "@meridian/kube";
 import type { GslbStatus } from "../resources/gslb.ts";
-import { conditionNotes } from "./gslb-events.ts";
+import { host, plan, server, type Given } from "../testdata/gslb-plans.ts";
+import { conditionNotes, pickNotes } from "./gslb-events.ts";
 
 function status(
   ...conditions: readonly (readonly [string, Condition["status"], string, string])[]
@@ -36,7 +37,7 @@ test("what turns bad is a warning, once", () => {
 });
 
 test("what is good again is told", () => {
-  assert.deepEqual(notesOf(status(bad), status(fine)), ["Normal Accepted Accepted again: fine"]);
+  assert.deepEqual(notesOf(status(bad), status(fine)), ["Normal Accepted Accepted is True again: fine"]);
 });
 
 test("reference problems keep the reasons that k8gb's users look for", () => {
@@ -53,4 +54,35 @@ test("reference problems keep the reasons that k8gb's users look for", () => {
       "Warning ExposedIPResolutionError getting load balancer exposed IPs (blank)",
     ],
   );
+});
+
+const failoverMessage = (given: Given): string => pickNotes(plan(), plan(given))[0]?.message ?? "";
+
+test("a failover event names the actual cause", () => {
+  const { services } = server(host);
+  assert.match(failoverMessage({ health: "unhealthy" }), /: eu \(this cluster\) has no healthy backend;/);
+  assert.match(
+    failoverMessage({ servers: [{ host, services, outage: "Gateway demo/edge is not programmed" }] }),
+    /: eu \(this cluster\) is unhealthy because its Gateway, proxy or load balancer is unavailable;/,
+  );
+  assert.match(
+    failoverMessage({ servers: [{ host, services: [], unverifiable: ["a bucket"] }] }),
+    /is unhealthy because no backend is known to be healthy/,
+  );
+  assert.match(
+    failoverMessage({
+      reference: { kind: "failed", reason: "NotFound", message: "not found", gone: true },
+      status: plan().status,
+    }),
+    /is unhealthy because the referenced object does not exist;/,
+  );
+});
+
+test("a failover event does not claim that hidden records are answered", () => {
+  const health = "unhealthy";
+  assert.match(failoverMessage({ health }), / is answered from us instead of eu: /);
+  const hidden = / would be answered from us instead of eu, but its records are not served /;
+  assert.match(failoverMessage({ health, recordRefusals: [{ name: host, message: "hidden" }] }), hidden);
+  const endpointProblem = { reason: "DNSEndpointNotOwned", message: "not owned" } as const;
+  assert.match(failoverMessage({ health, endpointProblem }), hidden);
 });

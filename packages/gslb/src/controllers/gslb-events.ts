@@ -1,6 +1,7 @@
 import type { EventNote } from "@meridian/controller";
 import { findCondition, type Condition } from "@meridian/kube";
 import { clusterChanges } from "../decide/cluster-change.ts";
+import { canonicalName } from "../decide/dns-name.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 
 /** Reasons that follow from what another condition tells. */
@@ -33,7 +34,7 @@ export function conditionNotes(
       notes.push({
         type: "Normal",
         reason: condition.reason,
-        message: `${condition.type} again: ${condition.message}`,
+        message: `${condition.type} is True again: ${condition.message}`,
       });
   }
   return notes;
@@ -44,8 +45,15 @@ export function pickNotes(before: GslbPlan | undefined, after: GslbPlan): readon
   return clusterChanges(before, after).map(({ host, from, to, why }) => ({
     type: to.length === 0 ? "Warning" : "Normal",
     reason: "ClustersChanged",
-    message: `${host} is answered from ${listed(to)} instead of ${listed(from)}: ${why}`,
+    message: isServed(host, after)
+      ? `${host} is answered from ${listed(to)} instead of ${listed(from)}: ${why}`
+      : `${host} would be answered from ${listed(to)} instead of ${listed(from)}, but its records are not served (see the Programmed condition): ${why}`,
   }));
+}
+
+/** False if another DNSEndpoint takes the place of the Gslb's records for a host. */
+function isServed(host: string, { records, recordRefusals }: GslbPlan): boolean {
+  return records !== undefined && recordRefusals?.has(canonicalName(host)) !== true;
 }
 
 /** Two events that users of k8gb look for keep their reason and the shape of their text. */

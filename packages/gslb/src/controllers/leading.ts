@@ -47,7 +47,7 @@ export class Leading {
       try {
         await this.#elector.run(signal, (term) => this.#lead(term));
       } catch (error) {
-        if (!signal.aborted) this.#runtime.log.warn("this operator leads no more", { error });
+        if (!signal.aborted) this.#runtime.log.warn("lost leadership", { error });
       }
       this.#term = undefined;
       await this.#runtime.clock.sleep(againMs, signal).catch(() => {});
@@ -56,7 +56,7 @@ export class Leading {
 
   async #lead(term: LeaderTerm): Promise<void> {
     this.#term = term;
-    this.#runtime.log.info("this operator leads");
+    this.#runtime.log.info("acquired leadership");
     this.#options.onLead();
     if (!term.signal.aborted)
       await new Promise<void>((resolve) =>

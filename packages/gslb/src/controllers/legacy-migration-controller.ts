@@ -150,7 +150,7 @@ export class LegacyMigrationController {
     // This reconcile may have changed its labels or finalizers.
     const legacy = await client.get<Gslb>(legacyGslbType, parseObjectKey(key), { signal });
     if (legacy.status === undefined) return;
-    const message = `this Gslb is ignored; see or create Gslb ${key} of the group k8gb.io`;
+    const message = `this legacy Gslb is ignored; edit or create k8gb.io Gslb ${key} instead`;
     const conditions = withConditions([], [{ type: "Accepted", status: "False", reason, message }], {
       generation: legacy.metadata.generation,
       now: this.#clock.now(),
@@ -175,12 +175,12 @@ export class LegacyMigrationController {
       await this.#makeIngress(legacy, signal);
       await this.#detachIngress(legacy, signal);
       await client.create(gslbType, successor, { signal });
-      this.#log.info("made a Gslb from one of the legacy group", { gslb: key });
+      this.#log.info("created a k8gb.io Gslb from a legacy Gslb", { gslb: key });
     } catch (error) {
       // The copy will show it.
       if (isAlreadyExists(error)) return undefined;
       if (!isRefusal(error)) throw error;
-      const message = `the API server refuses what would follow in the group k8gb.io: ${error.status.message ?? error.message}; this one goes on with the DNSEndpoint that it has`;
+      const message = `the API server rejected the migration to k8gb.io: ${error.status.message ?? error.message}; this Gslb stays in effect with its existing DNSEndpoint`;
       const note: EventNote = { type: "Warning", reason: "LegacyMigrationRefused", message };
       this.#tell(legacy, { once: message, note });
       return { requeueAfterMs: refusedMs };
@@ -226,7 +226,7 @@ export class LegacyMigrationController {
       body: { metadata: { labels: { [migratedLabel]: "true" } } },
       signal,
     });
-    this.#log.info("a Gslb of the legacy group was migrated", { gslb: objectKey(legacy.metadata) });
+    this.#log.info("migrated a legacy Gslb", { gslb: objectKey(legacy.metadata) });
   }
 
   async #patch(

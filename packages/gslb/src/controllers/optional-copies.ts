@@ -122,7 +122,9 @@ export class OptionalCopies {
 
   /** Follows the definitions. */
   start(): void {
-    this.#options.tasks.start("copy of customresourcedefinitions", (signal) => this.#definitions.run(signal));
+    this.#options.tasks.start("informer for customresourcedefinitions", (signal) =>
+      this.#definitions.run(signal),
+    );
     void this.#definitions.synced.then(() => {
       for (const copy of this.#copies.values()) this.#tell(copy);
     });
@@ -155,7 +157,9 @@ export class OptionalCopies {
     const version = kind.versions.find((each) => served.includes(each));
     if (version !== undefined) return copy.serve(version);
     const texts = [served, kind.versions].map((versions) => versions.join(", "));
-    copy.unreadable(`${kindName(kind)} is served in version ${texts[0]}, and ${texts[1]} can be read`);
+    copy.unreadable(
+      `${kindName(kind)} has no supported version (served: ${texts[0]}; supported: ${texts[1]})`,
+    );
   }
 
   /** Finds the served version by listing the kind, for roles that may not read CRDs, such as k8gb's. */

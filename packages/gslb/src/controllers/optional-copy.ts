@@ -82,7 +82,7 @@ export class OptionalCopy<T extends KubeObject = KubeObject> {
     if (version === undefined) return this.#drop();
     if (this.#next !== undefined ? this.#next.version === version : this.#current?.version === version)
       return;
-    this.#next?.tasks.abort(new Error("served in another version"));
+    this.#next?.tasks.abort(new Error("the served API version changed"));
     this.#next = undefined;
     if (this.#current?.version === version) return;
     const run = this.#follow(version);
@@ -114,7 +114,7 @@ export class OptionalCopy<T extends KubeObject = KubeObject> {
     const previous = this.#current?.informer;
     const registration = informer.addHandler(this.#told(previous));
     const tasks = this.#parts.tasks.child();
-    tasks.start(`copy of ${plural} in ${apiVersionOf(type)}`, (signal) => informer.run(signal));
+    tasks.start(`informer for ${plural} in ${apiVersionOf(type)}`, (signal) => informer.run(signal));
     if (previous !== undefined)
       void registration.synced.then(() => this.#tellGone(previous, (key) => !informer.lister.has(key)));
     return { version, informer, tasks };
@@ -141,7 +141,7 @@ export class OptionalCopy<T extends KubeObject = KubeObject> {
 
   #take(run: Run<T>): void {
     if (this.#next !== run) return;
-    this.#current?.tasks.abort(new Error("served in another version"));
+    this.#current?.tasks.abort(new Error("the served API version changed"));
     this.#current = run;
     this.#next = undefined;
     this.#become({ is: "complete" });
@@ -149,7 +149,7 @@ export class OptionalCopy<T extends KubeObject = KubeObject> {
 
   #drop(): void {
     const gone = this.#current;
-    for (const run of [gone, this.#next]) run?.tasks.abort(new Error("the kind is not served any more"));
+    for (const run of [gone, this.#next]) run?.tasks.abort(new Error("the kind is no longer served"));
     this.#current = undefined;
     this.#next = undefined;
     if (gone !== undefined) this.#tellGone(gone.informer, () => true);
@@ -157,7 +157,7 @@ export class OptionalCopy<T extends KubeObject = KubeObject> {
   }
 
   #tellGone(informer: Informer<T>, isGone: (key: string) => boolean): void {
-    this.#parts.tasks.start("telling of objects that are gone", async () => {
+    this.#parts.tasks.start("report deleted objects", async () => {
       for (const key of informer.lister.keys()) {
         const object = isGone(key) ? informer.lister.get(key) : undefined;
         if (object !== undefined)

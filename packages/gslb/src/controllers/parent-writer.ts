@@ -82,7 +82,11 @@ export class ParentWriter {
       if ((await provider.ensure(zone, signal)) === "unsettled")
         this.#settledAtMs = this.#clock.monotonicMs() + settleMs;
       const isUnsettled = startMs < this.#settledAtMs;
-      return { kind: "delegated", message: `${provider.name} has the delegation`, isUnsettled };
+      return {
+        kind: "delegated",
+        message: `the delegation is up to date (provider: ${provider.name})`,
+        isUnsettled,
+      };
     } catch (error) {
       signal.throwIfAborted();
       return { kind: "failed", message: `${provider.name}: ${textOf(error)}` };
@@ -123,7 +127,9 @@ export class ParentWriter {
       if (!hasOtherParent) return await this.#withdrawal.step(delegated, signal);
       // A zone that only has another parent now is answered on, so nothing has to be waited for.
       const outcome = await provider?.withdraw({ ...delegated, isLast: false }, signal);
-      return outcome === "waiting" ? waiting("the former parent still delegates") : { state: "done" };
+      return outcome === "waiting"
+        ? waiting("waiting for the previous parent zone to remove the delegation")
+        : { state: "done" };
     } catch (error) {
       signal.throwIfAborted();
       return waiting(`${provider?.name}: ${textOf(error)}`);

@@ -64,7 +64,7 @@ test("ZD merge: an object that was made otherwise wins, is told so, and a missin
   const differences = present().map((zone) => configurationDifference(zone, zonesOf(text)));
   assert.deepEqual(differences, [
     undefined,
-    "DNS_ZONES says example.org:cloud.example.org:10, and this object, which wins, example.org:cloud.example.org:30; make them alike",
+    "this ZoneDelegation (example.org:cloud.example.org:30) overrides a different entry in DNS_ZONES (example.org:cloud.example.org:10); change one to match the other",
     undefined,
   ]);
   assert.equal(present()[2]?.spec?.doFinalize, false);

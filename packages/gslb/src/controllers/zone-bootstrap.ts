@@ -53,7 +53,7 @@ export function zoneWarning(zone: ZoneDelegation, zones: readonly ConfiguredZone
   const warnings = [
     isTaken
       ? undefined
-      : `spec.dnsZoneNegTTL is ${ttl}; a TTL is from 0 to ${ttlSecondsMax}, and the nearest is used`,
+      : `spec.dnsZoneNegTTL is ${ttl}; it must be from 0 to ${ttlSecondsMax}, so the nearest valid value is used`,
     configurationDifference(zone, zones),
   ].filter((warning) => warning !== undefined);
   return warnings.length === 0 ? undefined : warnings.join("; ");
@@ -71,7 +71,7 @@ export function configurationDifference(
   const wanted = entryOf(specOf(zone));
   return sameEntry(spec, specOf(zone))
     ? undefined
-    : `DNS_ZONES says ${wanted}, and this object, which wins, ${entryOf(spec)}; make them alike`;
+    : `this ZoneDelegation (${entryOf(spec)}) overrides a different entry in DNS_ZONES (${wanted}); change one to match the other`;
 }
 
 async function create(

@@ -46,7 +46,7 @@ export class ZoneConfigMap {
 
   /** Keeps the ConfigMap right until the signal aborts; also where somebody changes or deletes it. */
   async run(signal: AbortSignal, tasks: TaskScope): Promise<void> {
-    tasks.start("copy of the zones' ConfigMap", (ending) => this.#copy.run(ending));
+    tasks.start("informer for the CoreDNS zone ConfigMap", (ending) => this.#copy.run(ending));
     this.touch();
     let failures = 0;
     while (true) {
@@ -58,7 +58,7 @@ export class ZoneConfigMap {
       } catch (error) {
         if (signal.aborted) return;
         failures += 1;
-        this.#runtime.log.warn("the ConfigMap of the zones cannot be written; trying again", {
+        this.#runtime.log.warn("failed to write the CoreDNS zone ConfigMap; retrying", {
           configMap: `${this.#options.namespace}/${configMapName}`,
           error,
         });

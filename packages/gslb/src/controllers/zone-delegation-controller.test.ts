@@ -19,7 +19,7 @@ test("a ZoneDelegation that was refused for another's sake is served once that o
   assert.deepEqual(controller.zones, ["a.x"]);
   assert.match(
     objects.get("second")!.status!.conditions![0]!.message,
-    /served already, by ZoneDelegation first/,
+    /already served by ZoneDelegation first/,
   );
 
   objects.delete("first");
@@ -45,7 +45,7 @@ test("the zone of what clusters say of themselves cannot be delegated", async ()
   const { controller, objects, settle } = controlled(zoneDelegation("view", "_localtargets.a.x"));
   await settle();
   assert.deepEqual(controller.zones, []);
-  assert.match(objects.get("view")!.status!.conditions![0]!.message, /clusters publish to each other/);
+  assert.match(objects.get("view")!.status!.conditions![0]!.message, /reserved for the peer protocol/);
 });
 
 test("ZD status: a zone for which the name of a cluster's server would be too long is refused with the reason", async () => {
@@ -143,7 +143,10 @@ test("Peers' glue: a peer that is silent is told in the condition and by an even
     answer: answersFrom(answers),
   });
   await settle();
-  assert.match(conditionOf(objects.get("a-x"), "PeersReachable"), /^False PeerUnreachable: .* us, za$/);
+  assert.match(
+    conditionOf(objects.get("a-x"), "PeersReachable"),
+    /^False PeerUnreachable: DNS queries to us, za are failing;/,
+  );
   answers.set("a.x NS", ["gslb-ns-us-a.x."]);
   await settle(60_000);
   assert.match(conditionOf(objects.get("a-x"), "PeersReachable"), /^True/);
@@ -252,7 +255,7 @@ test("without a provider the condition tells which records are missing in the pa
   await settle();
   assert.match(
     conditionOf(objects.get("a-x"), "Programmed"),
-    /^Unknown NoProvider: .*add a.x NS gslb-ns-eu-a.x and the address of that name by hand/,
+    /^Unknown NoProvider: .*add the record a.x NS gslb-ns-eu-a.x and its glue address records/,
   );
 });
 

@@ -284,7 +284,7 @@ export class ZoneDelegationController {
     if (isHolderGone) this.#stopServing(holder);
     const other = isHolderGone ? undefined : holder;
     if (other !== undefined && other !== zone.metadata.name)
-      return `zone ${zone.spec.loadBalancedZone} is served already, by ZoneDelegation ${other}; delete one of the two`;
+      return `zone ${zone.spec.loadBalancedZone} is already served by ZoneDelegation ${other}; delete one of the two`;
     return undefined;
   }
 

@@ -28,7 +28,10 @@ test("D29: a zone is answered until its delegation is withdrawn, seen to be, and
   provider.waits = true;
   remove("a-x");
   await settle(100_000);
-  assert.match(conditionOf(objects.get("a-x"), "Programmed"), /^False Withdrawing: fake has to take/);
+  assert.match(
+    conditionOf(objects.get("a-x"), "Programmed"),
+    /^False Withdrawing: waiting for fake to remove/,
+  );
   assert.deepEqual(
     answered.get("a.x"),
     ["gslb-ns-us-a.x", "gslb-ns-za-a.x"],
@@ -40,7 +43,7 @@ test("D29: a zone is answered until its delegation is withdrawn, seen to be, and
   assert.match(conditionOf(objects.get("a-x"), "Programmed"), /^False Withdrawing: x still delegates a.x/);
   answers.set("a.x NS", ["gslb-ns-us-a.x.", "gslb-ns-za-a.x."]);
   await settle(5_000);
-  assert.match(conditionOf(objects.get("a-x"), "Programmed"), /^False Withdrawing: a.x is answered until/);
+  assert.match(conditionOf(objects.get("a-x"), "Programmed"), /^False Withdrawing: serving a.x until/);
   assert.ok(answered.has("a.x"));
   assert.ok(objects.has("a-x"));
   await settle(31_000);

@@ -31,19 +31,20 @@ export function zoneOf(name: string, zones: Iterable<string>): string | undefine
  */
 export function hostNameProblem(host: string): string | undefined {
   const name = host.endsWith(".") ? host.slice(0, -1) : host;
-  if (name === "") return "it is empty";
-  if (name.length > nameLengthMax) return `it has ${name.length} characters, and DNS allows ${nameLengthMax}`;
+  if (name === "") return "the name is empty";
+  if (name.length > nameLengthMax)
+    return `the name has ${name.length} characters (the limit is ${nameLengthMax})`;
   for (const [index, label] of name.split(".").entries()) {
-    if (label === "") return "it has an empty label";
+    if (label === "") return "the name has an empty label";
     if (label.length > labelLengthMax)
-      return `its label ${label} has ${label.length} characters, and DNS allows ${labelLengthMax}`;
+      return `label ${label} has ${label.length} characters (the limit is ${labelLengthMax})`;
     if (index === 0 && label === "*") continue;
     if (!/^[a-zA-Z0-9_]([a-zA-Z0-9_-]*[a-zA-Z0-9_])?$/.test(label))
-      return `its label ${label} has characters other than letters, digits, - and _, or a - at an end${hint(label)}`;
+      return `label ${label} must contain only letters, digits, "-" and "_", and must not start or end with "-"${hint(label)}`;
   }
   return undefined;
 }
 
 function hint(label: string): string {
-  return /[^\0-~]/.test(label) ? "; write names of other scripts as xn--..." : "";
+  return /[^\0-~]/.test(label) ? "; write internationalized names in Punycode (xn--...)" : "";
 }

@@ -10,7 +10,7 @@ export interface Explanation {
   readonly geoTag: string;
   /** The load-balanced zone that the host is in; absent where it is in none. */
   readonly zone?: string;
-  /** Why there is nothing to explain, for people: no Gslb claims the host, or it was not reconciled yet. */
+  /** Why no Gslb decides the answer: none has the host, it was not reconciled yet, or an older DNSEndpoint hides its records. */
   readonly problem?: string;
   /** Where no Gslb and no record answers for the host: the hosts that Gslbs name, sorted, 50 at most. */
   readonly knownHosts?: readonly string[];

@@ -10,7 +10,7 @@ test("what is missing is named: the Service, the address, the accepted host", ()
     findCondition(result.status.conditions, type)?.message ?? "absent";
   assert.match(
     messageOf(plan({ health: "notFound" }), "Healthy"),
-    /is NotFound: there is no Service demo\/app$/,
+    /is NotFound: Service demo\/app not found \(create it or correct the backend\)$/,
   );
   assert.match(
     messageOf(plan({ servers: [{ host, services: [] }] }), "Healthy"),
@@ -19,10 +19,10 @@ test("what is missing is named: the Service, the address, the accepted host", ()
   const exposed = { targets: { A: [], AAAA: [] }, source: "the referenced object" };
   assert.match(
     messageOf(plan({ exposed }), "Healthy"),
-    /has healthy backends but no address; the referenced object has none .* annotate the Gslb with k8gb.io\/exposed-ip-addresses/,
+    /has healthy backends but no address; the referenced object has no address .* annotate the Gslb with k8gb.io\/exposed-ip-addresses/,
   );
   const refused = plan({ holder: "demo/older" });
-  assert.equal(messageOf(refused, "PeersReachable"), "no host is accepted, so no peer is asked");
+  assert.equal(messageOf(refused, "PeersReachable"), "no hosts are accepted, so no peers are queried");
 });
 
 test("the required status fields are there whatever is wrong", () => {

@@ -54,12 +54,13 @@ function accepted({ snapshot, policy, refused, hostCount }: ConditionFacts): Con
   if (hostCount === 0 && snapshot.reference.kind === "resolved")
     return outcome("Accepted", "False", {
       reason: "NoHosts",
-      message: "what the Gslb refers to names no host; add one to its rules or hostnames",
+      message: "the referenced object has no hosts; add a host to its rules or hostnames",
     });
   const warnings = policyWarnings(policy.policy, snapshot.geoTags);
   return outcome("Accepted", "True", {
     reason: warnings.length === 0 ? "Accepted" : "AcceptedWithWarnings",
-    message: warnings.length === 0 ? "the spec is valid and its hosts are its own" : warnings.join("; "),
+    message:
+      warnings.length === 0 ? "the spec is valid and there are no host conflicts" : warnings.join("; "),
   });
 }
 
@@ -92,7 +93,7 @@ function resolvedRefs({ snapshot, exposed, hosts }: ConditionFacts): ConditionOu
     return outcome("ResolvedRefs", "False", { reason: problems[0]!.reason, message });
   }
   const message = [
-    `the reference is found; addresses from ${snapshot.exposed.source}`,
+    `all references are resolved; addresses come from ${snapshot.exposed.source}`,
     ...new Set(notes),
   ].join("; ");
   return outcome("ResolvedRefs", "True", { reason: "ResolvedRefs", message });
@@ -104,16 +105,22 @@ function unverifiableText(backends: readonly string[]): string {
 
 function healthy({ snapshot, exposed, hosts }: ConditionFacts): ConditionOutcome | undefined {
   if (hosts.length === 0)
-    return outcome("Healthy", "Unknown", { reason: "NoHosts", message: "no host is accepted" });
+    return outcome("Healthy", "Unknown", {
+      reason: "NoHosts",
+      message: "no hosts are accepted; see the Accepted and ResolvedRefs conditions",
+    });
   const ill = hosts.filter((host) => host.health !== "Healthy").map(illness);
   const unaddressed = hosts
     .filter((host) => host.health === "Healthy" && !hasTargets(host.exposed))
     .map((host) => `${host.host} has healthy backends but no address`);
   const causes = exposed.flatMap(({ problem }) => problem ?? []);
-  const defaultCause = `${snapshot.exposed.source} has none in its status; if no controller sets one, annotate the Gslb with k8gb.io/exposed-ip-addresses`;
+  const defaultCause = `${snapshot.exposed.source} has no address in its status; check its ingress or load balancer controller, or annotate the Gslb with k8gb.io/exposed-ip-addresses`;
   if (unaddressed.length > 0) unaddressed.push(...(causes.length > 0 ? causes : [defaultCause]));
   if (ill.length + unaddressed.length === 0)
-    return outcome("Healthy", "True", { reason: "Healthy", message: "this cluster can serve every host" });
+    return outcome("Healthy", "True", {
+      reason: "Healthy",
+      message: "all hosts are healthy in this cluster",
+    });
   const reason =
     ill.length === 0 ? "NoAddress" : ill.length === hosts.length ? "Unhealthy" : "PartlyUnhealthy";
   return outcome("Healthy", "False", { reason, message: [...ill, ...unaddressed].join("; ") });
@@ -125,13 +132,13 @@ function illness({ host, health, services, outage, unverifiable }: HostPlan): st
   if (unverifiable !== undefined) return `${host} is ${health}: ${unverifiableText(unverifiable)}`;
   if (health !== "NotFound") {
     const unready = services.filter(({ state }) => state === "unhealthy").map(objectKey);
-    return `${host} is ${health}: no ready endpoint in Service ${unready.join(", ")}`;
+    return `${host} is ${health}: no ready endpoint in Service ${unready.join(", ")} (check its Pods and selector)`;
   }
   const missing = services.filter(({ state, isRefused = false }) => state === "notFound" && !isRefused);
   if (missing.length === 0)
     return `${host} is NotFound: no route sends its requests to a usable Service; see ResolvedRefs, and check for weights of 0 and fixed error responses`;
   const names = missing.map(({ namespace, name }) => `${namespace}/${name}`).join(", ");
-  return `${host} is NotFound: there is no Service ${names}`;
+  return `${host} is NotFound: Service ${names} not found (create it or correct the backend)`;
 }
 
 /**
@@ -166,7 +173,7 @@ function peersReachable({ snapshot, hosts }: ConditionFacts): ConditionOutcome |
   if (hosts.length === 0)
     return outcome("PeersReachable", "True", {
       reason: "NoPeers",
-      message: "no host is accepted, so no peer is asked",
+      message: "no hosts are accepted, so no peers are queried",
     });
   const views = hosts.flatMap((host) => host.views.filter((view) => view.family === "A"));
   if (views.some((view) => view.state === "unknown")) return undefined;
@@ -176,11 +183,11 @@ function peersReachable({ snapshot, hosts }: ConditionFacts): ConditionOutcome |
   if (told.length > 0) {
     // Without what came back: that changes from try to try, and `explain` tells it.
     const tags = [...new Set(told.map(({ geoTag }) => geoTag))].sort();
-    const message = `no answer about these hosts from ${tags.join(", ")}`;
+    const message = `DNS queries to ${tags.join(", ")} are failing; check the operator there, the network path to its DNS server, and the ZoneDelegation's conditions`;
     return outcome("PeersReachable", "False", { reason: "PeerUnreachable", message });
   }
   const reason = views.length === 0 ? "NoPeers" : "PeersReachable";
-  const message = views.length === 0 ? "no peer is asked about the hosts" : "every peer answers";
+  const message = views.length === 0 ? "there are no peers to query" : "all peers are reachable";
   return outcome("PeersReachable", "True", { reason, message });
 }
 
@@ -212,7 +219,7 @@ function peersCarry(facts: ConditionFacts): ConditionOutcome | undefined {
   if (missing.length === 0)
     return outcome("PeersCarry", "True", {
       reason: "PeersCarry",
-      message: "every peer that tells has a Gslb for every host",
+      message: "all reporting peers have a matching Gslb",
     });
   if (missesNobodyUntil(facts) !== undefined) return undefined;
   const tags = [...new Set(missing.map(({ geoTag }) => geoTag))].sort();
@@ -220,7 +227,7 @@ function peersCarry(facts: ConditionFacts): ConditionOutcome | undefined {
     const names = missing.filter(({ geoTag }) => geoTag === tag).map(({ host }) => host);
     return `${tag} has no Gslb for ${names.join(", ")}`;
   });
-  const message = `${parts.join("; ")}; without one a cluster answers from what the others say; create it there, too`;
+  const message = `${parts.join("; ")}; a cluster without a Gslb answers with its peers' targets only; create the Gslb there if it should receive traffic`;
   return outcome("PeersCarry", "False", { reason: "HostNotCarried", message });
 }
 
@@ -231,8 +238,8 @@ function geoReady({ snapshot: { geo }, policy, hosts }: ConditionFacts): Conditi
     return outcome("GeoReady", "False", {
       reason: "NoGeoData",
       message:
-        "nothing says where clients are, so answers hold all targets; " +
-        "set MERIDIAN_GEOIP_DATABASE, or write geo.yaml into the ConfigMap of MERIDIAN_GEOIP_CONFIG_MAP",
+        "no GeoIP database or geo map is loaded, so answers contain all targets; " +
+        "set MERIDIAN_GEOIP_DATABASE, or add geo.yaml to the ConfigMap named by MERIDIAN_GEOIP_CONFIG_MAP",
     });
   const targets = hosts.flatMap(({ exposed, views }) => [
     ...exposed.A,
@@ -243,7 +250,7 @@ function geoReady({ snapshot: { geo }, policy, hosts }: ConditionFacts): Conditi
   if (unlocated.length > 0)
     return outcome("GeoReady", "False", {
       reason: "TargetsNotLocated",
-      message: `no client is matched to ${unlocated.join(", ")}, because the location is unknown; add the clusters' networks to the geo map, or set MERIDIAN_GEOIP_FIELDS to fields that the database has`,
+      message: `no location is known for ${unlocated.join(", ")}, so no client is matched to these targets; add the clusters' networks to the geo map, or set MERIDIAN_GEOIP_FIELDS to fields that the database has`,
     });
   return outcome("GeoReady", "True", {
     reason: "GeoReady",
@@ -275,16 +282,16 @@ function programmed({ snapshot, records }: ConditionFacts): ConditionOutcome {
   if (snapshot.endpointRefusal !== undefined)
     return outcome("Programmed", "False", {
       reason: "WriteRefused",
-      message: `the API server refuses the DNSEndpoint: ${snapshot.endpointRefusal}`,
+      message: `the API server rejected the DNSEndpoint: ${snapshot.endpointRefusal}; DNS answers are not affected, but the DNSEndpoint is out of date`,
     });
   return records === undefined
     ? outcome("Programmed", "False", {
         reason: "NothingToPublish",
-        message: "no host can be published; Accepted and ResolvedRefs tell why",
+        message: "there are no records to publish; see the Accepted and ResolvedRefs conditions",
       })
     : outcome("Programmed", "True", {
         reason: "Programmed",
-        message: "the DNSEndpoint says what was decided",
+        message: "the DNSEndpoint is up to date",
       });
 }
 

@@ -109,8 +109,8 @@ test("D57: failover without a usable primary is accepted with a warning", () => 
       tags,
     );
   assert.equal(warningsOf("eu").length, 0);
-  assert.match(warningsOf()[0]!, /not set.*; name the primary cluster \(eu, us, za\)$/);
-  assert.match(warningsOf("mars")[0]!, /mars is not in the fleet \(eu, us, za\).*; name one of them$/);
+  assert.match(warningsOf()[0]!, /not set.*; set it to one of eu, us, za$/);
+  assert.match(warningsOf("mars")[0]!, /mars is not a known cluster.*; set it to one of eu, us, za$/);
 });
 
 test("a weight of a cluster that is not in the fleet, or has left it, is told of", () => {
@@ -119,7 +119,7 @@ test("a weight of a cluster that is not in the fleet, or has left it, is told of
   const [problem = "", ...more] = weightProblems(policy, { geoTags: tags });
   assert.match(
     problem,
-    /^spec\.strategy\.weight\.mars .* not in the fleet \(eu, us, za\).*; remove it or add/,
+    /^spec\.strategy\.weight\.mars .* not a known cluster \(eu, us, za\); remove the weight, or add/,
   );
   assert.deepEqual(more, []);
 });

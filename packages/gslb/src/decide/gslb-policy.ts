@@ -52,20 +52,17 @@ export function parseGslbPolicy(gslb: Gslb): ParsedPolicy {
 
   const weights = Object.entries(given.weight ?? {});
   if (weights.length > 0 && name !== "roundRobin")
-    problem("weight", `is only for type roundRobin, and type is ${name}; remove it or change the type`);
+    problem("weight", `requires type roundRobin, but the type is ${name}; remove it or change the type`);
   for (const [tag, weight] of weights) {
     if (!/^[a-zA-Z\-\d]+$/.test(tag))
-      problem(`weight.${tag}`, "is no geo tag; a tag has only letters, digits and -");
+      problem(`weight.${tag}`, "is not a valid geo tag; use only letters, digits and hyphens");
     if (!Number.isInteger(weight) || weight < 0 || weight > weightMax)
       problem(`weight.${tag}`, `is ${weight}; a weight must be from 0 to ${weightMax}`);
   }
 
   const strategy = strategyOf(name, given.primaryGeoTag ?? "", weights);
   if (strategy === undefined)
-    problem(
-      "type",
-      `is ${JSON.stringify(name)}; it must be roundRobin, failover or geoip (in this spelling)`,
-    );
+    problem("type", `is ${JSON.stringify(name)}; it must be roundRobin, failover or geoip (case-sensitive)`);
   if (strategy === undefined || problems.length > 0) return { problems };
   const policy: GslbPolicy = {
     strategy,
@@ -92,7 +89,7 @@ export function weightProblems(
     .filter((tag) => !geoTags.includes(tag))
     .map(
       (tag) =>
-        `spec.strategy.weight.${tag} names a cluster that is not in the fleet (${geoTags.join(", ")}), and counts for nothing; remove it or add the cluster`,
+        `spec.strategy.weight.${tag} is ignored because ${tag} is not a known cluster (${geoTags.join(", ")}); remove the weight, or add the cluster to EXT_GSLB_CLUSTERS_GEO_TAGS`,
     );
 }
 
@@ -105,12 +102,12 @@ export function policyWarnings(
   const primary = strategy.primaryGeoTag;
   if (primary === "")
     return [
-      `spec.strategy.primaryGeoTag is not set, so failover acts like roundRobin; name the primary cluster (${geoTags.join(", ")})`,
+      `spec.strategy.primaryGeoTag is not set, so failover acts like roundRobin; set it to one of ${geoTags.join(", ")}`,
     ];
   return geoTags.includes(primary)
     ? []
     : [
-        `spec.strategy.primaryGeoTag ${primary} is not in the fleet (${geoTags.join(", ")}), so failover acts like roundRobin; name one of them`,
+        `spec.strategy.primaryGeoTag ${primary} is not a known cluster, so failover acts like roundRobin; set it to one of ${geoTags.join(", ")}`,
       ];
 }
 
@@ -125,7 +122,7 @@ export function ineffectiveStrategy(
   if (weights === undefined || geoTags.some((tag) => (weights[tag] ?? 0) > 0)) return undefined;
   return {
     reason: "NoWeights",
-    message: `spec.strategy.weight gives no cluster of the fleet (${geoTags.join(", ")}) a weight above 0; give one a weight, or remove the field`,
+    message: `spec.strategy.weight has no weight above 0 for any known cluster (${geoTags.join(", ")}), so it has no effect; set a positive weight, or remove the field`,
   };
 }
 

@@ -55,18 +55,15 @@ for (const [name, given, expected] of rows)
 test("each event names the Gslb, and what to do", () => {
   const message = (given: Partial<MigrationFacts>): string =>
     decideMigration({ ...facts, ...given }).tells?.note.message ?? "";
-  assert.match(
-    message({}),
-    /shop\/app .*k8gb\.absa\.oss; set its label k8gb\.io\/migration-requested to "true"/,
-  );
+  assert.match(message({}), /shop\/app .*k8gb\.absa\.oss; .*label it k8gb\.io\/migration-requested=true/);
   assert.match(
     message({ isRequested: true, successor: same }),
-    /migrated to k8gb\.io Gslb shop\/app; edit that one/,
+    /migrated to k8gb\.io Gslb shop\/app; edit that Gslb/,
   );
   assert.match(
     message({ isRequested: true, successor: other }),
-    /already exists and stays as it is, with another spec\.strategy/,
+    /already exists and differs in spec\.strategy/,
   );
   assert.match(message({ isMigrated: true, successor: same }), /ignored.*edit k8gb\.io Gslb shop\/app/);
-  assert.match(message({ isMigrated: true }), /nothing balances its hosts.*take the label/);
+  assert.match(message({ isMigrated: true }), /its hosts are not load balanced.*remove the label/);
 });

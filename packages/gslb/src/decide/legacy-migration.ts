@@ -54,12 +54,12 @@ function deprecatedNote(key: string): EventNote {
   return {
     type: "Warning",
     reason: "LegacyDeprecated",
-    message: `Gslb ${key} is of the deprecated group k8gb.absa.oss; set its label k8gb.io/migration-requested to "true" to have it made a k8gb.io Gslb`,
+    message: `Gslb ${key} uses the deprecated API group k8gb.absa.oss; to migrate it to k8gb.io, label it k8gb.io/migration-requested=true`,
   };
 }
 
 function orphaned(key: string): NonNullable<MigrationStep["tells"]> {
-  const message = `Gslb ${key} was migrated and is ignored, and k8gb.io Gslb ${key} is gone: nothing balances its hosts; make that one, or take the label k8gb.io/migrated-to-k8gb-io away from this one`;
+  const message = `Gslb ${key} is ignored because it was migrated, but k8gb.io Gslb ${key} no longer exists, so its hosts are not load balanced; recreate the k8gb.io Gslb, or remove the label k8gb.io/migrated-to-k8gb-io from this one`;
   return { once: "orphaned", note: { type: "Warning", reason: "LegacyIgnored", message } };
 }
 
@@ -71,12 +71,11 @@ function replacedNote(
     return {
       type: "Normal",
       reason: "LegacyMigrated",
-      message: `migrated to k8gb.io Gslb ${key}; edit that one, and delete this one at any time: its DNSEndpoint and Ingress stay`,
+      message: `migrated to k8gb.io Gslb ${key}; edit that Gslb from now on; deleting this one keeps the DNSEndpoint and Ingress`,
     };
-  const differing =
-    differences.length === 0 ? "" : ` and stays as it is, with another ${differences.join(", ")}`;
+  const differing = differences.length === 0 ? "" : ` and differs in ${differences.join(", ")}`;
   const message = isMigrated
-    ? `ignored, since it was migrated: edit k8gb.io Gslb ${key}`
-    : `ignored, since k8gb.io Gslb ${key} already exists${differing}: edit that one`;
+    ? `ignored because it was migrated; edit k8gb.io Gslb ${key} instead`
+    : `ignored because k8gb.io Gslb ${key} already exists${differing}; edit that Gslb instead`;
   return { type: "Warning", reason: "LegacyIgnored", message };
 }

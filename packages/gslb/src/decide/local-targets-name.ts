@@ -34,17 +34,16 @@ export function isLocalTargetsName(name: string): boolean {
 export function balancedHostProblem(host: string, zone?: string): string | undefined {
   const problem = hostNameProblem(host);
   if (problem !== undefined) return problem;
-  if (isLocalTargetsName(host))
-    return `names that start with ${prefix} are what clusters publish to each other`;
+  if (isLocalTargetsName(host)) return `names that start with ${prefix} are reserved for the peer protocol`;
   if (zone !== undefined && isInZone(host, localTargetsZone(zone)))
-    return `names in ${localTargetsZone(zone)} are what clusters publish to each other`;
+    return `names in ${localTargetsZone(zone)} are reserved for the peer protocol`;
   const name = localTargetsName(host.endsWith(".") ? host.slice(0, -1) : host, zone);
   if (name.length > nameLengthMax)
-    return `${name}, under which its targets are published, has ${name.length} characters, and DNS allows ${nameLengthMax}; shorten the host by ${name.length - nameLengthMax}`;
+    return `the derived name ${name} has ${name.length} characters (the limit is ${nameLengthMax}); shorten the host to ${nameLengthMax - (name.length - canonicalName(host).length)} characters`;
   if (zone !== undefined && !isPublishable(host, zone))
-    return `${publishedName(host, zone)}, under which peers are told of it, is longer than DNS allows; use a zone with a shorter name`;
+    return `the derived name ${publishedName(host, zone)} is longer than ${nameLengthMax} characters; use a shorter zone name`;
   const first = name.split(".")[0]!;
   if (first.length > labelLengthMax)
-    return `${first}, the first label under which its targets are published, has ${first.length} characters, and DNS allows ${labelLengthMax}; shorten the host's first label to ${labelLengthMax - prefix.length}`;
+    return `the derived label ${first} has ${first.length} characters (the limit is ${labelLengthMax}); shorten the host's first label to ${labelLengthMax - prefix.length} characters`;
   return undefined;
 }

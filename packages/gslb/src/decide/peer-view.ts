@@ -44,7 +44,7 @@ export interface PeerMemoryEntry {
 
 /** The view of a peer that was never asked. */
 export function unknownView(geoTag: string, family: AddressFamily): PeerView {
-  return { geoTag, family, state: "unknown", targets: [], verdict: "not asked yet" };
+  return { geoTag, family, state: "unknown", targets: [], verdict: "not queried yet" };
 }
 
 /** The view after a restart: not asked yet, but with what was believed before. */

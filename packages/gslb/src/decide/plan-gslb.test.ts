@@ -220,7 +220,10 @@ test("D1, D56: an unreachable peer is held for its threshold, and the plan says 
   assert.deepEqual(result.records?.[1]?.targets, ["192.0.2.2", "192.0.2.1", "198.51.100.1"]);
   assert.equal(result.afterMs, 15_000);
   assert.equal(isTrue(result, "PeersReachable"), "False PeerUnreachable");
-  assert.match(findCondition(result.status.conditions, "PeersReachable")!.message, /from us$/);
+  assert.match(
+    findCondition(result.status.conditions, "PeersReachable")!.message,
+    /^DNS queries to us are failing;/,
+  );
 });
 
 test("a peer is told of as silent once it has been for ten seconds", () => {
@@ -346,7 +349,7 @@ test("a host that another Gslb holds leaves the DNSEndpoint, and the holder is n
   assert.deepEqual(result.records, []);
   assert.match(
     findCondition(result.status.conditions, "Accepted")!.message,
-    /held by the older Gslb other\/app/,
+    /already used by the older Gslb other\/app/,
   );
 });
 

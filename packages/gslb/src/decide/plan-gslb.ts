@@ -33,6 +33,8 @@ export interface GslbPlan {
   readonly policy: ParsedPolicy;
   /** One per accepted host. */
   readonly hosts: readonly HostPlan[];
+  /** Why the DNS server does not serve some of `records`, by canonical name. */
+  readonly recordRefusals?: ReadonlyMap<string, string>;
 }
 
 /** Hosts times own addresses, about what a DNSEndpoint holds: two small objects of a tenant could else ask for millions. */
@@ -109,12 +111,14 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
     missesNobodyUntil({ snapshot, hosts }),
     nextSilenceAt({ snapshot, hosts }),
   ].filter((at) => at !== undefined);
+  const refusals = (snapshot.recordRefusals ?? []).map(({ name, message }) => [name, message] as const);
   return {
     records: written,
     status,
     ...(expiries.length === 0 ? {} : { afterMs: Math.max(1, Math.min(...expiries) - now) }),
     policy,
     hosts,
+    ...(refusals.length > 0 && { recordRefusals: new Map(refusals) }),
   };
 }
 
@@ -197,19 +201,19 @@ function admitHosts(
     const { A, AAAA } = addresses(host);
     const addressCount = A.length + AAAA.length;
     if (problem !== undefined) {
-      refused.push({ host, reason: "HostInvalid", message: `host ${host} cannot be balanced: ${problem}` });
+      refused.push({ host, reason: "HostInvalid", message: `host ${host} is invalid: ${problem}` });
     } else if (zone === undefined) {
-      const zones = snapshot.zones.length === 0 ? "there is none" : snapshot.zones.join(", ");
-      const message = `host ${host} is in no delegated zone (${zones}); rename it or create a ZoneDelegation`;
+      const zones = snapshot.zones.length === 0 ? "none exists" : snapshot.zones.join(", ");
+      const message = `host ${host} is not in a delegated zone (${zones}); change the host, or create a ZoneDelegation for its zone`;
       refused.push({ host, reason: "HostOutsideZones", message });
     } else if (holder !== undefined) {
       const isCanary = snapshot.reference.kind === "resolved" && snapshot.reference.isCanary === true;
       const message = isCanary
-        ? `host ${host} is held by Gslb ${holder}; a canary Ingress needs no Gslb of its own`
-        : `host ${host} is held by the older Gslb ${holder}; remove it from one of the two`;
+        ? `host ${host} is already used by Gslb ${holder}; a canary Ingress needs no Gslb of its own`
+        : `host ${host} is already used by the older Gslb ${holder}; remove it from one of the two`;
       refused.push({ host, reason: "HostConflict", message });
     } else if ((accepted.length + 1) * addressCount > ownRecordsMax) {
-      const message = `host ${host} is left out: with ${addressCount} addresses each, the hosts of one Gslb would have more than ${ownRecordsMax} records; expose fewer addresses, or name fewer hosts`;
+      const message = `host ${host} is skipped: with ${addressCount} addresses per host, this Gslb would exceed the limit of ${ownRecordsMax} records; expose fewer addresses, or split the hosts across several Gslbs`;
       refused.push({ host, reason: "TooManyRecords", message });
     } else accepted.push({ server, zone });
   }
@@ -266,7 +270,7 @@ function planHost(
   const decision = decide({
     strategy: policy.strategy,
     self: snapshot.geoTag,
-    local: { healthy: health === "Healthy", targets: exposed },
+    local: { healthy: health === "Healthy", cause: unhealthyCause(base, context), targets: exposed },
     peers: views,
     splitBrainThresholdSeconds: threshold,
     now: snapshot.now,
@@ -280,6 +284,19 @@ function planHost(
     plan: { decision, held: false, ...base },
     records: decidedRecords(host, policy, { published, decision, zone }),
   };
+}
+
+/** Why a host is unhealthy, unless the cause is simply that it has no healthy backend. */
+function unhealthyCause(
+  { health, services, outage, unverifiable }: Omit<HostPlan, "held">,
+  { isGone }: HostContext,
+): string | undefined {
+  if (health === "Healthy") return undefined;
+  if (isGone) return "the referenced object does not exist";
+  if (outage !== undefined) return "its Gateway, proxy or load balancer is unavailable";
+  if (services.some(({ state }) => state === "healthy"))
+    return "serviceHealthPolicy is All and only some backends are healthy";
+  return unverifiable && "no backend is known to be healthy and some cannot be checked";
 }
 
 /** Many hosts may share a Service, and judging one means going through all its endpoints. */

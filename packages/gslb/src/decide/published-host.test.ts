@@ -49,14 +49,17 @@ test("k8gb's limit: a host of 240 characters, for which the view has no room, ha
     assert.equal(publishedHost(name, zone, spelled.replace("yyy", "yyx")), undefined);
     assert.equal(publishedHost(name, zone, '"v=1" "host=app.example.net"'), undefined);
   }
-  assert.match(balancedHostProblem(host(241), zone)!, /has 254 characters, and DNS allows 253/);
+  assert.match(
+    balancedHostProblem(host(241), zone)!,
+    /has 254 characters \(the limit is 253\); shorten the host to 240 /,
+  );
 });
 
 test("a zone may be too long for any view", () => {
   const long = Array.from({ length: 4 }, () => "z".repeat(58)).join(".");
   assert.equal(isPublishable(`a.${long}`, long), true);
   assert.equal(isPublishable(`abcd.${long}`, long), false);
-  assert.match(balancedHostProblem(`abcd.${long}`, long)!, /use a zone with a shorter name/);
+  assert.match(balancedHostProblem(`abcd.${long}`, long)!, /use a shorter zone name/);
 });
 
 const specs: readonly { readonly strategy: object; readonly text: string }[] = [

@@ -10,6 +10,8 @@ export type Strategy =
 /** What this cluster can serve itself. */
 export interface LocalTargets {
   readonly healthy: boolean;
+  /** Why it is unhealthy, as a clause that follows "because". Default: it has no healthy backend. */
+  readonly cause?: string | undefined;
   readonly targets: FamilyTargets;
 }
 
@@ -116,12 +118,14 @@ function candidatesOf(input: DecideInput): Candidate[] {
 
 function localCandidate(geoTag: string, local: LocalTargets): Candidate {
   if (!local.healthy) {
-    const text = `${geoTag} (this cluster) has no healthy backend`;
+    const state =
+      local.cause === undefined ? "has no healthy backend" : `is unhealthy because ${local.cause}`;
+    const text = `${geoTag} (this cluster) ${state}`;
     return { geoTag, serves: false, targets: noTargets, rule: "LocalUnhealthy", text };
   }
   // Its peers see no targets of it and serve themselves; to pick alike, it must count for nothing here too.
   if (!hasTargets(local.targets)) {
-    const text = `${geoTag} (this cluster) is healthy but knows no address to publish`;
+    const text = `${geoTag} (this cluster) is healthy but has no address to publish`;
     return { geoTag, serves: false, targets: noTargets, rule: "LocalWithoutAddress", text };
   }
   const text = `${geoTag} (this cluster) is healthy`;
@@ -134,26 +138,26 @@ function peerCandidate(geoTag: string, views: readonly PeerView[]): Candidate {
   if (served.length > 0) {
     const held = served.every((view) => view.state === "unreachable");
     const text = held
-      ? `${geoTag} does not answer (${served[0]!.verdict}); its last targets stand until the threshold is over`
-      : `${geoTag} answered with targets`;
+      ? `${geoTag} is unreachable (${served[0]!.verdict}) but still within splitBrainThresholdSeconds`
+      : `${geoTag} reports healthy targets`;
     return { geoTag, serves: true, targets, rule: held ? "PeerHeld" : "PeerFresh", text };
   }
   const rules: readonly { state: PeerView["state"]; rule: ReasonRule; text: (view: PeerView) => string }[] = [
     {
       state: "empty",
       rule: "PeerEmpty",
-      text: (view) => `${geoTag} answered that it has no target (${view.verdict})`,
+      text: (view) => `${geoTag} reports no healthy targets (${view.verdict})`,
     },
-    { state: "unknown", rule: "PeerUnknown", text: () => `${geoTag} was not asked yet` },
+    { state: "unknown", rule: "PeerUnknown", text: () => `${geoTag} has not been queried yet` },
     {
       state: "expired",
       rule: "PeerUnreachable",
-      text: (view) => `${geoTag} does not answer (${view.verdict})`,
+      text: (view) => `${geoTag} is unreachable (${view.verdict})`,
     },
     {
       state: "unreachable",
       rule: "PeerUnreachable",
-      text: (view) => `${geoTag} does not answer (${view.verdict})`,
+      text: (view) => `${geoTag} is unreachable (${view.verdict})`,
     },
   ];
   for (const { state, rule, text } of rules) {
@@ -165,7 +169,7 @@ function peerCandidate(geoTag: string, views: readonly PeerView[]): Candidate {
     serves: false,
     targets: noTargets,
     rule: "PeerUnknown",
-    text: `${geoTag} was not asked yet`,
+    text: `${geoTag} has not been queried yet`,
   };
 }
 
@@ -183,9 +187,12 @@ function reasonOf(
   if (primary === undefined || !candidate.serves) return { rule: candidate.rule, text: candidate.text };
   if (candidate.geoTag === primary) return { rule: "Primary", text: `${candidate.text} and is the primary` };
   return primaryServes
-    ? { rule: "NotPrimary", text: `${candidate.text}, but the primary ${primary} serves` }
+    ? {
+        rule: "NotPrimary",
+        text: `${candidate.text} and is on standby while the primary ${primary} is available`,
+      }
     : {
         rule: "PrimaryUnavailable",
-        text: `${candidate.text}, and the primary ${primary === "" ? "(none named)" : primary} does not serve`,
+        text: `${candidate.text} and is used because ${primary === "" ? "no primary is set" : `the primary ${primary} is unavailable`}`,
       };
 }

@@ -38,7 +38,7 @@ export function refusedZone(message: string): readonly ConditionOutcome[] {
       type: "Programmed",
       status: "False",
       reason: "NotAccepted",
-      message: "the zone is not served; Accepted tells why",
+      message: "the zone is not served; see the Accepted condition",
     },
   ];
 }
@@ -76,18 +76,24 @@ function peersReachable({ unknown, silent, failedTransfers = [], peerCount }: Zo
   const type = "PeersReachable";
   if (unknown.length + silent.length === 0) {
     if (failedTransfers.length > 0) {
-      const message = `Zone transfers fail from ${failedTransfers.join(", ")}. Failover still works over UDP, but hosts without a Gslb in this cluster are not discovered. Expose the peer's DNS port over TCP.`;
+      const message = `zone transfers fail from ${failedTransfers.join(", ")}; failover still works over UDP, but hosts without a Gslb in this cluster are not discovered; expose the peer's DNS port over TCP`;
       return { type, status: "False", reason: "TransferFailed", message };
     }
     const [reason, message] =
-      peerCount === 0
-        ? ["NoPeers", "no other cluster takes part"]
-        : ["PeersReachable", "every other cluster's server is known and answers"];
+      peerCount === 0 ? ["NoPeers", "this zone has no peers"] : ["PeersReachable", "all peers are reachable"];
     return { type, status: "True", reason, message };
   }
   const parts = [
-    ...(unknown.length === 0 ? [] : [`no address is known of ${unknown.join(", ")}`]),
-    ...(silent.length === 0 ? [] : [`no answer about the zone from ${silent.join(", ")}`]),
+    ...(unknown.length === 0
+      ? []
+      : [
+          `no address found for ${unknown.join(", ")}; check the glue records in the parent zone and EDGE_DNS_SERVERS`,
+        ]),
+    ...(silent.length === 0
+      ? []
+      : [
+          `DNS queries to ${silent.join(", ")} are failing; check that the operator there serves this zone and that its DNS server is reachable`,
+        ]),
   ];
   return {
     type,
@@ -113,6 +119,6 @@ function byHand({
         type,
         status: "Unknown",
         reason: "NoProvider",
-        message: `no provider writes the delegation, and ${parentZone} was not seen to name this server: add ${loadBalancedZone} NS ${ownNameServer} and the address of that name by hand`,
+        message: `no DNS provider is configured and no delegation to this cluster was found in ${parentZone}; add the record ${loadBalancedZone} NS ${ownNameServer} and its glue address records, or configure a provider`,
       };
 }

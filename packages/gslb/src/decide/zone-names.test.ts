@@ -78,12 +78,12 @@ test("a host's localtargets name must keep the limits of DNS", () => {
   assert.equal(balancedHostProblem(`${label(50)}.cloud.example.com`), undefined);
   assert.match(
     balancedHostProblem(`${label(51)}.cloud.example.com`)!,
-    /localtargets-a{51}.* 64 characters.*63; shorten the host's first label to 50/,
+    /localtargets-a{51}.* 64 characters.*63\); shorten the host's first label to 50/,
   );
   const long = `${label(50)}.${label(63)}.${label(63)}.${label(59)}`;
   assert.match(balancedHostProblem(`${long}.abc`)!, /255 characters/);
   assert.equal(balancedHostProblem("*.cloud.example.com"), undefined);
-  assert.match(balancedHostProblem("localtargets-app.cloud.example.com")!, /what clusters publish/);
+  assert.match(balancedHostProblem("localtargets-app.cloud.example.com")!, /reserved for the peer protocol/);
 });
 
 test("what is no host name is told apart", () => {
@@ -101,7 +101,7 @@ test("what is no host name is told apart", () => {
     Array(90).fill("abc").join("."),
   ])
     assert.notEqual(hostNameProblem(host), undefined, host);
-  assert.match(hostNameProblem("münchen.x") ?? "", /; write names of other scripts as xn--/);
+  assert.match(hostNameProblem("münchen.x") ?? "", /; write internationalized names in Punycode \(xn--/);
 });
 
 test("localtargets names are literal, also of wildcards, and known in any case", () => {
@@ -119,7 +119,7 @@ test("zones have names of their own for objects and for what clusters say of the
 
 test("D-15: a name server name that breaks a limit is a problem", () => {
   assert.equal(nameServerProblem(cloud, "eu", "gslb-ns-"), undefined);
-  assert.match(nameServerProblem(cloud, "e".repeat(60), "gslb-ns-")!, /cannot be used/);
+  assert.match(nameServerProblem(cloud, "e".repeat(60), "gslb-ns-")!, /name server name \S+ is invalid/);
 });
 
 test("a zone is below its parent and takes no names under which clusters tell each other what they serve", () => {
@@ -133,7 +133,7 @@ test("a zone is below its parent and takes no names under which clusters tell ea
     "localtargets-app.cloud.example.com",
     "LOCALTARGETS-app.cloud.example.com.",
   ])
-    assert.match(problem(zone) ?? "", /is what clusters publish to each other/, zone);
+    assert.match(problem(zone) ?? "", /is reserved for the peer protocol/, zone);
   for (const zone of ["example.com", "Example.com.", "example.org"])
     assert.match(problem(zone) ?? "", /must be below parentZone/, zone);
 });

@@ -45,7 +45,7 @@ export const defaultNameServerPrefix = "gslb-ns-";
 export function nameServerProblem(zone: ZonePair, geoTag: string, prefix: string): string | undefined {
   const name = nameServerName(zone, geoTag, prefix);
   const problem = hostNameProblem(name);
-  return problem === undefined ? undefined : `the name server name ${name} cannot be used: ${problem}`;
+  return problem === undefined ? undefined : `the generated name server name ${name} is invalid: ${problem}`;
 }
 
 /**
@@ -59,7 +59,7 @@ export function zonePairProblem(
 ): string | undefined {
   for (const [field, name] of Object.entries({ loadBalancedZone, parentZone })) {
     const problem = hostNameProblem(name);
-    if (problem !== undefined) return `${field} ${name} is no zone name: ${problem}`;
+    if (problem !== undefined) return `${field} ${name} is not a valid zone name: ${problem}`;
   }
   if (
     canonicalName(loadBalancedZone) === canonicalName(parentZone) ||
@@ -67,7 +67,7 @@ export function zonePairProblem(
   )
     return `loadBalancedZone ${loadBalancedZone} must be below parentZone ${parentZone}`;
   if (isAmongPublished(loadBalancedZone))
-    return `loadBalancedZone ${loadBalancedZone} is what clusters publish to each other; use another name`;
+    return `loadBalancedZone ${loadBalancedZone} is reserved for the peer protocol; use another name`;
   for (const geoTag of of.geoTags) {
     const problem = nameServerProblem({ loadBalancedZone, parentZone }, geoTag, of.prefix);
     if (problem !== undefined) return problem;

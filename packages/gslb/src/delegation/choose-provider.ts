@@ -66,7 +66,8 @@ export function chooseProvider(parts: ProviderParts): DelegationProvider | undef
 function caReader({ openFile }: ProviderParts, path: string | undefined): () => Promise<string | undefined> {
   if (path === undefined) return async () => undefined;
   return async () => {
-    if (openFile === undefined) throw new Error(`MERIDIAN_INFOBLOX_CA_FILE ${path} cannot be read here`);
+    if (openFile === undefined)
+      throw new Error(`MERIDIAN_INFOBLOX_CA_FILE ${path} cannot be read: this process has no file access`);
     const pem = decodeText(await openFile(path).read(), { lossy: true });
     // Node would ignore anything else, and for an empty file fall back to its built-in CAs.
     if (!/-----BEGIN (\w+ )?CERTIFICATE-----/.test(pem))

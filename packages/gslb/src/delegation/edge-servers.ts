@@ -30,7 +30,7 @@ export class EdgeServers {
     this.#options = options;
     for (const host of options.resolveHost === undefined ? this.#names : [])
       runtime.log.warn(
-        "an edge DNS server is given by name, and only addresses can be used here; put its address into EDGE_DNS_SERVERS",
+        "ignoring an edge DNS server because this process cannot resolve host names; use its IP address in EDGE_DNS_SERVERS",
         { host },
       );
   }
@@ -74,7 +74,7 @@ export class EdgeServers {
       if (found.length > 0) this.#addresses.set(name, found);
     } catch (error) {
       if (!signal.aborted)
-        this.#runtime.log.warn("the name of an edge DNS server cannot be resolved; trying again", {
+        this.#runtime.log.warn("failed to resolve an edge DNS server; retrying", {
           host: name,
           error,
         });

@@ -232,31 +232,31 @@ const outages: readonly {
   readonly answer: ReturnType<typeof text>;
   readonly says: RegExp;
 }[] = [
-  { name: "a grid that is down", answer: text(503, "<html>sorry</html>"), says: /refused with 503/ },
+  { name: "a grid that is down", answer: text(503, "<html>sorry</html>"), says: /failed with HTTP 503/ },
   {
     name: "a refusal",
     answer: text(400, '{"Error":"AdmConProtoError: no","code":"x","text":"no such field"}'),
-    says: /GET zone_delegated at grid.example.net was refused with 400 \(no such field\)/,
+    says: /GET zone_delegated at grid.example.net failed with HTTP 400 \(no such field\)/,
   },
   {
     name: "an answer that ends in the middle",
     answer: text(200, '[{"_ref":"zone_dele'),
-    says: /no JSON; nothing is written/,
+    says: /returned invalid JSON/,
   },
   {
     name: "an answer that is no list",
     answer: text(200, '{"result":[]}'),
-    says: /no list of delegated zones/,
+    says: /expected a list of delegated zones/,
   },
   {
     name: "an object without its reference",
     answer: text(200, '[{"delegate_to":[]}]'),
-    says: /without its reference/,
+    says: /no valid _ref/,
   },
   {
     name: "an object without its servers",
     answer: text(200, '[{"_ref":"zone_delegated/x"}]'),
-    says: /without its reference or servers/,
+    says: /no valid _ref or delegate_to/,
   },
 ];
 
@@ -276,7 +276,10 @@ for (const { name, answer, says } of outages)
 test("D34: a wrong password is told without it, and a logout that fails hides nothing", async () => {
   const wrong = provided({ INFOBLOX_WAPI_PASSWORD: "guess" });
   await assert.rejects(wrong.provider.ensure(zone, signal), (error: Error) => {
-    assert.match(error.message, /refused with 401; check INFOBLOX_WAPI_USERNAME and INFOBLOX_WAPI_PASSWORD/);
+    assert.match(
+      error.message,
+      /failed with HTTP 401; check INFOBLOX_WAPI_USERNAME and INFOBLOX_WAPI_PASSWORD/,
+    );
     assert.ok(!error.message.includes("guess"));
     return true;
   });
@@ -333,7 +336,7 @@ test("Infoblox: the last write counts where it stands, and only there", async ()
   grid.onWrite = () => {
     if (losses-- > 0) grid.zones.set(ref, stored());
   };
-  await assert.rejects(provider.ensure(zone, signal), /others keep changing/);
+  await assert.rejects(provider.ensure(zone, signal), /concurrent updates keep overwriting/);
   await provider.ensure(zone, signal);
 });
 

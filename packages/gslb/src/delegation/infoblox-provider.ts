@@ -181,10 +181,7 @@ export class InfobloxProvider implements DelegationProvider {
       },
     });
     if (!Array.isArray(found))
-      throw new WapiError(
-        undefined,
-        `the grid answered no list of delegated zones for ${fqdn}; nothing is written`,
-      );
+      throw new WapiError(undefined, `invalid WAPI response for ${fqdn}: expected a list of delegated zones`);
     const objects = found as readonly Readonly<Record<string, unknown>>[];
     const own = objects.find(({ view = dnsView }) => view === dnsView);
     const otherViews = objects.flatMap(({ view, delegate_to: delegateTo, disable }) =>
@@ -219,7 +216,7 @@ function parseDelegation(fqdn: string, object: Readonly<Record<string, unknown>>
   if (typeof ref !== "string" || ref === "" || !isServerList(delegateTo))
     throw new WapiError(
       undefined,
-      `the grid answered a delegated zone ${fqdn} without its reference or servers; nothing is written`,
+      `invalid WAPI response for ${fqdn}: the delegated zone has no valid _ref or delegate_to`,
     );
   const ttlSeconds = hasTtl === true && typeof ttl === "number" ? ttl : undefined;
   return { ref, delegateTo, ttlSeconds, isDisabled: object["disable"] === true };
@@ -232,7 +229,7 @@ function update({ ref }: DelegatedObject, fields: Readonly<Record<string, unknow
 function overtaken({ loadBalancedZone }: ZonePair): WapiError {
   return new WapiError(
     undefined,
-    `others keep changing the delegation of ${loadBalancedZone}; it is tried again`,
+    `concurrent updates keep overwriting the delegation of ${loadBalancedZone}; retrying`,
   );
 }
 

@@ -54,10 +54,13 @@ export class LeftDelegations {
       } catch (error) {
         if (signal.aborted) return;
         if (!isConflict(error) && !isNotFound(error))
-          this.#runtime.log.warn("a delegation that this cluster left cannot be written; trying again", {
-            endpoint: endpoint.metadata.name,
-            error,
-          });
+          this.#runtime.log.warn(
+            "failed to update the NS records of a zone that this cluster has left; retrying",
+            {
+              endpoint: endpoint.metadata.name,
+              error,
+            },
+          );
       }
     }
   }

@@ -79,7 +79,7 @@ const cases: readonly Case[] = [
     config: { dnsServiceType: "LoadBalancer" },
     services: [service(balanced, [{ hostname: "lb.test" }])],
     lookedUp: { state: "failed", verdict: "SERVFAIL" },
-    expect: /lb.test cannot be resolved: SERVFAIL/,
+    expect: /failed to resolve lb.test: SERVFAIL/,
   },
   {
     name: "a Service that is ClusterIP in fact",
@@ -87,12 +87,12 @@ const cases: readonly Case[] = [
     services: [service({ type: "ClusterIP", clusterIPs: ["10.96.0.1"] })],
     expect: ["10.96.0.1"],
   },
-  { name: "no DNS Service", config: { dnsServiceType: "LoadBalancer" }, expect: /there are 0/ },
+  { name: "no DNS Service", config: { dnsServiceType: "LoadBalancer" }, expect: /found 0/ },
   {
     name: "two DNS Services",
     config: { dnsServiceType: "LoadBalancer" },
     services: [service(balanced), service(balanced)],
-    expect: /there are 2/,
+    expect: /found 2/,
   },
   {
     name: "the metrics Service does not count",
@@ -107,7 +107,7 @@ const cases: readonly Case[] = [
     name: "a Service without address yet",
     config: { dnsServiceType: "LoadBalancer" },
     services: [service(balanced)],
-    expect: /no address yet/,
+    expect: /no external address yet/,
   },
   {
     name: "the first labelled Ingress",

@@ -43,7 +43,7 @@ function ofDnsService(namespace: string, sources: OwnAddressSources): OwnAddress
   const [service] = services;
   if (service === undefined || services.length > 1)
     return {
-      problem: `exactly one Service labelled app.kubernetes.io/name=coredns is expected in namespace ${namespace}, and there are ${services.length}`,
+      problem: `expected exactly one Service labelled app.kubernetes.io/name=coredns in namespace ${namespace}, found ${services.length}; correct the labels, or set MERIDIAN_DNS_ADDRESSES`,
     };
   if (service.spec?.type === "ClusterIP")
     return found(service.spec.clusterIPs ?? [service.spec.clusterIP ?? ""]);
@@ -75,8 +75,8 @@ function addressesOf(entry: LoadBalancerIngress, lookUp: OwnAddressSources["look
   const answer = lookUp(hostname);
   if (answer.state === "known") return knownAddresses(answer);
   return answer.state === "pending"
-    ? { problem: `${hostname} is being looked up` }
-    : { problem: `${hostname} cannot be resolved: ${answer.verdict}` };
+    ? { problem: `waiting for ${hostname} to resolve` }
+    : { problem: `failed to resolve ${hostname}: ${answer.verdict}` };
 }
 
 function ofLabelledIngress(sources: OwnAddressSources): OwnAddresses {
@@ -97,5 +97,8 @@ function found(addresses: readonly string[]): OwnAddresses {
   const { A, AAAA } = splitFamilies(addresses).targets;
   return A.length + AAAA.length > 0
     ? { addresses: [...A, ...AAAA] }
-    : { problem: "the own DNS server has no address yet" };
+    : {
+        problem:
+          "this cluster's DNS server has no external address yet; check its load balancer, or set MERIDIAN_DNS_ADDRESSES",
+      };
 }

@@ -125,7 +125,7 @@ const cases: readonly {
         "cloud.example.com NS": { outcome: "referral", authority: ["com 30 NS a.gtld.test."] },
       },
     },
-    expect: /a referral to other servers/,
+    expect: /a referral for a zone other than/,
   },
   {
     name: "a parent's server that fails",
@@ -139,7 +139,7 @@ const cases: readonly {
   {
     name: "a parent zone that nobody serves",
     world: { "192.0.2.53:1053": { "example.com NS": { outcome: "nxdomain" } } },
-    expect: /nobody serves the parent zone/,
+    expect: /no NS records for parent zone/,
   },
 ];
 

@@ -44,7 +44,7 @@ export async function lookUpDelegation(zone: ZonePair, lookup: DelegationLookup)
     (record) => record.type === "NS" && canonicalName(record.name) === name,
   );
   if (records.length === 0 && verdict.outcome === "referral")
-    return { state: "failed", verdict: `a referral to other servers than those of ${name}` };
+    return { state: "failed", verdict: `got a referral for a zone other than ${name}` };
   return {
     state: "known",
     nameServers: [...new Set(records.map(({ data }) => canonicalName(data)))].sort(),
@@ -67,13 +67,13 @@ async function parentServers(
   const names = [...verdict.records, ...verdict.authority]
     .filter(({ type, name }) => type === "NS" && canonicalName(name) === canonicalName(parentZone))
     .map(({ data }) => canonicalName(data));
-  if (names.length === 0) return `nobody serves the parent zone ${parentZone}, says the edge DNS`;
+  if (names.length === 0) return `the edge DNS servers returned no NS records for parent zone ${parentZone}`;
   const glue = addressesIn(verdict);
   const known = names.flatMap((name) => listed(glue.get(name)));
   const addresses = known.length > 0 ? known : await lookUpAll(names, lookup);
   const servers = [...new Set(addresses)].map((address) => ({ address, port: verdict.server.port }));
   if (verdict.authoritative) return [verdict.server, ...servers];
-  return servers.length > 0 ? servers : `no address of a server of ${parentZone} can be found`;
+  return servers.length > 0 ? servers : `no address found for any name server of ${parentZone}`;
 }
 
 async function lookUpAll(names: readonly string[], lookup: DelegationLookup): Promise<readonly string[]> {

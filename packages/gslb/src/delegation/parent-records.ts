@@ -58,13 +58,13 @@ async function askSet(asked: AskedSet, question: ParentQuestion): Promise<Parent
     ...unsigned,
     ...(key === undefined ? {} : { key }),
   });
-  const what = `cannot read ${name} ${type} of parent zone ${parent}`;
+  const what = `failed to query ${name} ${type} in parent zone ${parent}`;
   if (verdict.state === "unreachable") throw new Error(`${what}: ${verdict.reason}`);
   const at = `${verdict.server.address}:${verdict.server.port}`;
   if (verdict.state === "refused") {
     // Whoever may not ask may still be allowed to update.
     if (verdict.rcode === "REFUSED" || verdict.rcode === "NOTIMP") return undefined;
-    throw new Error(`${what}: ${at} answers ${verdict.rcode}`);
+    throw new Error(`${what}: ${at} returned ${verdict.rcode}`);
   }
   const { outcome, authoritative, records, authority } = verdict;
   if (outcome === "referral" || (outcome === "data" && type === "NS")) {
@@ -73,10 +73,12 @@ async function askSet(asked: AskedSet, question: ParentQuestion): Promise<Parent
     const set = setOf(asked, outcome === "data" ? records : authority);
     if (type === "NS" && set.data.length > 0) return set;
     if (type === "NS" && authority.some((record) => isCutBetween(record, { parent, name }))) return undefined;
-    throw new Error(`${what}: ${at} refers to other servers; it must be one that serves ${parent}`);
+    throw new Error(`${what}: ${at} returned a referral; the server must be authoritative for ${parent}`);
   }
   if (!authoritative)
-    throw new Error(`${what}: ${at} answers without authority; it must be one that serves ${parent}`);
+    throw new Error(
+      `${what}: ${at} returned a non-authoritative answer; the server must be authoritative for ${parent}`,
+    );
   return setOf(asked, records);
 }
 

@@ -79,7 +79,7 @@ test("D-10: a parent that cannot be read is an error, and nothing is written in 
   for (const act of [(): Promise<unknown> => atEu.ensure(us, signal), () => atEu.withdraw(eu, signal)])
     await assert.rejects(
       sim.complete(act()),
-      /cannot read \S+ (NS|A|AAAA) of parent zone example\.com: no reply/,
+      /failed to query \S+ (NS|A|AAAA) in parent zone example\.com: no reply/,
     );
   sim.heal();
   assert.equal(zone.serial, serial);
@@ -102,7 +102,7 @@ test("D-13: a parent that tells a cluster nothing still takes its records in and
     [setOf(nameServer("eu"), "A"), setOf(nameServer("eu"), "AAAA")],
     [["30", "192.0.2.7"], []],
   );
-  await assert.rejects(atEu.members(eu, signal), /does not tell whom it delegates/);
+  await assert.rejects(atEu.members(eu, signal), /did not return the delegation/);
   await sim.complete(atEu.withdraw(eu, signal));
   assert.deepEqual([setOf(child, "NS"), setOf(nameServer("eu"), "A")], [["30", ...nsSet("us")], []]);
 });
@@ -139,7 +139,7 @@ const refusals: readonly {
   {
     name: "a key without rights",
     key: "other",
-    says: /cannot change parent zone example\.com by key other: 10\.0\.0\.53:53 refuses; let it change NS of cloud/,
+    says: /failed to update parent zone example\.com with TSIG key other: 10\.0\.0\.53:53 returned REFUSED; allow updates of cloud\S+ NS/,
   },
   { name: "an unknown key", key: "stranger", says: /BADKEY/ },
   { name: "a CNAME at the zone", records: "cloud CNAME elsewhere.example.org.", says: /has a CNAME at/ },
@@ -224,15 +224,18 @@ test("D-13: each parent zone has a key of its own, from a file that is read anew
     },
   );
   assert.equal((await keys.keyFor("example.com"))?.name, "a");
-  await assert.rejects(keys.keyFor("Example.org."), /there is no key b for parent zone Example.org./);
+  await assert.rejects(keys.keyFor("Example.org."), /TSIG key b for parent zone Example.org. not found/);
   keys.setSecretKeys([keyOf("b")]);
   assert.equal((await keys.keyFor("Example.org."))?.name, "b");
-  await assert.rejects(keys.keyFor("example.com"), /there are the keys a, b; say in MERIDIAN_RFC2136_KEYS/);
+  await assert.rejects(
+    keys.keyFor("example.com"),
+    /several TSIG keys \(a, b\); select one .* in MERIDIAN_RFC2136_KEYS/,
+  );
   keys.setSecretKeys([]);
   text = "key half";
   for (let round = 0; round < 2; round++)
     assert.equal((await keys.keyFor("example.com"))?.name, "a", "what cannot be read leaves what was");
   text = keyText("c");
   assert.equal((await keys.keyFor("example.com"))?.name, "c");
-  assert.deepEqual(logged, ["the key file of updates cannot be used"]);
+  assert.deepEqual(logged, ["failed to load the RFC 2136 key file"]);
 });

@@ -55,7 +55,7 @@ export class Rfc2136Provider implements DelegationProvider {
     const set = await delegationSet(zone, question);
     if (set === undefined)
       throw new Error(
-        `the primary of parent zone ${zone.parentZone} does not tell whom it delegates ${zone.loadBalancedZone} to; let it be asked by this cluster`,
+        `the primary of parent zone ${zone.parentZone} did not return the delegation of ${zone.loadBalancedZone}; allow queries from this cluster`,
       );
     return set.data.toSorted();
   }
@@ -101,14 +101,14 @@ export class Rfc2136Provider implements DelegationProvider {
         ...{ zone: parentZone, servers: edgeServers, port: primaryPort, deadlineMs, signal },
       });
       if (found.servers !== undefined) return found.servers;
-      throw new Error(`the primary of parent zone ${parentZone} cannot be found: ${found.reason}`);
+      throw new Error(`failed to find the primary of parent zone ${parentZone}: ${found.reason}`);
     }
     const asked = { dnsClient, servers: edgeServers, deadlineMs, signal };
     const found = await Promise.all(
       servers.map(async ({ host, port }) => {
         if (familyOf(host) !== undefined) return [{ address: host, port }];
         const answer = await lookUpAddresses(canonicalName(host), asked);
-        if (answer.state === "failed") return `${host} cannot be resolved: ${answer.verdict}`;
+        if (answer.state === "failed") return `failed to resolve ${host}: ${answer.verdict}`;
         return [...answer.targets.A, ...answer.targets.AAAA].map((address) => ({ address, port }));
       }),
     );
@@ -116,7 +116,7 @@ export class Rfc2136Provider implements DelegationProvider {
     if (usable.length > 0) return usable;
     const problems = found.filter((each) => typeof each === "string");
     throw new Error(
-      `the primary of parent zone ${parentZone} cannot be reached: ${problems.join("; ") || "its name has no address"}`,
+      `failed to reach the primary of parent zone ${parentZone}: ${problems.join("; ") || "its name has no address"}`,
     );
   }
 }
@@ -127,25 +127,25 @@ function whyNot(
   key: TsigKey | undefined,
 ): string {
   const { parentZone, loadBalancedZone, ownNameServer } = zone;
-  const by = key === undefined ? "without a key" : `by key ${key.name}`;
-  const what = `cannot change parent zone ${parentZone} ${by}`;
+  const by = key === undefined ? "without a TSIG key" : `with TSIG key ${key.name}`;
+  const what = `failed to update parent zone ${parentZone} ${by}`;
   if (verdict.state === "unreachable") return `${what}: ${verdict.reason}`;
   const at = `${verdict.server.address}:${verdict.server.port}`;
-  const rights = `NS of ${loadBalancedZone}, and A and AAAA of ${ownNameServer}`;
+  const rights = `${loadBalancedZone} NS and ${ownNameServer} A and AAAA`;
   switch (verdict.state) {
     case "unproved": {
       // Knot DNS says BADKEY also where the key may not change what it is about to.
       const claim = verdict.error === undefined ? "" : ` (${verdict.error})`;
-      return `${what}: the reply of ${at} proves nothing, ${verdict.reason}${claim}; it must know the same key, and let it change ${rights}`;
+      return `${what}: the response from ${at} failed TSIG verification: ${verdict.reason}${claim}; check that the server has the same key and allows it to update ${rights}`;
     }
     case "unmet":
       return verdict.rcode === "YXRRSET"
         ? `${what}: ${at} has a CNAME at ${ownNameServer} or ${loadBalancedZone}; remove it`
-        : `${what}: others change the delegation of ${loadBalancedZone} all the time (${verdict.rcode} of ${at})`;
+        : `${what}: concurrent updates keep changing the delegation of ${loadBalancedZone} (${verdict.rcode} from ${at})`;
     case "refused": {
-      if (verdict.rcode === "REFUSED") return `${what}: ${at} refuses; let it change ${rights}`;
-      const remedy = verdict.rcode === "NOTAUTH" ? "; it must be the primary of that zone" : "";
-      return `${what}: ${at} answers ${verdict.rcode}${remedy}`;
+      if (verdict.rcode === "REFUSED") return `${what}: ${at} returned REFUSED; allow updates of ${rights}`;
+      const remedy = verdict.rcode === "NOTAUTH" ? "; the server must be the primary of that zone" : "";
+      return `${what}: ${at} returned ${verdict.rcode}${remedy}`;
     }
   }
 }

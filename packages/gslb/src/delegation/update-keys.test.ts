@@ -44,8 +44,8 @@ test("what is logged of a file that is no key file has nothing of its text", asy
   const { keys, sim, logged } = openKeys({ text: "key eu-key { secret TellNobody", stamp: "1" });
   await assert.rejects(
     sim.complete(keys.keyFor("example.com")),
-    /there is no key for parent zone example.com; put one into a Secret .* or \/keys/,
+    /no TSIG key found for parent zone example.com; add one .* to a Secret .* or \/keys/,
   );
-  assert.match(logged(), /cannot be used.*as tsig-keygen writes them/);
+  assert.match(logged(), /failed to load.*in tsig-keygen format/);
   assert.doesNotMatch(logged(), /TellNobody/);
 });

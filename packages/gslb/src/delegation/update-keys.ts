@@ -45,17 +45,17 @@ export class UpdateKeys {
     if (wanted !== undefined) {
       const found = keys.find((key) => key.name === wanted);
       if (found === undefined)
-        throw new Error(`there is no key ${wanted} for parent zone ${parentZone}; put it into ${places}`);
+        throw new Error(`TSIG key ${wanted} for parent zone ${parentZone} not found; add it to ${places}`);
       return found;
     }
     const names = new Set(keys.map((key) => key.name));
     if (names.size === 0)
       throw new Error(
-        `there is no key for parent zone ${parentZone}; put one into ${places}, as tsig-keygen writes it`,
+        `no TSIG key found for parent zone ${parentZone}; add one in tsig-keygen format to ${places}`,
       );
     if (names.size > 1)
       throw new Error(
-        `there are the keys ${[...names].sort().join(", ")}; say in MERIDIAN_RFC2136_KEYS which is for parent zone ${parentZone}`,
+        `found several TSIG keys (${[...names].sort().join(", ")}); select one for parent zone ${parentZone} in MERIDIAN_RFC2136_KEYS`,
       );
     return keys[0];
   }
@@ -74,10 +74,8 @@ export class UpdateKeys {
       );
     } catch (error) {
       const problem =
-        error instanceof DnsError
-          ? `it holds no keys as tsig-keygen writes them: ${error.message}`
-          : String(error);
-      this.#log.error("the key file of updates cannot be used", { file: this.#file.path, problem });
+        error instanceof DnsError ? `expected keys in tsig-keygen format: ${error.message}` : String(error);
+      this.#log.error("failed to load the RFC 2136 key file", { file: this.#file.path, problem });
     }
   }
 }

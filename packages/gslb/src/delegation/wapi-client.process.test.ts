@@ -182,7 +182,7 @@ describe("a grid over TLS", { skip: isMissing && "openssl is not installed" }, (
     handler = () => new Promise(() => {});
     await assert.rejects(
       look(clientTrusting(() => trusted)),
-      /GET zone_delegated at 127.0.0.1 had no answer in 1 s/,
+      /GET zone_delegated at 127.0.0.1 timed out after 1 s/,
     );
   });
 });

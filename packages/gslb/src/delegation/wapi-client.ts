@@ -127,7 +127,7 @@ export class WapiClient {
     using limit = new Ending(signal);
     const subject = `${request.method} ${request.path} at ${config.host}`;
     const cancel = clock.after(config.requestTimeoutSeconds * 1000, () =>
-      limit.end(new WapiError(undefined, `${subject} had no answer in ${config.requestTimeoutSeconds} s`)),
+      limit.end(new WapiError(undefined, `${subject} timed out after ${config.requestTimeoutSeconds} s`)),
     );
     try {
       const response = await client.request({
@@ -138,7 +138,8 @@ export class WapiClient {
       let size = 0;
       await readBody(response.body, (chunk) => {
         size += chunk.length;
-        if (size > bodyBytesMax) throw new WapiError(response.status, `${subject} answered too much`);
+        if (size > bodyBytesMax)
+          throw new WapiError(response.status, `${subject} returned more than ${bodyBytesMax} bytes`);
         chunks.push(new Uint8Array(chunk));
       });
       const text = Buffer.concat(chunks).toString();
@@ -183,7 +184,7 @@ function contentOf(subject: string, text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    throw new WapiError(undefined, `${subject} answered what is no JSON; nothing is written`, { cause });
+    throw new WapiError(undefined, `${subject} returned invalid JSON`, { cause });
   }
 }
 
@@ -197,7 +198,7 @@ function refusalText(subject: string, status: number, body: string): string {
     // A proxy's page, or nothing; the status says enough.
   }
   const hint = status === 401 ? "; check INFOBLOX_WAPI_USERNAME and INFOBLOX_WAPI_PASSWORD" : "";
-  return `${subject} was refused with ${status}${text === "" ? "" : ` (${text})`}${hint}`;
+  return `${subject} failed with HTTP ${status}${text === "" ? "" : ` (${text})`}${hint}`;
 }
 
 /** The session as it is sent back: octet by octet, quotes and the commas between them included. */

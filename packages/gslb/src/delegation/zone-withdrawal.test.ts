@@ -41,7 +41,7 @@ test("a parent that goes on delegating is waited for ten minutes, and caches for
   assert.deepEqual(await step(), {
     state: "waiting",
     afterMs: 60_000,
-    message: `${eu.loadBalancedZone} is answered until resolvers have forgotten the delegation`,
+    message: `serving ${eu.loadBalancedZone} until the delegation expires from resolver caches`,
   });
   world.nowMs = 660_000;
   assert.deepEqual(await step(), { state: "done" });
@@ -63,7 +63,7 @@ test("what is done stays done for a while, and is no answer for a zone of the na
 test("a parent that cannot be asked may still delegate: it is asked again for two minutes after it was last heard", async () => {
   const { world, step } = openWithdrawal();
   world.nameServers = undefined;
-  const blind = /nobody can tell whether .* still delegates .*: no reply in time/;
+  const blind = /failed to check whether .* still delegates .*: no reply in time/;
   assert.match(textOf(await step()), blind);
   world.nowMs = 60_000;
   world.nameServers = [eu.ownNameServer];
@@ -72,7 +72,7 @@ test("a parent that cannot be asked may still delegate: it is asked again for tw
   world.nameServers = undefined;
   assert.match(textOf(await step()), blind);
   world.nowMs = 180_000;
-  assert.match(textOf(await step()), /until resolvers have forgotten/);
+  assert.match(textOf(await step()), /until the delegation expires/);
   world.nowMs += 60_000;
   assert.deepEqual(await step(), { state: "done" });
 });
@@ -83,5 +83,5 @@ test("a parent that is seen to delegate now and then is waited for ten minutes i
     world.nameServers = world.nowMs % 200_000 === 0 ? [eu.ownNameServer] : undefined;
     assert.match(textOf(await step()), /still delegates/);
   }
-  assert.match(textOf(await step()), /until resolvers have forgotten/);
+  assert.match(textOf(await step()), /until the delegation expires/);
 });

@@ -57,7 +57,7 @@ export class ZoneWithdrawal {
       return {
         state: "waiting",
         afterMs: askAgainMs,
-        message: `${this.#provider.name} has to take ${zone.ownNameServer} out of ${zone.parentZone} first`,
+        message: `waiting for ${this.#provider.name} to remove ${zone.ownNameServer} from ${zone.parentZone}`,
       };
     const now = this.#clock.monotonicMs();
     const before = this.#progress.get(key) ?? { startedMs: now, heardMs: now, seenTtlMs: 0 };
@@ -81,7 +81,7 @@ export class ZoneWithdrawal {
       return {
         state: "waiting",
         afterMs: untilMs - now,
-        message: `${zone.loadBalancedZone} is answered until resolvers have forgotten the delegation`,
+        message: `serving ${zone.loadBalancedZone} until the delegation expires from resolver caches`,
       };
     return { state: "done" };
   }
@@ -106,7 +106,7 @@ function delegatesStill(
   { words, blindMs }: { readonly words: string; readonly blindMs: number },
 ): string | undefined {
   if (seen.state === "known") return seen.nameServers.includes(ownNameServer) ? words : undefined;
-  return blindMs < blindPatienceMs ? `nobody can tell whether ${words}: ${seen.verdict}` : undefined;
+  return blindMs < blindPatienceMs ? `failed to check whether ${words}: ${seen.verdict}` : undefined;
 }
 
 function keyOf({ parentZone, loadBalancedZone }: ZonePair): string {

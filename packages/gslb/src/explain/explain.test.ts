@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Zone } from "@meridian/dns";
 import { planGslb } from "../decide/plan-gslb.ts";
+import { host as appHost, plan as planOf } from "../testdata/gslb-plans.ts";
 import { explain } from "./explain.ts";
 
 test("peers are told as they stand now: when they last answered, and whether their time is over", () => {
@@ -9,7 +11,7 @@ test("peers are told as they stand now: when they last answered, and whether the
     family: "A",
     targets: ["192.0.2.1"],
     asOf: 5000,
-    verdict: "1 of type A",
+    verdict: "1 A record",
   } as const;
   const about = {
     host: "app.x",
@@ -71,4 +73,29 @@ test("of a host that nobody answers for the hosts that there are are told, and e
   assert.equal(told({}), 50);
   assert.equal(told({ holder: "a/b" }), undefined);
   assert.equal(told({ wildcard: { host: "*.x", holder: "a/b" } }), undefined);
+});
+
+test("records that an older DNSEndpoint hides are reported as not served", () => {
+  const origin = "cloud.example.com";
+  const times = { serial: 1, refresh: 1, retry: 1, expire: 1, minimum: 1, ttl: 1 };
+  const zone = new Zone({
+    origin,
+    soa: { mname: "ns.example.com", rname: "hostmaster.example.com", ...times },
+    nameServers: ["ns.example.com"],
+    nameServerTtl: 30,
+  });
+  const explained = (...names: readonly string[]): readonly unknown[] => {
+    const plan = planOf({ recordRefusals: names.map((name) => ({ name, message: `${name} is hidden` })) });
+    const { problem, local } = explain({
+      ...{ host: appHost, geoTag: "eu", holder: "demo/app", isOfFleet: false, wildcard: undefined },
+      latest: { plan, exposed: { source: "test" }, at: 0 },
+      ...{ hosts: [appHost], views: [], sessions: [], zone, now: 0 },
+    });
+    return [problem, local?.published];
+  };
+  const problem = `the records of Gslb demo/app are not served for this host: ${appHost} is hidden`;
+  assert.deepEqual(explained(), [undefined, true]);
+  // Peers still get this cluster's addresses unless the localtargets name is hidden too, as by an NS record above both.
+  assert.deepEqual(explained(appHost), [problem, true]);
+  assert.deepEqual(explained(appHost, `localtargets-${appHost}`), [problem, false]);
 });

@@ -65,18 +65,26 @@ function isKnown({ host, holder, wildcard, zone }: ExplainFacts): boolean {
 }
 
 function problem(facts: ExplainFacts, plan: HostPlan | undefined): Pick<Explanation, "problem"> {
-  if (facts.zone === undefined) return { problem: `${facts.host} is in no zone that this cluster serves` };
+  if (facts.zone === undefined)
+    return {
+      problem: `${facts.host} is not in a zone that this cluster serves; check the name, or create a ZoneDelegation`,
+    };
   if (facts.holder === undefined) {
     const { wildcard } = facts;
     const isCovered = wildcard !== undefined && facts.zone.recordSetsOf(facts.host).length === 0;
-    const cover = isCovered ? `; it is answered as ${wildcard.host} of Gslb ${wildcard.holder} is` : "";
-    const fleet = facts.isOfFleet ? "; it is answered as the clusters say that carry it" : "";
-    return { problem: `no Gslb of this cluster names ${facts.host}${cover}${fleet}` };
+    const cover = isCovered ? `; it matches the wildcard ${wildcard.host} of Gslb ${wildcard.holder}` : "";
+    const fleet = facts.isOfFleet ? "; it answers with the targets and strategy that its peers publish" : "";
+    return { problem: `this cluster has no Gslb for ${facts.host}${cover}${fleet}` };
   }
-  if (facts.latest === undefined) return { problem: `Gslb ${facts.holder} was not looked at yet` };
-  return plan === undefined
-    ? { problem: `Gslb ${facts.holder} names ${facts.host} but does not get it; see its conditions` }
-    : {};
+  if (facts.latest === undefined) return { problem: `Gslb ${facts.holder} has not been reconciled yet` };
+  if (plan === undefined)
+    return {
+      problem: `host ${facts.host} of Gslb ${facts.holder} was not accepted; see the Gslb's conditions`,
+    };
+  const refusal = facts.latest.plan.recordRefusals?.get(canonicalName(facts.host));
+  return refusal === undefined
+    ? {}
+    : { problem: `the records of Gslb ${facts.holder} are not served for this host: ${refusal}` };
 }
 
 function strategy(latest: LatestPlan | undefined): Pick<Explanation, "strategy"> {
@@ -118,8 +126,12 @@ function hostPart(plan: HostPlan, latest: LatestPlan): Pick<Explanation, "health
 }
 
 /** What it would publish is not what is in the DNSEndpoint where the spec is invalid or the object is somebody else's. */
-function isPublished({ host, zone }: HostPlan, { plan: { records = [] } }: LatestPlan): boolean {
+function isPublished(
+  { host, zone }: HostPlan,
+  { plan: { records = [], recordRefusals } }: LatestPlan,
+): boolean {
   const name = canonicalName(localTargetsName(host, zone));
+  if (recordRefusals?.has(name) === true) return false;
   return records.some(
     ({ dnsName = "", targets }) => canonicalName(dnsName) === name && (targets ?? []).length > 0,
   );

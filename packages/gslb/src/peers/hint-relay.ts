@@ -74,7 +74,7 @@ export class HintRelay {
     const { zone, mname, signedBy } = relay;
     const times = { refresh: 0, retry: 0, expire: 0, minimum: 0, ttl: 0 };
     const soa = { mname, rname: rootName, serial: this.#mark, ...times };
-    relay.telling?.abort(new Error("a newer hint is told instead"));
+    relay.telling?.abort(new Error("superseded by a newer NOTIFY"));
     relay.telling = tasks.child();
     relay.telling.start("relayed notify", async (signal) => {
       await dnsClient.notify({

@@ -131,7 +131,7 @@ export class HostQuestions {
     const round = this.#round;
     const waitMs = round === undefined ? -1 : timeOf(host, round) - clock.monotonicMs();
     if (round === undefined || waitMs < 0) return;
-    tasks.start("peer questions", async () => {
+    tasks.start("peer queries", async () => {
       const { signal } = round.ending;
       await clock.sleep(waitMs, signal).catch(() => {});
       if (signal.aborted) return;
@@ -184,7 +184,7 @@ export class HostQuestions {
       if (this.#isCongested(nowMs)) return;
       this.#due.delete(host);
       this.#awaitedSinceMs.push(nowMs);
-      tasks.start("peer questions", () =>
+      tasks.start("peer queries", () =>
         this.#askInTurn(host, this.#round?.key).finally(() => {
           this.#awaitedSinceMs.splice(this.#awaitedSinceMs.indexOf(nowMs), 1);
           this.#askDue();
@@ -208,7 +208,7 @@ export class HostQuestions {
     if (isSilent && clock.monotonicMs() < this.#triedAtMs + periodMs / triesPerPeriod)
       return this.#giveUp(host, nextOrder());
     const { isThere, isWhole } = this.#ask(host, key);
-    tasks.start("peer questions", async () => void (await isWhole));
+    tasks.start("peer queries", async () => void (await isWhole));
     if ((await isThere) && isSilent) onRecovered();
   }
 
@@ -253,7 +253,7 @@ export class HostQuestions {
   }
 
   #giveUp(host: string, order: number): void {
-    const verdict = "not asked, since the peer did not answer about other hosts";
+    const verdict = "not queried because queries for other hosts failed";
     for (const family of addressFamilies)
       this.#options.onAnswer(host, family, { answer: { kind: "failed", verdict }, order });
   }

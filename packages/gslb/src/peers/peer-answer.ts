@@ -11,12 +11,16 @@ export function peerAnswer(verdict: Verdict, family: AddressFamily): PeerAnswer 
   switch (verdict.state) {
     case "answered": {
       if (verdict.outcome === "referral")
-        return { kind: "failed", verdict: `a referral from ${formatEndpoint(verdict.server)}` };
+        return { kind: "failed", verdict: `unexpected referral from ${formatEndpoint(verdict.server)}` };
       // k8gb's plugin may answer 0.0.0.0 for a target that is no IPv4 address.
       const targets = verdict.records
         .filter((record) => record.type === family && !isUnconnectable(record.data))
         .map((record) => record.data);
-      const outcome = { data: `${targets.length} of type ${family}`, nodata: "NODATA", nxdomain: "NXDOMAIN" };
+      const outcome = {
+        data: recordCountText(targets.length, family),
+        nodata: "NODATA",
+        nxdomain: "NXDOMAIN",
+      };
       return {
         kind: "answered",
         targets,
@@ -28,4 +32,9 @@ export function peerAnswer(verdict: Verdict, family: AddressFamily): PeerAnswer 
     case "unreachable":
       return { kind: "failed", verdict: verdict.reason };
   }
+}
+
+/** `1 A record`, `2 AAAA records` */
+export function recordCountText(count: number, family: AddressFamily): string {
+  return `${count} ${family} ${count === 1 ? "record" : "records"}`;
 }

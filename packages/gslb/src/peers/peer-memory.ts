@@ -72,7 +72,7 @@ export class StoredPeerMemory implements PeerMemory {
     for (const map of list.items) {
       const shard = decodeShard(map.data?.[contentKey] ?? "");
       if (shard === undefined)
-        this.#runtime.log.warn("a stored peer memory cannot be read", { configMap: map.metadata.name });
+        this.#runtime.log.warn("ignoring invalid persisted peer state", { configMap: map.metadata.name });
       else this.#shards.set(map.metadata.name ?? "", shard);
     }
   }
@@ -132,7 +132,7 @@ export class StoredPeerMemory implements PeerMemory {
         if (signal.aborted) return;
         this.#dirty.add(name);
         failures += 1;
-        this.#runtime.log.warn("storing what peers last said failed; trying again", {
+        this.#runtime.log.warn("failed to persist peer state; retrying", {
           configMap: name,
           error,
         });

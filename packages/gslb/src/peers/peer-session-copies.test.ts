@@ -208,7 +208,7 @@ test("S-04: a peer without a Gslb for a host says so, and says otherwise when it
   world.session.setServers([peerServer]);
   await world.pass(1_000);
   assert.deepEqual([world.seen(app), world.views.of(app)[0]?.carried], ["empty", false]);
-  assert.match(world.views.of(app)[0]!.verdict, /^it has no Gslb for it, by serial 1 from 10\.0\.0\.2:53$/);
+  assert.match(world.views.of(app)[0]!.verdict, /^no Gslb for this host, serial 1 from 10\.0\.0\.2:53$/);
   peer.publish(new Map([[app, []]]));
   await world.pass(periodMs);
   assert.deepEqual([world.seen(app), world.views.of(app)[0]?.carried], ["empty", true]);
@@ -230,7 +230,7 @@ test("a host that is new is known from the copy, without a packet", async () => 
   peer.publish(new Map([[app, ["192.0.2.2"]]]));
   await world.pass(periodMs);
   assert.equal(world.seen(app), "fresh 192.0.2.2");
-  assert.match(world.views.of(app)[0]!.verdict, /by serial \d+ from/);
+  assert.match(world.views.of(app)[0]!.verdict, /, serial \d+ from/);
 });
 
 test("S-04: each time that it becomes known what a peer carries, or that it cannot tell, is told once", async () => {

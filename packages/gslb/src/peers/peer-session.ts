@@ -7,6 +7,7 @@ import { oneAtATime } from "../tasks/one-at-a-time.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { Wakeup } from "../tasks/wakeup.ts";
 import { HintGate } from "./hint-gate.ts";
+import { recordCountText } from "./peer-answer.ts";
 import { HostQuestions } from "./host-questions.ts";
 import type { PeerViews } from "./peer-views.ts";
 import type { ViewCopy } from "./view-copy.ts";
@@ -41,8 +42,8 @@ export interface PeerContact {
   readonly mode: "nothing" | "copy" | "questions";
 }
 
-const silentBefore = "it did not answer when it was last asked";
-const noAddress = "no address of its DNS server is known";
+const silentBefore = "the last query failed";
+const noAddress = "the address of its DNS server is unknown";
 
 /**
  * The talk with one peer about one zone. It has its own loop, so a silent peer delays nobody else.
@@ -114,7 +115,7 @@ export class PeerSession {
         if (family === "A") this.#setReachable(answer.kind === "answered");
         this.#record({ host, family }, answer, order);
       },
-      onRecovered: () => this.#tasks.start("peer questions", () => this.#catchUp()),
+      onRecovered: () => this.#tasks.start("peer queries", () => this.#catchUp()),
     });
     this.#hints = new HintGate(clock, () => this.#tasks.start("peer check", () => this.#takeHint()));
     this.heard = new Promise((resolve) => (this.#setHeard = resolve));
@@ -174,7 +175,7 @@ export class PeerSession {
     // A peer that is known to be silent is not waited for again: until each view is known, a host keeps its first answer.
     if (this.#isReachable === false) this.#recordFailure(host, silentBefore, this.#nextOrder());
     this.#wanted.add(host);
-    if (this.#wanted.size === 1) this.#tasks.start("peer questions", () => this.#askWanted());
+    if (this.#wanted.size === 1) this.#tasks.start("peer queries", () => this.#askWanted());
   }
 
   /** What the peer is told is signed with: the fleet's key, where it has proved to have it. */
@@ -195,7 +196,7 @@ export class PeerSession {
     this.#hints.close();
     this.#questions.stop();
     this.#setHeard();
-    this.#tasks.abort(new Error("the peer is not asked any more"));
+    this.#tasks.abort(new Error("the peer session was closed"));
   }
 
   #startAnew(): void {
@@ -364,7 +365,12 @@ export class PeerSession {
   /** What a check means where proof is required. */
   #judged(check: ViewCheck): ViewCheck {
     const isStrange = check.kind === "foreign" && !check.isProved && this.#needsProof;
-    return isStrange ? { kind: "silent", verdict: "it does not prove by the fleet's key who it is" } : check;
+    return isStrange
+      ? {
+          kind: "silent",
+          verdict: "not authenticated with the TSIG key meridian-peers, and MERIDIAN_PEER_PROOF=required",
+        }
+      : check;
   }
 
   #takeCopy(check: Extract<ViewCheck, { readonly kind: "copied" }>): void {
@@ -392,8 +398,8 @@ export class PeerSession {
     for (const family of addressFamilies) {
       const targets = copy.targets(host, family);
       const verdict = carried
-        ? `${targets.length} of type ${family}, by ${from}`
-        : `it has no Gslb for it, by ${from}`;
+        ? `${recordCountText(targets.length, family)}, ${from}`
+        : `no Gslb for this host, ${from}`;
       this.#record({ host, family }, { kind: "answered", targets, verdict, carried }, order);
     }
   }

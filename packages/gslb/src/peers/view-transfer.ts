@@ -261,7 +261,7 @@ export class ViewTransfer {
     } catch (error) {
       asked.signal.throwIfAborted();
       if (!ending.signal.aborted) throw error;
-      return { kind: "unreachable", reason: "the transfer took longer than a period" };
+      return { kind: "unreachable", reason: `the transfer timed out after ${periodMs / 1000} s` };
     } finally {
       cancel();
     }
@@ -294,7 +294,7 @@ function foreign(told: Told): ViewCheck {
     return { kind: "foreign", serial: serialIn(plain), isProved: isProvedThere, server };
   }
   const silent = signed ?? plain;
-  return { kind: "silent", verdict: silent?.state === "unreachable" ? silent.reason : "no reply in time" };
+  return { kind: "silent", verdict: silent?.state === "unreachable" ? silent.reason : "query timed out" };
 }
 
 function isSigned({ signed }: Told): boolean {

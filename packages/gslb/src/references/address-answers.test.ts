@@ -56,19 +56,19 @@ const cases: readonly Case[] = [
   {
     name: "a chain that does not end",
     host: "step0.one.test",
-    A: /too long a chain of aliases/,
+    A: /CNAME chain is incomplete or too long/,
     AAAA: /too long/,
   },
   {
     name: "a chain that comes back",
     host: "loop.one.test",
-    A: /too long a chain of aliases/,
+    A: /CNAME chain is incomplete or too long/,
     AAAA: /too long/,
   },
   { name: "an alias to nothing is no address", host: "astray.one.test", A: [], AAAA: [] },
   { name: "a name that is not there is no address", host: "none.one.test", A: [], AAAA: [] },
-  { name: "an empty name", host: "", A: /is no host name: it is empty/ },
-  { name: "what is no name", host: "lb..test", A: /is no host name: it has an empty label/ },
+  { name: "an empty name", host: "", A: /is not a valid host name: the name is empty/ },
+  { name: "what is no name", host: "lb..test", A: /is not a valid host name: the name has an empty label/ },
   { name: "a name without addresses", host: "text.one.test", A: [], AAAA: [] },
   { name: "IPv6 alone", host: "v6.one.test", A: [], AAAA: ["2001:db8::6"] },
   { name: "one good server among bad ones", host: "lb.one.test", servers: [refusing, silent, good], ...both },
@@ -78,7 +78,7 @@ const cases: readonly Case[] = [
     name: "no server",
     host: "lb.one.test",
     servers: [],
-    A: /no edge DNS server can be asked; set EDGE_DNS_SERVERS/,
+    A: /no edge DNS server is available; set EDGE_DNS_SERVERS/,
   },
 ];
 

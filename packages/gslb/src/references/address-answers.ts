@@ -38,13 +38,14 @@ export async function askAddresses(name: string, options: AddressQuestion): Prom
     ttls.push(verdict.state === "answered" ? Math.min(...verdict.records.map(({ ttl }) => ttl)) : 0);
     if (verdict.state === "unreachable") return { verdict: verdict.reason };
     if (verdict.state === "refused") return { verdict: verdict.rcode };
-    if (verdict.outcome === "referral") return { verdict: "a referral in place of an answer" };
+    if (verdict.outcome === "referral") return { verdict: "got a referral instead of an answer" };
     if (family === "A" && verdict.outcome === "nxdomain") isNoName = true;
     const found = verdict.records.filter((record) => record.type === family).map(({ data }) => data);
     // Who has looked for what an alias stands for says by an SOA record that there is nothing (RFC 2308 §2.2).
     const isAlias = verdict.records.some(({ type }) => type === "CNAME");
     const isWhole = verdict.outcome !== "nodata" || verdict.authority.some(({ type }) => type === "SOA");
-    if (found.length === 0 && isAlias && !isWhole) return { verdict: "too long a chain of aliases" };
+    if (found.length === 0 && isAlias && !isWhole)
+      return { verdict: "CNAME chain is incomplete or too long" };
     return { addresses: found.sort() };
   };
   const [A, AAAA] = await Promise.all([ask("A"), ask("AAAA")]);
@@ -56,7 +57,7 @@ export async function askAddresses(name: string, options: AddressQuestion): Prom
 
 /** Why nobody is asked at all. Names come from objects of the cluster, which may hold anything. */
 function questionProblem(name: string, servers: readonly Endpoint[]): string | undefined {
-  if (servers.length === 0) return "no edge DNS server can be asked; set EDGE_DNS_SERVERS";
+  if (servers.length === 0) return "no edge DNS server is available; set EDGE_DNS_SERVERS";
   const problem = hostNameProblem(name);
-  return problem === undefined ? undefined : `${JSON.stringify(name)} is no host name: ${problem}`;
+  return problem === undefined ? undefined : `${JSON.stringify(name)} is not a valid host name: ${problem}`;
 }

@@ -72,7 +72,10 @@ test("F-08: where no address is kept, what is lacking is the problem, and told w
       .problem;
   };
   assert.equal(kept([]), lacking);
-  assert.match(kept(last.A) ?? "", /^Gateway demo\/edge is not programmed; the last ones are kept until /);
+  assert.match(
+    kept(last.A) ?? "",
+    /^Gateway demo\/edge is not programmed; keeping the last known addresses until /,
+  );
 });
 
 for (const {
@@ -95,7 +98,7 @@ for (const {
     const kept = keepAddresses(exposed, { before, status, graceMs, clock });
     if (keptUntil === undefined) return assert.equal(kept, exposed);
     assert.deepEqual([kept.targets, kept.kept?.until], [last, Date.parse(keptUntil)]);
-    assert.match(kept.problem ?? "", new RegExp(`kept until ${keptUntil}`));
+    assert.match(kept.problem ?? "", new RegExp(`keeping the last known addresses until ${keptUntil}`));
   });
 
 test("F-08: a wall clock that jumps neither prolongs nor shortens how long addresses are kept", () => {

@@ -37,8 +37,8 @@ export function keepAddresses(exposed: ExposedOutcome, grace: AddressGrace): Exp
   if (!isMissing || !isSameSource || !hasTargets(last)) return withoutGrace(exposed);
   const kept = keptAddresses(grace);
   if (kept.forMs <= 0) return withoutGrace(exposed);
-  const why = exposed.lacking ?? `${exposed.source} shows no address any more`;
-  const problem = `${why}; the last ones are kept until ${formatTime(kept.until)}, should it be for a moment only`;
+  const why = exposed.lacking ?? `${exposed.source} no longer has an address`;
+  const problem = `${why}; keeping the last known addresses until ${formatTime(kept.until)} (MERIDIAN_ADDRESS_GRACE_SECONDS)`;
   const { lacking: _reported, ...rest } = exposed;
   return { ...rest, targets: last, problem, kept };
 }

@@ -36,7 +36,7 @@ export function annotatedIngress(ingress: Ingress): AnnotatedIngress {
   const problems: string[] = [];
   if (type === "failover" && primaryGeoTag === "")
     problems.push(
-      `annotation ${strategyAnnotation} is failover, which needs ${primaryAnnotation}; set it, for example to eu`,
+      `annotation ${strategyAnnotation} is failover, which requires ${primaryAnnotation}; set it to the primary cluster's geo tag, for example eu`,
     );
   const ttl = annotations[ttlAnnotation] ?? String(defaultTtlSeconds);
   if (!/^\d{1,10}$/.test(ttl.trim()))

@@ -78,7 +78,7 @@ export class BackendServices {
     if (service.spec?.type === "ExternalName") return this.#followAliases(backend, service);
     if (backend.subset)
       this.#notes.add(
-        `subset ${backend.subset} is judged by all endpoints of Service ${namespace}/${name}; route to a separate Service to check only its Pods`,
+        `the health of subset ${backend.subset} is based on all endpoints of Service ${namespace}/${name}; route to a separate Service to check only its Pods`,
       );
     if (hasPort(service, backend)) return { service: { namespace, name } };
     this.#missingPorts.add(

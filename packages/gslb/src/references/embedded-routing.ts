@@ -26,6 +26,6 @@ export function embeddedRouting(gslb: Gslb, stored: Ingress | undefined, reads: 
     ...kept.map(({ host }) => ({ host, backends: [] })),
   ];
   if (hasEmbeddedSpec(stored, desired)) return { ...actual, hosts };
-  const message = `Ingress ${objectKey(stored.metadata)} exists and is not this Gslb's, so spec.ingress is not applied to it and only hosts that both name are served; refer to it by spec.resourceRef, or delete or rename one of the two`;
+  const message = `Ingress ${objectKey(stored.metadata)} already exists and is not owned by this Gslb, so spec.ingress is not applied and only hosts listed in both are served; reference the Ingress in spec.resourceRef, or delete or rename one of the two`;
   return { ...actual, hosts, problems: [{ reason: "NotOwned", message }, ...actual.problems] };
 }

@@ -100,20 +100,20 @@ const cases: readonly Case[] = [
   {
     name: "an empty addresses annotation",
     annotations: { [addresses]: "" },
-    expect: /is "", and "" is no address/,
+    expect: /is "", and "" is not an IP address/,
   },
   {
     name: "a name in the addresses annotation",
     annotations: { [addresses]: "192.169.0.test" },
-    expect: /"192.169.0.test" is no address/,
+    expect: /"192.169.0.test" is not an IP address/,
   },
   {
     name: "a first address that is none",
     annotations: { [addresses]: "256.256.256.256,10.0.0.1" },
-    expect: /"256.256.256.256" is no address/,
+    expect: /"256.256.256.256" is not an IP address/,
   },
   { name: "a last comma", annotations: { [addresses]: "10.0.0.1," }, expect: ["10.0.0.1"] },
-  { name: "a blank host names annotation", annotations: { [hostnames]: " " }, expect: /is blank/ },
+  { name: "a blank host names annotation", annotations: { [hostnames]: " " }, expect: /is empty/ },
   {
     name: "both annotations, and nobody can be asked for the host name, which wins",
     annotations: { [hostnames]: "dead.test", [addresses]: "10.0.0.1" },
@@ -122,29 +122,29 @@ const cases: readonly Case[] = [
   {
     name: "what is no host name in the annotation",
     annotations: { [hostnames]: "one..test" },
-    expect: /one\.\.test .* is no host name: it has an empty label/,
+    expect: /one\.\.test .* is not a valid host name: the name has an empty label/,
   },
   {
     name: "a host name without address",
     annotations: { [hostnames]: "one.test,empty.test" },
-    expect: /empty.test .* has no address/,
+    expect: /empty.test .* has no A or AAAA records/,
     remaining: ["198.51.100.1", "2001:db8::1"],
   },
   {
     name: "an address in the host names annotation",
     annotations: { [hostnames]: "192.0.2.1" },
-    expect: /192\.0\.2\.1 .* is an address and no host name; write it into annotation k8gb\.io\/exposed-ip/,
+    expect: /192\.0\.2\.1 .* is an IP address, not a host name; move it to annotation k8gb\.io\/exposed-ip/,
   },
   {
     name: "a host that is balanced itself would keep alive the addresses of clusters that are dead",
     annotations: { [hostnames]: "one.test,app.test" },
-    expect: /app\.test .* is balanced itself, .*; name this cluster's own load balancer/,
+    expect: /app\.test .* is itself a Gslb host .*; use the host name of this cluster's load balancer/,
     remaining: ["198.51.100.1", "2001:db8::1"],
   },
   {
     name: "the object's host name that is balanced itself",
     sources: { addresses: [{ hostname: "app.test" }] },
-    expect: /app\.test \(the referenced object\) is balanced itself/,
+    expect: /app\.test \(the referenced object\) is itself a Gslb host/,
   },
   {
     name: "the object's address beside a host name that is balanced itself",
@@ -220,6 +220,6 @@ for (const address of ["0.0.0.0", "224.0.0.1", "239.1.1.1", "255.255.255.255", "
       };
       const { targets, problem = "" } = exposedAddresses(gslb, sources);
       assert.deepEqual(targets, { A: ["223.0.0.1"], AAAA: ["ff::1"] });
-      assert.match(problem, /which no client can connect to/);
+      assert.match(problem, /which clients cannot connect to/);
     }
   });

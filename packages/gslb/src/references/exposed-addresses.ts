@@ -58,7 +58,7 @@ export function exposedAddresses(gslb: Gslb, sources: ExposedSources): ExposedOu
   const all = [...(given.targets?.A ?? []), ...(given.targets?.AAAA ?? [])];
   const refused = all.filter(isUnconnectable);
   if (refused.length === 0) return given;
-  const problem = `${given.source} gives ${refused.join(", ")}, which no client can connect to (unspecified, multicast or broadcast); give the addresses at which this cluster is reached`;
+  const problem = `${given.source} contains ${refused.join(", ")}, which clients cannot connect to (unspecified, multicast or broadcast); use this cluster's external addresses`;
   return {
     ...given,
     targets: splitFamilies(all.filter((address) => !isUnconnectable(address))).targets,
@@ -85,7 +85,10 @@ function givenAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
     const source = `annotation ${exposedHostnamesAnnotation}`;
     const names = splitList(hostnames);
     if (names.length === 0)
-      return { source, problem: `${source} is blank; name at least one host, for example lb.example.net` };
+      return {
+        source,
+        problem: `${source} is empty; list at least one host name, for example lb.example.net`,
+      };
     return withNames(noTargets, names, { ...sources, source, mustResolve: true });
   }
 
@@ -98,7 +101,7 @@ function givenAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
     const wrong = refused.map((each) => JSON.stringify(each)).join(", ");
     return {
       source,
-      problem: `${source} is ${JSON.stringify(addresses)}, and ${wrong} ${refused.length === 1 ? "is no address" : "are no addresses"}; write addresses joined by commas, for example 192.0.2.1,192.0.2.2`,
+      problem: `${source} is ${JSON.stringify(addresses)}, and ${wrong} ${refused.length === 1 ? "is not an IP address" : "are not IP addresses"}; use a comma-separated list, for example 192.0.2.1,192.0.2.2`,
     };
   }
 
@@ -154,7 +157,7 @@ function withNames(plain: FamilyTargets, names: readonly string[], from: NameSou
     return {
       source,
       targets: noTargets,
-      lacking: `${names.join(", ")} (${source}) has no address at EDGE_DNS_SERVERS`,
+      lacking: `${names.join(", ")} (${source}) has no A or AAAA records according to EDGE_DNS_SERVERS`,
     };
   if (isPending || (addresses.length === 0 && problems.length > 0)) return reported;
   return { targets: splitFamilies(addresses).targets, ...unknown, ...reported };
@@ -163,14 +166,14 @@ function withNames(plain: FamilyTargets, names: readonly string[], from: NameSou
 /** @returns the lookup, or what is wrong with the name */
 function lookUpName(name: string, from: NameSource): Exclude<LookedUp, { state: "failed" }> | string {
   const invalid = hostNameProblem(name);
-  if (invalid !== undefined) return `is no host name: ${invalid}`;
+  if (invalid !== undefined) return `is not a valid host name: ${invalid}`;
   if (familyOf(name) !== undefined)
-    return `is an address and no host name; write it into annotation ${exposedAddressesAnnotation}`;
+    return `is an IP address, not a host name; move it to annotation ${exposedAddressesAnnotation}`;
   if (from.isBalanced(name))
-    return "is balanced itself, so its addresses are those of other clusters, too; name this cluster's own load balancer";
+    return "is itself a Gslb host and can resolve to other clusters; use the host name of this cluster's load balancer";
   const found = from.lookUp(name);
   if (found.state === "failed")
     return `cannot be resolved: ${found.verdict}; check EDGE_DNS_SERVERS, or annotate the Gslb with ${exposedAddressesAnnotation}`;
   const isEmpty = found.state === "known" && !hasTargets(found.targets);
-  return from.mustResolve && isEmpty ? "has no address; give it one, or name another host" : found;
+  return from.mustResolve && isEmpty ? "has no A or AAAA records; add one, or use another host name" : found;
 }

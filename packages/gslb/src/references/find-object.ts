@@ -25,7 +25,7 @@ export function findObject<T extends KubeObject>(
   if (object !== undefined) return { is: "found", object };
   const unread = unreadKind(reads, kind);
   if (unread !== undefined) return unread;
-  const message = `${kind.kind} ${key}, which ${namedBy} names, does not exist; create it or correct the reference`;
+  const message = `${kind.kind} ${key} (referenced by ${namedBy}) does not exist; create it or correct the reference`;
   return { is: "missing", why: { reason: "NotFound", message, gone: true } };
 }
 
@@ -38,11 +38,11 @@ export function unreadKind(reads: Pick<RecordedReads, "state">, kind: ObjectKind
     case "waiting":
       return { is: "pending" };
     case "absent": {
-      const message = `this cluster has no ${kind.kind}: the CustomResourceDefinition ${kindName(kind)} is not installed; install it or correct the reference`;
+      const message = `kind ${kind.kind} is not available: the CustomResourceDefinition ${kindName(kind)} is not installed; install it or correct the reference`;
       return { is: "missing", why: { reason: "KindNotServed", message, gone: true } };
     }
     case "unreadable": {
-      const message = `objects of kind ${kind.kind} (${kind.group === "" ? kind.plural : kindName(kind)}) cannot be read: ${state.message}`;
+      const message = `failed to list ${kind.group === "" ? kind.plural : kindName(kind)}: ${state.message}`;
       return { is: "missing", why: { reason: "KindUnreadable", message, gone: false } };
     }
   }

@@ -76,7 +76,7 @@ for (const kind of nameless) {
     test(`References, ${kind}: ${"k8gb.io/hostname" in annotations ? "an empty" : "no"} annotation is refused`, () => {
       assert.match(
         serversOf(referTo(target, annotations), [target]),
-        new RegExp(`^InvalidReference: a reference to a ${kind} needs the annotation k8gb.io/hostname`),
+        new RegExp(`^InvalidReference: a ${kind} has no host names; .* annotation k8gb.io/hostname`),
       );
     });
 }

@@ -36,7 +36,7 @@ export function reachedAtGateways(route: Route, { reads, gateways, ignoresStatus
   const parents = parentsOf(route);
   if (parents.length === 0)
     return reachedNowhere(
-      `${objectKey(route.metadata)} names no Gateway in spec.parentRefs; add one, or annotate the Gslb with ${exposedAddressesAnnotation}`,
+      `${route.kind} ${objectKey(route.metadata)} has no Gateway in spec.parentRefs; add one, or annotate the Gslb with ${exposedAddressesAnnotation}`,
     );
   const serving = parents.filter(
     (parent) => gateways?.includes(parentName(parent, route)) ?? refusalOf(parent, route) === undefined,
@@ -65,7 +65,7 @@ function addressesOf(gateway: Gateway): ReachedAt {
     else if (type === "Hostname") entries.push({ hostname: value });
     else
       problems.push(
-        `Gateway ${objectKey(gateway.metadata)} has the address ${value} of type ${type}, which only its own controller knows; annotate the Gslb with ${exposedAddressesAnnotation}`,
+        `Gateway ${objectKey(gateway.metadata)} has address ${value} of unsupported type ${type}; annotate the Gslb with ${exposedAddressesAnnotation}`,
       );
   }
   return { ...reachedBy(entries), problems };

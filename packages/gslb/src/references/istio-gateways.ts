@@ -78,7 +78,7 @@ export function reachedAtIstioGateway(gateway: IstioGateway, reads: RecordedRead
   if (withAddresses.length === 1) return reachedBy(externalAddresses(withAddresses[0]!));
   if (withAddresses.length === 0 && matching.some(isLoadBalancer)) return reachedBy([]);
   const names = withAddresses.map(({ metadata }) => objectKey(metadata)).join(", ");
-  const problem = `exactly 1 Service with a load balancer or externalIPs must match spec.selector of Gateway ${objectKey(gateway.metadata)}, and ${names === "" ? "none does" : `${names} do`}; correct the selector or the Service, or annotate the Gslb with ${exposedAddressesAnnotation}`;
+  const problem = `exactly one Service with a load balancer or externalIPs must match spec.selector of Gateway ${objectKey(gateway.metadata)}, but ${names === "" ? "none does" : `${names} do`}; correct the selector or the Service, or annotate the Gslb with ${exposedAddressesAnnotation}`;
   // Adding a second Service must not withdraw the addresses of the first.
   return { ...reachedNowhere(problem), isUnknown: withAddresses.length > 1 };
 }

@@ -81,7 +81,7 @@ const cases: readonly NodeCase[] = [
     service: local,
     objects: [...three, endpointSlice("s", 1, { a: false })],
     expect: "",
-    told: /^Service demo\/s is reached at no node: none has a ready endpoint of it/,
+    told: /^NodePort Service demo\/s has no address: no ready node with a ready endpoint/,
   },
   {
     name: "Local: a node that is gone",
@@ -93,7 +93,7 @@ const cases: readonly NodeCase[] = [
     name: "no ready node",
     objects: [],
     expect: "",
-    told: /^Service demo\/s is reached at no node: none is ready and has an address of IPv4 or IPv6$/,
+    told: /^NodePort Service demo\/s has no address: no ready node has an IPv4 or IPv6 address$/,
   },
   {
     name: "nodes that are not read yet",
@@ -106,7 +106,7 @@ const cases: readonly NodeCase[] = [
     objects: [],
     states: { "nodes.": { is: "unreadable", message: "forbidden" } },
     expect: "?",
-    told: /^objects of kind Node .* cannot be read: forbidden; state the addresses of Service demo\/s by the annotation/,
+    told: /^failed to list nodes: forbidden; list the addresses of Service demo\/s in the Gslb's annotation/,
   },
 ];
 

@@ -15,7 +15,7 @@ export function reachedAtNodes(service: Service, reads: RecordedReads): ReachedA
   const notThere = unreadKind(reads, nodeObjects);
   if (notThere !== undefined) {
     const reached = unread(notThere);
-    const advice = `state the addresses of Service ${objectKey(service.metadata)} by the annotation ${exposedAddressesAnnotation}`;
+    const advice = `list the addresses of Service ${objectKey(service.metadata)} in the Gslb's annotation ${exposedAddressesAnnotation}`;
     return { ...reached, problems: reached.problems.map((problem) => `${problem}; ${advice}`) };
   }
   const { spec, metadata } = service;
@@ -31,10 +31,8 @@ export function reachedAtNodes(service: Service, reads: RecordedReads): ReachedA
   const external = addressesOf("ExternalIP");
   const addresses = external.length > 0 ? external : addressesOf("InternalIP");
   if (addresses.length > 0) return reachedBy(addresses.map((ip) => ({ ip })));
-  const which = isLocal
-    ? " has a ready endpoint of it (externalTrafficPolicy is Local), is ready"
-    : " is ready";
-  const lacking = `Service ${objectKey(metadata)} is reached at no node: none${which} and has an address of ${families.join(" or ")}`;
+  const which = isLocal ? " with a ready endpoint (externalTrafficPolicy is Local)" : "";
+  const lacking = `NodePort Service ${objectKey(metadata)} has no address: no ready node${which} has an ${families.join(" or ")} address`;
   return { ...reachedBy([]), lacking };
 }
 

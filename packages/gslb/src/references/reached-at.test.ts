@@ -69,13 +69,13 @@ const reached: readonly ReachedCase[] = [
     name: "one of another type is told, and the others count",
     target: web,
     objects: [gateway("edge", [{ type: "NamedAddress", value: "pool" }, ip("192.0.2.1")])],
-    expect: ["192.0.2.1", /demo\/edge has the address pool of type NamedAddress/],
+    expect: ["192.0.2.1", /demo\/edge has address pool of unsupported type NamedAddress/],
   },
   {
     name: "D17: a Gateway that is gone",
     target: web,
     objects: [],
-    expect: [/Gateway demo\/edge, which demo\/app names, does not exist/],
+    expect: [/Gateway demo\/edge \(referenced by demo\/app\) does not exist/],
   },
   {
     name: "a Gateway in another namespace",
@@ -93,7 +93,7 @@ const reached: readonly ReachedCase[] = [
     name: "no Gateway at all",
     target: attached({ kind: "Service", group: "", name: "mesh" }),
     objects: [],
-    expect: [/names no Gateway in spec.parentRefs/],
+    expect: [/has no Gateway in spec.parentRefs/],
   },
   {
     name: "F-05: the addresses of all parents",
@@ -140,7 +140,7 @@ const reached: readonly ReachedCase[] = [
     target: web,
     objects: [],
     states: { "gateways.gateway.networking.k8s.io": { is: "absent" } },
-    expect: [/this cluster has no Gateway/],
+    expect: [/kind Gateway is not available/],
   },
   {
     name: "Gateways that are not read yet",
@@ -154,7 +154,7 @@ const reached: readonly ReachedCase[] = [
     target: web,
     objects: [],
     states: { "gateways.gateway.networking.k8s.io": { is: "unreadable", message: "forbidden" } },
-    expect: ["?", /cannot be read: forbidden/],
+    expect: ["?", /failed to list gateways\S+: forbidden/],
   },
 
   {
@@ -185,19 +185,19 @@ const reached: readonly ReachedCase[] = [
     name: "Istio: only mesh, or nothing",
     target: viaIstio("mesh"),
     objects: [],
-    expect: [/names no Gateway in spec.gateways/],
+    expect: [/has no Gateway in spec.gateways/],
   },
   {
     name: "Istio: no Service has the labels",
     target: viaIstio("edge"),
     objects: [selecting],
-    expect: [/exactly 1 Service .* Gateway demo\/edge, and none does;/],
+    expect: [/exactly one Service .* Gateway demo\/edge, but none does;/],
   },
   {
     name: "Istio: two Services have the labels",
     target: viaIstio("edge"),
     objects: [selecting, service("a"), service("b")],
-    expect: ["?", /exactly 1 Service .* and demo\/a, demo\/b do/],
+    expect: ["?", /exactly one Service .* but demo\/a, demo\/b do/],
   },
   {
     name: "Istio: of two Services the one of type LoadBalancer",

@@ -84,9 +84,7 @@ export function unusable(message: string): NotFound {
 export function annotatedHost(gslb: Gslb, kind: string): Found<string> {
   const host = gslb.metadata.annotations?.[hostnameAnnotation]?.trim() ?? "";
   if (host !== "") return { is: "found", object: host };
-  return unusable(
-    `a reference to a ${kind} needs the annotation ${hostnameAnnotation} with the host; set it on the Gslb`,
-  );
+  return unusable(`a ${kind} has no host names; set the host in the Gslb's annotation ${hostnameAnnotation}`);
 }
 
 /** The outage of an object whose load balancer is gone, and which only a finalizer keeps. */

@@ -28,10 +28,7 @@ export function referenceTarget(gslb: Gslb): ReferenceTarget {
   const ref = gslb.spec?.resourceRef;
   if (ref === undefined || isEmpty(ref)) {
     return gslb.spec?.ingress === undefined
-      ? nothing(
-          "InvalidReference",
-          "neither spec.resourceRef nor spec.ingress is set; refer to an object or embed an Ingress",
-        )
+      ? nothing("InvalidReference", "neither spec.resourceRef nor spec.ingress is set; set one of them")
       : { by: "embedded", kind: ingressKind, key: `${ownNamespace}/${name}` };
   }
   const kind = referenceKindOf(ref);

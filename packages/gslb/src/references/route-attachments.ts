@@ -69,7 +69,7 @@ export function attachmentOf(
   const allowed = selected.filter((listener) => allowsRoute(listener, owner, route));
   const listeners = (allowed.length > 0 ? allowed : selected).map(({ name: listener, hostname }) => {
     const failure = listenerFailure(owner, listener);
-    const failed = failure && `listener ${listener} of ${name} does not serve: ${conditionText(failure)}`;
+    const failed = failure && `listener ${listener} of ${name} is not ready: ${conditionText(failure)}`;
     return { hostname, frontend: { ...frontend, outage: outage ?? failed } };
   });
   const isDisallowed = selected.length > 0 && allowed.length === 0 && !isAccepted;
@@ -78,7 +78,9 @@ export function attachmentOf(
     refusal:
       refusal ??
       (unattached && `${name} is not attached to its Gateway: ${conditionText(unattached)}`) ??
-      (isDisallowed ? `allowedRoutes of the listeners of ${name} exclude its namespace or kind` : undefined),
+      (isDisallowed
+        ? `the listeners of ${name} do not allow its namespace or kind (allowedRoutes)`
+        : undefined),
     listeners: (owner.spec?.listeners ?? []).length === 0 ? [{ frontend }] : listeners,
     ...(gateway.is === "pending" ? { notFound: gateway } : {}),
   };

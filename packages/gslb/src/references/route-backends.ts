@@ -38,12 +38,12 @@ export function routeBackends(route: Route, reads: RecordedReads): Found<RouteBa
   const refused = unread === undefined ? foreign.filter((target) => !isGranted(target, route, reads)) : [];
   const problems: ReferenceProblem[] = [...new Set(refused.map(objectKey))].map((key) => ({
     reason: "RefNotPermitted",
-    message: `no ReferenceGrant in the namespace of ${key} lets ${route.kind} ${objectKey(route.metadata)} send requests to it; create one, or remove the backend`,
+    message: `no ReferenceGrant in the namespace of ${key} allows ${route.kind} ${objectKey(route.metadata)} to reference it; create one, or remove the backend`,
   }));
   if (unread?.why.reason === "KindUnreadable")
     problems.push({
       reason: "KindUnreadable",
-      message: `${unread.why.message}; backends in other namespaces are taken as granted`,
+      message: `${unread.why.message}; assuming that backends in other namespaces are permitted`,
     });
   const backends = [
     ...targets.map((target) => backendOf(target, { isRefused: refused.includes(target) })),

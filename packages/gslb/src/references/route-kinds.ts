@@ -97,11 +97,11 @@ function attachmentProblems(
   const key = objectKey(route.metadata);
   const accepting = attachments.filter(({ refusal }) => refusal === undefined);
   if (attachments.length > 0 && accepting.length === 0) {
-    const message = `nothing serves ${key}: ${attachments.map(({ refusal }) => refusal).join("; ")}`;
+    const message = `${route.kind} ${key} is not accepted by any parent: ${attachments.map(({ refusal }) => refusal).join("; ")}`;
     return [{ reason: "RouteNotAccepted", message }];
   }
   if (unserved.length === 0) return [];
   const names = accepting.map(({ name }) => name).join(", ");
-  const message = `no listener of ${names} that ${key} attaches to matches ${unserved.join(", ")}; correct the route's hostnames, sectionName or port, or the listeners`;
+  const message = `${route.kind} ${key} has no listener on ${names} that matches ${unserved.join(", ")}; correct the route's hostnames, sectionName or port, or the listeners`;
   return [{ reason: "NoMatchingListenerHostname", message }];
 }

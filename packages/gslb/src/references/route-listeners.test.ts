@@ -178,7 +178,7 @@ test("F-05: what no listener takes is told with the route, the parent and the ho
   const { outcome } = resolveReference(referTo(target), fakeSource([target, listening(web)]));
   assert.match(
     outcome.kind === "resolved" ? outcome.problems![0]!.message : "",
-    /^no listener of Gateway demo\/edge that demo\/app attaches to matches b\.x; correct/,
+    /^HTTPRoute demo\/app has no listener on Gateway demo\/edge that matches b\.x; correct/,
   );
 });
 

@@ -77,7 +77,7 @@ function distinct(
 }
 
 function withOverride(reasons: readonly string[]): string {
-  return `${reasons.join("; ")} (if it serves anyway, annotate the Gslb with ${ignoreDataPlaneAnnotation}: "true")`;
+  return `${reasons.join("; ")} (to ignore this check, annotate the Gslb with ${ignoreDataPlaneAnnotation}: "true")`;
 }
 
 /** Keeps the case. A name that ends in two dots is invalid, and is left as it is to be rejected later. */

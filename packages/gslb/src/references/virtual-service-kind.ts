@@ -32,7 +32,7 @@ export const virtualServiceKind: ReferenceKind = {
   reachedAt(object, { reads, gateways = boundGateways(object) }) {
     if (gateways.length === 0)
       return reachedNowhere(
-        `VirtualService ${objectKey(object.metadata)} names no Gateway in spec.gateways; add one, or annotate the Gslb with ${exposedAddressesAnnotation}`,
+        `VirtualService ${objectKey(object.metadata)} has no Gateway in spec.gateways; add one, or annotate the Gslb with ${exposedAddressesAnnotation}`,
       );
     return reachedByAll(
       gateways.map((key) => {

@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events";
 
 /** Made once: taking a stack costs more than most tasks do. */
-const over = new Error("it is over");
+const over = new Error("the operation was cancelled");
 
 /**
  * A signal that aborts with another one, or before it by `end`. Dispose of it: unlike `AbortSignal.any` it leaves nothing

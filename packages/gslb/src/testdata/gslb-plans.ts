@@ -30,6 +30,7 @@ export interface Given {
   readonly holder?: string;
   readonly zones?: readonly string[];
   readonly endpointProblem?: GslbSnapshot["endpointProblem"];
+  readonly recordRefusals?: GslbSnapshot["recordRefusals"];
   readonly onBackend?: () => void;
   readonly geo?: GslbSnapshot["geo"];
   /** When the Gslb was made. */
@@ -62,6 +63,7 @@ export function plan(given: Given = {}): GslbPlan {
     },
     views: () => given.views ?? [view("us", "fresh", "198.51.100.1"), view("za", "empty")],
     stored: given.stored,
+    recordRefusals: given.recordRefusals,
     ...(given.endpointProblem === undefined ? {} : { endpointProblem: given.endpointProblem }),
     ...(given.geo === undefined ? {} : { geo: given.geo }),
     now,

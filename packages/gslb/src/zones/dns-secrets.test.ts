@@ -54,10 +54,10 @@ test("what cannot be used is told without its content", () => {
     [secret("cookies", { active: "s3cret" }), /32 hexadecimal digits/],
     [
       secret("cookies", { active: digits, accepted: [digits, digits, digits].join(" ") }),
-      /accepted may hold 2/,
+      /accepted must have at most 2/,
     ],
-    [secret("tsig", { key: "s3cret" }), /key holds no keys/],
-    [secret("dnssec", { "a.private": "s3cret" }), /a\.private has no a\.key/],
+    [secret("tsig", { key: "s3cret" }), /key must contain HMAC-SHA-2 keys/],
+    [secret("dnssec", { "a.private": "s3cret" }), /a\.private has no matching a\.key/],
     [secret("dnssec", { "a.private": "s3cret", "a.key": "s3cret" }), /a\.key has no DNSKEY/],
   ];
   for (const [given, message] of bad) {

@@ -91,17 +91,20 @@ function readTsigKeys([name, text]: readonly [string, string]): readonly TsigKey
     if (!(error instanceof DnsError)) throw error;
     throw new DnsError(
       "BadKey",
-      `${name} holds no keys of HMAC-SHA-2 as tsig-keygen writes them: ${error.message}`,
+      `${name} must contain HMAC-SHA-2 keys in tsig-keygen format: ${error.message}`,
     );
   }
 }
 
 function readCookieSecrets(texts: ReadonlyMap<string, string>): CookieSecretOctets {
   const [active] = readDigits(texts.get("active"));
-  if (active === undefined) throw new DnsError("BadKey", "active must be 32 hexadecimal digits");
+  if (active === undefined) throw new DnsError("BadKey", "the entry active must be 32 hexadecimal digits");
   const accepted = readDigits(texts.get("accepted"));
   if (accepted.length > acceptedMax)
-    throw new DnsError("BadKey", `accepted may hold ${acceptedMax} secrets: the next one and the last one`);
+    throw new DnsError(
+      "BadKey",
+      `the entry accepted must have at most ${acceptedMax} secrets: the next one and the previous one`,
+    );
   return { active, accepted };
 }
 
@@ -113,7 +116,7 @@ function readDigits(text = ""): readonly Uint8Array[] {
       if (!/^[0-9a-fA-F]{32}$/.test(line))
         throw new DnsError(
           "BadKey",
-          "a cookie secret must be 32 hexadecimal digits, as openssl rand -hex 16 writes",
+          "a cookie secret must be 32 hexadecimal digits; generate one with openssl rand -hex 16",
         );
       return Uint8Array.from(Buffer.from(line, "hex"));
     });
@@ -125,18 +128,18 @@ function readSigningKeys(texts: ReadonlyMap<string, string>): ReadonlyMap<string
     if (!name.endsWith(".private")) continue;
     const publicName = `${name.slice(0, -".private".length)}.key`;
     const publicText = texts.get(publicName);
-    if (publicText === undefined) throw new DnsError("BadKey", `${name} has no ${publicName} beside it`);
+    if (publicText === undefined) throw new DnsError("BadKey", `${name} has no matching ${publicName}`);
     const zone = /^([^;\s]\S*)\s+(?:\d+\s+)?(?:IN\s+)?DNSKEY\s/im.exec(publicText)?.[1];
     if (zone === undefined) throw new DnsError("BadKey", `${publicName} has no DNSKEY record`);
     const folded = canonicalName(zone);
     signing.set(folded, [...(signing.get(folded) ?? []), keyFromFiles(zone, { publicText, privateText })]);
   }
-  if (signing.size === 0) throw new DnsError("BadKey", "it holds no pair of .key and .private");
+  if (signing.size === 0) throw new DnsError("BadKey", "no pair of .key and .private entries found");
   return signing;
 }
 
 function readZoneNames(text = ""): readonly string[] {
   const zones = text.split(/[\s,]+/).filter((name) => name !== "");
-  if (zones.length === 0) throw new DnsError("BadKey", "zones must name at least one zone");
+  if (zones.length === 0) throw new DnsError("BadKey", "the entry zones must list at least one zone");
   return zones.map(canonicalName);
 }

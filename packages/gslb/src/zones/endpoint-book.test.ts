@@ -116,7 +116,10 @@ test("D46: of two objects with one name and type the older has it, whatever came
       made.resolve("app.x", "x").problems.map(({ key }) => key),
       ["d/a"],
     );
-    assert.match(made.resolve("app.x", "x").problems[0]!.message, /held by the older DNSEndpoint d\/z/);
+    assert.match(
+      made.resolve("app.x", "x").problems[0]!.message,
+      /already defined by the older DNSEndpoint d\/z/,
+    );
   }
   const made = book(older, younger);
   made.remove("d/z");
@@ -144,7 +147,7 @@ test("nobody gives what the operator makes: the SOA and the keys of a zone, also
         object("d/evil", [{ dnsName, recordType, targets: ["\\# 1 00"] }], { isOwn: true }),
       ).resolve(dnsName, "x");
       assert.deepEqual(sets, []);
-      assert.match(problems[0]!.message, /is made by the operator; remove it/);
+      assert.match(problems[0]!.message, /is managed by the operator; remove it/);
     }
 });
 
@@ -260,7 +263,7 @@ test("a balanced host under an older delegation is told so", () => {
   const own = object("d/own", [a("app.team.x", ["192.0.2.1"])], { isOwn: true, ...later });
   const made = book(object("d/admin", [ns("team.x")]), own);
   assert.deepEqual(dataOf(made, "team.x"), { NS: ["ns.evil."] });
-  assert.match(made.resolve("app.team.x", "x").problems[0]!.message, /hidden by the NS of team\.x/);
+  assert.match(made.resolve("app.team.x", "x").problems[0]!.message, /hidden by the NS record at team\.x/);
   const outside = book(object("d/admin", [ns("x")]), own);
   assert.deepEqual(outside.resolve("app.team.x", "x").problems, []);
 });
@@ -305,6 +308,6 @@ test("refused targets are told at once, however many they are", () => {
   const { problems } = book(object("d/one", [a("app.x", bad)])).resolve("app.x", "x");
   assert.deepEqual(
     problems.map(({ message }) => message),
-    [`app.x A has targets that are no A data, and are left out: "bad-0", "bad-1", "bad-2" and 97 more`],
+    [`app.x A has invalid targets, which are ignored: "bad-0", "bad-1", "bad-2" and 97 more`],
   );
 });

@@ -196,14 +196,14 @@ export class EndpointBook {
       const owner = this.#hiddenOwner(claim);
       return owner === undefined
         ? undefined
-        : `${claim.name} ${claim.type} would hide hosts of the older Gslb ${owner}; use a name that none is below`;
+        : `${claim.name} ${claim.type} would hide hosts of the older Gslb ${owner}; use a name with no Gslb hosts at or below it`;
     }
     if (!claim.isOwn) return undefined;
     for (const above of atOrAbove(claim.name)) {
       if (above === origin || !isInZone(above, origin)) return undefined;
       const cover = standing(this.#covers.get(above));
       if (cover !== undefined && byAge(cover, claim) < 0)
-        return `${claim.name} ${claim.type} is hidden by the ${cover.type} of ${cover.name} of the older DNSEndpoint ${cover.key}; use another name`;
+        return `${claim.name} ${claim.type} is hidden by the ${cover.type} record at ${cover.name} in the older DNSEndpoint ${cover.key}; remove that record, or use another name`;
     }
     return undefined;
   }
@@ -254,7 +254,7 @@ function* atOrAbove(name: string): IterableIterator<string> {
 function refusedTargets({ name, type }: Claim, refused: readonly string[]): string {
   const shown = refused.slice(0, 3).map((target) => JSON.stringify(target.slice(0, 60)));
   const more = refused.length > shown.length ? ` and ${refused.length - shown.length} more` : "";
-  return `${name} ${type} has targets that are no ${type} data, and are left out: ${shown.join(", ")}${more}`;
+  return `${name} ${type} has invalid targets, which are ignored: ${shown.join(", ")}${more}`;
 }
 
 function idOf({ name, type }: Pick<Claim, "name" | "type">): string {
@@ -268,18 +268,18 @@ function byAge(a: Claim, b: Claim): number {
 
 function claimProblem(claim: Claim, winners: ReadonlyMap<string, Claim>): string | undefined {
   if (isLocalTargetsName(claim.name) && !claim.isOwn)
-    return `${claim.name} may only be owned by the DNSEndpoint of a Gslb, since peers believe it; use another name`;
-  if (madeTypes.has(claim.type)) return `${claim.name} ${claim.type} is made by the operator; remove it`;
+    return `${claim.name} is reserved for the peer protocol and can only be set by a Gslb; use another name`;
+  if (madeTypes.has(claim.type)) return `${claim.name} ${claim.type} is managed by the operator; remove it`;
   const holder = winners.get(claim.type);
   if (holder !== undefined)
-    return `${claim.name} ${claim.type} is held by the older DNSEndpoint ${holder.key}; remove it from one of the two`;
+    return `${claim.name} ${claim.type} is already defined by the older DNSEndpoint ${holder.key}; remove it from one of the two`;
   const address = otherAddresses(claim, winners);
   if (address !== undefined)
-    return `${claim.name} ${claim.type} cannot stand beside the ${address.type} of the older DNSEndpoint ${address.key}, since the addresses of a balanced host come from one object; remove it`;
+    return `${claim.name} ${claim.type} conflicts with the ${address.type} record in the older DNSEndpoint ${address.key}: all addresses of a Gslb host must come from one object; remove one of the records`;
   const cname = claim.type === "CNAME" ? [...winners.values()][0] : winners.get("CNAME");
   return cname === undefined
     ? undefined
-    : `${claim.name} ${claim.type} cannot stand beside the ${cname.type} of the older DNSEndpoint ${cname.key}, since a CNAME stands alone`;
+    : `${claim.name} ${claim.type} conflicts with the ${cname.type} record in the older DNSEndpoint ${cname.key}: a CNAME cannot coexist with other records; remove one of them`;
 }
 
 /** Another object's addresses of the other family, where one of the two objects is a Gslb's: a host is balanced as a whole. */

@@ -111,7 +111,7 @@ test("a process that reads no files says so", async () => {
   await world.simulation.complete(world.feeder.opened);
   assert.match(
     world.feeder.knowledge?.problem?.message ?? "",
-    /\/geoip\.mmdb cannot be read \(this process reads no files\)/,
+    /\/geoip\.mmdb cannot be read \(this process has no file access\)/,
   );
   world.stop();
 });
@@ -122,7 +122,7 @@ test("a ConfigMap without the key is told, and the last good map stays", async (
   const misnamed: ConfigMap = { ...configMap(2, ""), data: { "geo.yml": "" } };
   world.server.tell(misnamed);
   await world.simulation.run({ untilMs: 1000 });
-  assert.match(world.feeder.knowledge?.problem?.message ?? "", /has no key geo\.yaml/);
+  assert.match(world.feeder.knowledge?.problem?.message ?? "", /key geo\.yaml not found/);
   assert.equal(world.feeder.status.mapEntries, 1);
   world.stop();
 });

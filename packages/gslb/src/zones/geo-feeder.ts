@@ -86,8 +86,8 @@ export class GeoFeeder {
       },
       onProblems: (problems) => {
         for (const { reason, message } of problems)
-          runtime.log.error("a geo source is not as it should be", { reason, problem: message });
-        if (problems.length === 0) runtime.log.info("all geo sources are as they should be");
+          runtime.log.error("failed to load the GeoIP database or geo map", { reason, problem: message });
+        if (problems.length === 0) runtime.log.info("all geo sources are loaded");
         if (this.#knowledge !== undefined) this.#note();
       },
     });
@@ -150,7 +150,7 @@ export class GeoFeeder {
       stamp: async () => {
         if (this.#configMaps?.hasSynced === false)
           throw new Error(
-            this.#configMaps.status.lastFailure?.message ?? "the API server has not answered yet",
+            this.#configMaps.status.lastFailure?.message ?? "the API server has not responded yet",
           );
         return stored()?.metadata.resourceVersion ?? "absent";
       },
@@ -158,7 +158,7 @@ export class GeoFeeder {
         const map = stored();
         // One that is not there says nothing: nobody need have it.
         const text = map === undefined ? "" : map.data?.[mapKey];
-        if (text === undefined) throw new Error(`it has no key ${mapKey}`);
+        if (text === undefined) throw new Error(`key ${mapKey} not found`);
         return new TextEncoder().encode(text);
       },
     };
@@ -166,6 +166,6 @@ export class GeoFeeder {
 }
 
 function unreadableFile(path: string): WatchedFile {
-  const fail = (): Promise<never> => Promise.reject(new Error("this process reads no files"));
+  const fail = (): Promise<never> => Promise.reject(new Error("this process has no file access"));
   return { path, stamp: fail, read: fail };
 }

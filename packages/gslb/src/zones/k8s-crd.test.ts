@@ -201,7 +201,7 @@ test("k8s_crd: a question looks at no object, and logs nothing (D49)", async () 
 test("k8s_crd: objects that share a name: the older has the type, and the other is told", async () => {
   const world = await serve({ one: [a("app", ["192.0.2.1"])], two: [a("APP", ["192.0.2.2"])] });
   assert.deepEqual(dataOf(ask(world, `app.${zone}`)), ["192.0.2.1"]);
-  assert.match(world.notes.join("\n"), /^two .*held by the older DNSEndpoint one/);
+  assert.match(world.notes.join("\n"), /^two .*already defined by the older DNSEndpoint one/);
 });
 
 test("k8s_crd: the apex names the parent's servers and not ns1.dns (D7), and its serial moves with what changes (D25)", async () => {

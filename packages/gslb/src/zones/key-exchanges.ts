@@ -72,10 +72,10 @@ export class KeyExchanges {
     try {
       const { unknown } = await exchange.round();
       for (const [geoTag, reason] of unknown)
-        this.#runtime.log.debug("a peer's keys are not known", { zone, geoTag, reason });
+        this.#runtime.log.debug("failed to fetch a peer's DNSSEC keys", { zone, geoTag, reason });
     } catch (error) {
       if (!signal.aborted)
-        this.#runtime.log.warn("storing the keys of a zone failed; trying again", { zone, error });
+        this.#runtime.log.warn("failed to persist a zone's DNSSEC key state; retrying", { zone, error });
     }
   }
 

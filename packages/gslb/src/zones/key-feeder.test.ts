@@ -47,7 +47,7 @@ test("keys are handed on whenever they change; a Secret that cannot be used leav
   await simulation.run({ untilMs: 30 });
   assert.equal(first(), 0x11);
   assert.equal(notes.length, 1);
-  assert.match(notes[0]!, /^one KeysRefused the keys in this Secret cannot be used: .*32 hexadecimal digits/);
+  assert.match(notes[0]!, /^one KeysRefused failed to load the keys in this Secret: .*32 hexadecimal digits/);
   assert.doesNotMatch(notes[0]!, /not hex/);
 
   server.tell(cookies("one", 4, "2".repeat(32)), "DELETED");

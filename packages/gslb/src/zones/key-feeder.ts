@@ -71,8 +71,8 @@ export class KeyFeeder {
       this.#hand(secret);
       return;
     }
-    const message = `the keys in this Secret cannot be used: ${keys}`;
-    this.#log.error("keys of the DNS server cannot be used", {
+    const message = `failed to load the keys in this Secret: ${keys}`;
+    this.#log.error("failed to load DNS keys from a Secret", {
       secret: objectKey(secret.metadata),
       problem: keys,
     });
@@ -101,8 +101,8 @@ export class KeyFeeder {
   }
 
   #tellKept(secret: Secret, zone: string): void {
-    const message = `zone ${zone} has no signing keys any more and stays signed with the last ones until the next start; put them back, or withdraw its DS record and name the zone in a Secret of the kind unsigned`;
-    this.#log.error("a zone lost its signing keys and stays signed", {
+    const message = `the DNSSEC keys of zone ${zone} were removed; it stays signed with them until the operator restarts; restore the keys, or remove the DS record and list the zone in a Secret labelled ${dnsKeysLabel}=unsigned`;
+    this.#log.error("a zone's DNSSEC keys were removed; signing with them until the operator restarts", {
       secret: objectKey(secret.metadata),
       zone,
     });

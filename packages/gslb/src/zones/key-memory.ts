@@ -41,7 +41,7 @@ export class KeyMemory {
     });
     for (const [zone, text] of Object.entries(secret?.data ?? {})) {
       const stored = decode(text);
-      if (stored === undefined) this.#log.error("stored keys of peers cannot be read", { zone });
+      if (stored === undefined) this.#log.error("ignoring invalid persisted DNSSEC key state", { zone });
       else this.#zones.set(zone, stored);
     }
   }

@@ -57,7 +57,7 @@ export class LocalView {
     this.#options = options;
     this.#origin = localTargetsZone(options.zone);
     this.#tasks = options.tasks.child();
-    this.#tasks.start("own view", (signal) => this.#follow(signal));
+    this.#tasks.start("publish the _localtargets zone", (signal) => this.#follow(signal));
   }
 
   /** The serial that is served, `undefined` until the first is. */
@@ -93,7 +93,7 @@ export class LocalView {
   }
 
   close(): void {
-    this.#tasks.abort(new Error("the zone is gone"));
+    this.#tasks.abort(new Error("the zone was removed"));
     this.#options.authority.removeZone(this.#origin);
   }
 
@@ -109,7 +109,10 @@ export class LocalView {
       } catch (error) {
         if (signal.aborted) return;
         failures += 1;
-        log.warn("storing the serial of the own view failed; trying again", { zone: this.#origin, error });
+        log.warn("failed to persist the serial of the _localtargets zone; retrying", {
+          zone: this.#origin,
+          error,
+        });
         // What is served is true no more. Peers then ask for each host, which is answered as it is.
         this.#zone?.setReady(false);
         await clock.sleep(Math.min(retryMsMax, 100 * 2 ** failures), signal).catch(() => {});
@@ -169,7 +172,7 @@ export class LocalView {
 
   /** A newer serial takes the place of one that some peer has not acknowledged yet. */
   #tellPeers(): void {
-    this.#notifying?.abort(new Error("a newer serial is told instead"));
+    this.#notifying?.abort(new Error("superseded by a newer serial"));
     this.#notifying = this.#tasks.child();
     for (const peer of this.#options.peers()) this.tellPeer(peer);
   }

@@ -62,7 +62,7 @@ test("a loop that ends ends the lease; one that is told to end does not", async 
   assert.equal(lease.problem, undefined);
   finish();
   await pass(29_000);
-  assert.equal(lease.problem, "gslbs ended");
+  assert.equal(lease.problem, "gslbs stopped unexpectedly");
   assert.equal(state.isWithheld, false, "within the time of the lease");
   await pass(10_000);
   assert.deepEqual([state.isWithheld, state.leftMs() <= 0], [true, true]);
@@ -79,7 +79,7 @@ test("work of which nothing ends is stuck after five minutes; failures are progr
   await pass(299_000);
   assert.equal(lease.problem, undefined);
   await pass(40_000);
-  assert.match(lease.problem!, /no reconcile has ended for 3\d\d s/);
+  assert.match(lease.problem!, /no reconcile has finished for 3\d\d s/);
   assert.equal(state.isWithheld, true);
   work.ended += 1;
   await pass(6_000);

@@ -74,10 +74,10 @@ export class OperatorLease {
 
   /** Why the operator does not do its work, `undefined` while it does. */
   get problem(): string | undefined {
-    if (this.#ended.size > 0) return `${[...this.#ended].join(", ")} ended`;
+    if (this.#ended.size > 0) return `${[...this.#ended].join(", ")} stopped unexpectedly`;
     const silentMs = this.#clock.monotonicMs() - this.#progressAtMs;
     return silentMs >= stuckMs && this.#options.progress().isDue
-      ? `no reconcile has ended for ${Math.round(silentMs / 1000)} s, and some wait`
+      ? `no reconcile has finished for ${Math.round(silentMs / 1000)} s although work is queued`
       : undefined;
   }
 
@@ -106,7 +106,9 @@ export class OperatorLease {
     this.#isWithheld = isWithheld;
     withhold(isWithheld);
     if (isWithheld)
-      this.#log.error("the operator does not work; what it says of the cluster is kept back", { problem });
-    else this.#log.info("the operator works again; what it says of the cluster is given away");
+      this.#log.error("the operator is stuck and its lease expired; answering peer queries with SERVFAIL", {
+        problem,
+      });
+    else this.#log.info("the operator recovered; answering peer queries again");
   }
 }

@@ -74,7 +74,9 @@ export class SignedZones {
       this.#signed.delete(origin);
       signed[Symbol.dispose]();
       this.#options.onSigning?.(origin, undefined);
-      this.#runtime.log.warn("a zone is signed no more; withdraw its DS record", { zone: origin });
+      this.#runtime.log.warn("a zone is no longer signed; remove its DS record from the parent zone", {
+        zone: origin,
+      });
       return;
     }
     const keys = this.#options.memory.restore(origin, own);

@@ -137,7 +137,7 @@ export class ZoneFeeder {
     this.#dirtyObjects.add(key);
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#options.tasks.start("zone feeding", async () => {
+    this.#options.tasks.start("update zones", async () => {
       await Promise.resolve();
       this.flush();
     });
@@ -247,7 +247,7 @@ export class ZoneFeeder {
       }
       const reserved = reservedAbove(name, origin);
       if (reserved !== undefined) {
-        const message = `${name} cannot be served: names in ${reserved} are what clusters publish to each other; use another name`;
+        const message = `${name} cannot be served: names in ${reserved} are reserved for the peer protocol; use another name`;
         this.#report(
           name,
           this.#book.givers(name).map((key) => ({ key, message })),
