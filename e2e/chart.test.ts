@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, readdirSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { after, before, describe, test } from "node:test";
 import { customResourceDefinitions, parseOperatorConfig, settingDefinitions } from "@meridian/gslb";
@@ -140,11 +140,13 @@ describe("the rendered chart", { skip }, () => {
     assert.deepEqual({ serverName, certSha256: pinnedSha256, ignoreOtherViews }, infoblox);
   });
 
-  test("takes the values in the installation and Infoblox guides", async () => {
-    const blocks = ["install", "infoblox"].flatMap((page) => [
-      ...readFileSync(`${chartFolder}/../../docs/${page}.md`, "utf8").matchAll(/```yaml\n([^`]*)```/g),
-    ]);
-    const examples = blocks.map(([, block]) => block!).filter((block) => !block.startsWith("apiVersion"));
+  test("accepts the values files in the manual", async () => {
+    const docs = `${chartFolder}/../../docs`;
+    const examples = readdirSync(docs)
+      .filter((page) => page.endsWith(".md"))
+      .flatMap((page) => [...readFileSync(`${docs}/${page}`, "utf8").matchAll(/^```yaml\n([\s\S]*?)^```/gm)])
+      .map(([, block]) => block!)
+      .filter((block) => /^(?:k8gb|meridian|coredns|extdns|infoblox):/m.test(block));
     assert.notEqual(examples.length, 0);
     for (const values of examples) assert.deepEqual((await render(values)).ignored, []);
   });

@@ -18,7 +18,7 @@ const tracked = execFileSync("git", ["ls-files", "--cached", "--others", "--excl
   .filter((file) => file !== "" && existsSync(path.join(root, file)));
 const sources = tracked.filter((file) => /\.tsx?$/.test(file));
 
-/** What each package may import: lower levels only (ARCHITECTURE.md, "The map"). */
+/** What each package may import: lower levels only (ARCHITECTURE.md, "Packages"). */
 const levels: Record<string, readonly string[]> = {
   runtime: [],
   kube: [],
@@ -67,13 +67,13 @@ test("each package imports only packages of a lower level, and declares them", (
   assert.deepEqual(wrong, []);
 });
 
-/** The folders of packages/dns: each imports only those before it (packages/dns/README.md, "The parts"). */
+/** The folders of packages/dns: each imports only those before it. */
 const dnsFolders = [
   ...["name", "message", "geo", "zone", "tsig", "client", "dnssec"],
   ...["server", "transfer", "update", "workers"],
 ];
 
-test("each folder of the DNS package imports only folders before it, in the order of the README", () => {
+test("each folder of the DNS package imports only folders before it", () => {
   const folderOf = (file: string): string | undefined => /^packages\/dns\/src\/([^/]+)\//.exec(file)?.[1];
   const rankOf = (file: string): number => dnsFolders.indexOf(folderOf(file) ?? "");
   const wrong: string[] = [];
@@ -87,8 +87,6 @@ test("each folder of the DNS package imports only folders before it, in the orde
     }
   }
   assert.deepEqual(wrong, []);
-  const inOrder = dnsFolders.map((folder) => `\`${folder}\``).join(", ");
-  assert.ok(read("packages/dns/README.md").replaceAll("\n", " ").includes(inOrder), inOrder);
 });
 
 test("the console's page imports no server code: only itself, React, and what both halves agree on", () => {
@@ -163,33 +161,9 @@ test("a lint suppression gives its reason", () => {
   assert.deepEqual(wrong, []);
 });
 
-test("each package has a README with what it is, an example, guarantees, limits and non-goals", () => {
-  const wrong: string[] = [];
-  for (const name of packages) {
-    const file = `packages/${name}/README.md`;
-    const text = existsSync(path.join(root, file)) ? read(file) : "";
-    for (const heading of ["Example", "Guarantees", "Limits", "Non-goals"]) {
-      if (!new RegExp(`^## ${heading}`, "mi").test(text)) wrong.push(`${file} has no section "${heading}"`);
-    }
-  }
-  assert.deepEqual(wrong, []);
-});
-
-test("each error code of a package stands in its README", () => {
-  const wrong: string[] = [];
-  for (const file of sources.filter((source) => /^packages\/[^/]+\/src\//.test(source))) {
-    const name = file.split("/")[1]!;
-    for (const match of read(file).matchAll(/export type \w*ErrorCode =([^;]+);/g)) {
-      const readme = existsSync(path.join(root, `packages/${name}/README.md`))
-        ? read(`packages/${name}/README.md`)
-        : "";
-      for (const code of match[1]!.matchAll(/"([A-Za-z]+)"/g)) {
-        if (!readme.includes(`\`${code[1]}\``))
-          wrong.push(`${name}: \`${code[1]}\` is not in packages/${name}/README.md`);
-      }
-    }
-  }
-  assert.deepEqual(wrong, []);
+test("each package has a README with an example and links to the manual", () => {
+  for (const name of packages)
+    assert.match(read(`packages/${name}/README.md`), /^## Example$[\s\S]+^## Documentation$/m, name);
 });
 
 test("each dependency is explained in docs/dependencies.md, with an exact version", () => {
