@@ -77,7 +77,7 @@ export function createApiServer(runtime: Runtime, options: ApiServerOptions): Ap
     ready,
     handler: (request) => serve(server, request),
     async [Symbol.asyncDispose]() {
-      closing.abort(new Error("the API server closes"));
+      closing.abort(new Error("the API server is shutting down"));
       await background.stopped;
     },
   };
@@ -98,22 +98,20 @@ async function serve(server: Server, request: HttpRequest): Promise<HttpResponse
   } catch (error) {
     const failure = statusErrorOf(error);
     if (failure === undefined) {
-      runtime.log.error("a request failed", {
+      runtime.log.error("request failed", {
         method: request.method,
         path: request.target.split("?")[0],
         error,
       });
     }
-    response = respondStatus(
-      (failure ?? internalError("the server met an error that it does not know")).status,
-    );
+    response = respondStatus((failure ?? internalError("unexpected error; see the server log")).status);
   }
   return { ...response, headers: { ...response.headers, "audit-id": runtime.random.uuid() } };
 }
 
 async function answer(server: Server, request: HttpRequest): Promise<HttpResponse> {
   const { context } = server.front;
-  if (context.closing.aborted) throw serviceUnavailable("the server is closing");
+  if (context.closing.aborted) throw serviceUnavailable("the server is shutting down");
   const publicAnswer = await servePublicPath(request, server);
   if (publicAnswer !== undefined) return publicAnswer;
 
@@ -134,13 +132,17 @@ function statusErrorOf(error: unknown): StatusError | undefined {
     case "InvalidKey":
       return badRequest(error.message);
     case "Closed":
-      return serviceUnavailable("the server is closing");
+      return serviceUnavailable("the server is shutting down");
     case "Busy":
-      return timeout("the store is busy, try again", { retryAfterSeconds: 1 });
+      return timeout("too many pending writes to storage, try again later", { retryAfterSeconds: 1 });
     case "Full":
-      return internalError("the store is full: delete objects or raise its size limit");
+      return internalError(
+        "storage is full: delete objects, free disk space or raise the storage size limit",
+      );
     case "Broken":
-      return internalError("the store takes no more writes: look after its disk, then restart the server");
+      return internalError(
+        "storage is read-only after a failed write: check the disk, then restart the server",
+      );
     case "Compacted":
     case "FutureRevision":
     case "Corrupt":

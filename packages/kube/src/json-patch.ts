@@ -58,7 +58,7 @@ const operationNames = new Set(["add", "remove", "replace", "move", "copy", "tes
 
 function parseOperations(operations: readonly JsonPatchOperation[] | Json): readonly JsonPatchOperation[] {
   if (!Array.isArray(operations))
-    throw badRequest("error decoding patch: a JSON patch is an array of operations");
+    throw badRequest("error decoding patch: a JSON patch must be an array of operations");
   if (operations.length > jsonPatchOperationsMax) {
     throw requestEntityTooLarge(
       `The allowed maximum operations in a JSON patch is ${jsonPatchOperationsMax}, got ${operations.length}`,
@@ -73,13 +73,14 @@ function parseOperation(operation: unknown, index: number): JsonPatchOperation {
   if (typeof op !== "string" || !operationNames.has(op)) {
     throw badRequest(`error decoding patch: operation ${index} has unknown op ${jsonText(op ?? null)}`);
   }
-  if (!isPointer(path)) throw badRequest(`error decoding patch: operation ${index} has no valid path`);
+  if (!isPointer(path))
+    throw badRequest(`error decoding patch: operation ${index}: "path" must be a JSON pointer`);
   if ((op === "move" || op === "copy") && !isPointer(from)) {
-    throw badRequest(`error decoding patch: operation ${index} has no valid from`);
+    throw badRequest(`error decoding patch: operation ${index}: "from" must be a JSON pointer`);
   }
   const needsValue = op === "add" || op === "replace" || op === "test";
   if (needsValue && !Object.hasOwn(operation, "value")) {
-    throw badRequest(`error decoding patch: operation ${index} has no value`);
+    throw badRequest(`error decoding patch: operation ${index}: "value" is required`);
   }
   return operation as unknown as JsonPatchOperation;
 }

@@ -86,7 +86,7 @@ class PathReader {
     if (name !== undefined) return { kind: "fields", names: [unescapeName(name)] };
     // `.` alone is the object itself; `.[0]` is allowed.
     if (this.atEnd() || /\[/y.test(this.#text[this.#at] ?? "")) return undefined;
-    throw this.fault("a field name is missing");
+    throw this.fault("expected a field name");
   }
 
   #inBrackets(): JsonPathStep {
@@ -103,14 +103,14 @@ class PathReader {
     }
     const slice = this.skip(/\s*(?:-?\d{1,9})?\s*:\s*(?:-?\d{1,9})?\s*(?::\s*(?:\d{1,9})?\s*)?\]/y);
     if (slice !== undefined) return sliceStep(slice.slice(0, -1));
-    throw this.fault("an index, a slice, a quoted name, * or a filter is missing");
+    throw this.fault("expected an index, a slice, a quoted name, * or a filter");
   }
 
   #filter(): JsonPathStep {
     const left = this.#operand();
     const operator = this.skip(/\s*(?:==|!=|<=|>=|<|>)\s*/y)?.trim() as FilterOperator | undefined;
     const right = operator === undefined ? undefined : this.#operand();
-    if (this.skip(/\s*\)\s*\]/y) === undefined) throw this.fault("the filter is not closed by )]");
+    if (this.skip(/\s*\)\s*\]/y) === undefined) throw this.fault("expected )] to close the filter");
     if (operator === undefined || right === undefined) return { kind: "filter", left };
     return { kind: "filter", left, operator, right };
   }
@@ -124,7 +124,7 @@ class PathReader {
     if (number !== undefined) return { kind: "literal", value: Number(number) };
     const word = this.skip(/true|false|null/y);
     if (word !== undefined) return { kind: "literal", value: JSON.parse(word) as Json };
-    throw this.fault("an operand of the filter is missing");
+    throw this.fault("expected a filter operand");
   }
 }
 

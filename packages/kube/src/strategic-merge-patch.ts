@@ -26,7 +26,8 @@ export interface PatchSchema {
  * @throws StatusError 400 BadRequest for unknown directives and for list items without their merge key.
  */
 export function applyStrategicMergePatch(target: Json, patch: Json, schema: PatchSchema): Json {
-  if (!isJsonObject(patch)) throw badRequest("error decoding patch: a strategic merge patch is an object");
+  if (!isJsonObject(patch))
+    throw badRequest("error decoding patch: a strategic merge patch must be a JSON object");
   return mergeObject(isJsonObject(target) ? target : {}, patch, schema);
 }
 
@@ -124,7 +125,7 @@ function mergeItems(
 ): Json[] {
   const changes = change.map((item) => {
     if (isJsonObject(item)) return item;
-    throw badRequest(`cannot merge ${field.path}: its items are objects merged by ${mergeKey}`);
+    throw badRequest(`cannot merge ${field.path}: items must be objects with the merge key ${mergeKey}`);
   });
   // A lone {$patch: replace} among the items means: the other items are the whole list.
   if (changes.some((item) => ownField(item, "$patch") === "replace")) {
@@ -183,7 +184,7 @@ function listDirective(patch: JsonObject, name: string): readonly Json[] | undef
   const value = ownField(patch, name);
   if (value === undefined) return undefined;
   if (isJsonArray(value)) return value;
-  throw badRequest(`the value of ${name} in a patch is a list, not ${jsonText(value)}`);
+  throw badRequest(`${name} in a patch must be a list, got ${jsonText(value)}`);
 }
 
 function checkOrderCovers(
@@ -195,7 +196,7 @@ function checkOrderCovers(
   for (const item of change) {
     if (isJsonObject(item) && Object.hasOwn(item, "$patch")) continue;
     if (ordered.has(elementKey(item, mergeKey))) continue;
-    throw badRequest(`the item ${jsonText(item)} of the patch is missing in its $setElementOrder list`);
+    throw badRequest(`patch item ${jsonText(item)} is missing from the $setElementOrder list`);
   }
 }
 
@@ -225,5 +226,7 @@ function withoutNestedDirectives(value: Json): Json {
 }
 
 function unknownDirective(directive: Json): Error {
-  return badRequest(`unknown patch type found: ${jsonText(directive)}; known are replace, merge, delete`);
+  return badRequest(
+    `unknown patch type found: ${jsonText(directive)}; supported values: replace, merge, delete`,
+  );
 }

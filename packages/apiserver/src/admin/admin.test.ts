@@ -98,13 +98,13 @@ test("after a compaction the history begins later, and an older watch is Expired
 });
 
 const malformed: readonly (readonly [body: string, message: RegExp])[] = [
-  ["{", /no JSON/],
-  ["[]", /must be an object/],
-  ['{"keep":-1}', /keep must be a whole number/],
-  ['{"keep":"x"}', /keep must be a whole number/],
-  ['{"keep":1,"resourceVersion":"1"}', /not both/],
-  ['{"resourceVersion":1}', /text of digits/],
-  ['{"resourceVersion":"9007199254740991"}', /in the future/],
+  ["{", /not valid JSON/],
+  ["[]", /must be a JSON object/],
+  ['{"keep":-1}', /keep must be an integer/],
+  ['{"keep":"x"}', /keep must be an integer/],
+  ['{"keep":1,"resourceVersion":"1"}', /mutually exclusive/],
+  ['{"resourceVersion":1}', /string of decimal digits/],
+  ['{"resourceVersion":"9007199254740991"}', /newer than the current resource version/],
   ['{"keeep":1}', /unknown field "keeep"/],
 ];
 for (const [body, message] of malformed) {

@@ -112,7 +112,7 @@ async function serveCompact(context: ApiContext, http: HttpRequest): Promise<Htt
   const newest = storage.revision();
   const target = compactionTarget(bodyText(http), newest);
   if (target > newest) {
-    throw badRequest(`resourceVersion ${target} is in the future: the newest is ${newest}`);
+    throw badRequest(`resourceVersion ${target} is newer than the current resource version ${newest}`);
   }
   await storage.compact(target);
   return respond(200, { compactedResourceVersion: resourceVersionOf(storage.compactedRevision()) });
@@ -124,18 +124,18 @@ function compactionTarget(text: string, newest: Revision): Revision {
   try {
     body = JSON.parse(text) as Json;
   } catch {
-    throw badRequest("the body is no JSON");
+    throw badRequest("the request body is not valid JSON");
   }
-  if (!isJsonObject(body)) throw badRequest("the body must be an object");
+  if (!isJsonObject(body)) throw badRequest("the request body must be a JSON object");
   const { keep, resourceVersion, ...unknown } = body;
   const strange = Object.keys(unknown)[0];
   if (strange !== undefined)
-    throw badRequest(`unknown field "${strange}": keep and resourceVersion are known`);
+    throw badRequest(`unknown field "${strange}": supported fields are keep and resourceVersion`);
   if (keep !== undefined && resourceVersion !== undefined)
-    throw badRequest("give keep or resourceVersion, not both");
+    throw badRequest("keep and resourceVersion are mutually exclusive");
   if (resourceVersion !== undefined) {
     const revision = typeof resourceVersion === "string" ? parseResourceVersion(resourceVersion) : undefined;
-    if (revision === undefined) throw badRequest("resourceVersion must be a text of digits");
+    if (revision === undefined) throw badRequest("resourceVersion must be a string of decimal digits");
     return revision;
   }
   const kept = wholeNumber(JSON.stringify(keep ?? 0), "keep");
@@ -145,7 +145,7 @@ function compactionTarget(text: string, newest: Revision): Revision {
 function wholeNumber(text: string, name: string): number {
   const value = Number(text);
   if (/^\d{1,9}$/.test(text)) return value;
-  throw badRequest(`${name} must be a whole number, and is ${JSON.stringify(text)}`);
+  throw badRequest(`${name} must be an integer from 0 to 999999999, got ${JSON.stringify(text)}`);
 }
 
 function allowOnly(http: HttpRequest, method: "GET" | "POST"): void {

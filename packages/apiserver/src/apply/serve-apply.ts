@@ -92,7 +92,7 @@ function configurationOf(request: ApiRequest, value: unknown): ApiObject {
   const object = objectOfBody(request, value);
   const given = value as { readonly apiVersion?: unknown; readonly kind?: unknown };
   if (typeof given.apiVersion !== "string" || typeof given.kind !== "string") {
-    throw badRequest("an applied configuration must have apiVersion and kind");
+    throw badRequest("apiVersion and kind are required in an apply patch");
   }
   if (object.metadata.managedFields !== undefined && object.metadata.managedFields.length > 0) {
     throw badRequest("metadata.managedFields must be nil");

@@ -16,7 +16,7 @@ export function impersonate(user: UserInfo, headers: HttpHeaders, authorizer: Au
   if (username === undefined || username === "") {
     const asked = Object.keys(headers).find((name) => name.startsWith("impersonate-"));
     if (asked === undefined) return user;
-    throw badRequest(`${asked} needs Impersonate-User beside it`);
+    throw badRequest(`the ${asked} header requires an Impersonate-User header`);
   }
   mayImpersonate(user, authorizer, { resource: "users", name: username });
   for (const name of groups) mayImpersonate(user, authorizer, { resource: "groups", name });

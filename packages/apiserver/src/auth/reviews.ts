@@ -162,7 +162,7 @@ function rulesOf(authorizer: Authorizer, user: UserInfo): unknown {
       resourceRules: [],
       nonResourceRules: [],
       incomplete: true,
-      evaluationError: "this authorizer cannot list its rules",
+      evaluationError: "the authorizer does not support listing rules",
     };
   }
   return {
@@ -193,7 +193,7 @@ function attributesOf(spec: JsonObject): RequestAttributes {
   if (isJsonObject(path) && resource === undefined) {
     return { kind: "path", verb: textOf(path, "verb"), path: textOf(path, "path") };
   }
-  throw badRequest("exactly one of spec.resourceAttributes and spec.nonResourceAttributes must be given");
+  throw badRequest("exactly one of spec.resourceAttributes and spec.nonResourceAttributes must be specified");
 }
 
 function subjectOf(spec: JsonObject): UserInfo {

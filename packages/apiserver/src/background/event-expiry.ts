@@ -20,7 +20,7 @@ export async function runEventExpiry(context: ApiContext): Promise<void> {
     } catch (error) {
       // A store that is busy or full for a moment must not end the sweeping for good.
       if (!context.closing.aborted)
-        context.runtime.log.warn("old events could not be deleted; trying again at the next sweep", {
+        context.runtime.log.warn("failed to delete expired events; retrying at the next sweep", {
           error,
         });
     }

@@ -62,7 +62,7 @@ class Collector {
       } catch (error) {
         if (closing.aborted) return;
         if (!isConflict(error))
-          this.#context.runtime.log.warn("an object could not be collected", { key, error });
+          this.#context.runtime.log.warn("failed to garbage-collect object; retrying", { key, error });
         this.#context.runtime.clock.after(retryMs, () => this.#add(key));
       }
     }

@@ -43,7 +43,7 @@ async function untilEmptied(context: ApiContext, namespaces: ServedResource, nam
       return await emptyNamespace(context, namespaces, name);
     } catch (error) {
       if (closing.aborted) return;
-      runtime.log.warn("a namespace could not be emptied; trying again", { namespace: name, error });
+      runtime.log.warn("failed to delete namespace contents; retrying", { namespace: name, error });
       await runtime.clock.sleep(failureRetryMs, closing).catch(() => {});
     }
   }

@@ -28,7 +28,10 @@ export function startBackground(
         .then(() => run(context))
         .catch((error: unknown) => {
           if (!context.closing.aborted)
-            context.runtime.log.error("a background controller ended", { controller: name, error });
+            context.runtime.log.error("background controller failed and has stopped", {
+              controller: name,
+              error,
+            });
         }),
     );
   return { ready, stopped: Promise.allSettled([definitions.stopped, ...running]).then(() => {}) };

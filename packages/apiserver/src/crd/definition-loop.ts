@@ -44,7 +44,7 @@ export function startDefinitions(context: ApiContext): {
   const stopped = loop.run(loaded).catch((error: unknown) => {
     failed(error);
     if (!context.closing.aborted)
-      context.runtime.log.error("custom definitions are no longer followed", { error });
+      context.runtime.log.error("CRD controller failed; CRD changes are no longer processed", { error });
   });
   return { ready, stopped };
 }
@@ -140,7 +140,7 @@ class DefinitionLoop {
       this.#served.set(name, { spec: crd.spec, terminating });
     } catch (error) {
       // Creates and updates refuse such schemas; one that an older server let through must not stop the others.
-      this.#context.runtime.log.warn("a definition cannot be served", { definition: name, error });
+      this.#context.runtime.log.warn("failed to serve CRD", { definition: name, error });
     }
   }
 
@@ -174,7 +174,7 @@ class DefinitionLoop {
       this.#known.set(name, written);
     } catch (error) {
       if (!isNotFound(error)) {
-        this.#context.runtime.log.warn("the status of a definition could not be written", {
+        this.#context.runtime.log.warn("failed to update CRD status", {
           definition: name,
           error,
         });
@@ -196,7 +196,7 @@ class DefinitionLoop {
         return await this.#deleteInstances(name, crd);
       } catch (error) {
         if (closing.aborted) return;
-        runtime.log.warn("the objects of a definition could not be deleted; trying again", {
+        runtime.log.warn("failed to delete the custom resources of a terminating CRD; retrying", {
           definition: name,
           error,
         });

@@ -139,7 +139,11 @@ function patchOperation(resource: ServedResource, name: string): OpenApiNode {
     ],
     parameters: [
       ...writeParameters,
-      queryParameter("force", "boolean", "Apply only: take fields over from other managers."),
+      queryParameter(
+        "force",
+        "boolean",
+        "Take ownership of fields that conflict with other field managers. Only valid for apply patches.",
+      ),
     ],
   });
 }
@@ -166,36 +170,40 @@ function queryParameter(name: string, type: string, description: string): OpenAp
 }
 
 const writeParameters: readonly OpenApiNode[] = [
-  queryParameter("dryRun", "string", "`All` does everything but write."),
-  queryParameter("fieldManager", "string", "Who makes the change."),
+  queryParameter("dryRun", "string", "If set to `All`, the request is processed but not persisted."),
+  queryParameter("fieldManager", "string", "Name of the field manager that makes the change."),
   queryParameter(
     "fieldValidation",
     "string",
-    "What becomes of unknown and duplicate fields: Ignore, Warn or Strict.",
+    "How to handle unknown and duplicate fields: Ignore, Warn or Strict.",
   ),
 ];
 
 const deleteParameters: readonly OpenApiNode[] = [
-  queryParameter("dryRun", "string", "`All` does everything but write."),
-  queryParameter("gracePeriodSeconds", "integer", "How long the object may take to end."),
+  queryParameter("dryRun", "string", "If set to `All`, the request is processed but not persisted."),
+  queryParameter("gracePeriodSeconds", "integer", "Seconds allowed for graceful termination."),
   queryParameter(
     "propagationPolicy",
     "string",
-    "What becomes of dependents: Background, Foreground or Orphan.",
+    "How dependents are garbage-collected: Background, Foreground or Orphan.",
   ),
 ];
 
 const listParameters: readonly OpenApiNode[] = [
-  queryParameter("allowWatchBookmarks", "boolean", "Whether a watch sends bookmarks."),
-  queryParameter("continue", "string", "Token of the page before."),
-  queryParameter("fieldSelector", "string", "Which objects, by fields."),
-  queryParameter("labelSelector", "string", "Which objects, by labels."),
-  queryParameter("limit", "integer", "Most objects of one page."),
-  queryParameter("resourceVersion", "string", "Which state to show."),
-  queryParameter("resourceVersionMatch", "string", "How the version is meant: Exact or NotOlderThan."),
-  queryParameter("sendInitialEvents", "boolean", "Whether a watch begins with the state."),
-  queryParameter("timeoutSeconds", "integer", "How long a watch lasts."),
-  queryParameter("watch", "boolean", "Follow the changes instead of showing the state."),
+  queryParameter("allowWatchBookmarks", "boolean", "Request BOOKMARK events on a watch."),
+  queryParameter("continue", "string", "Continue token from the previous page of the list."),
+  queryParameter("fieldSelector", "string", "Restrict the result to objects that match this field selector."),
+  queryParameter("labelSelector", "string", "Restrict the result to objects that match this label selector."),
+  queryParameter("limit", "integer", "Maximum number of objects to return in one page."),
+  queryParameter("resourceVersion", "string", "Resource version to list at or to start the watch from."),
+  queryParameter("resourceVersionMatch", "string", "How resourceVersion is applied: Exact or NotOlderThan."),
+  queryParameter(
+    "sendInitialEvents",
+    "boolean",
+    "Start the watch with an ADDED event for each existing object.",
+  ),
+  queryParameter("timeoutSeconds", "integer", "Timeout for the watch, in seconds."),
+  queryParameter("watch", "boolean", "Stream changes as watch events instead of returning a list."),
 ];
 
 function camel(text: string): string {

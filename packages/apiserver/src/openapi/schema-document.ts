@@ -35,7 +35,7 @@ export function kindSchema(resource: ServedResource): OpenApiNode {
       apiVersion: properties["apiVersion"] ?? apiVersionSchema,
       kind: properties["kind"] ?? kindFieldSchema,
       metadata: {
-        description: "Name, labels and everything else that all objects have.",
+        description: "Standard object metadata.",
         default: {},
         allOf: [schemaRef(`${metaPrefix}.ObjectMeta`)],
       },
@@ -57,7 +57,7 @@ export function listSchema(resource: ServedResource): OpenApiNode {
       apiVersion: apiVersionSchema,
       kind: kindFieldSchema,
       metadata: { default: {}, allOf: [schemaRef(`${metaPrefix}.ListMeta`)] },
-      items: { type: "array", description: "The objects.", items: schemaRef(schemaName(resource)) },
+      items: { type: "array", description: "List of objects.", items: schemaRef(schemaName(resource)) },
     },
     "x-kubernetes-group-version-kind": [
       { group: definition.group, version: version.name, kind: definition.listKind },
@@ -67,9 +67,12 @@ export function listSchema(resource: ServedResource): OpenApiNode {
 
 const apiVersionSchema: StructuralSchema = {
   type: "string",
-  description: "Group and version of the API that this object is written in, such as `apps/v1`.",
+  description: "API group and version of the object, such as `apps/v1`.",
 };
-const kindFieldSchema: StructuralSchema = { type: "string", description: "What the object is." };
+const kindFieldSchema: StructuralSchema = {
+  type: "string",
+  description: "Kind of the object, in CamelCase.",
+};
 
 const textNode = (description: string) => ({ type: "string", description });
 const timeNode = (description: string) => ({ type: "string", format: "date-time", description });
@@ -78,43 +81,51 @@ const timeNode = (description: string) => ({ type: "string", format: "date-time"
 export const sharedSchemas: Readonly<Record<string, OpenApiNode>> = {
   [`${metaPrefix}.ObjectMeta`]: {
     type: "object",
-    description: "ObjectMeta is what all objects have.",
+    description: "ObjectMeta is the metadata that all persisted objects have.",
     properties: {
-      name: textNode("Name, unique among the objects of its kind in its namespace."),
-      generateName: textNode("Beginning of a name that the server completes."),
-      namespace: textNode("Namespace that the object lives in."),
-      uid: textNode("Identity: another object of the same name has another."),
-      resourceVersion: textNode(
-        "Version of the object. Opaque; a write that names it fails if the object has changed.",
+      name: textNode("Name of the object. Must be unique among objects of its kind in the namespace."),
+      generateName: textNode("Prefix from which the server generates a unique name if name is not set."),
+      namespace: textNode("Namespace of the object. Empty for cluster-scoped objects."),
+      uid: textNode(
+        "Unique identifier set by the server. An object that is deleted and recreated gets a new UID.",
       ),
-      generation: { type: "integer", format: "int64", description: "Counts the changes of what is wanted." },
-      creationTimestamp: timeNode("When the object was made."),
-      deletionTimestamp: timeNode("When its deletion was asked for."),
+      resourceVersion: textNode(
+        "Opaque version of the object, used for optimistic concurrency. An update with a stale value fails with a conflict.",
+      ),
+      generation: {
+        type: "integer",
+        format: "int64",
+        description: "Sequence number of the desired state. Set by the server.",
+      },
+      creationTimestamp: timeNode("Time at which the object was created."),
+      deletionTimestamp: timeNode(
+        "Time after which the object will be deleted. Set by the server when deletion is requested.",
+      ),
       deletionGracePeriodSeconds: {
         type: "integer",
         format: "int64",
-        description: "How long it may take to end.",
+        description: "Seconds allowed for graceful termination.",
       },
       labels: {
         type: "object",
-        description: "What selectors select by.",
+        description: "Key-value pairs that label selectors match.",
         additionalProperties: { type: "string" },
       },
       annotations: {
         type: "object",
-        description: "Notes of tools.",
+        description: "Key-value pairs that tools use to store arbitrary metadata.",
         additionalProperties: { type: "string" },
       },
       finalizers: {
         type: "array",
-        description: "Who must agree before the object goes.",
+        description: "Finalizers that must be removed before the object is deleted.",
         items: { type: "string" },
         "x-kubernetes-list-type": "set",
         "x-kubernetes-patch-strategy": "merge",
       },
       ownerReferences: {
         type: "array",
-        description: "Objects that this one depends on: it goes when all of them are gone.",
+        description: "Owners of this object. It is garbage-collected when all of them have been deleted.",
         items: schemaRef(`${metaPrefix}.OwnerReference`),
         "x-kubernetes-list-map-keys": ["uid"],
         "x-kubernetes-list-type": "map",
@@ -123,7 +134,7 @@ export const sharedSchemas: Readonly<Record<string, OpenApiNode>> = {
       },
       managedFields: {
         type: "array",
-        description: "Who set which fields last.",
+        description: "The fields that each field manager owns. Used by server-side apply.",
         items: { type: "object" },
         "x-kubernetes-list-type": "atomic",
       },
@@ -131,71 +142,78 @@ export const sharedSchemas: Readonly<Record<string, OpenApiNode>> = {
   },
   [`${metaPrefix}.OwnerReference`]: {
     type: "object",
-    description: "OwnerReference names an object that another depends on.",
+    description: "OwnerReference identifies the owner of an object.",
     required: ["apiVersion", "kind", "name", "uid"],
     properties: {
-      apiVersion: textNode("Version of its API."),
-      kind: textNode("Its kind."),
-      name: textNode("Its name."),
-      uid: textNode("Its identity."),
-      controller: { type: "boolean", description: "Whether it is the one that cares for the object." },
+      apiVersion: textNode("API version of the owner."),
+      kind: textNode("Kind of the owner."),
+      name: textNode("Name of the owner."),
+      uid: textNode("UID of the owner."),
+      controller: { type: "boolean", description: "Whether the owner is the managing controller." },
       blockOwnerDeletion: {
         type: "boolean",
-        description: "Whether its deletion in the foreground waits for the object.",
+        description: "Whether foreground deletion of the owner waits until this object is deleted.",
       },
     },
     "x-kubernetes-map-type": "atomic",
   },
   [`${metaPrefix}.ListMeta`]: {
     type: "object",
-    description: "ListMeta is what all lists have.",
+    description: "ListMeta is the metadata that all lists have.",
     properties: {
-      resourceVersion: textNode("Version that the list shows."),
-      continue: textNode("Token for the next page."),
+      resourceVersion: textNode("Resource version at which the list was read."),
+      continue: textNode("Token for requesting the next page."),
       remainingItemCount: {
         type: "integer",
         format: "int64",
-        description: "How many objects come after this page.",
+        description: "Number of objects after this page.",
       },
     },
   },
   [`${metaPrefix}.DeleteOptions`]: {
     type: "object",
-    description: "DeleteOptions says how to delete.",
+    description: "DeleteOptions holds the options of a delete request.",
     properties: {
       apiVersion: apiVersionSchema,
       kind: kindFieldSchema,
-      dryRun: { type: "array", description: "`All` changes nothing.", items: { type: "string" } },
+      dryRun: {
+        type: "array",
+        description: "If set to `All`, the request is processed but not persisted.",
+        items: { type: "string" },
+      },
       gracePeriodSeconds: {
         type: "integer",
         format: "int64",
-        description: "How long the object may take to end.",
+        description: "Seconds allowed for graceful termination.",
       },
-      propagationPolicy: textNode("What becomes of dependents: Background, Foreground or Orphan."),
+      propagationPolicy: textNode("How dependents are garbage-collected: Background, Foreground or Orphan."),
       preconditions: {
         type: "object",
-        description: "What must hold.",
-        properties: { uid: textNode("Identity."), resourceVersion: textNode("Version.") },
+        description: "Conditions that must be met for the deletion to proceed.",
+        properties: {
+          uid: textNode("UID that the object must have."),
+          resourceVersion: textNode("Resource version that the object must have."),
+        },
       },
     },
   },
   [`${metaPrefix}.Status`]: {
     type: "object",
-    description: "Status is the answer where there is no object to return.",
+    description: "Status is the response to a request that does not return an object.",
     properties: {
       apiVersion: apiVersionSchema,
       kind: kindFieldSchema,
       metadata: { default: {}, allOf: [schemaRef(`${metaPrefix}.ListMeta`)] },
       status: textNode("Success or Failure."),
-      message: textNode("What happened, for people."),
-      reason: textNode("What happened, for machines."),
-      details: { type: "object", description: "More on what happened." },
+      message: textNode("Human-readable description of the result."),
+      reason: textNode("Machine-readable reason for the failure."),
+      details: { type: "object", description: "Additional data associated with the reason." },
       code: { type: "integer", format: "int32", description: "HTTP status code." },
     },
     "x-kubernetes-group-version-kind": [{ group: "", version: "v1", kind: "Status" }],
   },
   [`${metaPrefix}.Patch`]: {
     type: "object",
-    description: "Patch is a change of an object, in the form of its media type.",
+    description: "Patch is the body of a PATCH request. Its format depends on the Content-Type.",
   },
 };

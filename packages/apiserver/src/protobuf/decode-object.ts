@@ -19,7 +19,7 @@ export class UnknownMessageError extends Error {
  */
 export function decodeProtobufObject(body: Uint8Array): unknown {
   if (!magic.every((octet, index) => body[index] === octet))
-    throw new WireError("the body does not begin with k8s and a zero");
+    throw new WireError("the body does not start with the Kubernetes protobuf prefix k8s\\x00");
   const envelope = readEnvelope(body.subarray(magic.length));
   if (envelope.contentType === "application/json") return decodeJson(utf8(envelope.raw)).value;
   const { apiVersion, kind } = envelope;
@@ -54,8 +54,7 @@ function readEnvelope(octets: Uint8Array): {
 function decodeMessage(octets: Uint8Array, name: string, depth: number): Record<string, unknown> {
   if (depth > depthMax) throw new WireError(`the message is nested deeper than ${depthMax} levels`);
   const schema = messageSchema(name);
-  if (schema === undefined)
-    throw new UnknownMessageError(`the protobuf form of ${name} is not known here: send JSON`);
+  if (schema === undefined) throw new UnknownMessageError(`protobuf is not supported for ${name}: send JSON`);
   const result: Record<string, unknown> = {};
   for (const [number, value] of readFields(octets)) {
     const field = schema.get(number);
@@ -165,7 +164,7 @@ function decodeTime(octets: Uint8Array, format: (ms: number) => string): string 
   }
   if (seconds === undefined) return undefined;
   const ms = Number(seconds) * 1_000 + Number(nanos) / 1_000_000;
-  if (Math.abs(ms) > 8_640_000_000_000_000) throw new WireError("a time is out of range");
+  if (Math.abs(ms) > 8_640_000_000_000_000) throw new WireError("timestamp is out of range");
   return format(ms);
 }
 
@@ -188,18 +187,18 @@ function integer(value: bigint): number | bigint {
 }
 
 function numberOf(value: WireValue): number {
-  if (value.kind !== "fixed64") throw new WireError("a number is not in its eight octets");
+  if (value.kind !== "fixed64") throw new WireError("wrong wire type: expected a 64-bit field");
   const { buffer, byteOffset } = value.octets;
   return new DataView(buffer, byteOffset, 8).getFloat64(0, true);
 }
 
 function octetsOf(value: WireValue): Uint8Array {
-  if (value.kind !== "octets") throw new WireError("a field is not of its type");
+  if (value.kind !== "octets") throw new WireError("wrong wire type: expected a length-delimited field");
   return value.octets;
 }
 
 function varintOf(value: WireValue): bigint {
-  if (value.kind !== "varint") throw new WireError("a field is not of its type");
+  if (value.kind !== "varint") throw new WireError("wrong wire type: expected a varint");
   return value.value;
 }
 
@@ -209,7 +208,7 @@ function utf8(octets: Uint8Array): string {
   try {
     return decoder.decode(octets);
   } catch (error) {
-    throw new WireError("a text is not valid UTF-8", { cause: error });
+    throw new WireError("string field is not valid UTF-8", { cause: error });
   }
 }
 

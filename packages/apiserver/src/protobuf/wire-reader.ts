@@ -45,17 +45,17 @@ function readVarint(cursor: Cursor): bigint {
   let value = 0n;
   for (let shift = 0n; shift < 70n; shift += 7n) {
     const octet = cursor.octets[cursor.at];
-    if (octet === undefined) throw new WireError("the message ends within a number");
+    if (octet === undefined) throw new WireError("unexpected end of message in a varint");
     cursor.at++;
     value |= BigInt(octet & 0x7f) << shift;
     if (octet < 0x80) return BigInt.asUintN(64, value);
   }
-  throw new WireError("a number is longer than ten octets");
+  throw new WireError("varint is longer than 10 bytes");
 }
 
 function take(cursor: Cursor, length: number): Uint8Array {
   const end = cursor.at + length;
-  if (!(end <= cursor.octets.length)) throw new WireError("the message ends within a field");
+  if (!(end <= cursor.octets.length)) throw new WireError("unexpected end of message in a field");
   const taken = cursor.octets.subarray(cursor.at, end);
   cursor.at = end;
   return taken;

@@ -48,8 +48,7 @@ export const nameColumn: PrinterColumn = {
   name: "Name",
   type: "string",
   format: "name",
-  description:
-    "Name must be unique within a namespace. It is what requests name the object by, and cannot be changed.",
+  description: "Name of the object. Must be unique within a namespace and cannot be updated.",
   cell: ".metadata.name",
 };
 
@@ -57,7 +56,7 @@ export const nameColumn: PrinterColumn = {
 export const ageColumn: PrinterColumn = {
   name: "Age",
   type: "date",
-  description: "How long ago the object was created.",
+  description: "Time since the object was created.",
   cell: ".metadata.creationTimestamp",
 };
 

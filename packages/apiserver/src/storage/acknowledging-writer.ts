@@ -78,7 +78,7 @@ async function writeForever(store: Storage, writer: number): Promise<void> {
     if (current === undefined) result = await store.create(key, Buffer.from(value));
     else if (round % 7 === 0) result = await store.delete(key, current.modRevision);
     else result = await store.update(key, Buffer.from(value), current.modRevision);
-    if (result.outcome !== "written") throw new Error(`nobody else writes ${key}`);
+    if (result.outcome !== "written") throw new Error(`unexpected write conflict on ${key}`);
     await say({
       revision: result.revision,
       key,

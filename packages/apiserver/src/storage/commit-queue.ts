@@ -144,8 +144,8 @@ export class CommitQueue {
         ? cause
         : new StorageError(
             "Broken",
-            `cannot write to the disk (${cause instanceof Error ? cause.message : String(cause)}); ` +
-              "the store takes no more writes: look after the disk, then restart",
+            `failed to write to disk (${cause instanceof Error ? cause.message : String(cause)}); ` +
+              "storage is now read-only: check the disk, then restart",
             { cause },
           );
     const lost = [group, ...this.#groups.splice(0)];

@@ -46,7 +46,7 @@ export class History {
 
   append(event: StorageEvent, atMs: number): void {
     if (event.revision !== this.newest + 1) {
-      throw new Error(`history broken: revision ${event.revision} after ${this.newest}`);
+      throw new Error(`history is out of sequence: revision ${event.revision} follows ${this.newest}`);
     }
     this.#events.push(event);
     this.#times.push(atMs);
@@ -57,7 +57,7 @@ export class History {
   at(revision: number): StorageEvent {
     const event = this.#events[this.#head + revision - this.#compacted - 1];
     if (event === undefined || event.revision !== revision)
-      throw new Error(`history has no revision ${revision}`);
+      throw new Error(`revision ${revision} not found in history`);
     return event;
   }
 
@@ -77,13 +77,13 @@ export class History {
       throw new StorageError(
         "Compacted",
         `cannot read revision ${revision}: the history up to ${this.#compacted} was compacted; ` +
-          "list again and go on from the list's revision",
+          "list again and continue from the list's revision",
       );
     }
     if (revision > this.newest) {
       throw new StorageError(
         "FutureRevision",
-        `cannot read revision ${revision}: the newest is ${this.newest}; retry once this store has caught up`,
+        `cannot read revision ${revision}: the current revision is ${this.newest}; retry once storage has caught up`,
       );
     }
   }

@@ -30,19 +30,15 @@ const loneSurrogate = /\p{Surrogate}/u;
 
 /** @throws StorageError `InvalidKey` for a key that cannot be told apart from others once it is written as UTF-8. */
 export function checkKey(key: string): void {
-  if (key.length === 0)
-    throw new StorageError("InvalidKey", "cannot use the empty key: a record needs a name");
+  if (key.length === 0) throw new StorageError("InvalidKey", "invalid key: must not be empty");
   // A unit takes at most three octets, so that most keys need no count.
   if (key.length * 3 > keyBytesMax && Buffer.byteLength(key) > keyBytesMax) {
     throw new StorageError(
       "InvalidKey",
-      `cannot use a key of ${Buffer.byteLength(key)} octets ("${key.slice(0, 60)}..."): the limit is ${keyBytesMax}`,
+      `invalid key "${key.slice(0, 60)}...": ${Buffer.byteLength(key)} bytes exceeds the limit of ${keyBytesMax} bytes`,
     );
   }
   if (loneSurrogate.test(key)) {
-    throw new StorageError(
-      "InvalidKey",
-      `cannot use the key ${JSON.stringify(key)}: it is no well-formed Unicode text`,
-    );
+    throw new StorageError("InvalidKey", `invalid key ${JSON.stringify(key)}: must be well-formed Unicode`);
   }
 }

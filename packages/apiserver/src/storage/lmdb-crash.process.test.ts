@@ -92,7 +92,7 @@ function describeLock(): void {
         child.kill("SIGKILL");
         await exited;
         const store = await open("lmdb", path);
-        await assert.rejects(open("lmdb", path), { code: "Locked", message: /this process has it open/ });
+        await assert.rejects(open("lmdb", path), { code: "Locked", message: /locked by this process/ });
         assert.equal(
           (await store.create("a", new Uint8Array(1))).outcome,
           "written",

@@ -217,16 +217,16 @@ export class RevisionStore implements Storage {
     this.#pending = this.#visible;
     this.#pendingRevision = this.#history.newest;
     if (error.code === "Full") {
-      this.#log.error("the store is full", { error: error.message });
+      this.#log.error("storage is full", { error: error.message });
       return;
     }
     this.#failure = error;
-    this.#log.error("the store takes no more writes", { error: error.message });
+    this.#log.error("storage is read-only after a failed write", { error: error.message });
   }
 
   #checkOpen(): void {
     if (this.#closing !== undefined) {
-      throw new StorageError("Closed", "cannot use a store that was closed: open it again");
+      throw new StorageError("Closed", "storage is closed");
     }
   }
 
@@ -238,21 +238,21 @@ export class RevisionStore implements Storage {
     if (value.byteLength > valueBytesMax) {
       throw new StorageError(
         "TooLarge",
-        `cannot store ${value.byteLength} octets at "${key}": the limit is ${valueBytesMax}; split the object`,
+        `cannot store ${value.byteLength} bytes at "${key}": the limit is ${valueBytesMax} bytes; split the object`,
       );
     }
     const queued = this.#queue.queuedBytes;
     if (queued + value.byteLength > queuedBytesMax) {
       throw new StorageError(
         "Busy",
-        `cannot take a write to "${key}": ${queued} octets wait for the disk already; try again in a moment`,
+        `cannot write "${key}": ${queued} bytes are already queued for the disk; try again later`,
       );
     }
     const room = this.#journal.roomBytes() - queued;
     if (key.length + value.byteLength > room) {
       throw new StorageError(
         "Full",
-        `cannot store ${value.byteLength} octets at "${key}": the store is full; delete objects or raise its size limit`,
+        `cannot store ${value.byteLength} bytes at "${key}": storage is full; delete objects or raise the storage size limit`,
       );
     }
   }

@@ -39,7 +39,7 @@ describe("memory storage under crashes", () => {
       reason?: unknown;
     }[]) {
       assert.equal(status, "rejected");
-      assert.match(String(reason), /the disk is full; free space on it/);
+      assert.match(String(reason), /the disk is full; free disk space/);
     }
     disk.full = false;
     const result = await simulation.complete(store.create("a/4", value));

@@ -61,7 +61,9 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
 
   next(): Promise<IteratorResult<WatchBatch, undefined>> {
     if (this.#waiting !== undefined) {
-      return Promise.reject(new Error("a watch has one reader: await its last next() before the next one"));
+      return Promise.reject(
+        new Error("concurrent next() calls on a watch are not supported: await the previous call first"),
+      );
     }
     switch (this.#state.at) {
       case "ended":

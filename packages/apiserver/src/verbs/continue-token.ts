@@ -22,26 +22,26 @@ export function formatContinue(point: ContinuePoint): string {
  */
 export function parseContinue(token: string): ContinuePoint {
   const value = decodeToken(token);
-  if (!isJsonObject(value)) throw notValid("it is no token of this server");
+  if (!isJsonObject(value)) throw notValid("not a JSON object");
   const { v, rv, start } = value;
-  if (v !== "meta.k8s.io/v1") throw notValid("its version is not meta.k8s.io/v1");
+  if (v !== "meta.k8s.io/v1") throw notValid("version must be meta.k8s.io/v1");
   if (typeof rv !== "number" || !Number.isSafeInteger(rv) || rv === 0 || rv < -1)
-    throw notValid("its resource version is none");
-  if (typeof start !== "string" || start === "") throw notValid("it has no start");
+    throw notValid("invalid resourceVersion");
+  if (typeof start !== "string" || start === "") throw notValid("missing start key");
   const after = start.endsWith("\0") ? start.slice(0, -1) : start;
   if (after.startsWith("/") || after.split("/").some((part) => part === ".." || part === ".")) {
-    throw notValid("its start leads out of the collection");
+    throw notValid("start key is outside the collection");
   }
   return { revision: rv === -1 ? undefined : (rv as Revision), after };
 }
 
 function decodeToken(token: string): unknown {
   if (token.length > tokenCharactersMax || !/^[A-Za-z0-9_-]+$/.test(token))
-    throw notValid("it is not base64url");
+    throw notValid("not base64url, or too long");
   try {
     return JSON.parse(Buffer.from(token, "base64url").toString());
   } catch {
-    throw notValid("it does not decode");
+    throw notValid("not valid JSON");
   }
 }
 

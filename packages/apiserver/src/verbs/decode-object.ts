@@ -160,10 +160,10 @@ function wholeSeconds(content: unknown): unknown {
 
 const expectedTexts: Readonly<Record<MetadataField, string>> = {
   string: "a string",
-  time: "a time (RFC 3339)",
+  time: "an RFC 3339 timestamp",
   number: "an integer",
   strings: "an array of strings",
-  "string map": "an object of strings",
+  "string map": "a map of strings",
   objects: "an array of objects",
   "managed fields": "an array of objects",
   any: "any value",

@@ -76,7 +76,7 @@ function fromQuery(query: URLSearchParams): GivenOptions {
   const grace = query.get("gracePeriodSeconds");
   const orphan = query.get("orphanDependents");
   if (grace !== null && !/^-?\d{1,15}$/.test(grace))
-    throw badRequest(`invalid gracePeriodSeconds "${grace}": use an integer`);
+    throw badRequest(`invalid gracePeriodSeconds "${grace}": must be an integer`);
   return {
     dryRun: query.getAll("dryRun").filter((value) => value !== ""),
     gracePeriodSeconds: grace === null ? undefined : Number(grace),
@@ -88,7 +88,7 @@ function fromQuery(query: URLSearchParams): GivenOptions {
 
 function fromBody(request: ApiRequest): GivenOptions {
   const body = decodeBody(request.http).value;
-  if (!isJsonObject(body)) throw badRequest("the body of a deletion must be DeleteOptions");
+  if (!isJsonObject(body)) throw badRequest("the body of a delete request must be a DeleteOptions object");
   const { kind } = body;
   if (kind !== undefined && kind !== "" && kind !== "DeleteOptions") {
     throw badRequest(
@@ -123,6 +123,6 @@ interface Types {
 
 function optional<T extends keyof Types>(value: unknown, type: T): Types[T] | undefined {
   if (value === undefined || value === null) return undefined;
-  if (typeof value !== type) throw badRequest(`DeleteOptions: expected a ${type}, not ${jsonText(value)}`);
+  if (typeof value !== type) throw badRequest(`DeleteOptions: expected a ${type}, got ${jsonText(value)}`);
   return value as Types[T];
 }

@@ -154,7 +154,8 @@ function listVersion(
 
 function parseLimit(text: string | null): number | undefined {
   if (text === null || text === "") return undefined;
-  if (!/^-?\d{1,19}$/.test(text)) throw badRequest(`invalid limit ${JSON.stringify(text)}: use an integer`);
+  if (!/^-?\d{1,19}$/.test(text))
+    throw badRequest(`invalid limit ${JSON.stringify(text)}: must be an integer`);
   const limit = Number(text);
   return limit > 0 ? limit : undefined;
 }
@@ -162,7 +163,7 @@ function parseLimit(text: string | null): number | undefined {
 function parseTimeout(text: string | null): number | undefined {
   if (text === null || text === "") return undefined;
   if (!/^\d{1,10}$/.test(text))
-    throw badRequest(`invalid timeoutSeconds ${JSON.stringify(text)}: use an integer`);
+    throw badRequest(`invalid timeoutSeconds ${JSON.stringify(text)}: must be an integer`);
   const seconds = Number(text);
   return seconds > 0 ? seconds : undefined;
 }

@@ -181,7 +181,7 @@ export async function reach(context: ApiContext, revision: Revision): Promise<vo
   while (context.objects.storage.revision() < revision) {
     if (clock.monotonicMs() >= deadline) throw tooLarge(context, revision);
     await clock.sleep(reachStepMs);
-    if (context.closing.aborted) throw serviceUnavailable("the server is closing");
+    if (context.closing.aborted) throw serviceUnavailable("the server is shutting down");
   }
 }
 

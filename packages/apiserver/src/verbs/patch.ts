@@ -86,7 +86,7 @@ interface PatchStep {
 function patchObject(request: ApiRequest, step: PatchStep): ApiObject {
   const { resource } = request;
   const result = applyPatch(resource, step);
-  if (!isJsonObject(result)) throw badRequest("the patch does not leave an object");
+  if (!isJsonObject(result)) throw badRequest("the result of the patch must be a JSON object");
   checkPatchedFields(request, step, result);
   return objectOfBody(request, result);
 }

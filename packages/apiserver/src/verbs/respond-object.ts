@@ -41,5 +41,5 @@ function representObject(context: ApiContext, request: ApiRequest, object: ApiOb
 export function includeObjectOf(query: URLSearchParams): IncludeObject {
   const value = query.get("includeObject") || "Metadata";
   if (value === "None" || value === "Metadata" || value === "Object") return value;
-  throw badRequest(`invalid includeObject value "${value}": use None, Metadata or Object`);
+  throw badRequest(`invalid includeObject value "${value}": must be None, Metadata or Object`);
 }

@@ -86,7 +86,7 @@ function withScale(current: ApiObject, scale: unknown, paths: ScalePaths): ApiOb
   const spec = ownField(scale, "spec") ?? {};
   const replicas = (isJsonObject(spec) ? ownField(spec, "replicas") : undefined) ?? 0;
   if (typeof replicas !== "number" || !Number.isInteger(replicas) || replicas < 0) {
-    throw badRequest("spec.replicas of a Scale must be an integer of 0 or more");
+    throw badRequest("spec.replicas of a Scale must be a non-negative integer");
   }
   const metadata = ownField(scale, "metadata");
   const seen = isJsonObject(metadata) ? ownField(metadata, "resourceVersion") : undefined;

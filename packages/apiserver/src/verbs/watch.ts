@@ -171,7 +171,7 @@ async function* followChanges(
             ring();
           },
           (error: unknown) => {
-            failed = error ?? new Error("the watch of the store failed");
+            failed = error ?? new Error("storage watch failed");
             ring();
           },
         );

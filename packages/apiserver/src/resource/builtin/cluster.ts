@@ -9,30 +9,30 @@ export const nodes: ResourceDefinition = builtIn({
   shortNames: ["no"],
   namespaced: false,
   status: true,
-  schema: openKind("Node is a machine that pods run on.", {
-    spec: open("How it shall be.", {
-      unschedulable: flag("Whether it takes no new pods."),
+  schema: openKind("Node is a worker machine that runs pods.", {
+    spec: open("Desired state of the node.", {
+      unschedulable: flag("Whether scheduling of new pods on the node is disabled."),
       podCIDRs: {
-        ...list("Addresses of its pods.", text("Range.")),
+        ...list("IP ranges assigned to pods on the node.", text("IP range in CIDR notation.")),
         "x-kubernetes-list-type": "set",
         "x-kubernetes-patch-strategy": "merge",
       },
     }),
-    status: open("How it is.", {
+    status: open("Observed state of the node.", {
       conditions: conditions(),
       addresses: keyedList(
-        "Where it is.",
+        "Addresses at which the node is reachable.",
         ["type"],
-        open("One address.", { type: text("What kind of address it is.") }),
+        open("A node address.", { type: text("Address type, such as Hostname, InternalIP or ExternalIP.") }),
       ),
     }),
   }),
   columns: [
-    textColumn("Status", "Whether it is ready.", (node) => {
+    textColumn("Status", "Readiness of the node.", (node) => {
       const ready = objectsAt(node, "status", "conditions").find(({ type }) => type === "Ready");
       return ready === undefined ? "Unknown" : ready["status"] === "True" ? "Ready" : "NotReady";
     }),
-    textColumn("Roles", "What it is for.", (node) =>
+    textColumn("Roles", "Roles of the node, from its node-role.kubernetes.io labels.", (node) =>
       orNone(
         Object.keys(node.metadata.labels ?? {})
           .filter((label) => label.startsWith("node-role.kubernetes.io/"))
@@ -45,19 +45,28 @@ export const nodes: ResourceDefinition = builtIn({
   rules: { nameRule: "subdomain" },
 });
 
-const name = text("Name of the secret.");
+const name = text("Name of the Secret.");
 
 /** Service accounts (v1). */
 export const serviceAccounts: ResourceDefinition = builtIn({
   kind: "ServiceAccount",
   shortNames: ["sa"],
-  schema: openKind("ServiceAccount is who a pod is to the API.", {
-    automountServiceAccountToken: flag("Whether pods get its token by themselves."),
-    secrets: keyedList("Secrets that its pods may use.", ["name"], open("One secret.", { name })),
-    imagePullSecrets: list("Secrets for fetching the images of its pods.", open("One secret.", { name })),
+  schema: openKind("ServiceAccount provides an identity for processes that run in a pod.", {
+    automountServiceAccountToken: flag(
+      "Whether an API token is mounted automatically in pods that use this service account.",
+    ),
+    secrets: keyedList(
+      "Secrets that pods using this service account may use.",
+      ["name"],
+      open("Reference to a Secret.", { name }),
+    ),
+    imagePullSecrets: list(
+      "Secrets for pulling the images of pods that use this service account.",
+      open("Reference to a Secret.", { name }),
+    ),
   }),
   columns: [
-    textColumn("Secrets", "How many secrets its pods may use.", (account) =>
+    textColumn("Secrets", "Number of Secrets that the service account lists.", (account) =>
       String(sizeAt(account, "secrets")),
     ),
   ],
@@ -69,13 +78,13 @@ export const persistentVolumeClaims: ResourceDefinition = builtIn({
   kind: "PersistentVolumeClaim",
   shortNames: ["pvc"],
   status: true,
-  schema: openKind("PersistentVolumeClaim asks for storage.", {
-    spec: open("What is asked for."),
-    status: open("What was given.", { conditions: conditions() }),
+  schema: openKind("PersistentVolumeClaim is a request for a persistent volume.", {
+    spec: open("Requested characteristics of the volume."),
+    status: open("Observed state of the claim.", { conditions: conditions() }),
   }),
   columns: [
-    pathColumn("Status", ".status.phase", "Whether there is a volume for it."),
-    pathColumn("Volume", ".spec.volumeName", "The volume."),
+    pathColumn("Status", ".status.phase", "Phase of the claim."),
+    pathColumn("Volume", ".spec.volumeName", "Name of the bound PersistentVolume."),
   ],
   rules: { returnsDeleted: true },
 });
@@ -86,11 +95,11 @@ export const persistentVolumes: ResourceDefinition = builtIn({
   shortNames: ["pv"],
   namespaced: false,
   status: true,
-  schema: openKind("PersistentVolume is storage that can be claimed.", {
-    spec: open("What it is."),
-    status: open("How it is."),
+  schema: openKind("PersistentVolume is a storage resource that a PersistentVolumeClaim can bind to.", {
+    spec: open("Specification of the volume."),
+    status: open("Observed state of the volume."),
   }),
-  columns: [pathColumn("Status", ".status.phase", "Whether it is claimed.")],
+  columns: [pathColumn("Status", ".status.phase", "Phase of the volume.")],
   rules: { returnsDeleted: true },
 });
 
@@ -99,10 +108,13 @@ export const resourceQuotas: ResourceDefinition = builtIn({
   kind: "ResourceQuota",
   shortNames: ["quota"],
   status: true,
-  schema: openKind("ResourceQuota bounds what a namespace may use.", {
-    spec: open("The bounds."),
-    status: open("What is used."),
-  }),
+  schema: openKind(
+    "ResourceQuota limits the total resource usage of a namespace. This server does not enforce it.",
+    {
+      spec: open("Desired quota."),
+      status: open("Current quota and usage."),
+    },
+  ),
   rules: { returnsDeleted: true },
 });
 
@@ -110,41 +122,47 @@ export const resourceQuotas: ResourceDefinition = builtIn({
 export const limitRanges: ResourceDefinition = builtIn({
   kind: "LimitRange",
   shortNames: ["limits"],
-  schema: openKind("LimitRange bounds what single pods may use.", { spec: open("The bounds.") }),
+  schema: openKind(
+    "LimitRange limits the resource usage of individual objects in a namespace. This server does not enforce it.",
+    { spec: open("Desired limits.") },
+  ),
   rules: { allowsCreateOnUpdate: true },
 });
 
 const rules = list(
-  "What is allowed.",
-  object("One rule.", {
-    verbs: list("Verbs.", text("Verb, or `*`.")),
-    apiGroups: list("Groups.", text("Group, or `*`.")),
-    resources: list("Resources.", text("Resource, or `*`.")),
-    resourceNames: list("Names; any where absent.", text("Name.")),
-    nonResourceURLs: list("Paths that are no resources.", text("Path, which may end in `*`.")),
+  "Policy rules of the role.",
+  object("A policy rule.", {
+    verbs: list("Verbs that the rule allows.", text("A verb, or `*` for all.")),
+    apiGroups: list("API groups that the rule applies to.", text("An API group, or `*` for all.")),
+    resources: list("Resources that the rule applies to.", text("A resource, or `*` for all.")),
+    resourceNames: list("Object names that the rule applies to. Empty means all.", text("An object name.")),
+    nonResourceURLs: list(
+      "Non-resource URLs that the rule applies to.",
+      text("A URL path, which may end in `*`."),
+    ),
   }),
 );
 const binding = {
   roleRef: whole(
-    object("The role that is given.", {
-      apiGroup: text("Its group."),
-      kind: text("Its kind."),
-      name: text("Its name."),
+    object("Role or ClusterRole that the binding grants.", {
+      apiGroup: text("API group of the role."),
+      kind: text("Kind of the role."),
+      name: text("Name of the role."),
     }),
   ),
   subjects: list(
-    "Who gets it.",
-    object("One subject.", {
+    "Users, groups and service accounts that the role is granted to.",
+    object("A user, group or service account.", {
       kind: text("User, Group or ServiceAccount."),
-      apiGroup: text("Its group."),
-      name: text("Its name."),
-      namespace: text("Its namespace, for service accounts."),
+      apiGroup: text("API group of the subject."),
+      name: text("Name of the subject."),
+      namespace: text("Namespace of the subject, if it is a service account."),
     }),
   ),
 };
 const rbac = { group: "rbac.authorization.k8s.io" } as const;
 const rbacRules = { nameRule: "path-segment", allowsCreateOnUpdate: true } as const;
-const roleColumn = textColumn("Role", "The role that is given.", (of) => {
+const roleColumn = textColumn("Role", "Role or ClusterRole that the binding grants.", (of) => {
   return `${textAt(of, "roleRef", "kind")}/${textAt(of, "roleRef", "name")}`;
 });
 
@@ -153,13 +171,13 @@ export const accessControl: readonly ResourceDefinition[] = [
   builtIn({
     ...rbac,
     kind: "Role",
-    schema: openKind("Role is a set of rights within a namespace.", { rules }),
+    schema: openKind("Role is a set of RBAC permissions within a namespace.", { rules }),
     rules: rbacRules,
   }),
   builtIn({
     ...rbac,
     kind: "RoleBinding",
-    schema: openKind("RoleBinding gives a role to someone within a namespace.", binding),
+    schema: openKind("RoleBinding grants a role to subjects within a namespace.", binding),
     columns: [roleColumn],
     rules: rbacRules,
   }),
@@ -167,9 +185,9 @@ export const accessControl: readonly ResourceDefinition[] = [
     ...rbac,
     kind: "ClusterRole",
     namespaced: false,
-    schema: openKind("ClusterRole is a set of rights.", {
+    schema: openKind("ClusterRole is a cluster-scoped set of RBAC permissions.", {
       rules,
-      aggregationRule: open("Roles whose rights it takes over."),
+      aggregationRule: open("Selects the ClusterRoles whose rules are aggregated into this one."),
     }),
     allColumns: [
       {
@@ -182,7 +200,7 @@ export const accessControl: readonly ResourceDefinition[] = [
       {
         name: "Created At",
         type: "date",
-        description: "When it was made.",
+        description: "Time at which the object was created.",
         cell: (of) => of.metadata.creationTimestamp ?? "",
       },
     ],
@@ -192,7 +210,7 @@ export const accessControl: readonly ResourceDefinition[] = [
     ...rbac,
     kind: "ClusterRoleBinding",
     namespaced: false,
-    schema: openKind("ClusterRoleBinding gives a role to someone.", binding),
+    schema: openKind("ClusterRoleBinding grants a ClusterRole to subjects in all namespaces.", binding),
     columns: [roleColumn],
     rules: rbacRules,
   }),

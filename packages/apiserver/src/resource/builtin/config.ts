@@ -16,16 +16,16 @@ import { flag, kind, text, texts } from "./schema-nodes.ts";
 export const configMaps: ResourceDefinition = builtIn({
   kind: "ConfigMap",
   shortNames: ["cm"],
-  schema: kind("ConfigMap holds configuration as texts by name.", {
-    data: texts("Texts by name. A name consists of letters, digits, `-`, `_` and `.`."),
-    binaryData: texts("Octets in base64 by name."),
-    immutable: flag("Whether the content may never change again."),
+  schema: kind("ConfigMap holds configuration data as key-value pairs.", {
+    data: texts("Configuration data. Keys consist of letters, digits, `-`, `_` and `.`."),
+    binaryData: texts("Binary data. Values are base64-encoded."),
+    immutable: flag("If true, the data cannot be updated."),
   }),
   columns: [
     {
       name: "Data",
       type: "string",
-      description: "How many texts and octet strings there are.",
+      description: "Number of entries in data and binaryData.",
       cell: (map) => String(sizeAt(map, "data") + sizeAt(map, "binaryData")),
     },
   ],
@@ -43,18 +43,18 @@ export const configMaps: ResourceDefinition = builtIn({
 /** Secrets (v1). */
 export const secrets: ResourceDefinition = builtIn({
   kind: "Secret",
-  schema: kind("Secret holds passwords, keys and the like, in base64 by name.", {
-    data: texts("Octets in base64 by name."),
-    stringData: texts("Texts by name; written only: the server moves them into `data`."),
-    type: text("What the secret is for, such as `kubernetes.io/tls`.", { default: "Opaque" }),
-    immutable: flag("Whether the content may never change again."),
+  schema: kind("Secret holds sensitive data, such as passwords and keys.", {
+    data: texts("Secret data. Values are base64-encoded."),
+    stringData: texts("Secret data as plain strings. Write-only: the server merges it into `data`."),
+    type: text("Type of the Secret, such as `kubernetes.io/tls`.", { default: "Opaque" }),
+    immutable: flag("If true, the data cannot be updated."),
   }),
   columns: [
-    textColumn("Type", "What the secret is for.", (secret) => textAt(secret, "type")),
+    textColumn("Type", "Type of the Secret.", (secret) => textAt(secret, "type")),
     {
       name: "Data",
       type: "integer",
-      description: "How many values there are.",
+      description: "Number of entries in data.",
       cell: (secret) => sizeAt(secret, "data"),
     },
   ],

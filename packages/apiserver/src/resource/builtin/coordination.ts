@@ -7,18 +7,20 @@ import { integer, kind, object, text, time } from "./schema-nodes.ts";
 export const leases: ResourceDefinition = builtIn({
   group: "coordination.k8s.io",
   kind: "Lease",
-  schema: kind("Lease says who holds a role, and since when.", {
-    spec: object("The lease.", {
-      holderIdentity: text("Who holds it."),
-      leaseDurationSeconds: integer("How long others wait after the last renewal before they take it."),
-      acquireTime: time("When the holder took it."),
-      renewTime: time("When the holder renewed it last."),
-      leaseTransitions: integer("How often it changed hands."),
-      strategy: text("How a holder is chosen by coordinated election."),
-      preferredHolder: text("Who should take it next."),
+  schema: kind("Lease is a time-limited lock, used for leader election and heartbeats.", {
+    spec: object("Specification of the lease.", {
+      holderIdentity: text("Identity of the current holder."),
+      leaseDurationSeconds: integer(
+        "Seconds that candidates must wait after the last renewal before they acquire the lease.",
+      ),
+      acquireTime: time("Time at which the current holder acquired the lease."),
+      renewTime: time("Time at which the current holder last renewed the lease."),
+      leaseTransitions: integer("Number of times the lease has changed holders."),
+      strategy: text("Strategy for choosing the holder in coordinated leader election."),
+      preferredHolder: text("Candidate that the current holder should give up the lease to."),
     }),
   }),
-  columns: [pathColumn("Holder", ".spec.holderIdentity", "Who holds it.")],
+  columns: [pathColumn("Holder", ".spec.holderIdentity", "Identity of the current holder.")],
   rules: {
     allowsUnconditionalUpdate: false,
     allowsCreateOnUpdate: true,

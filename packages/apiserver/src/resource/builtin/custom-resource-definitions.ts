@@ -14,55 +14,55 @@ import { choice, conditions, flag, integer, kind, list, object, open, text } fro
 export const cleanupFinalizer = "customresourcecleanup.apiextensions.k8s.io";
 
 const names = object(
-  "What the kind is called.",
+  "Resource and kind names of the custom resource.",
   {
-    plural: text("The plural, as it stands in paths."),
-    singular: text("The singular; the kind in lower case where absent."),
-    shortNames: list("Short names for the command line.", text("Short name.")),
-    kind: text("The kind, as it stands in objects."),
-    listKind: text("The kind of lists; the kind and `List` where absent."),
-    categories: list("Groups of kinds that it belongs to, such as `all`.", text("Category.")),
+    plural: text("Plural name of the resource, used in URLs."),
+    singular: text("Singular name of the resource. Defaults to the lowercase kind."),
+    shortNames: list("Short names for the resource, as used with kubectl.", text("Short name.")),
+    kind: text("Kind of the resource, in CamelCase."),
+    listKind: text("Kind of a list of the resource. Defaults to the kind followed by `List`."),
+    categories: list("Categories that the resource belongs to, such as `all`.", text("Category.")),
   },
   ["plural", "kind"],
 );
 
 const version = object(
-  "One version of the kind.",
+  "An API version of the custom resource.",
   {
-    name: text("Name, such as `v1beta1`."),
-    served: flag("Whether the version can be asked for."),
-    storage: flag("Whether objects rest in this version; true for exactly one."),
-    deprecated: flag("Whether clients are warned."),
-    deprecationWarning: text("What clients are told.", { nullable: true }),
-    schema: object("What objects look like.", {
-      openAPIV3Schema: open("A structural schema."),
+    name: text("Name of the version, such as `v1beta1`."),
+    served: flag("Whether the API serves this version."),
+    storage: flag("Whether objects are stored in this version. Must be true for exactly one version."),
+    deprecated: flag("Whether requests for this version return a deprecation warning."),
+    deprecationWarning: text("Overrides the default deprecation warning.", { nullable: true }),
+    schema: object("Schema used for validation, pruning and defaulting.", {
+      openAPIV3Schema: open("A structural OpenAPI v3 schema."),
     }),
-    subresources: object("Parts of the objects with a path of their own.", {
-      status: open("Status is written through its own path only."),
-      scale: object("The number of replicas has a path of its own.", {
-        specReplicasPath: text("Where the wanted number stands."),
-        statusReplicasPath: text("Where the actual number stands."),
-        labelSelectorPath: text("Where the selector stands."),
+    subresources: object("Subresources that this version serves.", {
+      status: open("Enables the status subresource. Status can then only be written through it."),
+      scale: object("Enables the scale subresource.", {
+        specReplicasPath: text("JSON path of the desired replica count."),
+        statusReplicasPath: text("JSON path of the observed replica count."),
+        labelSelectorPath: text("JSON path of the serialized label selector."),
       }),
     }),
     additionalPrinterColumns: list(
-      "Columns of tables.",
+      "Additional columns in table output, such as that of `kubectl get`.",
       object(
-        "One column.",
+        "A table column.",
         {
-          name: text("Heading."),
-          type: text("integer, number, string, boolean or date."),
-          format: text("Format of the type."),
-          description: text("What the column says."),
-          priority: integer("0 is always shown; more only in wide tables."),
-          jsonPath: text("Where the value stands."),
+          name: text("Name of the column."),
+          type: text("Type of the column: integer, number, string, boolean or date."),
+          format: text("OpenAPI format of the column."),
+          description: text("Human-readable description of the column."),
+          priority: integer("Columns with priority 0 are always shown; others only in wide output."),
+          jsonPath: text("JSON path of the column's value."),
         },
         ["name", "type", "jsonPath"],
       ),
     ),
     selectableFields: list(
-      "Fields that selectors may use.",
-      object("One field.", { jsonPath: text("Where it stands.") }),
+      "Fields that can be used in field selectors.",
+      object("A selectable field.", { jsonPath: text("JSON path of the field.") }),
     ),
   },
   ["name", "served", "storage"],
@@ -77,27 +77,27 @@ export const customResourceDefinitions: ResourceDefinition = builtIn({
   namespaced: false,
   status: true,
   schema: kind(
-    "CustomResourceDefinition adds a kind to the API.",
+    "CustomResourceDefinition adds a custom resource to the API.",
     {
       spec: object(
-        "The kind.",
+        "Specification of the custom resource.",
         {
-          group: text("Its group."),
+          group: text("API group of the custom resource."),
           names,
-          scope: choice("Whether objects live in namespaces.", ["Cluster", "Namespaced"]),
-          versions: list("Its versions.", version),
-          conversion: object("How objects turn from one version into another.", {
-            strategy: text("None, or Webhook."),
-            webhook: open("Who converts."),
+          scope: choice("Whether the resource is cluster-scoped or namespaced.", ["Cluster", "Namespaced"]),
+          versions: list("API versions of the custom resource.", version),
+          conversion: object("How objects are converted between versions.", {
+            strategy: text("Conversion strategy. This server supports only None."),
+            webhook: open("Conversion webhook settings. Not supported by this server."),
           }),
           preserveUnknownFields: flag("Must be false."),
         },
         ["group", "names", "scope", "versions"],
       ),
-      status: object("What became of the definition.", {
+      status: object("Observed state of the CustomResourceDefinition.", {
         conditions: conditions(),
         acceptedNames: names,
-        storedVersions: list("Versions that objects may rest in.", text("Version.")),
+        storedVersions: list("Versions in which objects may have been stored.", text("Version.")),
       }),
     },
     ["spec"],
@@ -107,10 +107,14 @@ export const customResourceDefinitions: ResourceDefinition = builtIn({
       name: "Name",
       type: "string",
       format: "name",
-      description: "Name of the definition.",
+      description: "Name of the CustomResourceDefinition.",
       cell: ".metadata.name",
     },
-    textColumn("Created At", "When it was made.", (of) => of.metadata.creationTimestamp ?? ""),
+    textColumn(
+      "Created At",
+      "Time at which the object was created.",
+      (of) => of.metadata.creationTimestamp ?? "",
+    ),
   ],
   rules: {
     tracksGeneration: true,

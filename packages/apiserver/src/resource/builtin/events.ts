@@ -5,33 +5,39 @@ import { numberAt, pathColumn, since, textAt, textColumn, wide } from "./cells.t
 import { integer, kind, object, objectReference, text, time } from "./schema-nodes.ts";
 import type { ApiObject } from "../definition.ts";
 
-const series = object("The event has happened several times.", {
-  count: integer("How many times."),
-  lastObservedTime: time("When it happened last."),
+const series = object("Data about the series, if the event has occurred repeatedly.", {
+  count: integer("Number of occurrences in the series."),
+  lastObservedTime: time("Time of the most recent occurrence."),
 });
 
-const source = object("Who saw it.", { component: text("Program."), host: text("Machine.") });
+const source = object("Component that reported the event.", {
+  component: text("Name of the component."),
+  host: text("Node on which the event was generated."),
+});
 
 /** Events (v1): what happened to objects. */
 export const events: ResourceDefinition = builtIn({
   kind: "Event",
   shortNames: ["ev"],
-  schema: kind("Event tells what happened to an object. It is kept for an hour.", {
-    involvedObject: objectReference("The object that it happened to."),
-    reason: text("A word that says what happened, for machines."),
-    message: text("A sentence that says what happened, for people."),
-    source,
-    firstTimestamp: time("When it happened first."),
-    lastTimestamp: time("When it happened last."),
-    count: integer("How many times it happened."),
-    type: text("Normal or Warning."),
-    eventTime: time("When it was seen first, to the microsecond."),
-    series,
-    action: text("What was done or tried."),
-    related: objectReference("Another object that had part in it."),
-    reportingComponent: text("Which controller reports it."),
-    reportingInstance: text("Which instance of it reports it."),
-  }),
+  schema: kind(
+    "Event is a report of something that happened to an object. It is deleted one hour after its last occurrence.",
+    {
+      involvedObject: objectReference("Object that the event is about."),
+      reason: text("Short, machine-readable reason for the event."),
+      message: text("Human-readable description of the event."),
+      source,
+      firstTimestamp: time("Time of the first occurrence."),
+      lastTimestamp: time("Time of the most recent occurrence."),
+      count: integer("Number of times the event has occurred."),
+      type: text("Type of the event: Normal or Warning."),
+      eventTime: time("Time at which the event was first observed, with microsecond precision."),
+      series,
+      action: text("Action that was taken or attempted."),
+      related: objectReference("Secondary object involved in the action."),
+      reportingComponent: text("Name of the controller that emitted the event."),
+      reportingInstance: text("ID of the controller instance that emitted the event."),
+    },
+  ),
   allColumns: columnsFor({ message: "message", object: "involvedObject", source: "source" }),
   selectable: [
     ...referenceFields("involvedObject"),
@@ -48,22 +54,25 @@ export const eventsOfEventsGroup: ResourceDefinition = builtIn({
   group: "events.k8s.io",
   kind: "Event",
   shortNames: ["ev"],
-  schema: kind("Event tells what happened to an object. It is kept for an hour.", {
-    eventTime: time("When it was seen first, to the microsecond."),
-    series,
-    reportingController: text("Which controller reports it."),
-    reportingInstance: text("Which instance of it reports it."),
-    action: text("What was done or tried."),
-    reason: text("A word that says what happened, for machines."),
-    regarding: objectReference("The object that it happened to."),
-    related: objectReference("Another object that had part in it."),
-    note: text("A sentence that says what happened, for people."),
-    type: text("Normal or Warning."),
-    deprecatedSource: source,
-    deprecatedFirstTimestamp: time("When it happened first, from older reporters."),
-    deprecatedLastTimestamp: time("When it happened last, from older reporters."),
-    deprecatedCount: integer("How many times it happened, from older reporters."),
-  }),
+  schema: kind(
+    "Event is a report of something that happened to an object. It is deleted one hour after its last occurrence.",
+    {
+      eventTime: time("Time at which the event was first observed, with microsecond precision."),
+      series,
+      reportingController: text("Name of the controller that emitted the event."),
+      reportingInstance: text("ID of the controller instance that emitted the event."),
+      action: text("Action that was taken or attempted."),
+      reason: text("Short, machine-readable reason for the event."),
+      regarding: objectReference("Object that the event is about."),
+      related: objectReference("Secondary object involved in the action."),
+      note: text("Human-readable description of the event."),
+      type: text("Type of the event: Normal or Warning."),
+      deprecatedSource: source,
+      deprecatedFirstTimestamp: time("Deprecated. Corresponds to firstTimestamp of a core/v1 Event."),
+      deprecatedLastTimestamp: time("Deprecated. Corresponds to lastTimestamp of a core/v1 Event."),
+      deprecatedCount: integer("Deprecated. Corresponds to count of a core/v1 Event."),
+    },
+  ),
   allColumns: columnsFor({ message: "note", object: "regarding", source: "deprecatedSource" }),
   selectable: [...referenceFields("regarding"), "reason", "reportingController", "type"],
   stored: {
@@ -105,20 +114,28 @@ function columnsFor(fields: {
   readonly source: string;
 }): readonly PrinterColumn[] {
   return [
-    textColumn("Last Seen", "How long ago it happened last.", (event, now) => since(lastSeenOf(event), now)),
-    pathColumn("Type", ".type", "Normal or Warning."),
-    pathColumn("Reason", ".reason", "What happened."),
-    textColumn("Object", "The object that it happened to.", (event) => {
+    textColumn("Last Seen", "Time since the most recent occurrence.", (event, now) =>
+      since(lastSeenOf(event), now),
+    ),
+    pathColumn("Type", ".type", "Type of the event: Normal or Warning."),
+    pathColumn("Reason", ".reason", "Short, machine-readable reason for the event."),
+    textColumn("Object", "Object that the event is about.", (event) => {
       const kindText = textAt(event, fields.object, "kind").toLowerCase();
       return `${kindText}/${textAt(event, fields.object, "name")}`;
     }),
     wide(
-      pathColumn("Subobject", `.${fields.object}.fieldPath`, "The part of the object that it happened to."),
+      pathColumn(
+        "Subobject",
+        `.${fields.object}.fieldPath`,
+        "Field path within the object that the event is about.",
+      ),
     ),
-    wide(pathColumn("Source", `.${fields.source}.component`, "Who saw it.")),
-    textColumn("Message", "What happened, for people.", (event) => textAt(event, fields.message).trim()),
+    wide(pathColumn("Source", `.${fields.source}.component`, "Component that reported the event.")),
+    textColumn("Message", "Human-readable description of the event.", (event) =>
+      textAt(event, fields.message).trim(),
+    ),
     wide(
-      textColumn("First Seen", "How long ago it happened first.", (event, now) =>
+      textColumn("First Seen", "Time since the first occurrence.", (event, now) =>
         since(
           textAt(event, "firstTimestamp") ||
             textAt(event, "eventTime") ||
@@ -130,7 +147,7 @@ function columnsFor(fields: {
     wide({
       name: "Count",
       type: "integer",
-      description: "How many times it happened.",
+      description: "Number of times the event has occurred.",
       cell: (event) => numberAt(event, "series", "count") || numberAt(event, "count") || 1,
     }),
     wide({

@@ -12,16 +12,22 @@ export const namespaces: ResourceDefinition = builtIn({
   shortNames: ["ns"],
   namespaced: false,
   status: true,
-  schema: kind("Namespace divides the names of objects; deleting one deletes everything in it.", {
-    spec: object("How the namespace shall be.", {
-      finalizers: list("What must be gone before the namespace is.", text("Who removes it.")),
-    }),
-    status: object("How the namespace is.", {
-      phase: choice("Whether it is in use or being deleted.", ["Active", "Terminating"]),
-      conditions: conditions(),
-    }),
-  }),
-  columns: [pathColumn("Status", ".status.phase", "Whether the namespace is in use or being deleted.")],
+  schema: kind(
+    "Namespace provides a scope for object names. Deleting a namespace deletes all objects in it.",
+    {
+      spec: object("Desired state of the namespace.", {
+        finalizers: list(
+          "Finalizers that must be removed before the namespace is deleted.",
+          text("Name of a finalizer."),
+        ),
+      }),
+      status: object("Observed state of the namespace.", {
+        phase: choice("Lifecycle phase of the namespace.", ["Active", "Terminating"]),
+        conditions: conditions(),
+      }),
+    },
+  ),
+  columns: [pathColumn("Status", ".status.phase", "Lifecycle phase of the namespace.")],
   selectable: ["status.phase"],
   rules: {
     nameRule: "label",

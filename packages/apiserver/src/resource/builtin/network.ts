@@ -31,19 +31,19 @@ import {
 
 const protocol = choice("Protocol of the port.", ["TCP", "UDP", "SCTP"], "TCP");
 
-const loadBalancerStatus = object("What the load balancer says.", {
+const loadBalancerStatus = object("Observed state of the load balancer.", {
   ingress: list(
-    "Where traffic can enter.",
-    object("One place where traffic can enter.", {
-      ip: text("Address."),
-      hostname: text("Name, where the load balancer is known by one."),
-      ipMode: text("How the load balancer passes traffic on: VIP or Proxy."),
+    "Ingress points of the load balancer.",
+    object("An ingress point of the load balancer.", {
+      ip: text("IP address, for IP-based load balancers."),
+      hostname: text("Hostname, for DNS-based load balancers."),
+      ipMode: text("How the load balancer delivers traffic: VIP or Proxy."),
       ports: list(
-        "What the load balancer says of each port.",
-        object("One port.", {
-          port: integer("Number."),
-          protocol: text("Protocol."),
-          error: text("What is wrong with it."),
+        "Status of each port.",
+        object("Status of a port.", {
+          port: integer("Port number."),
+          protocol: text("Protocol of the port."),
+          error: text("Error reported for the port."),
         }),
       ),
     }),
@@ -56,59 +56,77 @@ export const services: ResourceDefinition = builtIn({
   shortNames: ["svc"],
   categories: ["all"],
   status: true,
-  schema: kind("Service is a name for a set of endpoints that offer the same.", {
-    spec: object("How the service shall be.", {
+  schema: kind("Service exposes a set of endpoints under one name.", {
+    spec: object("Desired state of the Service.", {
       type: choice(
-        "How the service can be reached.",
+        "How the Service is exposed.",
         ["ClusterIP", "NodePort", "LoadBalancer", "ExternalName"],
         "ClusterIP",
       ),
-      selector: { ...texts("Labels of the pods behind the service."), "x-kubernetes-map-type": "atomic" },
+      selector: {
+        ...texts("Selects the pods that receive the Service's traffic."),
+        "x-kubernetes-map-type": "atomic",
+      },
       ports: {
         ...keyedList(
-          "Ports that the service offers.",
+          "Ports that the Service exposes.",
           ["port", "protocol"],
           object(
-            "One port.",
+            "A Service port.",
             {
-              name: text("Name; required where there are several ports."),
+              name: text("Name of the port. Required if the Service has more than one port."),
               protocol,
-              appProtocol: text("What is spoken on the port."),
-              port: integer("Number that clients use.", { minimum: 1, maximum: 65_535 }),
-              targetPort: intOrText("Number or name of the pods' port."),
-              nodePort: integer("Number on each node, for services that are open to the outside."),
+              appProtocol: text("Application protocol of the port."),
+              port: integer("Port number that the Service exposes.", { minimum: 1, maximum: 65_535 }),
+              targetPort: intOrText("Number or name of the port on the pods."),
+              nodePort: integer("Port on each node, for NodePort and LoadBalancer Services."),
             },
             ["port"],
           ),
         ),
       },
-      clusterIP: text("Address within the cluster; `None` for a service without one."),
-      clusterIPs: list("Addresses within the cluster, one for each family.", text("Address.")),
-      externalIPs: list("Addresses from outside that nodes accept traffic for.", text("Address.")),
-      externalName: text("The name that a service of type ExternalName stands for."),
-      externalTrafficPolicy: text("How traffic from outside is spread: Cluster or Local."),
-      internalTrafficPolicy: text("How traffic from inside is spread: Cluster or Local."),
-      healthCheckNodePort: integer("Port of the health check for load balancers."),
-      ipFamilies: list("Families of the addresses.", text("IPv4 or IPv6.")),
-      ipFamilyPolicy: text("Whether the service has one family or both."),
-      loadBalancerIP: text("Address that the load balancer is asked for."),
-      loadBalancerClass: text("Which load balancer shall care for the service."),
-      loadBalancerSourceRanges: list("Who may come in through the load balancer.", text("Range.")),
-      allocateLoadBalancerNodePorts: flag("Whether a load balancer gets ports on the nodes."),
-      publishNotReadyAddresses: flag("Whether endpoints count before they are ready."),
-      sessionAffinity: choice("Whether a client stays with an endpoint.", ["None", "ClientIP"], "None"),
-      sessionAffinityConfig: open("How a client stays with an endpoint."),
-      trafficDistribution: text("Which endpoints are preferred."),
+      clusterIP: text(
+        "Cluster-internal IP address, or `None` for a headless Service. This server does not allocate one.",
+      ),
+      clusterIPs: list("Cluster-internal IP addresses, one per IP family.", text("An IP address.")),
+      externalIPs: list(
+        "External IP addresses on which nodes accept traffic for the Service.",
+        text("An IP address."),
+      ),
+      externalName: text("DNS name that an ExternalName Service is an alias for."),
+      externalTrafficPolicy: text("How nodes route external traffic: Cluster or Local."),
+      internalTrafficPolicy: text("How nodes route cluster-internal traffic: Cluster or Local."),
+      healthCheckNodePort: integer("Node port for load balancer health checks."),
+      ipFamilies: list("IP families of the Service.", text("IPv4 or IPv6.")),
+      ipFamilyPolicy: text("Whether the Service is single-stack or dual-stack."),
+      loadBalancerIP: text("IP address requested from the load balancer."),
+      loadBalancerClass: text("Class of the load balancer implementation that handles the Service."),
+      loadBalancerSourceRanges: list(
+        "Client IP ranges that may connect through the load balancer.",
+        text("IP range in CIDR notation."),
+      ),
+      allocateLoadBalancerNodePorts: flag("Whether node ports are allocated for a LoadBalancer Service."),
+      publishNotReadyAddresses: flag("Whether endpoints are published before they are ready."),
+      sessionAffinity: choice(
+        "Whether connections from one client IP go to the same endpoint.",
+        ["None", "ClientIP"],
+        "None",
+      ),
+      sessionAffinityConfig: open("Session affinity settings."),
+      trafficDistribution: text("Preference for distributing traffic among endpoints."),
     }),
-    status: object("How the service is.", { loadBalancer: loadBalancerStatus, conditions: conditions() }),
+    status: object("Observed state of the Service.", {
+      loadBalancer: loadBalancerStatus,
+      conditions: conditions(),
+    }),
   }),
   columns: [
-    pathColumn("Type", ".spec.type", "How the service can be reached."),
-    textColumn("Cluster-IP", "Address within the cluster.", (service) =>
+    pathColumn("Type", ".spec.type", "How the Service is exposed."),
+    textColumn("Cluster-IP", "Cluster-internal IP address.", (service) =>
       orNone(textAt(service, "spec", "clusterIP")),
     ),
-    textColumn("External-IP", "Addresses for the outside.", externalAddresses),
-    textColumn("Port(s)", "Ports that the service offers.", (service) =>
+    textColumn("External-IP", "External addresses of the Service.", externalAddresses),
+    textColumn("Port(s)", "Ports that the Service exposes.", (service) =>
       orNone(
         objectsAt(service, "spec", "ports")
           .map(({ nodePort, port, protocol: of = "TCP" }) =>
@@ -122,7 +140,7 @@ export const services: ResourceDefinition = builtIn({
   ],
   wideColumns: [
     wide(
-      textColumn("Selector", "Labels of the pods behind it.", (service) =>
+      textColumn("Selector", "Selects the pods that receive the Service's traffic.", (service) =>
         labelsText(at(service, "spec", "selector")),
       ),
     ),
@@ -156,27 +174,31 @@ export const endpointSlices: ResourceDefinition = builtIn({
   group: "discovery.k8s.io",
   kind: "EndpointSlice",
   schema: kind(
-    "EndpointSlice lists some of the endpoints of a service; its label kubernetes.io/service-name names the service.",
+    "EndpointSlice lists a subset of the endpoints of a Service. The label kubernetes.io/service-name identifies the Service.",
     {
-      addressType: choice("What the addresses are.", ["IPv4", "IPv6", "FQDN"]),
+      addressType: choice("Type of the addresses in this slice.", ["IPv4", "IPv6", "FQDN"]),
       endpoints: {
         ...list(
-          "The endpoints.",
+          "Endpoints in this slice.",
           object(
-            "One endpoint.",
+            "A backend of the Service.",
             {
-              addresses: list("Where it is reached.", text("Address.")),
-              conditions: object("Whether it can be used.", {
-                ready: flag("Whether it takes traffic; true where unknown.", { nullable: true }),
-                serving: flag("Whether it answers, also while it ends.", { nullable: true }),
-                terminating: flag("Whether it is ending.", { nullable: true }),
+              addresses: list("Addresses of the endpoint.", text("An address of the slice's addressType.")),
+              conditions: object("Current state of the endpoint.", {
+                ready: flag("Whether the endpoint is ready for traffic. Unset means true.", {
+                  nullable: true,
+                }),
+                serving: flag("Whether the endpoint can serve traffic, even if it is terminating.", {
+                  nullable: true,
+                }),
+                terminating: flag("Whether the endpoint is terminating.", { nullable: true }),
               }),
-              hostname: text("Its own name."),
-              nodeName: text("The node that it runs on."),
-              zone: text("The zone that it runs in."),
-              targetRef: objectReference("The object that stands behind it."),
-              hints: open("Who should use it."),
-              deprecatedTopology: texts("Where it runs, in an older form."),
+              hostname: text("Hostname of the endpoint."),
+              nodeName: text("Name of the node that hosts the endpoint."),
+              zone: text("Zone that the endpoint is in."),
+              targetRef: objectReference("Object that the endpoint represents, usually a pod."),
+              hints: open("Hints for topology-aware routing."),
+              deprecatedTopology: texts("Deprecated. Topology information from the v1beta1 API."),
             },
             ["addresses"],
           ),
@@ -185,12 +207,12 @@ export const endpointSlices: ResourceDefinition = builtIn({
       },
       ports: {
         ...list(
-          "The ports of each endpoint.",
-          object("One port.", {
-            name: text("Name.", { nullable: true }),
+          "Ports that each endpoint exposes.",
+          object("An endpoint port.", {
+            name: text("Name of the port.", { nullable: true }),
             protocol: { ...protocol, nullable: true },
-            port: integer("Number.", { nullable: true }),
-            appProtocol: text("What is spoken on the port.", { nullable: true }),
+            port: integer("Port number.", { nullable: true }),
+            appProtocol: text("Application protocol of the port.", { nullable: true }),
           }),
         ),
         nullable: true,
@@ -199,8 +221,8 @@ export const endpointSlices: ResourceDefinition = builtIn({
     ["addressType"],
   ),
   columns: [
-    pathColumn("AddressType", ".addressType", "What the addresses are."),
-    textColumn("Ports", "The ports of each endpoint.", (slice) =>
+    pathColumn("AddressType", ".addressType", "Type of the addresses in this slice."),
+    textColumn("Ports", "Ports that each endpoint exposes.", (slice) =>
       limited(
         objectsAt(slice, "ports").map(({ port }) =>
           port === undefined || port === null ? "*" : textOf(port),
@@ -227,20 +249,25 @@ function limited(values: readonly string[], none: string): string {
   return values.length > 3 ? `${shown} + ${values.length - 3} more...` : shown;
 }
 
-const ingressBackend = object("Where requests go.", {
+const ingressBackend = object("Backend that receives the requests.", {
   service: object(
-    "The service.",
+    "Service to use as the backend.",
     {
-      name: text("Name."),
-      port: whole(object("Which of its ports.", { name: text("By name."), number: integer("By number.") })),
+      name: text("Name of the Service."),
+      port: whole(
+        object("Port of the Service, by name or number.", {
+          name: text("Name of the port."),
+          number: integer("Port number."),
+        }),
+      ),
     },
     ["name"],
   ),
   resource: whole(
-    object("Another object that answers.", {
-      apiGroup: text("Its group."),
-      kind: text("Its kind."),
-      name: text("Its name."),
+    object("Object to use as the backend instead of a Service.", {
+      apiGroup: text("API group of the object."),
+      kind: text("Kind of the object."),
+      name: text("Name of the object."),
     }),
   ),
 });
@@ -252,31 +279,31 @@ export const ingresses: ResourceDefinition = builtIn({
   plural: "ingresses",
   shortNames: ["ing"],
   status: true,
-  schema: kind("Ingress tells which requests from outside go to which service.", {
-    spec: object("How the ingress shall be.", {
-      ingressClassName: text("Which controller shall care for it."),
+  schema: kind("Ingress is a set of rules that route external HTTP requests to Services.", {
+    spec: object("Desired state of the Ingress.", {
+      ingressClassName: text("Name of the IngressClass that handles the Ingress."),
       defaultBackend: ingressBackend,
       tls: list(
-        "Certificates.",
-        object("One certificate.", {
-          hosts: list("The hosts that it is for.", text("Host.")),
-          secretName: text("The secret that holds it."),
+        "TLS configuration.",
+        object("A TLS certificate and its hosts.", {
+          hosts: list("Hosts that the certificate covers.", text("A hostname.")),
+          secretName: text("Name of the Secret that holds the certificate and key."),
         }),
       ),
       rules: list(
-        "Which requests go where.",
-        object("The rules of one host.", {
-          host: text("The host; any where absent."),
+        "Routing rules, by host.",
+        object("Routing rules for one host.", {
+          host: text("Host that the rule matches. If unset, it matches all hosts."),
           http: object(
-            "The rules of its paths.",
+            "HTTP routing rules for the host.",
             {
               paths: list(
-                "Rules, the longest path first.",
+                "Paths and their backends. The longest matching path takes precedence.",
                 object(
-                  "One rule.",
+                  "A path and its backend.",
                   {
-                    path: text("The path."),
-                    pathType: choice("How the path is compared.", [
+                    path: text("Path to match against the request path."),
+                    pathType: choice("How the path is matched.", [
                       "Exact",
                       "Prefix",
                       "ImplementationSpecific",
@@ -292,20 +319,20 @@ export const ingresses: ResourceDefinition = builtIn({
         }),
       ),
     }),
-    status: object("How the ingress is.", { loadBalancer: loadBalancerStatus }),
+    status: object("Observed state of the Ingress.", { loadBalancer: loadBalancerStatus }),
   }),
   columns: [
-    textColumn("Class", "Which controller cares for it.", (ingress) =>
+    textColumn("Class", "Name of the IngressClass that handles the Ingress.", (ingress) =>
       orNone(textAt(ingress, "spec", "ingressClassName")),
     ),
-    textColumn("Hosts", "The hosts that it is for.", (ingress) => {
+    textColumn("Hosts", "Hosts that the rules match.", (ingress) => {
       const hosts = objectsAt(ingress, "spec", "rules").map(({ host }) =>
         typeof host === "string" && host !== "" ? host : "*",
       );
       return hosts.length === 0 ? "*" : limited(hosts, "*");
     }),
-    textColumn("Address", "Where requests can enter.", (ingress) => addressesOf(ingress).join(",")),
-    textColumn("Ports", "80, and 443 with certificates.", (ingress) =>
+    textColumn("Address", "Addresses of the load balancer.", (ingress) => addressesOf(ingress).join(",")),
+    textColumn("Ports", "Port 80, and port 443 if TLS is configured.", (ingress) =>
       sizeAt(ingress, "spec", "tls") > 0 ? "80, 443" : "80",
     ),
   ],
@@ -318,15 +345,15 @@ export const ingressClasses: ResourceDefinition = builtIn({
   kind: "IngressClass",
   plural: "ingressclasses",
   namespaced: false,
-  schema: kind("IngressClass names a controller that cares for ingresses.", {
-    spec: object("What the class is.", {
-      controller: text("The controller."),
-      parameters: open("An object with further settings."),
+  schema: kind("IngressClass identifies the controller that implements a class of Ingresses.", {
+    spec: object("Desired state of the IngressClass.", {
+      controller: text("Name of the controller that handles this class."),
+      parameters: open("Reference to an object with additional controller configuration."),
     }),
   }),
   columns: [
-    pathColumn("Controller", ".spec.controller", "The controller."),
-    textColumn("Parameters", "An object with further settings.", (of) => {
+    pathColumn("Controller", ".spec.controller", "Name of the controller that handles this class."),
+    textColumn("Parameters", "Reference to an object with additional controller configuration.", (of) => {
       const name = textAt(of, "spec", "parameters", "name");
       return name === "" ? "<none>" : `${textAt(of, "spec", "parameters", "kind")}/${name}`;
     }),
@@ -339,29 +366,26 @@ export const endpoints: ResourceDefinition = builtIn({
   kind: "Endpoints",
   plural: "endpoints",
   shortNames: ["ep"],
-  schema: kind(
-    "Endpoints lists the addresses behind a service, in the older form of one object for all of them.",
-    {
-      subsets: list(
-        "Addresses with the same ports.",
-        object("Addresses and ports, each with each.", {
-          addresses: list("Addresses that are ready.", open("One address.")),
-          notReadyAddresses: list("Addresses that are not.", open("One address.")),
-          ports: list(
-            "Ports.",
-            object("One port.", {
-              name: text("Name."),
-              port: integer("Number."),
-              protocol,
-              appProtocol: text("What is spoken on the port."),
-            }),
-          ),
-        }),
-      ),
-    },
-  ),
+  schema: kind("Endpoints lists all addresses of a Service in one object. EndpointSlice supersedes it.", {
+    subsets: list(
+      "Sets of addresses that share the same ports.",
+      object("A set of addresses and ports. Every address exposes every port.", {
+        addresses: list("Addresses that are ready for traffic.", open("An endpoint address.")),
+        notReadyAddresses: list("Addresses that are not ready for traffic.", open("An endpoint address.")),
+        ports: list(
+          "Ports that each address exposes.",
+          object("An endpoint port.", {
+            name: text("Name of the port."),
+            port: integer("Port number."),
+            protocol,
+            appProtocol: text("Application protocol of the port."),
+          }),
+        ),
+      }),
+    ),
+  }),
   columns: [
-    textColumn("Endpoints", "Addresses and ports.", (of) =>
+    textColumn("Endpoints", "Addresses and ports of the ready endpoints.", (of) =>
       limited(
         objectsAt(of, "subsets").flatMap(({ addresses, ports }) => {
           const all = Array.isArray(addresses) ? addresses : [];

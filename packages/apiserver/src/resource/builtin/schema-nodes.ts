@@ -90,9 +90,9 @@ export function kind(
     type: "object",
     description,
     properties: {
-      apiVersion: text("Group and version of the API that this object is written in, such as `apps/v1`."),
-      kind: text("What the object is."),
-      metadata: { type: "object", description: "Name, labels and everything else that all objects have." },
+      apiVersion: text("API group and version of the object, such as `apps/v1`."),
+      kind: text("Kind of the object, in CamelCase."),
+      metadata: { type: "object", description: "Standard object metadata." },
       ...properties,
     },
     ...(required.length > 0 && { required }),
@@ -110,20 +110,20 @@ export function openKind(
 /** The conditions of a status. */
 export function conditions(): StructuralSchema {
   return keyedList(
-    "What is known of the object now, one entry for each aspect.",
+    "Latest observations of the object's state, one per condition type.",
     ["type"],
     object(
-      "One aspect of the object's state.",
+      "A status condition.",
       {
-        type: text("The aspect."),
-        status: choice("Whether it holds.", ["True", "False", "Unknown"]),
-        observedGeneration: long("The generation of the object that this was found for."),
-        lastTransitionTime: time("When the status changed last."),
-        lastUpdateTime: time("When this was looked at last."),
-        lastHeartbeatTime: time("When its author was heard of last."),
-        lastProbeTime: time("When this was probed last."),
-        reason: text("A word that says why, for machines."),
-        message: text("A sentence that says why, for people."),
+        type: text("Type of the condition."),
+        status: choice("Status of the condition.", ["True", "False", "Unknown"]),
+        observedGeneration: long("The metadata.generation that the condition was set for."),
+        lastTransitionTime: time("Time at which the status last changed."),
+        lastUpdateTime: time("Time at which the condition was last updated."),
+        lastHeartbeatTime: time("Time of the last heartbeat for the condition."),
+        lastProbeTime: time("Time at which the condition was last probed."),
+        reason: text("Machine-readable reason for the last transition."),
+        message: text("Human-readable details about the last transition."),
       },
       ["type", "status"],
     ),
@@ -134,13 +134,13 @@ export function conditions(): StructuralSchema {
 export function objectReference(description: string): StructuralSchema {
   return whole(
     object(description, {
-      apiVersion: text("Version of the API that the object is written in."),
-      kind: text("Kind of the object."),
-      namespace: text("Namespace of the object."),
-      name: text("Name of the object."),
-      uid: text("Identity of the object: another one of the same name has another."),
-      resourceVersion: text("Version of the object that is meant."),
-      fieldPath: text("The part of the object that is meant."),
+      apiVersion: text("API version of the referenced object."),
+      kind: text("Kind of the referenced object."),
+      namespace: text("Namespace of the referenced object."),
+      name: text("Name of the referenced object."),
+      uid: text("UID of the referenced object."),
+      resourceVersion: text("Resource version of the referenced object."),
+      fieldPath: text("Path of a field, if the reference is to part of the object."),
     }),
   );
 }
@@ -149,15 +149,15 @@ export function objectReference(description: string): StructuralSchema {
 export function labelSelector(description: string): StructuralSchema {
   return whole(
     object(description, {
-      matchLabels: texts("Labels that must have these values."),
+      matchLabels: texts("Labels that an object must have, with these values."),
       matchExpressions: list(
-        "Requirements, all of which must hold.",
+        "Label selector requirements, all of which must match.",
         object(
-          "One requirement.",
+          "A label selector requirement.",
           {
-            key: text("The label."),
+            key: text("Label key that the requirement applies to."),
             operator: text("In, NotIn, Exists or DoesNotExist."),
-            values: list("The values of In and NotIn.", { type: "string" }),
+            values: list("Values for the In and NotIn operators.", { type: "string" }),
           },
           ["key", "operator"],
         ),

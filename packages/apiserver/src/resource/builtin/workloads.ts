@@ -34,63 +34,74 @@ const podsRules = {
 } as const;
 
 const namedOpenList = (description: string, key: string) =>
-  keyedList(description, [key], open("One entry.", { [key]: text("Its key.") }));
+  keyedList(
+    description,
+    [key],
+    open("A list entry.", { [key]: text("Key that identifies the entry in the list.") }),
+  );
 
-const container = open("One container.", {
-  name: text("Name."),
-  image: text("Image."),
+const container = open("A container in the pod.", {
+  name: text("Name of the container."),
+  image: text("Container image name."),
   env: keyedList(
     "Environment variables.",
     ["name"],
-    open("One variable.", {
-      name: text("Its name."),
-      valueFrom: open("Where its value comes from.", {
-        configMapKeyRef: whole(open("A key of a ConfigMap.")),
-        fieldRef: whole(open("A field of the pod.")),
-        fileKeyRef: whole(open("A key of a file.")),
-        resourceFieldRef: whole(open("A resource of a container.")),
-        secretKeyRef: whole(open("A key of a Secret.")),
+    open("An environment variable.", {
+      name: text("Name of the variable."),
+      valueFrom: open("Source of the variable's value.", {
+        configMapKeyRef: whole(open("Selects a key of a ConfigMap.")),
+        fieldRef: whole(open("Selects a field of the pod.")),
+        fileKeyRef: whole(open("Selects a key of an env file.")),
+        resourceFieldRef: whole(open("Selects a resource request or limit of a container.")),
+        secretKeyRef: whole(open("Selects a key of a Secret.")),
       }),
     }),
   ),
   ports: keyedList(
-    "Ports.",
+    "Ports that the container exposes.",
     ["containerPort", "protocol"],
-    open("One port.", { containerPort: integer("Number."), protocol: text("Protocol.", { default: "TCP" }) }),
+    open("A container port.", {
+      containerPort: integer("Port number."),
+      protocol: text("Protocol of the port.", { default: "TCP" }),
+    }),
   ),
-  volumeMounts: namedOpenList("Where volumes appear.", "mountPath"),
-  volumeDevices: namedOpenList("Where block devices appear.", "devicePath"),
+  volumeMounts: namedOpenList("Volumes to mount in the container's filesystem.", "mountPath"),
+  volumeDevices: namedOpenList("Block devices to use in the container.", "devicePath"),
 });
 
-const podSpec = open("What the pod runs.", {
-  containers: keyedList("The containers.", ["name"], container),
-  initContainers: keyedList("Containers that run before the others.", ["name"], container),
-  ephemeralContainers: keyedList("Containers that were added to look into the pod.", ["name"], container),
+const podSpec = open("Desired state of the pod.", {
+  containers: keyedList("Containers in the pod.", ["name"], container),
+  initContainers: keyedList(
+    "Initialization containers, which start in order before the other containers.",
+    ["name"],
+    container,
+  ),
+  ephemeralContainers: keyedList("Containers added to a running pod for debugging.", ["name"], container),
   volumes: {
     ...namedOpenList("Volumes that containers can mount.", "name"),
     "x-kubernetes-patch-strategy": "merge,retainKeys",
   },
-  hostAliases: namedOpenList("Names that the pod knows besides DNS.", "ip"),
-  imagePullSecrets: namedOpenList("Secrets for fetching images.", "name"),
-  schedulingGates: namedOpenList("What must be done before the pod gets a node.", "name"),
+  hostAliases: namedOpenList("Entries to add to the pod's hosts file.", "ip"),
+  imagePullSecrets: namedOpenList("Secrets for pulling images.", "name"),
+  schedulingGates: namedOpenList("Gates that must be removed before the pod is scheduled.", "name"),
   resourceClaims: {
-    ...namedOpenList("Devices that the pod uses.", "name"),
+    ...namedOpenList("ResourceClaims that must be allocated before the pod starts.", "name"),
     "x-kubernetes-patch-strategy": "merge,retainKeys",
   },
   topologySpreadConstraints: keyedList(
-    "How the pods are spread over the cluster.",
+    "How pods are spread across topology domains.",
     ["topologyKey", "whenUnsatisfiable"],
-    open("One rule.", {
-      topologyKey: text("The label of nodes that tells the parts."),
-      whenUnsatisfiable: text("What happens to a pod that would break the rule."),
+    open("A topology spread constraint.", {
+      topologyKey: text("Node label whose values define the topology domains."),
+      whenUnsatisfiable: text("How to handle a pod that does not satisfy the constraint."),
     }),
   ),
-  nodeName: text("The node that it runs on."),
-  nodeSelector: whole(texts("Labels that its node must have.")),
-  serviceAccountName: text("Who the pod is to the API."),
+  nodeName: text("Name of the node that the pod is scheduled on."),
+  nodeSelector: whole(texts("Labels that a node must have to run the pod.")),
+  serviceAccountName: text("Name of the ServiceAccount that the pod runs as."),
 });
 
-const podTemplate = open("The pods to make.", {
+const podTemplate = open("Template for the pods to create.", {
   metadata: open("Labels and annotations of the pods."),
   spec: podSpec,
 });
@@ -103,28 +114,31 @@ export const pods: ResourceDefinition = builtIn({
   status: true,
   schema: openKind("Pod is a group of containers that run together on one node.", {
     spec: podSpec,
-    status: open("How the pod is.", {
-      phase: text("Where the pod is in its life."),
+    status: open("Observed state of the pod.", {
+      phase: text("Lifecycle phase of the pod."),
       conditions: conditions(),
-      podIPs: namedOpenList("Addresses of the pod.", "ip"),
-      hostIPs: { ...namedOpenList("Addresses of its node.", "ip"), "x-kubernetes-list-type": "atomic" },
+      podIPs: namedOpenList("IP addresses of the pod.", "ip"),
+      hostIPs: {
+        ...namedOpenList("IP addresses of the pod's node.", "ip"),
+        "x-kubernetes-list-type": "atomic",
+      },
       resourceClaimStatuses: {
-        ...namedOpenList("Devices that the pod got.", "name"),
+        ...namedOpenList("Status of the pod's resource claims.", "name"),
         "x-kubernetes-patch-strategy": "merge,retainKeys",
       },
     }),
   }),
   columns: [
-    textColumn("Ready", "How many of the containers are ready.", (pod) => {
+    textColumn("Ready", "Number of ready containers, out of the total.", (pod) => {
       const statuses = objectsAt(pod, "status", "containerStatuses");
       return `${statuses.filter(({ ready }) => ready === true).length}/${sizeAt(pod, "spec", "containers")}`;
     }),
-    textColumn("Status", "Where the pod is in its life.", (pod) =>
+    textColumn("Status", "Status of the pod.", (pod) =>
       pod.metadata.deletionTimestamp !== undefined
         ? "Terminating"
         : textAt(pod, "status", "reason") || textAt(pod, "status", "phase") || "Unknown",
     ),
-    textColumn("Restarts", "How often containers were started again.", (pod) =>
+    textColumn("Restarts", "Number of container restarts.", (pod) =>
       String(
         objectsAt(pod, "status", "containerStatuses").reduce(
           (sum, { restartCount }) => sum + (typeof restartCount === "number" ? restartCount : 0),
@@ -134,14 +148,18 @@ export const pods: ResourceDefinition = builtIn({
     ),
   ],
   wideColumns: [
-    wide(textColumn("IP", "Address.", (pod) => orNone(textAt(pod, "status", "podIP")))),
-    wide(textColumn("Node", "The node that it runs on.", (pod) => orNone(textAt(pod, "spec", "nodeName")))),
+    wide(textColumn("IP", "IP address of the pod.", (pod) => orNone(textAt(pod, "status", "podIP")))),
     wide(
-      textColumn("Nominated Node", "The node that it waits for.", (pod) =>
+      textColumn("Node", "Name of the node that the pod is scheduled on.", (pod) =>
+        orNone(textAt(pod, "spec", "nodeName")),
+      ),
+    ),
+    wide(
+      textColumn("Nominated Node", "Node that the pod is nominated to run on after preemption.", (pod) =>
         orNone(textAt(pod, "status", "nominatedNodeName")),
       ),
     ),
-    wide(textColumn("Readiness Gates", "Further conditions of its readiness.", () => "<none>")),
+    wide(textColumn("Readiness Gates", "Additional conditions evaluated for pod readiness.", () => "<none>")),
   ],
   selectable: [
     "spec.nodeName",
@@ -171,16 +189,16 @@ function podGrace(pod: ApiObject, asked: number | undefined): number {
   return typeof own === "number" ? own : 30;
 }
 
-const replicas = integer("How many pods there shall be.", { default: 1 });
-const workloadStatus = open("How it is.", {
-  observedGeneration: long("The generation that this was found for."),
-  replicas: integer("How many pods there are."),
-  readyReplicas: integer("How many of them are ready."),
+const replicas = integer("Desired number of pods.", { default: 1 });
+const workloadStatus = open("Observed state of the workload.", {
+  observedGeneration: long("Generation most recently observed by the controller."),
+  replicas: integer("Current number of pods."),
+  readyReplicas: integer("Number of ready pods."),
   conditions: conditions(),
 });
 
 function readyColumn(): ReturnType<typeof textColumn> {
-  return textColumn("Ready", "How many of the wanted pods are ready.", (of) => {
+  return textColumn("Ready", "Number of ready pods, out of the desired number.", (of) => {
     return `${numberAt(of, "status", "readyReplicas")}/${numberAt(of, "spec", "replicas")}`;
   });
 }
@@ -196,7 +214,7 @@ const containerColumns = [
   wide(textColumn("Containers", "Names of the containers.", (of) => containerField(of, "name"))),
   wide(textColumn("Images", "Images of the containers.", (of) => containerField(of, "image"))),
   wide(
-    textColumn("Selector", "Labels of its pods.", (of) =>
+    textColumn("Selector", "Label selector for the managed pods.", (of) =>
       labelsText(at(of, "spec", "selector", "matchLabels")),
     ),
   ),
@@ -216,19 +234,26 @@ export const deployments: ResourceDefinition = builtIn({
   kind: "Deployment",
   shortNames: ["deploy"],
   scale: replicaScale,
-  schema: openKind("Deployment keeps a number of equal pods running, and replaces them step by step.", {
-    spec: open("How it shall be.", {
+  schema: openKind("Deployment manages a replicated set of pods and rolls out updates to them.", {
+    spec: open("Desired state of the Deployment.", {
       replicas,
-      selector: labelSelector("Labels of its pods."),
+      selector: labelSelector("Label selector for the managed pods."),
       template: podTemplate,
-      strategy: { ...open("How pods are replaced."), "x-kubernetes-patch-strategy": "retainKeys" },
+      strategy: {
+        ...open("Strategy for replacing existing pods with new ones."),
+        "x-kubernetes-patch-strategy": "retainKeys",
+      },
     }),
     status: workloadStatus,
   }),
   columns: [
     readyColumn(),
-    countColumn("Up-to-date", "status.updatedReplicas", "How many pods are of the newest form."),
-    countColumn("Available", "status.availableReplicas", "How many pods have been ready for long enough."),
+    countColumn("Up-to-date", "status.updatedReplicas", "Number of pods that match the current template."),
+    countColumn(
+      "Available",
+      "status.availableReplicas",
+      "Number of pods that have been ready for at least minReadySeconds.",
+    ),
   ],
   wideColumns: containerColumns,
   rules: podsRules,
@@ -240,18 +265,18 @@ export const replicaSets: ResourceDefinition = builtIn({
   kind: "ReplicaSet",
   shortNames: ["rs"],
   scale: replicaScale,
-  schema: openKind("ReplicaSet keeps a number of equal pods running.", {
-    spec: open("How it shall be.", {
+  schema: openKind("ReplicaSet keeps a specified number of pod replicas running.", {
+    spec: open("Desired state of the ReplicaSet.", {
       replicas,
-      selector: labelSelector("Labels of its pods."),
+      selector: labelSelector("Label selector for the managed pods."),
       template: podTemplate,
     }),
     status: workloadStatus,
   }),
   columns: [
-    countColumn("Desired", "spec.replicas", "How many pods there shall be."),
-    countColumn("Current", "status.replicas", "How many pods there are."),
-    countColumn("Ready", "status.readyReplicas", "How many of them are ready."),
+    countColumn("Desired", "spec.replicas", "Desired number of pods."),
+    countColumn("Current", "status.replicas", "Current number of pods."),
+    countColumn("Ready", "status.readyReplicas", "Number of ready pods."),
   ],
   wideColumns: containerColumns,
   selectable: ["status.replicas"],
@@ -264,11 +289,11 @@ export const statefulSets: ResourceDefinition = builtIn({
   kind: "StatefulSet",
   shortNames: ["sts"],
   scale: replicaScale,
-  schema: openKind("StatefulSet keeps a number of pods running, each with a name and storage of its own.", {
-    spec: open("How it shall be.", {
+  schema: openKind("StatefulSet manages a set of pods with stable network identities and storage.", {
+    spec: open("Desired state of the StatefulSet.", {
       replicas,
-      serviceName: text("The service that gives the pods their names."),
-      selector: labelSelector("Labels of its pods."),
+      serviceName: text("Name of the Service that provides the pods' network identity."),
+      selector: labelSelector("Label selector for the managed pods."),
       template: podTemplate,
     }),
     status: workloadStatus,
@@ -284,15 +309,26 @@ export const daemonSets: ResourceDefinition = builtIn({
   kind: "DaemonSet",
   shortNames: ["ds"],
   schema: openKind("DaemonSet keeps one pod running on each node.", {
-    spec: open("How it shall be.", { selector: labelSelector("Labels of its pods."), template: podTemplate }),
+    spec: open("Desired state of the DaemonSet.", {
+      selector: labelSelector("Label selector for the managed pods."),
+      template: podTemplate,
+    }),
     status: workloadStatus,
   }),
   columns: [
-    countColumn("Desired", "status.desiredNumberScheduled", "How many pods there shall be."),
-    countColumn("Current", "status.currentNumberScheduled", "How many pods there are."),
-    countColumn("Ready", "status.numberReady", "How many of them are ready."),
-    countColumn("Up-to-date", "status.updatedNumberScheduled", "How many are of the newest form."),
-    countColumn("Available", "status.numberAvailable", "How many have been ready for long enough."),
+    countColumn("Desired", "status.desiredNumberScheduled", "Desired number of pods."),
+    countColumn("Current", "status.currentNumberScheduled", "Current number of pods."),
+    countColumn("Ready", "status.numberReady", "Number of ready pods."),
+    countColumn(
+      "Up-to-date",
+      "status.updatedNumberScheduled",
+      "Number of pods that match the current template.",
+    ),
+    countColumn(
+      "Available",
+      "status.numberAvailable",
+      "Number of pods that have been ready for at least minReadySeconds.",
+    ),
   ],
   wideColumns: containerColumns,
   rules: podsRules,
@@ -302,11 +338,14 @@ export const daemonSets: ResourceDefinition = builtIn({
 export const controllerRevisions: ResourceDefinition = builtIn({
   group: "apps",
   kind: "ControllerRevision",
-  schema: openKind("ControllerRevision is an earlier form of what a controller made pods from.", {
-    data: open("The earlier form."),
-    revision: long("Its number."),
-  }),
-  columns: [pathColumn("Revision", ".revision", "Its number.")],
+  schema: openKind(
+    "ControllerRevision is an immutable snapshot of a controller's state, used for updates and rollbacks.",
+    {
+      data: open("Serialized state."),
+      revision: long("Revision number of the state."),
+    },
+  ),
+  columns: [pathColumn("Revision", ".revision", "Revision number of the state.")],
 });
 
 /** Jobs (batch/v1). */
@@ -315,24 +354,26 @@ export const jobs: ResourceDefinition = builtIn({
   kind: "Job",
   categories: ["all"],
   status: true,
-  schema: openKind("Job runs pods until enough of them have succeeded.", {
-    spec: open("How it shall be.", {
-      completions: integer("How many pods must succeed."),
-      parallelism: integer("How many pods run at a time."),
-      selector: labelSelector("Labels of its pods."),
+  schema: openKind("Job runs pods until a specified number of them succeed.", {
+    spec: open("Desired state of the Job.", {
+      completions: integer("Number of pods that must succeed."),
+      parallelism: integer("Maximum number of pods that run at the same time."),
+      selector: labelSelector("Label selector for the managed pods."),
       template: podTemplate,
     }),
-    status: open("How it is.", { conditions: { ...conditions(), "x-kubernetes-list-type": "atomic" } }),
+    status: open("Observed state of the Job.", {
+      conditions: { ...conditions(), "x-kubernetes-list-type": "atomic" },
+    }),
   }),
   columns: [
-    textColumn("Status", "Whether it is done.", (job) => {
+    textColumn("Status", "Status of the Job.", (job) => {
       const done = objectsAt(job, "status", "conditions").find(({ status }) => status === "True");
       return done === undefined ? "Running" : textOf(done["type"]);
     }),
-    textColumn("Completions", "How many pods succeeded.", (job) => {
+    textColumn("Completions", "Number of succeeded pods, out of the desired number.", (job) => {
       return `${numberAt(job, "status", "succeeded")}/${numberAt(job, "spec", "completions") || 1}`;
     }),
-    textColumn("Duration", "How long it took.", () => ""),
+    textColumn("Duration", "Time taken to complete the Job.", () => ""),
   ],
   selectable: [["status.successful", "status.succeeded"]],
   rules: podsRules,
@@ -345,30 +386,30 @@ export const cronJobs: ResourceDefinition = builtIn({
   shortNames: ["cj"],
   categories: ["all"],
   status: true,
-  schema: openKind("CronJob makes jobs at fixed times.", {
-    spec: open("How it shall be.", {
-      schedule: text("The times, as cron writes them."),
-      timeZone: text("The zone that the times are in."),
-      jobTemplate: open("The jobs to make.", {
-        metadata: open("Labels and annotations of the jobs."),
-        spec: open("How they shall be.", {
-          selector: labelSelector("Labels of its pods."),
+  schema: openKind("CronJob creates Jobs on a schedule.", {
+    spec: open("Desired state of the CronJob.", {
+      schedule: text("Schedule in cron format."),
+      timeZone: text("Time zone of the schedule."),
+      jobTemplate: open("Template for the Jobs to create.", {
+        metadata: open("Labels and annotations of the Jobs."),
+        spec: open("Desired state of the Job.", {
+          selector: labelSelector("Label selector for the managed pods."),
           template: podTemplate,
         }),
       }),
     }),
-    status: open("How it is.", { lastScheduleTime: time("When the last job was made.") }),
+    status: open("Observed state of the CronJob.", {
+      lastScheduleTime: time("Time at which a Job was last scheduled."),
+    }),
   }),
   columns: [
-    pathColumn("Schedule", ".spec.schedule", "The times."),
-    textColumn("Timezone", "The zone that the times are in.", (job) =>
-      orNone(textAt(job, "spec", "timeZone")),
-    ),
-    textColumn("Suspend", "Whether it rests.", (job) =>
+    pathColumn("Schedule", ".spec.schedule", "Schedule in cron format."),
+    textColumn("Timezone", "Time zone of the schedule.", (job) => orNone(textAt(job, "spec", "timeZone"))),
+    textColumn("Suspend", "Whether new Jobs are suspended.", (job) =>
       at(job, "spec", "suspend") === true ? "True" : "False",
     ),
-    textColumn("Active", "How many jobs run.", (job) => String(sizeAt(job, "status", "active"))),
-    textColumn("Last Schedule", "When the last job was made.", (job) =>
+    textColumn("Active", "Number of running Jobs.", (job) => String(sizeAt(job, "status", "active"))),
+    textColumn("Last Schedule", "Time at which a Job was last scheduled.", (job) =>
       orNone(textAt(job, "status", "lastScheduleTime")),
     ),
   ],
@@ -383,20 +424,20 @@ export const replicationControllers: ResourceDefinition = builtIn({
   status: true,
   scale: replicaScale,
   schema: openKind(
-    "ReplicationController keeps a number of equal pods running; replica sets came after it.",
+    "ReplicationController keeps a specified number of pod replicas running. ReplicaSet supersedes it.",
     {
-      spec: open("How it shall be.", {
+      spec: open("Desired state of the ReplicationController.", {
         replicas,
-        selector: whole(texts("Labels of its pods.")),
+        selector: whole(texts("Label selector for the managed pods.")),
         template: podTemplate,
       }),
       status: workloadStatus,
     },
   ),
   columns: [
-    countColumn("Desired", "spec.replicas", "How many pods there shall be."),
-    countColumn("Current", "status.replicas", "How many pods there are."),
-    countColumn("Ready", "status.readyReplicas", "How many of them are ready."),
+    countColumn("Desired", "spec.replicas", "Desired number of pods."),
+    countColumn("Current", "status.replicas", "Current number of pods."),
+    countColumn("Ready", "status.readyReplicas", "Number of ready pods."),
   ],
   selectable: ["status.replicas"],
   rules: podsRules,

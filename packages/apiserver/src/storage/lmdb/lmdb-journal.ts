@@ -130,8 +130,8 @@ export class LmdbJournal implements Journal {
     // LMDB gave the transaction up before the page that would have made it count: nothing of it is kept.
     return new StorageError(
       "Full",
-      `cannot write to ${this.#options.path}: ${code === mapFullCode ? "its map" : "the disk"} is full; ` +
-        "free space on the disk or raise the size limit",
+      `cannot write to ${this.#options.path}: ${code === mapFullCode ? "the LMDB map" : "the disk"} is full; ` +
+        "free disk space or raise the storage size limit",
       { cause },
     );
   }

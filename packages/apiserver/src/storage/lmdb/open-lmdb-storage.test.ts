@@ -27,7 +27,7 @@ describe("lmdb storage", () => {
         }
       }
       assert.equal((failure as { code?: string }).code, "Full");
-      assert.match(String(failure), /the store is full; delete objects or raise its size limit/);
+      assert.match(String(failure), /storage is full; delete objects or raise the storage size limit/);
       assert.ok(written.length > 100, `${written.length} values of 10 kB fit into 2 MiB`);
       const { size } = await stat(join(path, "data.mdb"));
       assert.ok(size < sizeBytesMax * 1.5, `the file has ${size} octets`);
@@ -78,7 +78,7 @@ describe("lmdb storage", () => {
     await writeFile(join(path, "data.mdb"), Buffer.alloc(20_000, 7));
     await assert.rejects(openIn(path), {
       code: "Corrupt",
-      message: /data\.mdb was not written by LMDB; restore it/,
+      message: /data\.mdb is not an LMDB file; restore it/,
     });
   });
 
@@ -98,7 +98,7 @@ describe("lmdb storage", () => {
     revisionOf(await store.update("a", Buffer.from("two"), first));
     await store[Symbol.asyncDispose]();
     await change(path, { table: "state", key: "a", value: undefined });
-    await assert.rejects(openIn(path), { code: "Corrupt", message: /revision 3 of "a" does not fit/ });
+    await assert.rejects(openIn(path), { code: "Corrupt", message: /revision 3 of "a" is inconsistent/ });
   });
 
   inFolder("a path that cannot be a folder says so", async (path) => {

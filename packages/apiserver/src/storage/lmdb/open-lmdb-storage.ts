@@ -40,7 +40,7 @@ const ownerKey: Buffer = Buffer.from("owner");
 export async function openLmdbStorage(runtime: Runtime, options: LmdbStorageOptions): Promise<Storage> {
   const { path } = options;
   const sizeBytesMax = options.sizeBytesMax ?? 2 * 1_024 * 1_024 * 1_024;
-  if (!looksLikeLmdb(path)) throw corrupt(path, "its data.mdb was not written by LMDB");
+  if (!looksLikeLmdb(path)) throw corrupt(path, "data.mdb is not an LMDB file");
   const tables = openTables(path, sizeBytesMax);
   const self = thisProcess(runtime.clock.now());
   let owns = false;
@@ -118,8 +118,8 @@ function takeFolder(tables: LmdbTables, options: { path: string; self: FolderOwn
     const who = other.pid === self.pid ? "this process" : `process ${other.pid} on ${other.host}`;
     throw new StorageError(
       "Locked",
-      `cannot open the data folder ${path}: ${who} has it open since ${other.since}; ` +
-        "stop that one first, or use another folder",
+      `cannot open the data directory ${path}: locked by ${who} since ${other.since}; ` +
+        "stop that process or use another directory",
     );
   }
 }
@@ -140,12 +140,12 @@ function layOut(tables: LmdbTables, path: string): Position {
   const { root, meta } = tables;
   const found = meta.get(formatKey)?.toString("utf8");
   if (found !== undefined && found !== format) {
-    throw corrupt(path, `it is written in the format "${found}", and this version reads "${format}"`);
+    throw corrupt(path, `unsupported storage format "${found}" (expected "${format}")`);
   }
   const position = readPosition(meta);
   if (found !== undefined && position !== undefined) return position;
   if (found !== undefined || position !== undefined || tables.state.getKeysCount({ limit: 1 }) > 0) {
-    throw corrupt(path, "its meta table is incomplete");
+    throw corrupt(path, "the meta table is incomplete");
   }
   const start: Position = { revision: 1 as Revision, compacted: 1 as Revision };
   root.transactionSync(() => {
@@ -166,7 +166,7 @@ function load(tables: LmdbTables, options: { path: string; position: Position })
     const record = decodeRecord(key.toString("utf8"), value);
     const before = records.at(-1);
     if (before !== undefined && compareKeys(before.key, record.key) >= 0) {
-      throw corrupt(path, `its keys are out of order at "${record.key}"`);
+      throw corrupt(path, `keys are out of order at "${record.key}"`);
     }
     records.push(record);
   }
@@ -175,7 +175,7 @@ function load(tables: LmdbTables, options: { path: string; position: Position })
   const undos = [...tables.history.getRange({})].map(({ value }) => decodeUndo(value));
   const expected = position.revision - position.compacted;
   if (undos.length !== expected) {
-    throw corrupt(path, `its history has ${undos.length} entries where ${expected} belong`);
+    throw corrupt(path, `the history has ${undos.length} entries, expected ${expected}`);
   }
   const newestFirst: StorageEvent[] = [];
   /** Records as they stood after the event that is looked at, where they differ from the state's. */
@@ -190,7 +190,7 @@ function load(tables: LmdbTables, options: { path: string; position: Position })
     } else if (type === "delete" && after === undefined && previous !== undefined) {
       newestFirst.push({ type, revision, key, previous });
     } else {
-      throw corrupt(path, `revision ${revision} of "${key}" does not fit what follows it`);
+      throw corrupt(path, `revision ${revision} of "${key}" is inconsistent with later revisions`);
     }
   }
   return { compacted: position.compacted, events: newestFirst.toReversed(), tree };
@@ -199,7 +199,7 @@ function load(tables: LmdbTables, options: { path: string; position: Position })
 function corrupt(path: string, what: string, cause?: unknown): StorageError {
   return new StorageError(
     "Corrupt",
-    `cannot read the data folder ${path}: ${what}; restore it from a backup, or move it away to start empty`,
+    `cannot read the data directory ${path}: ${what}; restore it from a backup, or move it aside to start with empty storage`,
     { cause },
   );
 }
@@ -212,7 +212,7 @@ function diskProblem(path: string, error: unknown): StorageError | undefined {
   return isOfDisk
     ? new StorageError(
         "Broken",
-        `cannot write to the data folder ${path} (${cause.message}); free space on its disk, or look after it`,
+        `cannot write to the data directory ${path} (${cause.message}); check the disk for free space and I/O errors`,
         { cause: error },
       )
     : undefined;
@@ -227,7 +227,7 @@ function explainOpening(path: string, cause: unknown): StorageError {
   ) {
     return new StorageError(
       "NoAccess",
-      `cannot open the data folder ${path} (${message}); give this user write access to it, or use another folder`,
+      `cannot open the data directory ${path} (${message}); give this user write access to it, or use another directory`,
       { cause },
     );
   }

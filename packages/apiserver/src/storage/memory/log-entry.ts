@@ -97,7 +97,7 @@ export function decodeEntry(payload: Buffer): LogEntry {
     case kinds.header: {
       const version = payload.readUInt8(1);
       if (version !== formatVersion) {
-        throw new RangeError(`written in format ${version}, which this version does not read`);
+        throw new RangeError(`unsupported format version ${version} (expected ${formatVersion})`);
       }
       return {
         kind: "header",
@@ -113,7 +113,7 @@ export function decodeEntry(payload: Buffer): LogEntry {
     case kinds.end:
       return { kind: "end", revision: readRevision(payload, 1) };
     default:
-      throw new RangeError(`unknown kind of entry ${payload.readUInt8(0)}`);
+      throw new RangeError(`unknown entry type ${payload.readUInt8(0)}`);
   }
 }
 
@@ -135,7 +135,7 @@ function decodeGroup(payload: Buffer): LogEntry {
     } else if (type === changeTypes.delete) {
       changes.push({ type: "delete", key: key.text });
     } else {
-      throw new RangeError(`unknown type of change ${type}`);
+      throw new RangeError(`unknown change type ${type}`);
     }
   }
   return { kind: "group", first, changes, compacted };
@@ -164,7 +164,7 @@ function writeKey(target: Buffer, key: string, offset: number): number {
 
 function readKey(source: Buffer, offset: number): { text: string; end: number } {
   const end = offset + 2 + source.readUInt16BE(offset);
-  if (end > source.length) throw new RangeError("a key runs over the end of its entry");
+  if (end > source.length) throw new RangeError("key extends past the end of its entry");
   return { text: source.toString("utf8", offset + 2, end), end };
 }
 
@@ -177,6 +177,6 @@ function writeValue(target: Buffer, value: Uint8Array, offset: number): number {
 /** Copies: a value must not keep the whole file in memory. */
 function readValue(source: Buffer, offset: number): { bytes: Uint8Array; end: number } {
   const end = offset + 4 + source.readUInt32BE(offset);
-  if (end > source.length) throw new RangeError("a value runs over the end of its entry");
+  if (end > source.length) throw new RangeError("value extends past the end of its entry");
   return { bytes: new Uint8Array(source.subarray(offset + 4, end)), end };
 }

@@ -26,13 +26,13 @@ const damages: readonly {
     damage: (files) => files.change(log1, (bytes) => flipped(bytes, 70)),
     expect: {
       error:
-        /^cannot read storage\/log-0000000001 at offset \d+: wrong checksum, with sound data behind it; restore/,
+        /^cannot read storage\/log-0000000001 at offset \d+: checksum mismatch before the end of the log; restore/,
     },
   },
   {
     name: "a flipped bit in the header",
     damage: (files) => files.change(log1, (bytes) => flipped(bytes, 20)),
-    expect: { error: /log-0000000001 at offset 0: its header/ },
+    expect: { error: /log-0000000001 at offset 0: header checksum mismatch/ },
   },
   {
     name: "a missing log",
@@ -42,12 +42,12 @@ const damages: readonly {
   {
     name: "a missing manifest beside data",
     damage: (files) => files.remove(manifest),
-    expect: { error: /manifest\.json at offset 0: it is missing/ },
+    expect: { error: /manifest\.json at offset 0: the manifest is missing/ },
   },
   {
     name: "a changed manifest",
     damage: (files) => files.change(manifest, (bytes) => flipped(bytes, 5)),
-    expect: { error: /manifest\.json at offset 0: it is not what was written/ },
+    expect: { error: /manifest\.json at offset 0: checksum mismatch/ },
   },
 ];
 
@@ -86,7 +86,7 @@ describe("log recovery", () => {
     );
     await assert.rejects(simulation.complete(openMemoryStorage(node.runtime, { persistent: true })), {
       code: "Corrupt",
-      message: new RegExp(`storage/${snapshot} at offset \\d+: wrong checksum`),
+      message: new RegExp(`storage/${snapshot} at offset \\d+: checksum mismatch`),
     });
   });
 });

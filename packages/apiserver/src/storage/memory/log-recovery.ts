@@ -48,7 +48,7 @@ export async function recoverLog(context: RecoveryContext): Promise<Recovery> {
 
   const manifest = decodeManifest(manifestBytes);
   if (manifest === undefined)
-    throw corrupt({ path: `${folder}/${manifestFile}`, offset: 0 }, "it is not what was written");
+    throw corrupt({ path: `${folder}/${manifestFile}`, offset: 0 }, "checksum mismatch");
 
   const replay = await readSnapshot(context, manifest);
   const last = Math.max(manifest.firstLog, ...[...files].map(logNumber));
@@ -84,7 +84,7 @@ async function createStore(context: RecoveryContext, files: ReadonlySet<string>)
   if (leftovers.length > 0 || (first !== undefined && first.byteLength > headerBytes)) {
     throw corrupt(
       { path: `${context.folder}/${manifestFile}`, offset: 0 },
-      "it is missing, though the data beside it is there",
+      "the manifest is missing, but data files exist",
     );
   }
   const log = await createLog(context, { number: 1, ...start });
@@ -100,15 +100,15 @@ async function readSnapshot(context: RecoveryContext, manifest: Manifest): Promi
   if (file.length !== manifest.snapshot.sizeBytes) {
     throw corrupt(
       { path, offset: file.length },
-      `it has ${file.length} octets instead of ${manifest.snapshot.sizeBytes}`,
+      `the file has ${file.length} bytes, expected ${manifest.snapshot.sizeBytes}`,
     );
   }
   const header = readHeader(file);
-  if (header === undefined) throw corrupt({ path, offset: 0 }, "its header has a wrong checksum");
+  if (header === undefined) throw corrupt({ path, offset: 0 }, "header checksum mismatch");
   const replay = new Replay({ revision: header.compacted, compacted: header.compacted });
   const end = replayFrames(path, { file, nonce: header.nonce, replay });
-  if (end !== file.length) throw corrupt({ path, offset: end }, "wrong checksum");
-  if (replay.revision !== header.revision) throw corrupt({ path, offset: end }, "its end is missing");
+  if (end !== file.length) throw corrupt({ path, offset: end }, "checksum mismatch");
+  if (replay.revision !== header.revision) throw corrupt({ path, offset: end }, "the snapshot is truncated");
   return replay;
 }
 
@@ -125,7 +125,7 @@ async function readLog(
     // Its header is synced before anything else is; a last log without one was being made when the crash came.
     // The manifest names a log only after that.
     const isUnborn = isLast && number > options.manifest.firstLog && file.length <= headerBytes;
-    if (!isUnborn) throw corrupt({ path, offset: 0 }, "its header has a wrong checksum");
+    if (!isUnborn) throw corrupt({ path, offset: 0 }, "header checksum mismatch");
     return createLog(context, { number, revision: replay.revision, compacted: replay.compacted });
   }
   apply(path, { offset: 0, entry: header, replay });
@@ -134,8 +134,8 @@ async function readLog(
   if (end < file.length) {
     const later = findFrame(file, end + 1, header.nonce);
     if (log === undefined || later !== undefined)
-      throw corrupt({ path, offset: end }, "wrong checksum, with sound data behind it");
-    context.log.warn("cut off the unfinished end of a log: no write in it was acknowledged", {
+      throw corrupt({ path, offset: end }, "checksum mismatch before the end of the log");
+    context.log.warn("truncated an incomplete write at the end of the write-ahead log", {
       path,
       offset: end,
       bytes: file.length - end,
@@ -210,7 +210,7 @@ function isOurs(file: string): boolean {
 function corrupt(at: { path: string; offset: number }, what: string, cause?: unknown): StorageError {
   return new StorageError(
     "Corrupt",
-    `cannot read ${at.path} at offset ${at.offset}: ${what}; restore the folder from a backup, or move it away to start empty`,
+    `cannot read ${at.path} at offset ${at.offset}: ${what}; restore the data directory from a backup, or move it aside to start with empty storage`,
     { cause },
   );
 }

@@ -31,7 +31,7 @@ export class Replay {
       case "header":
         if (entry.revision !== this.#revision || entry.compacted !== this.#compacted) {
           throw new RangeError(
-            `continues revision ${entry.revision}, but the one before ended at ${this.#revision}`,
+            `the log continues from revision ${entry.revision}, but the previous file ended at revision ${this.#revision}`,
           );
         }
         return;
@@ -46,7 +46,7 @@ export class Replay {
         this.#takeBase();
         if (entry.revision !== this.#revision) {
           throw new RangeError(
-            `ends at revision ${entry.revision}, but its entries end at ${this.#revision}`,
+            `the end marker has revision ${entry.revision}, but the entries end at revision ${this.#revision}`,
           );
         }
         return;
@@ -65,7 +65,7 @@ export class Replay {
 
   #applyGroup(group: LogEntry & { kind: "group" }): void {
     if (group.changes.length > 0 && group.first !== this.#revision + 1) {
-      throw new RangeError(`revision ${group.first} follows ${this.#revision}`);
+      throw new RangeError(`revision ${group.first} is out of sequence after revision ${this.#revision}`);
     }
     for (const change of group.changes) {
       const revision = (this.#revision + 1) as Revision;
@@ -77,14 +77,14 @@ export class Replay {
         this.#tree = this.#tree.with(record);
       } else {
         if (previous === undefined)
-          throw new RangeError(`revision ${revision} deletes "${change.key}", which is absent`);
+          throw new RangeError(`revision ${revision} deletes "${change.key}", which does not exist`);
         this.#events.push({ type: "delete", revision, key: change.key, previous });
         this.#tree = this.#tree.without(change.key);
       }
       this.#revision = revision;
     }
     if (group.compacted > this.#revision)
-      throw new RangeError(`compacts the future revision ${group.compacted}`);
+      throw new RangeError(`compaction to revision ${group.compacted}, which does not exist yet`);
     if (group.compacted > this.#compacted) {
       this.#events.splice(0, group.compacted - this.#compacted);
       this.#compacted = group.compacted;

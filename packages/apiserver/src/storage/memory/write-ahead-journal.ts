@@ -85,9 +85,13 @@ export class WriteAheadJournal implements Journal {
     } catch (cause) {
       if (!isOutOfSpace(cause)) throw cause;
       await this.#cutUnfinishedGroup();
-      throw new StorageError("Full", "cannot write to the log: the disk is full; free space on it", {
-        cause,
-      });
+      throw new StorageError(
+        "Full",
+        "cannot write to the write-ahead log: the disk is full; free disk space",
+        {
+          cause,
+        },
+      );
     }
     await this.#current.disk.sync();
     this.#durableBytes += frame.length;
@@ -131,7 +135,7 @@ export class WriteAheadJournal implements Journal {
     this.#snapshotting = this.#snapshot(rotation, this.#current.number)
       .catch((error: unknown) => {
         // The logs still hold everything; the next rotation tries again, and what was written goes at the next start.
-        this.#log.warn("could not write a snapshot; the logs are kept", { error: String(error) });
+        this.#log.warn("failed to write a snapshot; keeping the write-ahead logs", { error: String(error) });
       })
       .finally(() => (this.#snapshotting = undefined));
   }

@@ -76,4 +76,4 @@ export function textCost(value: unknown): number {
 
 // Made once: in a loop that runs dry an error per step, each with its stack, would cost more than the steps.
 const ruleCostError = new CostError("actual cost limit exceeded");
-const objectCostError = new CostError("cost budget of the object exhausted");
+const objectCostError = new CostError("cost budget for the object exceeded");
