@@ -1,5 +1,13 @@
 /**
- * What Kubernetes says about objects, without any I/O: metadata, kinds, statuses, selectors, patches, schemas, conditions.
+ * Kubernetes API machinery without I/O: metadata, kinds, `Status` errors, selectors, patches, schemas and conditions.
+ *
+ * - All functions are deterministic and leave their arguments unchanged. Results may share data with the arguments.
+ * - Pruning and defaulting are idempotent, and return the same reference if nothing changes.
+ * - A formatted selector parses back to an equivalent selector.
+ * - Field names such as `__proto__` and `constructor` never reach a prototype. JSON patches reject them as targets.
+ * - Work is bounded: patterns use RE2 (linear time), and CEL rules and JSON paths have step limits.
+ *
+ * JSON and YAML parsing and server-side apply are out of scope. Only kinds that several packages use have types here.
  *
  * @module @meridian/kube
  */

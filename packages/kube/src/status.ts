@@ -1,22 +1,40 @@
 /** Reasons of the API's `Status` that clients act on (API conventions, "Response Status Kind"). */
 export type StatusReason =
+  /** 400: the request, selector, patch or path is malformed. */
   | "BadRequest"
+  /** 401: credentials are missing or invalid. */
   | "Unauthorized"
+  /** 403: the user is not authorized, or the namespace is terminating. */
   | "Forbidden"
+  /** 404: the object or resource does not exist. */
   | "NotFound"
+  /** 409: an object with this name exists. */
   | "AlreadyExists"
+  /** 409: the object changed since it was read. Read it again and retry. */
   | "Conflict"
+  /** 410: the older form of `Expired`. */
   | "Gone"
+  /** 410: the requested resource version was compacted. List again. */
   | "Expired"
+  /** 422: validation failed. `details.causes` has one entry per error. */
   | "Invalid"
+  /** 500: the operation could not be completed in time. Retry. */
   | "ServerTimeout"
+  /** 504: the request timed out, or storage has not reached the requested resource version. */
   | "Timeout"
+  /** 429: retry after `details.retryAfterSeconds`. */
   | "TooManyRequests"
+  /** 405: the resource does not support the verb. */
   | "MethodNotAllowed"
+  /** 406: the server cannot produce any of the accepted media types. */
   | "NotAcceptable"
+  /** 413: the request exceeds a size limit. */
   | "RequestEntityTooLarge"
+  /** 415: the content type of the body or patch is not supported. */
   | "UnsupportedMediaType"
+  /** 500: the server failed. */
   | "InternalError"
+  /** 503: the server is not serving requests. */
   | "ServiceUnavailable";
 
 /** One cause of a failure: which field, which rule. */

@@ -1,3 +1,14 @@
+/**
+ * The storage layer. The rest of the API server depends only on the `Storage` interface in `storage.ts`.
+ *
+ * - `revision-store.ts` implements it: writes are checked against the pending state, and readers see the durable state.
+ * - `record-tree.ts` holds the records of one revision in an immutable B+ tree, so a snapshot is one pointer.
+ * - `history.ts`, `past-states.ts` and `retention.ts` keep the events and states since the last compaction.
+ * - `watch-hub.ts` and `watcher.ts` deliver events, with one lookup per prefix length and one shared array per prefix.
+ * - `commit-queue.ts` does group commit: the next group fills while the current one is synced.
+ * - `journal.ts` is the interface to the disk, implemented by `memory/` (write-ahead log) and `lmdb/`.
+ */
+
 export { StorageError } from "./storage.ts";
 export type {
   ListOptions,

@@ -61,9 +61,26 @@ export type WriteResult =
   | { readonly outcome: "conflict"; readonly current: StoredRecord | undefined };
 
 /**
- * The revisioned store under the API server: one truth, a bounded history, watches.
+ * The revisioned key-value store behind the API server, with a bounded history and watches. Keys are ordered by their bytes.
  *
- * A write is acknowledged only when it is durable. Reads see every acknowledged write. Keys order by their bytes.
+ * - A write is acknowledged, and becomes visible to readers and watchers, only when it is durable. A conflict is reported
+ *   only when the winning write is durable.
+ * - Each write increases the revision by one. A revision is never reused, even after a crash.
+ * - All pages of a list can be read at one revision while writes continue.
+ * - A watch has no gaps or duplicates, and its progress never runs ahead of its events.
+ * - A key is at most 1,024 bytes of well-formed Unicode, and a value at most 4 MiB. At most 64 MiB of values are queued
+ *   for the disk.
+ *
+ * There are no multi-key transactions, leases or replication.
+ *
+ * ```ts
+ * const result = await storage.create("/registry/gslbs/default/app", new TextEncoder().encode("{}"));
+ * if (result.outcome === "written") {
+ *   for await (const batch of storage.watch({ prefix: "/registry/gslbs/", after: result.revision, signal })) {
+ *     console.log(batch.events, batch.progress);
+ *   }
+ * }
+ * ```
  */
 export interface Storage extends AsyncDisposable {
   /** The newest revision that readers see. */
@@ -111,29 +128,29 @@ export interface Storage extends AsyncDisposable {
   compact(revision: Revision): Promise<void>;
 }
 
-/** What a store can fail with; causes and remedies stand in the README's table. */
+/** The codes of `StorageError`, with the HTTP status that API clients receive for each. */
 export type StorageErrorCode =
-  /** The history that a list or a watch needs was compacted. List again. */
+  /** The history that a list or watch needs was compacted (HTTP 410). List again and continue from the list's revision. */
   | "Compacted"
-  /** A revision that this store has not reached. */
+  /** Storage has not reached the requested revision (HTTP 504). Retry, or check whether the data was restored from an older backup. */
   | "FutureRevision"
-  /** The store was closed. */
+  /** Storage was closed (HTTP 503). Open it again. */
   | "Closed"
-  /** What stands on the disk is not what was written. */
+  /** The data on disk is corrupt or has an unsupported format. Restore the directory from a backup, or move it aside to start empty. */
   | "Corrupt"
-  /** Another process has the folder open. */
+  /** The data directory is already open. Stop the process that holds it, or use another directory. */
   | "Locked"
-  /** The size limit of the store, or the disk, is reached. Deletions still go through. */
+  /** The size limit is reached or the disk is full (HTTP 500). Delete objects, free disk space or raise `sizeBytesMax`. */
   | "Full"
-  /** A write or a sync failed, so nothing is known of the writes under way; no more are taken until it is reopened. */
+  /** A disk write or sync failed, so pending writes may or may not be stored and new ones are rejected (HTTP 500). Check the disk, then restart. */
   | "Broken"
-  /** More bytes wait for the disk than the store keeps. Try again in a moment. */
+  /** More than 64 MiB of writes would be queued for the disk (HTTP 504 with `Retry-After`). Retry later. */
   | "Busy"
-  /** The value is over the limit of one record. */
+  /** The value exceeds 4 MiB (HTTP 413). Split the object. */
   | "TooLarge"
-  /** The key is empty, too long, or no well-formed text. */
+  /** The key is empty, longer than 1,024 bytes or not well-formed Unicode (HTTP 400). Correct the object's name. */
   | "InvalidKey"
-  /** The folder cannot be made, read or written by this user. */
+  /** The data directory cannot be created, read or written. Give the user access, or use another directory. */
   | "NoAccess";
 
 /** A failure of the store that its caller cannot go on from. */

@@ -31,10 +31,14 @@ const formatKey: Buffer = Buffer.from("format");
 const ownerKey: Buffer = Buffer.from("owner");
 
 /**
- * Opens a store that is kept in LMDB. Its state and history are also held in memory, where all reads are answered; the
- * folder is read once, here.
+ * Opens storage backed by LMDB. The directory is read once, here; all reads are then served from memory. A write is
+ * acknowledged when its LMDB commit has been synced.
  *
- * One process at a time: the folder names its owner, and the entry of an owner that was killed is taken over.
+ * The environment has three tables: `state` (key to record), `history` (revision to previous record) and `meta` (format,
+ * current and compacted revision, owner). `stored-bytes.ts` gives the encodings. LMDB has no checksums, so a corrupt page is
+ * detected only if it is inconsistent with the rest.
+ *
+ * Only one process can have the directory open. The lock of a process that was killed is taken over.
  * @throws StorageError `Locked`, `Corrupt`, `NoAccess`, `Broken`.
  */
 export async function openLmdbStorage(runtime: Runtime, options: LmdbStorageOptions): Promise<Storage> {

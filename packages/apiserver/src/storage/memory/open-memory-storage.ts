@@ -19,9 +19,15 @@ export interface MemoryStorageOptions {
 }
 
 /**
- * Opens a store that holds everything in memory and, if persistent, in a write-ahead log on the runtime's disk.
+ * Opens in-memory storage, optionally persisted in a write-ahead log on the runtime's disk.
  *
- * One process at a time may have the folder open; the disk is not asked to enforce that.
+ * The directory holds `manifest.json`, a snapshot and numbered logs. `frame.ts` and `log-entry.ts` give the encodings.
+ * Corruption is reported with its file and offset. An incomplete commit at the end of the last log is truncated;
+ * corruption of the last acknowledged commit cannot be distinguished from that.
+ *
+ * Without persistence, revisions start at the current time in microseconds, so clients of an earlier run must list again.
+ *
+ * The directory is not locked: give each process its own.
  * @throws StorageError `Corrupt`.
  */
 export async function openMemoryStorage(runtime: Runtime, options: MemoryStorageOptions): Promise<Storage> {
