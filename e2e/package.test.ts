@@ -94,6 +94,17 @@ for (const [index, { name, scope, sources }] of routes.entries()) {
       assert.equal(await up.interrupt(), 0, up.said);
     });
 
+    if (scope === "meridian")
+      test("the manual is included, with the chart and the examples that it uses", async () => {
+        const tracked = await output("git", ["ls-files", "docs", "deploy", "examples"], { cwd: root });
+        const installed = await readdir(path.join(folder, "node_modules/meridian"), { recursive: true });
+        const missing = tracked
+          .trim()
+          .split("\n")
+          .filter((file) => !installed.includes(file));
+        assert.deepEqual(missing, []);
+      });
+
     test("the lab serves its page and script", async () => {
       await using lab = start("lab --listen 127.0.0.1:0");
       await lab.read(/http:\S+\n/);

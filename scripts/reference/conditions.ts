@@ -505,8 +505,8 @@ from a symptom, see [Troubleshooting](../troubleshooting.md).`,
     "## Events",
     `A condition that becomes False, or changes its reason or message while False, is also recorded as a Warning event with the
 same reason. So is \`AcceptedWithWarnings\`. A condition that returns to True is recorded as a Normal event.
-\`NothingToPublish\`, \`NotAccepted\` and \`NoPrimary\` get no event, because they follow from another condition. The other
-events are:`,
+\`NothingToPublish\`, \`NotAccepted\` and \`NoPrimary\` get no event, because they follow from another condition, and
+\`Superseded\` is recorded as \`LegacyIgnored\`. The other events are:`,
     table(
       ["Reason", "Type", "Object", "Meaning"],
       events.map(([reason, ...rest]) => [code(reason), ...rest]),

@@ -84,9 +84,9 @@ changes or on SIGHUP, and keeps answering queries meanwhile. If the new file is 
 Changes to \`rateLimit\`, \`tcp\`, \`proxies\`, \`shutdownDelaySeconds\` and the [monitoring](#monitoring) settings need a restart.`;
 
 function row(setting: SettingDefinition): readonly string[] {
-  const { variable, flag, description } = setting;
+  const { variable, flag, value, description } = setting;
   return [
-    [variable, `--${flag}`, settingKey(setting)].map(code).join("<br>"),
+    [variable, `--${flag} ${value}`, settingKey(setting)].map(code).join("<br>"),
     code(setting.default),
     `${plain(description)}. ${settingNotes[variable] ?? ""}`,
   ];
