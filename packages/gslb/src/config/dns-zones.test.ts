@@ -67,12 +67,12 @@ const cases: readonly Case[] = [
   {
     name: "a name of the own server that is too long",
     zones: `${"a.".repeat(118)}example.com:c.${"a.".repeat(118)}example.com:30`,
-    expect: /has \d+ characters, and DNS allows 253/,
+    expect: /has \d+ characters \(the limit is 253\)/,
   },
   {
     name: "a label of the own server's name that is too long",
     zones: `example.com:${"a".repeat(60)}.example.com:30`,
-    expect: /has \d+ characters, and DNS allows 63/,
+    expect: /has \d+ characters \(the limit is 63\)/,
   },
   {
     name: "a zone outside of its parent",
