@@ -354,9 +354,9 @@ test("where the port is taken, the lab says how to get another one", { timeout: 
 
 test("a place that is no place is refused", { timeout: withinMs }, async () => {
   await assert.rejects(LabProcess.start("lab", "--listen", "here"), /--listen here: must be an address/);
-  await assert.rejects(LabProcess.start("lab", "--host", "a:80"), /--host a:80: must be a name/);
+  await assert.rejects(LabProcess.start("lab", "--host", "a:80"), /--host a:80: must be a host name/);
   await assert.rejects(
     LabProcess.start("up", "--data", join(root, "never"), "--lab", "127.0.0.1:1", "--no-lab"),
-    /give either --lab ADDR:PORT or --no-lab/,
+    /--lab cannot be combined with --no-lab/,
   );
 });

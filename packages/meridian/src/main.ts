@@ -5,7 +5,7 @@ const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
 const tooOld = major < (floor[0] ?? 0) || (major === floor[0] && minor < (floor[1] ?? 0));
 if (tooOld) {
   process.stderr.write(
-    `meridian needs Node ${floor.join(".")} or newer, and this is ${process.versions.node}: install a newer one (https://nodejs.org)\n`,
+    `meridian requires Node.js ${floor.join(".")} or newer, but found ${process.versions.node}; install a newer version from https://nodejs.org\n`,
   );
   process.exitCode = 1;
 } else {
@@ -20,7 +20,7 @@ if (tooOld) {
     ({ runCommand }) => runCommand(process.argv.slice(2)),
     (error: unknown) => {
       process.stderr.write(
-        `meridian cannot be loaded; run "npm ci" and "npm run build" again: ${String(error)}\n`,
+        `meridian failed to load; run "npm ci" and "npm run build" again: ${String(error)}\n`,
       );
       process.exitCode = 1;
     },

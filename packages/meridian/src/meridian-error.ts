@@ -1,14 +1,24 @@
-/** Why the command could not do what it was asked; causes and remedies stand in the README's table. */
+/** Why a command failed. */
 export type MeridianErrorCode =
+  /** The command line is invalid; see `meridian COMMAND --help`. */
   | "Usage"
+  /** Another process is using the data folder; run `meridian down --data DIR`, or choose another `--data`. */
   | "FolderLocked"
+  /** The data folder is not writable; fix its permissions, or choose another `--data`. */
   | "FolderUnusable"
+  /** Another program is listening on the port; find it with `ss -lntup`, or change `--port` or `--listen`. */
   | "PortTaken"
+  /** A port below 1024 requires root; use `sudo` or a higher port. */
   | "PermissionDenied"
+  /** The listen address is not assigned to this machine; choose another, or bring the loopback interface up. */
   | "AddressMissing"
+  /** A server could not start, or a playground process exited or was not ready within 60 s; see `DIR/<name>/log`. */
   | "StartFailed"
+  /** A configuration, zone, key, token, manifest or `fleet.json` file is unreadable or invalid; the message names it. */
   | "BadFile"
+  /** No playground is running in the data folder, or it lacks the examples; run `meridian up`, or check `--data`. */
   | "NotRunning"
+  /** The playground did not reach the expected state in time; see `meridian explain HOST` and the logs. */
   | "TimedOut";
 
 /** A failure that a person meets. Its message is one line: what was attempted, with which values, what to do next. */

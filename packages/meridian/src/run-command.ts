@@ -24,7 +24,7 @@ async function run(argv: readonly string[]): Promise<number> {
     commands = asksForVersion(argv) ? [] : await loadCommands(argv[0]);
   } catch (error) {
     process.stderr.write(
-      `meridian cannot be loaded; run "npm ci" and "npm run build" again: ${String(error)}\n`,
+      `meridian failed to load; run "npm ci" and "npm run build" again: ${String(error)}\n`,
     );
     return 1;
   }

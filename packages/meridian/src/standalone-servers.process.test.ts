@@ -45,7 +45,7 @@ for (const storage of ["lmdb", "memory"]) {
 test("an API server on any port has the same one after a crash, so that who follows it goes on with its kubeconfig", async () => {
   const args = ["apiserver", "--data", join(root, "same-port"), "--port", "0"];
   const first = await start(args, /kubeconfig: (\S+)\n/);
-  assert.doesNotMatch(first.printed(), /last run/);
+  assert.doesNotMatch(first.printed(), /previous run/);
   const kubeconfig = await readFile(first.match[1] ?? "", "utf8");
   await using client = clientFromKubeconfig(runtime, kubeconfig);
   const informer = new Informer<KubeObject>(runtime, { client, type: namespaces });
@@ -56,7 +56,11 @@ test("an API server on any port has the same one after a crash, so that who foll
 
   const second = await start(args, /kubeconfig: (\S+)\n/);
   const port = /server: https:\/\/127\.0\.0\.1:(\d+)/.exec(kubeconfig)?.[1];
-  assert.ok(second.printed().includes(`port ${port} as in the last run: its kubeconfig is still right\n`));
+  assert.ok(
+    second
+      .printed()
+      .includes(`reusing port ${port} from the previous run; existing kubeconfigs remain valid\n`),
+  );
   await client.create(namespaces, { apiVersion: "v1", kind: "Namespace", metadata: { name: "later" } });
   while (!informer.lister.has("later")) await runtime.clock.sleep(20);
   stopping.abort(new Error("the test is over"));
@@ -67,14 +71,18 @@ test("an API server on any port has the same one after a crash, so that who foll
   await once(other, "listening");
   const third = await start(args, /kubeconfig: (\S+)\n/);
   other.close();
-  assert.ok(third.printed().includes(`port ${port} of the last run is taken: read the kubeconfig again\n`));
+  assert.ok(
+    third
+      .printed()
+      .includes(`port ${port} from the previous run is in use; clients must reload the kubeconfig\n`),
+  );
   await using newClient = clientFromKubeconfig(runtime, await readFile(third.match[1] ?? "", "utf8"));
   assert.equal((await newClient.get(namespaces, { name: "later" })).metadata.name, "later");
   assert.equal(await third.stop(), 0);
 
   await writeFile(first.match[1] ?? "", "clusters: nonsense\n");
   const fourth = await start(args, /kubeconfig: (\S+)\n/);
-  assert.doesNotMatch(fourth.printed(), /last run/);
+  assert.doesNotMatch(fourth.printed(), /previous run/);
   assert.equal(await fourth.stop(), 0);
 });
 
@@ -119,7 +127,10 @@ test("explain wants a name, not the address line of a browser", () => {
   const args = [main, "explain", "https://app.cloud.example.com/", "--data", root];
   const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
   assert.equal(status, 2);
-  assert.match(stderr, /HOST https:\/\/app\.cloud\.example\.com\/: must be a name alone, for example/);
+  assert.match(
+    stderr,
+    /HOST https:\/\/app\.cloud\.example\.com\/: must be a host name without a scheme, port or path, for example/,
+  );
 });
 
 test("an ephemeral API server takes a given token and leaves nothing behind", async () => {
@@ -160,12 +171,12 @@ for (const datapath of ["auto", "dgram"]) {
     };
     await writeFile(zoneFile, "www 30 IN A nonsense\n");
     server.nudge();
-    await until(/zone:1: \\"nonsense\\".*"msg":"kept everything as it was"/);
+    await until(/zone:1: \\"nonsense\\".*"msg":"reload failed; keeping the previous configuration"/);
     assert.equal(await ask(), "192.0.2.7");
 
     await writeFile(zoneFile, zone("192.0.2.8"));
     server.nudge();
-    await until(/read everything again/);
+    await until(/configuration reloaded/);
     assert.equal(await ask(), "192.0.2.8");
     assert.equal(await server.stop(), 0);
   });
@@ -185,7 +196,7 @@ test("each stream of the DNS server has one format: plain results or JSON questi
   const args = ["dns", "--zone-file", zoneFile, "--origin", "example.org", "--listen", "127.0.0.1:0"];
   const reload = async (server: Awaited<ReturnType<typeof start>>): Promise<void> => {
     server.nudge();
-    for (let waited = 0; !/"msg":"read everything again"/.test(server.streams.log); waited += 20) {
+    for (let waited = 0; !/"msg":"configuration reloaded"/.test(server.streams.log); waited += 20) {
       assert(waited < 10_000, server.printed());
       await runtime.clock.sleep(20);
     }
@@ -196,7 +207,7 @@ test("each stream of the DNS server has one format: plain results or JSON questi
   assert.match(plain.streams.output, /^Serving example\.org at 127\.0\.0\.1:\d+\n$/);
   assert.deepEqual(
     jsonLines(plain.streams.log).map(({ msg }) => msg),
-    ["datagrams are answered by the main thread", "read everything again"],
+    ["serving UDP on the main thread", "configuration reloaded"],
   );
 
   const questions = await start([...args, "--query-log", "-"], /Serving example\.org at 127\.0\.0\.1:(\d+)/);
@@ -263,6 +274,6 @@ test("where koffi is missing the DNS server says so, and answers without it", as
   assert.equal(refused.status, 1);
   assert.match(
     refused.stderr,
-    /--datapath mmsg does not work here: .*; leave it out, or use --datapath dgram/,
+    /--datapath mmsg is not available: .*; omit the option, or use --datapath dgram/,
   );
 });

@@ -197,7 +197,7 @@ describe("a running fleet", () => {
     assert.equal(unknown.code, 1, unknown.printed);
     assert.match(
       unknown.printed,
-      /no cluster knows nosuch\.cloud\.example\.com; those that they know: .*failover\.cloud\.example\.com/,
+      /host nosuch\.cloud\.example\.com not found in any cluster; known hosts: .*failover\.cloud\.example\.com/,
     );
 
     const demo = await meridian(["demo", "failover", "--data", up.folder]);
@@ -251,7 +251,7 @@ describe("a running fleet", () => {
     await eventually("another process in fleet.json", async () => {
       assert.notEqual((await up.file()).clusters[1]?.pid, killed.pid);
     });
-    assert.match(up.printed, /us died \(SIGKILL\): starting again in 0\.5 s/);
+    assert.match(up.printed, /us exited \(SIGKILL\); restarting in 0\.5 s/);
     await eventually("everything answers", async () => {
       assert.equal((await meridian(["status", "--data", up.folder])).code, 0);
     });
@@ -313,14 +313,14 @@ test("with --no-restart a killed cluster stays down until it is told to start", 
     assert(eu !== undefined);
     process.kill(eu.pid, "SIGKILL");
     await eventually("the death is reported", async () =>
-      assert.match(up.printed, /eu died \(SIGKILL\): stays down until/),
+      assert.match(up.printed, /eu exited \(SIGKILL\); restart it with/),
     );
     const status = await meridian(["status", "--data", up.folder]);
     assert.equal(status.code, 1);
     assert.match(status.printed, /eu +\d+ \(gone\)/);
     const explained = await meridian(["explain", "roundrobin.cloud.example.com", "--data", up.folder]);
     assert.equal(explained.code, 1);
-    assert.match(explained.printed, /cluster eu\n +operator +cannot be asked/);
+    assert.match(explained.printed, /cluster eu\n +operator +unreachable/);
     assert.equal((await meridian(["start", "--data", up.folder])).code, 0);
     await eventually("it is up again", async () => {
       assert.equal((await meridian(["status", "--data", up.folder])).code, 0);
@@ -345,7 +345,7 @@ test("with a single address every server has its own port, and the clusters stil
     assert(servers.every(({ address }) => address === "127.0.0.1"));
     assert.equal(new Set(servers.map(({ port }) => port)).size, 3);
     await eventually("the hint", async () =>
-      assert.match(up.printed, /resolving through the parent needs Linux/),
+      assert.match(up.printed, /query the clusters directly, not through the parent/),
     );
     const explained = await meridian(["explain", "roundrobin.cloud.example.com", "--data", up.folder]);
     assert.match(explained.printed, /decision +eu, us: 192\.0\.2\.1/);
@@ -388,5 +388,5 @@ test("an old Node is refused before anything is loaded", async () => {
     });
   });
   assert.equal(ended.code, 1);
-  assert.match(ended.printed, /needs Node 20\.19 or newer, and this is 18\.20\.0/);
+  assert.match(ended.printed, /requires Node\.js 20\.19 or newer, but found 18\.20\.0/);
 });

@@ -8,7 +8,8 @@ const defaultFolder = ".meridian";
 export const dataOption: OptionDefinition = {
   name: "data",
   value: "DIR",
-  help: `the fleet's data folder (default ${defaultFolder})`,
+  help: "Data folder of the playground",
+  default: defaultFolder,
 };
 
 /** The data folder that a command line means, as an absolute path. @throws MeridianError `Usage` */
@@ -16,7 +17,7 @@ export function dataFolder(invocation: Invocation): string {
   const given = lastText(invocation, dataOption.name) ?? defaultFolder;
   // An empty variable in a script must not fill, or stop, whatever is in the working directory.
   if (given.trim() === "")
-    throw new MeridianError("Usage", "--data is empty; name a folder, or leave it out");
+    throw new MeridianError("Usage", "--data is empty; specify a folder or omit the option");
   return resolve(given);
 }
 

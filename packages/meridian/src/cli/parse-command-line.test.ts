@@ -35,18 +35,18 @@ const commands: readonly Command[] = [
 ];
 
 const mistakes: readonly { readonly argv: string; readonly says: RegExp }[] = [
-  { argv: "upp", says: /no command "upp"; there are: up, demo failover$/ },
-  { argv: "demo", says: /no command "demo"; there is: demo failover$/ },
-  { argv: "demo fallover", says: /no command "demo fallover"; there is: demo failover$/ },
-  { argv: "up --prot 3", says: /meridian up has no option --prot; it has: --help, --port, --ephemeral/ },
+  { argv: "upp", says: /unknown command "upp"\nAvailable commands: up, demo failover$/ },
+  { argv: "demo", says: /unknown command "demo"\nAvailable commands: demo failover$/ },
+  { argv: "demo fallover", says: /unknown command "demo fallover"\nAvailable commands: demo failover$/ },
+  { argv: "up --prot 3", says: /^meridian up: unknown option --prot\nRun "meridian up --help" for usage\.$/ },
   { argv: "up --port", says: /--port.*argument missing/ },
   { argv: "up --ephemeral=3", says: /--ephemeral.*does not take an argument/ },
-  { argv: "up here", says: /does not know what to do with "here"/ },
-  { argv: "demo failover", says: /needs HOST/ },
+  { argv: "up here", says: /unexpected argument "here"/ },
+  { argv: "demo failover", says: /missing argument HOST/ },
 ];
 
 for (const { argv, says } of mistakes) {
-  test(`"meridian ${argv}" is a mistake that says what exists`, () => {
+  test(`"meridian ${argv}" is a usage error`, () => {
     const line = parseCommandLine(argv.split(" "), commands);
     assert.equal(line.kind, "mistake");
     assert.match(line.kind === "mistake" ? line.message : "", says);
@@ -65,7 +65,7 @@ for (const argv of [[], ["--help"], ["-h"], ["help"]]) {
     const line = parseCommandLine(argv, commands);
     assert(line.kind === "help");
     assert.match(line.text, /demo failover HOST {2}show it/);
-    assert.doesNotMatch(line.text, /cluster/);
+    assert.doesNotMatch(line.text, /^ {2}cluster/m);
   });
 }
 
@@ -82,6 +82,6 @@ for (const argv of ["demo failover --help", "demo failover -h", "help demo failo
   test(`"meridian ${argv}" explains the one command`, () => {
     const line = parseCommandLine(argv.split(" "), commands);
     assert(line.kind === "help");
-    assert.match(line.text, /Usage: meridian demo failover HOST \[OPTIONS\]\n\nMore\./);
+    assert.match(line.text, /Usage:\n {2}meridian demo failover HOST \[OPTIONS\]\n\nMore\./);
   });
 }

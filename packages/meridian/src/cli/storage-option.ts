@@ -6,7 +6,9 @@ import type { OptionReader } from "./option-values.ts";
 export const storageOption: OptionDefinition = {
   name: "storage",
   value: "KIND",
-  help: "lmdb, or memory with a log on the disk (default lmdb)",
+  group: "Storage options",
+  help: "Storage backend: lmdb, or memory (in memory, persisted in a log on disk)",
+  default: "lmdb",
 };
 
 /** What `--storage` and `--ephemeral` mean together; what is wrong is reported to `reader`. */
@@ -14,6 +16,6 @@ export function parseStorageKind(invocation: Invocation, reader: OptionReader): 
   const text = lastText(invocation, storageOption.name);
   const kind = reader.oneOf(text, { option: "--storage", values: ["lmdb", "memory"], fallback: "lmdb" });
   if (!invocation.switches.has("ephemeral")) return kind;
-  if (text === "lmdb") reader.problem("--ephemeral keeps nothing, so it goes with --storage memory only");
+  if (text === "lmdb") reader.problem("--ephemeral cannot be combined with --storage lmdb");
   return "ephemeral";
 }

@@ -104,7 +104,7 @@ test("other settings whose operator cannot start are told of by /readyz once nob
   await pass(20_000);
   assert.equal(await readyz(), "200 ok", "what was published is vouched for until the lease is over");
   await pass(20_000);
-  assert.match(await readyz(), /^503 not ready: the operator was started with other settings/);
+  assert.match(await readyz(), /^503 not ready: the operator is not ready yet after a configuration change/);
 
   const second = await complete(balancer.reconfigure(configWith(32)));
   assert.equal(await complete(outcome), "the operator was stopped");

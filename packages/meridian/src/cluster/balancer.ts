@@ -226,8 +226,7 @@ export async function startBalancer(
 /** Twice the default peer timeout. After that, peers have given up and REFUSED sends resolvers elsewhere sooner. */
 const startUpPauseMsMax = 4_000;
 
-const notReadyAgain =
-  "the operator was started with other settings and is not ready yet; nobody vouches for what is said of the cluster";
+const notReadyAgain = "the operator is not ready yet after a configuration change, and its lease has expired";
 
 /** The metrics that go when their subject is replaced. */
 class OwnMetrics {

@@ -103,7 +103,7 @@ function parseConfig(options: ClusterOptions): NonNullable<ReturnType<typeof par
   const parsed = parseOperatorConfig(options.operatorEnvironment);
   if (parsed.config !== undefined) return parsed.config;
   const problems = parsed.problems.map(({ message }) => message);
-  throw new MeridianError("StartFailed", `the operator refuses its settings: ${problems.join("; ")}`);
+  throw new MeridianError("StartFailed", `invalid operator configuration: ${problems.join("; ")}`);
 }
 
 function serve(

@@ -26,7 +26,7 @@ export async function installDefinitions(
       if (runtime.clock.monotonicMs() > deadline) {
         throw new MeridianError(
           "StartFailed",
-          `the API server does not serve ${name}; read the CRD's conditions`,
+          `timed out waiting for the CRD ${name} to be established; check its conditions`,
         );
       }
       await runtime.clock.sleep(pollMs);

@@ -23,14 +23,14 @@ export function operatorEndpoint(
     const url = new URL(request.target, "http://operator");
     if (url.pathname === "/healthz" || url.pathname === "/readyz") return options.metrics(request);
     if (!authorized(request.headers["authorization"], options.token)) {
-      return problem(401, "send the cluster's bearer token; it stands in the kubeconfig");
+      return problem(401, "unauthorized; send the bearer token from the cluster's kubeconfig");
     }
     if (url.pathname === "/metrics") return options.metrics(request);
     if (url.pathname !== "/explain")
-      return problem(404, "there are only /explain?host=NAME, /metrics, /healthz and /readyz");
-    if (request.method !== "GET") return problem(405, "use GET");
+      return problem(404, "not found; the paths are /explain?host=NAME, /metrics, /healthz and /readyz");
+    if (request.method !== "GET") return problem(405, "method not allowed; use GET");
     const host = url.searchParams.get("host") ?? "";
-    if (host === "") return problem(400, "name a host: /explain?host=NAME");
+    if (host === "") return problem(400, "the host parameter is required: /explain?host=NAME");
     try {
       return json(200, operator.explain(host));
     } catch (error) {

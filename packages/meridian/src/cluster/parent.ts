@@ -13,7 +13,7 @@ export async function startParent(runtime: Runtime, options: ParentOptions): Pro
   const parsed = parseZoneFile(options.zoneText);
   if (parsed.zone === undefined) {
     const problems = parsed.problems.map(({ line, message }) => `line ${line}: ${message}`);
-    throw new MeridianError("BadFile", `the parent zone cannot be read: ${problems.join("; ")}`);
+    throw new MeridianError("BadFile", `invalid parent zone: ${problems.join("; ")}`);
   }
   const authority = new Authority({ random: runtime.random, clock: runtime.clock });
   authority.setZone(parsed.zone);

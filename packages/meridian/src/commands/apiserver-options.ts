@@ -29,8 +29,9 @@ export function parseApiserverOptions(invocation: Invocation): ApiserverOptions 
   const reader = new OptionReader();
   const folder = lastText(invocation, "data");
   const ephemeral = invocation.switches.has("ephemeral");
-  if (folder?.trim() === "") reader.problem("--data is empty; name a folder");
-  if ((folder === undefined) !== ephemeral) reader.problem("give either --data DIR or --ephemeral");
+  if (folder?.trim() === "") reader.problem("--data is empty; specify a folder");
+  if ((folder === undefined) !== ephemeral)
+    reader.problem("specify exactly one of --data DIR and --ephemeral");
   const storage = parseStorageKind(invocation, reader);
   const address = lastText(invocation, "address") ?? "127.0.0.1";
   if (isIP(address) === 0)

@@ -1,4 +1,4 @@
-import type { Command } from "../cli/command.ts";
+import { commandGroups, type Command } from "../cli/command.ts";
 import { storageOption } from "../cli/storage-option.ts";
 import { ClosingStack } from "../cluster/closing-stack.ts";
 import { backgroundControllers, parseApiserverOptions } from "./apiserver-options.ts";
@@ -8,30 +8,64 @@ export const apiserverCommand: Command = {
   words: ["apiserver"],
   positionals: [],
   server: true,
-  summary: "run the Kubernetes-compatible API server alone",
+  group: commandGroups.standalone,
+  summary: "Run the Kubernetes-compatible API server",
+  usage: ["--data DIR [OPTIONS]", "--ephemeral [OPTIONS]"],
   details: [
-    "Serves HTTPS with a certificate of its own CA and prints the path of a kubeconfig. Runs until SIGTERM or Ctrl-C.",
+    "Serves HTTPS with a certificate from its own CA. When it is ready, it prints its URL and the path of an " +
+      "administrator kubeconfig. It stores objects but runs no Pods. Runs until Ctrl-C or SIGTERM.",
   ],
-  options: [
-    { name: "data", value: "DIR", help: "where objects, certificates and the kubeconfig are kept" },
-    { name: "ephemeral", help: "keep nothing: objects in memory, the rest in a temporary folder" },
-    { name: "address", value: "ADDR", help: "where to listen (default 127.0.0.1)" },
+  examples: [
     {
-      name: "port",
-      value: "P",
-      help: "port to listen on; 0 takes a free one, again that of DIR's last run (default 6443)",
+      description: "Keep objects in ./api, and write the kubeconfig to ./api/kubeconfig",
+      command: "meridian apiserver --data api",
+    },
+    {
+      description: "Run a throwaway server on a free port, for tests",
+      command: "meridian apiserver --ephemeral --port 0",
+    },
+  ],
+  docs: ["docs/libraries/api-server.md"],
+  options: [
+    {
+      name: "data",
+      value: "DIR",
+      group: "Storage options",
+      help: "Folder for objects, certificates and the kubeconfig",
+    },
+    {
+      name: "ephemeral",
+      group: "Storage options",
+      help: "Keep objects in memory, and other files in a temporary folder",
     },
     storageOption,
     {
+      name: "address",
+      value: "ADDR",
+      group: "Server options",
+      help: "IP address to listen on",
+      default: "127.0.0.1",
+    },
+    {
+      name: "port",
+      value: "PORT",
+      group: "Server options",
+      help: "Port to listen on; 0 picks a free port, preferring the one from the data folder's previous run",
+      default: "6443",
+    },
+    {
       name: "token-file",
       value: "FILE",
-      help: "one bearer token, or kube-apiserver's token CSV (default: a new token, kept in DIR/token)",
+      group: "Server options",
+      help: "File with one bearer token, or kube-apiserver's static token CSV",
+      default: "generate a token in DIR/token",
     },
     {
       name: "disable-controller",
       value: "NAME",
       multiple: true,
-      help: `switch a background controller off: ${backgroundControllers.join(", ")}`,
+      group: "Server options",
+      help: `Disable a background controller: ${backgroundControllers.join(", ")}`,
     },
   ],
   async run(invocation, terminal) {

@@ -39,9 +39,7 @@ async function applyExamples(
     }),
   );
   const sum = created.reduce((total, count) => total + count, 0);
-  up.terminal.print(
-    sum === 0 ? "  examples are there already" : `  examples applied: ${sum} objects created`,
-  );
+  up.terminal.print(sum === 0 ? "  examples already applied" : `  examples applied: ${sum} objects created`);
 }
 
 /** Waits until every API server and every DNS server answers, and with examples until each cluster knows all others. */
@@ -65,7 +63,8 @@ async function waitForAnswers(runtime: Runtime, up: BringUp): Promise<void> {
   const failures = (await Promise.all(checks.map((check) => waitFor(runtime, check)))).filter(
     (said) => said !== undefined,
   );
-  if (failures[0] !== undefined) throw new MeridianError("TimedOut", `${failures[0]}; read DIR/<name>/log`);
+  if (failures[0] !== undefined)
+    throw new MeridianError("TimedOut", `${failures[0]}; see <name>/log in the data folder`);
 
   if (up.examples !== undefined) {
     // A person may have changed the examples since the first start, so this one is no failure.
@@ -74,7 +73,7 @@ async function waitForAnswers(runtime: Runtime, up: BringUp): Promise<void> {
       if (said !== undefined) up.terminal.complain(`  ${said}`);
     }
   }
-  up.terminal.print("  everything answers");
+  up.terminal.print("  all servers ready");
 }
 
 interface Check {
@@ -110,7 +109,7 @@ async function waitFor(runtime: Runtime, check: Check): Promise<string | undefin
     const { ok, said } = await check.ask();
     if (ok) return undefined;
     if (runtime.clock.monotonicMs() > deadline)
-      return `${check.what}: not right after ${answersWithinMs / 1000} s: ${said}`;
+      return `${check.what}: not ready after ${answersWithinMs / 1000} s: ${said}`;
     await runtime.clock.sleep(pollMs);
   }
 }

@@ -10,7 +10,7 @@ export const clusterCommand: Command = {
   ...child,
   words: ["cluster"],
   positionals: ["NAME"],
-  summary: "one cluster of a fleet",
+  summary: "Run one playground cluster (internal)",
 };
 
 /** The child process of `meridian up` that serves the parent zone. */
@@ -18,7 +18,7 @@ export const parentCommand: Command = {
   ...child,
   words: ["parent"],
   positionals: [],
-  summary: "the parent DNS server of a fleet",
+  summary: "Run the playground's parent DNS server (internal)",
 };
 
 async function startRole(role: ChildRole): Promise<AsyncDisposable> {

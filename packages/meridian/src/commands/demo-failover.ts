@@ -3,7 +3,7 @@ import { DnsClient } from "@meridian/dns";
 import { endpointSliceType, ingressType, isNotFound, type EndpointSlice, type Ingress } from "@meridian/kube";
 import { silentLogger, type Endpoint, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import type { Command } from "../cli/command.ts";
+import { commandGroups, type Command } from "../cli/command.ts";
 import { dataArgument, dataFolder, dataOption } from "../cli/data-option.ts";
 import type { Terminal } from "../cli/terminal.ts";
 import { ClosingStack } from "../cluster/closing-stack.ts";
@@ -21,12 +21,22 @@ const application = { namespace: "demo", name: "failover" };
 export const demoFailoverCommand: Command = {
   words: ["demo", "failover"],
   positionals: [],
-  summary: "take an application down in one cluster and back, and time each DNS server",
+  group: commandGroups.playground,
+  summary: "Trigger a failover and measure how fast DNS answers change",
   details: [
-    "Marks the endpoints of demo/failover in the first cluster not ready through its API server, and prints how many",
-    "milliseconds later each cluster's DNS server gave the first right answer; then back again.",
-    "The exit code is 1 when that took over 60 s. Needs the examples that meridian up applies.",
+    "Marks the endpoints of the example Service demo/failover not ready in the first cluster, and prints the " +
+      "milliseconds until each cluster's DNS server answers with the other clusters' addresses. It then restores " +
+      "the endpoints and measures the recovery. Requires a running playground with the examples.",
   ],
+  examples: [
+    { description: "Fail over from eu to the other clusters, and back", command: "meridian demo failover" },
+  ],
+  exitCodes: {
+    0: "Every DNS server followed both changes",
+    1: "An answer did not change within 60 s, or the playground or the example is missing",
+    130: "Interrupted",
+  },
+  docs: ["docs/quick-start.md"],
   options: [dataOption],
   async run(invocation, terminal) {
     const folder = dataFolder(invocation);
@@ -39,7 +49,7 @@ export const demoFailoverCommand: Command = {
     } catch (error) {
       if (terminal.stopping.aborted) return 130;
       const host = `${application.name}.${fleet.zone}`;
-      const more = `; "${terminal.self} explain ${host}${dataArgument(folder)}" tells why`;
+      const more = `; run "${terminal.self} explain ${host}${dataArgument(folder)}" to see why`;
       if (error instanceof MeridianError && error.code === "TimedOut") {
         throw new MeridianError("TimedOut", error.message + more, { cause: error });
       }
@@ -74,7 +84,7 @@ async function setStage(runtime: Runtime, fleet: FleetFile, closing: ClosingStac
     }),
   );
   const [first, ...others] = clusters;
-  if (first === undefined) throw new MeridianError("NotRunning", "the fleet has no cluster");
+  if (first === undefined) throw new MeridianError("NotRunning", "the playground has no clusters");
   const slice = await found(first.client.get<EndpointSlice>(endpointSliceType, application));
   return {
     host: `${application.name}.${fleet.zone}`,
@@ -88,7 +98,7 @@ async function setStage(runtime: Runtime, fleet: FleetFile, closing: ClosingStac
 
 async function play(runtime: Runtime, terminal: Terminal, stage: Stage): Promise<void> {
   const { host, primary } = stage;
-  terminal.print(`${host}: ${primary.name} first, the others while it is down`);
+  terminal.print(`${host}: ${primary.name} is the primary cluster`);
   await waitAtAll(runtime, terminal, { stage, expected: stage.primaryAddresses, onAnswer: () => {} });
   for (const { name } of stage.servers)
     terminal.print(`            ${name} answers ${stage.primaryAddresses.join(" ")}`);
@@ -119,7 +129,7 @@ async function act(
   };
   terminal.print("");
   line(
-    `${stage.primary.name}: endpoints of ${application.namespace}/${application.name} become ${ready ? "ready" : "not ready"}`,
+    `${stage.primary.name}: marking the endpoints of ${application.namespace}/${application.name} ${ready ? "ready" : "not ready"}`,
   );
   await Promise.all([
     stage.primary.client.patch(endpointSliceType, application, { type: "merge", body: { endpoints } }),
@@ -127,7 +137,7 @@ async function act(
       stage,
       expected,
       onAnswer: (name) =>
-        line(`${name} answers ${expected.length === 0 ? "without addresses" : expected.join(" ")}`),
+        line(`${name} answers ${expected.length === 0 ? "with no addresses" : expected.join(" ")}`),
     }),
   ]);
 }
@@ -157,7 +167,7 @@ async function waitAtAll(
         if (runtime.clock.monotonicMs() > deadline) {
           throw new MeridianError(
             "TimedOut",
-            `${name} answers [${addresses.join(" ")}] for ${stage.host} and not [${expected.join(" ")}] after ${withinMs / 1000} s`,
+            `timed out after ${withinMs / 1000} s: ${name} answers [${addresses.join(" ")}] for ${stage.host}, expected [${expected.join(" ")}]`,
           );
         }
         await runtime.clock.sleep(pollMs);
@@ -173,7 +183,7 @@ async function found<T>(answer: Promise<T>): Promise<T> {
     if (!isNotFound(error)) throw error;
     throw new MeridianError(
       "NotRunning",
-      `the fleet lacks the example ${application.namespace}/${application.name}; start it without --no-examples`,
+      `example ${application.namespace}/${application.name} not found; restart the playground without --no-examples`,
       { cause: error },
     );
   }

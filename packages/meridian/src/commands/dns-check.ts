@@ -1,5 +1,5 @@
 import type { Logger } from "@meridian/runtime";
-import type { Command } from "../cli/command.ts";
+import { commandGroups, type Command } from "../cli/command.ts";
 import { DnsService } from "../dns/dns-service.ts";
 import { dnsRuntime } from "./dns.ts";
 import { parseDnsOptions, zoneOptions } from "./dns-options.ts";
@@ -8,10 +8,22 @@ import { parseDnsOptions, zoneOptions } from "./dns-options.ts";
 export const dnsCheckCommand: Command = {
   words: ["dns", "check"],
   positionals: [],
-  summary: "check a configuration and its zones, keys, geo files and certificates without serving",
+  group: commandGroups.standalone,
+  summary: "Validate a DNS server configuration or zone file",
+  usage: ["--config FILE", "--zone-file FILE [--origin NAME]"],
   details: [
-    "Prints each zone, or each error with its file and line. Warnings go to standard error and leave the exit code at 0. Journals are read, never written.",
+    'Loads the zones, keys, certificates and geo files without serving them. Prints "OK" for each zone, or each ' +
+      "error with its file and line. Warnings go to standard error. Update journals are read but never modified.",
   ],
+  examples: [
+    { description: "Check a configuration before a reload", command: "meridian dns check --config dns.yaml" },
+    {
+      description: "Check a zone file that has no $ORIGIN",
+      command: "meridian dns check --zone-file example.org.zone --origin example.org",
+    },
+  ],
+  exitCodes: { 0: "No errors; there may be warnings", 1: "A file is invalid or unreadable" },
+  docs: ["docs/dns-server.md"],
   options: zoneOptions,
   async run(invocation, terminal) {
     const runtime = dnsRuntime(terminal);

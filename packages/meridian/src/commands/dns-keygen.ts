@@ -1,7 +1,7 @@
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { foldNameText, generateKey, keyToFiles } from "@meridian/dns";
-import { lastText, type Command } from "../cli/command.ts";
+import { commandGroups, lastText, type Command } from "../cli/command.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import type { Terminal } from "../cli/terminal.ts";
 import { tsigKeyText, tsigSecretOctets, type TsigKeyAlgorithm } from "../dns/tsig-key-text.ts";
@@ -15,20 +15,46 @@ const algorithms = Object.keys(tsigSecretOctets) as TsigKeyAlgorithm[];
 export const dnsKeygenCommand: Command = {
   words: ["dns", "keygen"],
   positionals: [],
-  summary: "make a DNSSEC key for a zone, or with --tsig a key for transfers and updates",
+  group: commandGroups.standalone,
+  summary: "Generate a DNSSEC or TSIG key",
+  usage: ["--zone NAME [--folder DIR] [--zsk]", "--tsig NAME [--algorithm NAME]"],
   details: [
-    "With --zone, writes the two files of a key (ECDSA P-256) as BIND's tools do, and prints the path without .key and",
-    ".private. With --tsig, prints a key file as tsig-keygen does: > it into a file that only you may read.",
+    "With --zone, writes an ECDSA P-256 key pair as .key and .private files in BIND's format, and prints their " +
+      "path without the extension. With --tsig, prints a key in tsig-keygen format; save it in a file that only you " +
+      "can read.",
   ],
+  examples: [
+    {
+      description: "Generate a DNSSEC key for example.org in ./keys",
+      command: "meridian dns keygen --zone example.org --folder keys",
+    },
+    {
+      description: "Generate a TSIG key for zone transfers or dynamic updates",
+      command: "(umask 077; meridian dns keygen --tsig ci.example.org > ci.key)",
+    },
+  ],
+  docs: ["docs/dns-server.md"],
   options: [
-    { name: "zone", value: "NAME", help: "the zone that the key shall sign" },
-    { name: "folder", value: "DIR", help: "where to write the files; default: here" },
-    { name: "zsk", help: "a key that signs only data, not the keys; default: one that signs everything" },
-    { name: "tsig", value: "NAME", help: "print a TSIG key of this name" },
+    { name: "zone", value: "NAME", group: "DNSSEC options", help: "Generate a DNSSEC key for this zone" },
+    {
+      name: "folder",
+      value: "DIR",
+      group: "DNSSEC options",
+      help: "Folder to write the key files to",
+      default: "the current folder",
+    },
+    {
+      name: "zsk",
+      group: "DNSSEC options",
+      help: "Generate a zone-signing key (ZSK) instead of a combined signing key",
+    },
+    { name: "tsig", value: "NAME", group: "TSIG options", help: "Generate a TSIG key with this name" },
     {
       name: "algorithm",
       value: "NAME",
-      help: `of the TSIG key; ${algorithms.join(", ")}; default hmac-sha256`,
+      group: "TSIG options",
+      help: `One of ${algorithms.join(", ")}`,
+      default: "hmac-sha256",
     },
   ],
   async run(invocation, terminal) {
@@ -36,7 +62,7 @@ export const dnsKeygenCommand: Command = {
     const zone = lastText(invocation, "zone");
     const tsig = lastText(invocation, "tsig");
     if ((zone === undefined) === (tsig === undefined))
-      reader.problem("use either --zone NAME or --tsig NAME");
+      reader.problem("specify exactly one of --zone NAME and --tsig NAME");
     const algorithm = reader.oneOf<TsigKeyAlgorithm>(lastText(invocation, "algorithm"), {
       option: "--algorithm",
       values: algorithms,
@@ -74,7 +100,7 @@ async function writeZoneKey(
   } catch (error) {
     throw new MeridianError(
       "FolderUnusable",
-      `cannot write the key into ${folder} (${systemCodeOf(error)}); use another folder with --folder`,
+      `cannot write the key to ${folder} (${systemCodeOf(error)}); use another folder with --folder`,
       { cause: error },
     );
   }

@@ -13,40 +13,66 @@ import { MeridianError } from "../meridian-error.ts";
 
 /** What is served. */
 export const zoneOptions: readonly OptionDefinition[] = [
-  { name: "config", value: "FILE", help: "all settings in YAML, several zones; see docs/dns-server.md" },
-  { name: "zone-file", value: "FILE", multiple: true, help: "a master file; several for several zones" },
+  {
+    name: "config",
+    value: "FILE",
+    group: "Zone options",
+    help: "YAML configuration file with zones and server settings",
+  },
+  {
+    name: "zone-file",
+    value: "FILE",
+    multiple: true,
+    group: "Zone options",
+    help: "Zone file in RFC 1035 format, instead of --config",
+  },
   {
     name: "origin",
     value: "NAME",
     multiple: true,
-    help: "origin of each file, in order, where it has no $ORIGIN",
+    group: "Zone options",
+    help: "Origin for a zone file without $ORIGIN; paired with the --zone-file options in order",
   },
 ];
 
 /** How it is served. Each wins over the same setting in the configuration file. */
 export const servingOptions: readonly OptionDefinition[] = [
-  { name: "listen", value: "ADDR:PORT", multiple: true, help: "where to listen; [ADDR]:PORT for IPv6" },
+  {
+    name: "listen",
+    value: "ADDR:PORT",
+    multiple: true,
+    group: "Server options",
+    help: "Address to listen on; [ADDR]:PORT for IPv6, :PORT for all addresses",
+  },
   {
     name: "workers",
     value: "N",
-    help: "threads that answer UDP, for each --listen; default: one less than cores, at least 1",
+    group: "Server options",
+    help: "UDP worker threads per listen address",
+    default: "CPU cores minus one, at least 1",
   },
   {
     name: "datapath",
-    value: "auto|mmsg|dgram",
-    help: "mmsg: threads with recvmmsg (Linux); dgram: the main thread; default auto: mmsg where it works",
+    value: "MODE",
+    group: "Server options",
+    help: "UDP datapath: mmsg (worker threads with recvmmsg, Linux only), dgram (main thread), or auto (mmsg if available)",
+    default: "auto",
   },
+  { name: "no-rate-limit", group: "Server options", help: "Disable response rate limiting" },
   {
     name: "metrics",
     value: "ADDR:PORT",
-    help: "serve /metrics, /healthz and /readyz over HTTP; default off",
+    group: "Server options",
+    help: "Serve /metrics, /healthz and /readyz over HTTP",
+    default: "off",
   },
   {
     name: "query-log",
     value: "FILE",
-    help: "log questions as JSON lines; - is standard output; default off",
+    group: "Server options",
+    help: "Log queries as JSON lines; - means standard output",
+    default: "off",
   },
-  { name: "no-rate-limit", help: "answer all of everything, to anybody who asks" },
 ];
 
 /** Reads the settings, again at each call: those of the configuration file may have changed. */
@@ -62,11 +88,13 @@ export function parseDnsOptions(
   const zones = parseZoneFiles(invocation, reader);
   const flags = parseServing(invocation, reader);
   if (path === undefined && zones.length === 0)
-    reader.problem("--config FILE or --zone-file FILE is missing");
+    reader.problem("--config FILE or --zone-file FILE is required");
   if (path !== undefined && zones.length > 0)
-    reader.problem("--zone-file does not go with --config; list the file under zones");
+    reader.problem(
+      "--zone-file cannot be combined with --config; list the file under zones in the configuration",
+    );
   if (path === undefined && needs.listen && flags.listen === undefined)
-    reader.problem("--listen ADDR:PORT is missing, for example --listen 127.0.0.1:5300");
+    reader.problem("--listen ADDR:PORT is required, for example --listen 127.0.0.1:5300");
   reader.finish();
   return async () => {
     const config = path === undefined ? { zones } : await readConfigFile(path);
@@ -76,7 +104,7 @@ export function parseDnsOptions(
       listen: await expandWildcards(needs.network, given.listen ?? []),
     });
     if (needs.listen && settings.listen.length === 0)
-      throw new MeridianError("BadFile", `${path}: has no listen; add it, or use --listen ADDR:PORT`);
+      throw new MeridianError("BadFile", `${path}: listen is required; set it, or use --listen ADDR:PORT`);
     return settings;
   };
 }
@@ -85,7 +113,7 @@ function parseZoneFiles(invocation: Invocation, reader: OptionReader): readonly 
   const paths = invocation.text.get("zone-file") ?? [];
   const origins = invocation.text.get("origin") ?? [];
   if (origins.length > paths.length)
-    reader.problem(`there are more --origin (${origins.length}) than --zone-file (${paths.length})`);
+    reader.problem(`more --origin options (${origins.length}) than --zone-file options (${paths.length})`);
   return paths.map((path, at) => ({
     kind: "file",
     at: "--zone-file",

@@ -1,7 +1,7 @@
 import { parse } from "node:path";
 import { nodeRuntime } from "@meridian/runtime/node";
 import type { Logger, Runtime } from "@meridian/runtime";
-import type { Command } from "../cli/command.ts";
+import { commandGroups, type Command } from "../cli/command.ts";
 import type { Terminal } from "../cli/terminal.ts";
 import { whenAborted } from "../cli/when-aborted.ts";
 import { DnsService } from "../dns/dns-service.ts";
@@ -14,11 +14,28 @@ import { parseDnsOptions, servingOptions, zoneOptions, type ReadDnsSettings } fr
 export const dnsCommand: Command = {
   words: ["dns"],
   positionals: [],
-  summary: "serve zones with the authoritative DNS server alone",
+  group: commandGroups.standalone,
+  summary: "Run the authoritative DNS server without Kubernetes",
+  usage: ["--config FILE [OPTIONS]", "--zone-file FILE --listen ADDR:PORT [OPTIONS]"],
   details: [
-    "Answers over UDP and TCP until SIGTERM or Ctrl-C. SIGHUP reads the configuration and all files again; a mistake is",
-    "reported with its line, and what was served before stays.",
+    "Serves zones over UDP and TCP until Ctrl-C or SIGTERM. Zone transfers, dynamic updates, DNSSEC and TLS are " +
+      "set up in the configuration file. Server options override the same settings in that file.",
+    "SIGHUP reloads the configuration and the files that it names. If any is invalid, the server logs the error " +
+      "and keeps the previous configuration. If standard output is a terminal, SIGHUP stops the server; send " +
+      "SIGUSR2 instead.",
   ],
+  examples: [
+    {
+      description: "Serve one zone file",
+      command: "meridian dns --zone-file example.org.zone --listen 127.0.0.1:5300",
+    },
+    {
+      description: "Serve the zones of a configuration file, and log queries to standard output",
+      command: "meridian dns --config dns.yaml --query-log -",
+    },
+  ],
+  exitCodes: { 0: "The server was stopped", 1: "A file is invalid, or the server failed to start" },
+  docs: ["docs/dns-server.md"],
   options: [...zoneOptions, ...servingOptions],
   server: true,
   async run(invocation, terminal) {
@@ -64,9 +81,10 @@ async function reload(
 ): Promise<void> {
   try {
     const settings = await service.reload(await readSettings());
-    if (settings.length > 0) log.warn("a restart is needed for some settings", { settings });
-    log.info("read everything again");
+    if (settings.length > 0) log.warn("some changed settings require a restart", { settings });
+    log.info("configuration reloaded");
   } catch (error) {
-    for (const problem of messageOf(error).split("\n")) log.error("kept everything as it was", { problem });
+    for (const problem of messageOf(error).split("\n"))
+      log.error("reload failed; keeping the previous configuration", { problem });
   }
 }

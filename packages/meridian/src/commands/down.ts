@@ -1,6 +1,6 @@
 import { nodeRuntime } from "@meridian/runtime/node";
 import { silentLogger } from "@meridian/runtime";
-import type { Command } from "../cli/command.ts";
+import { commandGroups, type Command } from "../cli/command.ts";
 import { dataArgument, dataFolder, dataOption } from "../cli/data-option.ts";
 import { isAlive, lockHolder } from "../fleet/folder-lock.ts";
 import { MeridianError } from "../meridian-error.ts";
@@ -12,14 +12,27 @@ const pollMs = 50;
 export const downCommand: Command = {
   words: ["down"],
   positionals: [],
-  summary: "stop the fleet",
-  details: ["Tells the process of meridian up to stop everything, and waits until it has."],
+  group: commandGroups.playground,
+  summary: "Stop the playground",
+  details: ['Sends SIGTERM to "meridian up" and waits for it to exit. The data folder is kept.'],
+  examples: [
+    { description: "Stop the playground in ./.meridian", command: "meridian down" },
+    {
+      description: "Stop a playground that uses another data folder",
+      command: "meridian down --data /tmp/playground",
+    },
+  ],
+  exitCodes: {
+    0: "The playground was stopped, or none was running",
+    1: "The playground did not stop within 20 s",
+  },
+  docs: ["docs/playground.md"],
   options: [dataOption],
   async run(invocation, terminal) {
     const folder = dataFolder(invocation);
     const holder = await lockHolder(folder);
     if (holder === undefined) {
-      terminal.print(`No fleet runs in ${folder}.`);
+      terminal.print(`No playground is running in ${folder}.`);
       return 0;
     }
     const { clock } = nodeRuntime({ dataFolder: folder, log: silentLogger });
@@ -29,13 +42,13 @@ export const downCommand: Command = {
       if (clock.monotonicMs() > deadline) {
         throw new MeridianError(
           "TimedOut",
-          `process ${holder.pid} has not stopped within ${withinMs / 1000} s; ` +
-            `run "${terminal.self} down${dataArgument(folder)}" once more to force it, or kill -9 ${holder.pid}`,
+          `process ${holder.pid} did not stop within ${withinMs / 1000} s; ` +
+            `run "${terminal.self} down${dataArgument(folder)}" again to force it, or kill -9 ${holder.pid}`,
         );
       }
       await clock.sleep(pollMs);
     }
-    terminal.print(`Stopped the fleet in ${folder}.`);
+    terminal.print(`Stopped the playground in ${folder}.`);
     return 0;
   },
 };

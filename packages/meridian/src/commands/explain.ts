@@ -4,7 +4,7 @@ import { nodeRuntime } from "@meridian/runtime/node";
 import { DnsClient } from "@meridian/dns";
 import type { Explanation } from "@meridian/gslb";
 import { canonicalName } from "@meridian/gslb/decide";
-import { lastText, type Command } from "../cli/command.ts";
+import { commandGroups, lastText, type Command } from "../cli/command.ts";
 import { dataFolder, dataOption } from "../cli/data-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import type { FleetFileCluster } from "../fleet/fleet-file.ts";
@@ -26,17 +26,38 @@ type AddressType = ServedAnswer["type"];
 export const explainCommand: Command = {
   words: ["explain"],
   positionals: ["HOST"],
-  summary: "tell how each cluster answers for a host, and why",
+  group: commandGroups.playground,
+  summary: "Show how each cluster answers for a host, and why",
   details: [
-    "Asks the operator of each cluster for health, local targets, what it saw of its peers and what it decided,",
-    "and each DNS server for what it answers. A cluster that cannot be asked is shown as such.",
-    "The exit code is 0 when every cluster could be asked and one of them knows the host, else 1.",
+    "For each playground cluster, prints the host's Gslb, backend health, local addresses, the addresses reported " +
+      "by each peer, and the resulting decision. It also queries the cluster's DNS server and prints the live " +
+      "answer.",
   ],
+  examples: [
+    { description: "Explain the failover example", command: "meridian explain failover.cloud.example.com" },
+    {
+      description: "See which addresses a client in 10.2.0.0/16 gets",
+      command: "meridian explain geoip.cloud.example.com --client 10.2.7.1 --type A",
+    },
+    {
+      description: "Print JSON for a script",
+      command: "meridian explain failover.cloud.example.com --output json",
+    },
+  ],
+  exitCodes: {
+    0: "Every cluster was reachable and at least one knows the host",
+    1: "A cluster is unreachable, the host is unknown, or no playground is running",
+  },
+  docs: ["docs/troubleshooting.md"],
   options: [
+    {
+      name: "client",
+      value: "ADDRESS",
+      help: "Query on behalf of this client IP address (EDNS Client Subnet)",
+    },
+    { name: "type", value: "A|AAAA", help: "Record type to query", default: "both" },
+    { name: "output", value: "FORMAT", help: "Output format: text or json", default: "text" },
     dataOption,
-    { name: "client", value: "ADDRESS", help: "ask the DNS servers for a client at this address" },
-    { name: "type", value: "A|AAAA", help: "ask for this type only (default both)" },
-    { name: "output", value: "FORMAT", help: "text, or json for machines (default text)" },
   ],
   async run(invocation, terminal) {
     const reader = new OptionReader();
@@ -52,10 +73,12 @@ export const explainCommand: Command = {
     });
     const client = lastText(invocation, "client");
     if (client !== undefined && isIP(client) === 0)
-      reader.problem(`--client ${client}: must be an address, for example 192.0.2.77`);
+      reader.problem(`--client ${client}: must be an IP address, for example 192.0.2.77`);
     const host = canonicalName(invocation.positionals[0]?.trim() ?? "");
     if (/[/:@\s]/.test(host))
-      reader.problem(`HOST ${host}: must be a name alone, for example app.cloud.example.com`);
+      reader.problem(
+        `HOST ${host}: must be a host name without a scheme, port or path, for example app.cloud.example.com`,
+      );
     reader.finish();
     const types: readonly AddressType[] = type === "both" ? ["A", "AAAA"] : [type];
     const fleet = await openFleet(dataFolder(invocation));
@@ -105,7 +128,7 @@ async function askOperator(
 ): Promise<{ readonly explanation: Explanation } | { readonly unreachable: string }> {
   const timedOut = new AbortController();
   const cancel = runtime.clock.after(deadlineMs, () =>
-    timedOut.abort(new Error(`no answer within ${deadlineMs} ms`)),
+    timedOut.abort(new Error(`timed out after ${deadlineMs} ms`)),
   );
   try {
     const { http, token } = await operatorClient(runtime, cluster);
@@ -118,7 +141,7 @@ async function askOperator(
     });
     const text = await bodyText(response.body);
     if (response.status !== 200)
-      return { unreachable: `${cluster.operator} answered ${response.status}: ${text.trim()}` };
+      return { unreachable: `${cluster.operator} returned HTTP ${response.status}: ${text.trim()}` };
     return { explanation: JSON.parse(text) as Explanation };
   } catch (error) {
     return { unreachable: messageOf(error) };

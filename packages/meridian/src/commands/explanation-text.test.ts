@@ -80,18 +80,18 @@ test("each cluster is explained from health to what its DNS server answers, and 
 
 cluster us
   Gslb      demo/failover, failover, primary eu, TTL 5 s
-  health    Healthy (Any of: demo/failover healthy, 2 ready)
+  health    Healthy (policy Any: demo/failover healthy, 2 ready)
   local     198.51.100.1 from Ingress demo/failover, published
   peer eu   fresh: 192.0.2.1 (A, 1 of type A from 127.0.10.1:5300; answered 1.2 s ago)
-  peer ap   unreachable: no addresses (A, no reply in time; never answered, unreachable since 9.0 s ago; asked at 127.0.10.4:5300)
+  peer ap   unreachable: no addresses (A, no reply in time; never answered, unreachable since 9.0 s ago; queried at 127.0.10.4:5300)
   decision  eu: 192.0.2.1 (0.4 s ago)
             eu is healthy and is the primary
-  DNS now   A 192.0.2.1
+  answer    A 192.0.2.1
             AAAA no records
 
 cluster za
-  operator  cannot be asked: connection refused
-  DNS now   A no answer (no reply in 2000 ms)`,
+  operator  unreachable: connection refused
+  answer    A no answer (no reply in 2000 ms)`,
   );
 });
 
@@ -106,10 +106,10 @@ test("W-02: where there are weights, it is told why one client does not see thei
       line.startsWith("  weights"),
     );
   };
-  const text = "  weights   shares of many resolvers' questions: each keeps its answer for";
-  assert.deepEqual(linesFor(30, { eu: 80, us: 20 }), [`${text} 30 s, and so does a client`]);
+  const text = "  weights   apply across many resolvers; each resolver and client caches its answer for";
+  assert.deepEqual(linesFor(30, { eu: 80, us: 20 }), [`${text} 30 s`]);
   assert.deepEqual(linesFor(300, { eu: 80, us: 20 }), [
-    `${text} 300 s, and so does a client; 30 s or less evens out sooner`,
+    `${text} 300 s; a TTL of 30 s or less evens out traffic sooner`,
   ]);
   assert.deepEqual(linesFor(300), []);
 });
@@ -127,10 +127,10 @@ test("a host is unknown where no cluster that could be asked knows it, and those
   assert.equal(unknownHostText("x.example", [told(["a.example"]), told()]), undefined);
   assert.equal(
     unknownHostText("x.example", [told(["b.example", "a.example"]), silent, told(["a.example"])]),
-    "no cluster knows x.example; those that they know: a.example, b.example",
+    "host x.example not found in any cluster; known hosts: a.example, b.example",
   );
   assert.equal(
     unknownHostText("x.example", [told([])]),
-    "no cluster knows x.example; there is no Gslb with a host yet",
+    "host x.example not found in any cluster; no Gslb has a host yet",
   );
 });

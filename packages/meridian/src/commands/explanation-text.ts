@@ -34,18 +34,17 @@ export function unknownHostText(host: string, clusters: readonly ClusterExplanat
   const told = clusters.flatMap(({ explanation }) => (explanation === undefined ? [] : [explanation]));
   if (told.length === 0 || told.some(({ knownHosts }) => knownHosts === undefined)) return undefined;
   const hosts = [...new Set(told.flatMap(({ knownHosts = [] }) => knownHosts))].sort();
-  const list =
-    hosts.length === 0 ? "there is no Gslb with a host yet" : `those that they know: ${hosts.join(", ")}`;
-  return `no cluster knows ${host}; ${list}`;
+  const list = hosts.length === 0 ? "no Gslb has a host yet" : `known hosts: ${hosts.join(", ")}`;
+  return `host ${host} not found in any cluster; ${list}`;
 }
 
 function clusterText(cluster: ClusterExplanation, now: number): readonly string[] {
   const { explanation } = cluster;
   const rows =
     explanation === undefined
-      ? [["operator", `cannot be asked: ${cluster.unreachable ?? "unknown"}`]]
+      ? [["operator", `unreachable: ${cluster.unreachable ?? "unknown"}`]]
       : explanationRows(explanation, now);
-  const asked = (client: string | undefined): string => (client === undefined ? "DNS now" : `for ${client}`);
+  const asked = (client: string | undefined): string => (client === undefined ? "answer" : `for ${client}`);
   const answers = cluster.answers.map((answer, at) => [
     at === 0 ? asked(answer.client) : "",
     answerText(answer),
@@ -71,7 +70,7 @@ function explanationRows(explanation: Explanation, now: number): readonly string
     );
     rows.push([
       "health",
-      `${explanation.health.verdict} (${explanation.health.policy} of: ${services.join("; ") || "none"})`,
+      `${explanation.health.verdict} (policy ${explanation.health.policy}: ${services.join("; ") || "no Services"})`,
     ]);
   }
   if (explanation.local !== undefined) {
@@ -85,8 +84,11 @@ function explanationRows(explanation: Explanation, now: number): readonly string
   if (explanation.decision !== undefined) {
     const { picked, targets, held, at } = explanation.decision;
     const addresses = addressesText([...targets.A, ...targets.AAAA]);
-    const waiting = held ? ", held until each peer was asked" : "";
-    rows.push(["decision", `${picked.join(", ") || "nobody"}: ${addresses} (${agoText(at, now)}${waiting})`]);
+    const waiting = held ? ", held until every peer has been queried" : "";
+    rows.push([
+      "decision",
+      `${picked.join(", ") || "no cluster"}: ${addresses} (${agoText(at, now)}${waiting})`,
+    ]);
     for (const reason of explanation.decision.reasons) rows.push(["", reason.text]);
   }
   for (const warning of explanation.warnings) rows.push(["warning", warning]);
@@ -95,20 +97,20 @@ function explanationRows(explanation: Explanation, now: number): readonly string
 
 function strategyText(explanation: Explanation): string {
   const { strategy } = explanation;
-  if (strategy === undefined) return "its strategy is invalid";
+  if (strategy === undefined) return "invalid strategy";
   const parts = [strategy.type];
   if (strategy.primaryGeoTag !== undefined) parts.push(`primary ${strategy.primaryGeoTag}`);
   for (const [tag, weight] of Object.entries(strategy.weight ?? {})) parts.push(`${tag} ${weight}`);
   parts.push(`TTL ${strategy.dnsTtlSeconds} s`);
   if (strategy.splitBrainThresholdSeconds > 0)
-    parts.push(`unreachable peers believed ${strategy.splitBrainThresholdSeconds} s`);
+    parts.push(`split-brain threshold ${strategy.splitBrainThresholdSeconds} s`);
   return parts.join(", ");
 }
 
 /** Why a loop of requests does not show the shares. */
 function weightsText(ttlSeconds: number): string {
-  const hint = ttlSeconds > 30 ? "; 30 s or less evens out sooner" : "";
-  return `shares of many resolvers' questions: each keeps its answer for ${ttlSeconds} s, and so does a client${hint}`;
+  const hint = ttlSeconds > 30 ? "; a TTL of 30 s or less evens out traffic sooner" : "";
+  return `apply across many resolvers; each resolver and client caches its answer for ${ttlSeconds} s${hint}`;
 }
 
 /** A family of which there never was anything is left out, unless nothing else would be said of the peer. */
@@ -118,7 +120,7 @@ function peerTexts(peer: ExplainedPeer, now: number): readonly string[] {
     const when = view.asOf === undefined ? "never answered" : `answered ${agoText(view.asOf, now)}`;
     const since =
       view.unreachableSince === undefined ? "" : `, unreachable since ${agoText(view.unreachableSince, now)}`;
-    const asked = peer.servers.length === 0 ? "no known server" : `asked at ${peer.servers.join(", ")}`;
+    const asked = peer.servers.length === 0 ? "no known server" : `queried at ${peer.servers.join(", ")}`;
     // The verdict of an answer names the server that gave it.
     const where = view.state === "fresh" || view.state === "empty" ? "" : `; ${asked}`;
     return `${view.state}: ${addressesText(view.targets)} (${view.family}, ${view.verdict}; ${when}${since}${where})`;

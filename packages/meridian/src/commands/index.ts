@@ -8,14 +8,14 @@ const loaders: readonly (readonly [string, () => Promise<Command>])[] = [
   ["demo", async () => (await import("./demo-failover.ts")).demoFailoverCommand],
   ["start", async () => (await import("./start.ts")).startCommand],
   ["down", async () => (await import("./down.ts")).downCommand],
-  ["lab", async () => (await import("./lab.ts")).labCommand],
   ["operator", async () => (await import("./operator.ts")).operatorCommand],
   ["crds", async () => (await import("./crds.ts")).crdsCommand],
-  ["apiserver", async () => (await import("./apiserver.ts")).apiserverCommand],
   // Subcommands come before their parent command, because the first match wins.
   ["dns", async () => (await import("./dns-check.ts")).dnsCheckCommand],
   ["dns", async () => (await import("./dns-keygen.ts")).dnsKeygenCommand],
   ["dns", async () => (await import("./dns.ts")).dnsCommand],
+  ["apiserver", async () => (await import("./apiserver.ts")).apiserverCommand],
+  ["lab", async () => (await import("./lab.ts")).labCommand],
   ["cluster", async () => (await import("./cluster.ts")).clusterCommand],
   ["parent", async () => (await import("./cluster.ts")).parentCommand],
 ];

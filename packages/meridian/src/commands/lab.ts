@@ -1,5 +1,5 @@
 import { formatEndpoint, type Endpoint } from "@meridian/runtime";
-import { lastText, type Command } from "../cli/command.ts";
+import { commandGroups, lastText, type Command } from "../cli/command.ts";
 import { parseEndpoint } from "../cli/endpoint-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import { whenAborted } from "../cli/when-aborted.ts";
@@ -13,22 +13,30 @@ const listenDefault = formatEndpoint(labEndpoint);
 export const labCommand: Command = {
   words: ["lab"],
   positionals: [],
-  summary: "serve the informer lab: a page on which one sees an API server and the copies of its state",
+  group: commandGroups.standalone,
+  summary: "Serve the informer lab, an interactive demo of Kubernetes informers",
   details: [
-    "It has an API server of its own, in memory, into which nothing writes but you, until you start the small controller.",
-    "Whoever can reach the address can use the page. Runs until SIGTERM or Ctrl-C.",
+    "The lab is a web page that shows how informer caches follow an API server. It uses its own in-memory API " +
+      "server and needs no cluster. There is no authentication: anyone who can reach the address can use the page. " +
+      "Runs until Ctrl-C or SIGTERM.",
   ],
+  examples: [
+    { description: "Serve the lab at http://127.0.0.1:8090/", command: "meridian lab" },
+    { description: "Pick a free port", command: "meridian lab --listen 127.0.0.1:0" },
+  ],
+  docs: ["docs/libraries/informer-lab.md"],
   options: [
     {
       name: "listen",
       value: "ADDR:PORT",
-      help: `where to serve the page; port 0 takes a free one (default ${listenDefault})`,
+      help: "Address to listen on; port 0 picks a free port",
+      default: listenDefault,
     },
     {
       name: "host",
       value: "NAME",
       multiple: true,
-      help: "a name that the page is asked for by, besides its address and localhost",
+      help: "Host name to accept in requests, in addition to the listen address and localhost",
     },
   ],
   async run(invocation, terminal) {
@@ -37,7 +45,7 @@ export const labCommand: Command = {
     const hostNames = (invocation.text.get("host") ?? []).map((name) => name.toLowerCase());
     for (const name of hostNames) {
       if (!/^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$/.test(name))
-        reader.problem(`--host ${name}: must be a name without a port, for example lab.example.com`);
+        reader.problem(`--host ${name}: must be a host name without a port, for example lab.example.com`);
     }
     reader.finish();
     if (listen === undefined) return 2; // never: `finish` has thrown
@@ -67,8 +75,8 @@ function withWayOut(error: unknown, listen: Endpoint): unknown {
   const free = formatEndpoint({ ...listen, port: 0 });
   return new MeridianError(
     "PortTaken",
-    `cannot serve the informer lab on ${formatEndpoint(listen)}: the port is taken, perhaps by the playground, which serves a lab ` +
-      `as well; give --listen ${free} for a free port, or --listen ADDR:PORT for another`,
+    `cannot serve the informer lab on ${formatEndpoint(listen)}: the port is in use, possibly by the playground's lab; ` +
+      `use --listen ${free} to pick a free port, or choose another with --listen ADDR:PORT`,
     { cause: error },
   );
 }

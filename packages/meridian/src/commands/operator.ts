@@ -1,4 +1,4 @@
-import type { Command } from "../cli/command.ts";
+import { commandGroups, type Command } from "../cli/command.ts";
 import { ClosingStack } from "../cluster/closing-stack.ts";
 import { operatorOptions, parseOperatorOptions } from "../operator/operator-command-options.ts";
 
@@ -7,12 +7,31 @@ export const operatorCommand: Command = {
   words: ["operator"],
   positionals: [],
   server: true,
-  summary: "run the Gslb operator and its DNS server for a cluster that there is",
+  group: commandGroups.cluster,
+  summary: "Run the operator and DNS server against an existing cluster",
   details: [
-    "What k8gb's operator and its CoreDNS do for a cluster. Each setting is an environment variable under k8gb's name, a flag",
-    "and a key of the file (the flag in camelCase); a flag comes before the environment, and that before the file.",
-    "Runs until SIGTERM or Ctrl-C.",
+    "Replaces both k8gb's operator and its CoreDNS. This is the command that the Helm chart runs. It runs until " +
+      "Ctrl-C or SIGTERM.",
+    "An option shown with [$VARIABLE] can be set as a flag, as that environment variable, or in the --config file " +
+      "under the flag's name in camelCase (clusterGeoTag). Flags override the environment, which overrides the " +
+      "file.",
   ],
+  examples: [
+    {
+      description: "Run cluster eu, with the peer us, against the current kubeconfig context",
+      command:
+        "meridian operator --cluster-geo-tag eu --ext-gslb-clusters-geo-tags us \\\n  --dns-zones example.com:cloud.example.com:30 --edge-dns-servers 127.0.0.1:5300",
+    },
+    {
+      description: "Read the settings from a file, and serve DNS on loopback only",
+      command: "meridian operator --config operator.yaml --listen 127.0.0.1:5353",
+    },
+  ],
+  exitCodes: {
+    0: "The operator was stopped",
+    1: "The configuration is invalid, or the operator failed to start",
+  },
+  docs: ["docs/install.md", "docs/reference/settings.md"],
   options: operatorOptions,
   async run(invocation, terminal) {
     const options = parseOperatorOptions(invocation);

@@ -76,6 +76,6 @@ async function temporaryFolder(closing: ClosingStack): Promise<string> {
 
 function lastPortText({ port, outcome }: NonNullable<ChosenPort["last"]>): string {
   return outcome === "kept"
-    ? `port ${port} as in the last run: its kubeconfig is still right`
-    : `port ${port} of the last run is taken: read the kubeconfig again`;
+    ? `reusing port ${port} from the previous run; existing kubeconfigs remain valid`
+    : `port ${port} from the previous run is in use; clients must reload the kubeconfig`;
 }

@@ -1,4 +1,4 @@
-import type { Command } from "../cli/command.ts";
+import { commandGroups, type Command } from "../cli/command.ts";
 import { dataFolder, dataOption } from "../cli/data-option.ts";
 import { openFleet } from "../fleet/open-fleet.ts";
 
@@ -6,16 +6,20 @@ import { openFleet } from "../fleet/open-fleet.ts";
 export const startCommand: Command = {
   words: ["start"],
   positionals: [],
-  summary: "start again what has died in a fleet",
+  group: commandGroups.playground,
+  summary: "Restart playground processes that have exited",
   details: [
-    "Without --no-restart meridian up does that by itself; this makes it at once and without waiting.",
-    "Watch it with meridian status.",
+    'Use it to bring back a cluster that you killed under "meridian up --no-restart". Without that option, ' +
+      'processes restart automatically and this command only skips the backoff. It returns at once; run "meridian ' +
+      'status" to see when the cluster is ready.',
   ],
+  examples: [{ description: "Restart every cluster that is down", command: "meridian start" }],
+  docs: ["docs/playground.md"],
   options: [dataOption],
   async run(invocation, terminal) {
     const fleet = await openFleet(dataFolder(invocation));
     process.kill(fleet.pid, "SIGUSR2");
-    terminal.print(`Told process ${fleet.pid} to start what is down.`);
+    terminal.print(`Signalled the playground (PID ${fleet.pid}) to restart its stopped processes.`);
     return 0;
   },
 };

@@ -1,7 +1,7 @@
 import { formatEndpoint, silentLogger, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { DnsClient } from "@meridian/dns";
-import type { Command } from "../cli/command.ts";
+import { commandGroups, type Command } from "../cli/command.ts";
 import { dataFolder, dataOption } from "../cli/data-option.ts";
 import { textTable } from "../cli/text-table.ts";
 import type { FleetFile, FleetFileCluster } from "../fleet/fleet-file.ts";
@@ -22,8 +22,18 @@ interface ServerStatus {
 export const statusCommand: Command = {
   words: ["status"],
   positionals: [],
-  summary: "tell whether the fleet's servers answer",
-  details: ["Asks each API server and each DNS server. The exit code is 0 when all answer, else 1."],
+  group: commandGroups.playground,
+  summary: "Check that the playground's servers are ready",
+  details: ["Queries every DNS server and API server, and prints each one's process ID, address and state."],
+  examples: [
+    { description: "Check the playground in ./.meridian", command: "meridian status" },
+    {
+      description: "Wait in a script until the playground is ready",
+      command: "until meridian status > /dev/null 2>&1; do sleep 1; done",
+    },
+  ],
+  exitCodes: { 0: "All servers are ready", 1: "A server is not ready, or no playground is running" },
+  docs: ["docs/playground.md"],
   options: [dataOption],
   async run(invocation, terminal) {
     const folder = dataFolder(invocation);
@@ -32,11 +42,11 @@ export const statusCommand: Command = {
     const servers = await askEverything(runtime, fleet);
     const rows = servers.map((server) => [
       server.name,
-      `${server.pid}${server.alive ? "" : " (gone)"}`,
+      `${server.pid}${server.alive ? "" : " (exited)"}`,
       `${server.dns.at} ${server.dns.said}`,
       server.apiServer === undefined ? "" : `${server.apiServer.at} ${server.apiServer.said}`,
     ]);
-    for (const line of textTable([["", "process", "DNS server", "API server"], ...rows], ""))
+    for (const line of textTable([["NAME", "PID", "DNS SERVER", "API SERVER"], ...rows], ""))
       terminal.print(line);
     const well = servers.every((server) => server.alive && server.dns.ok && server.apiServer?.ok !== false);
     return well && (await isAlive({ pid: fleet.pid })) ? 0 : 1;

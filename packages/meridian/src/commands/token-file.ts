@@ -56,7 +56,7 @@ export function parseTokenFile(text: string, path: string): readonly TokenIdenti
   if (identities.size > 0) return [...identities.values()];
   throw new MeridianError(
     "BadFile",
-    `${path} holds no token: write one token, or lines of the form ${csvForm}`,
+    `${path} contains no token; write one token, or lines of the form ${csvForm}`,
   );
 }
 

@@ -56,7 +56,7 @@ export function parseUpOptions(invocation: Invocation): UpOptions {
 function parseLab(invocation: Invocation, reader: OptionReader): LabListen {
   const text = lastText(invocation, "lab");
   const off = invocation.switches.has("no-lab");
-  if (off && text !== undefined) reader.problem("give either --lab ADDR:PORT or --no-lab");
+  if (off && text !== undefined) reader.problem("--lab cannot be combined with --no-lab");
   if (off) return "off";
   return text === undefined ? "default" : (parseEndpoint(text, reader, { option: "--lab" }) ?? "off");
 }

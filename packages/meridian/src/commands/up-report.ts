@@ -24,23 +24,27 @@ export async function upReport(terminal: Terminal, report: UpReport): Promise<re
     `https://${formatEndpoint(cluster.apiServer)}`,
     shortPath(cluster.kubeconfigPath),
   ]);
-  const table = [["", "DNS", "API server", "kubeconfig"], ["parent", formatEndpoint(parent.dns)], ...rows];
+  const table = [
+    ["NAME", "DNS SERVER", "API SERVER", "KUBECONFIG"],
+    ["parent", formatEndpoint(parent.dns)],
+    ...rows,
+  ];
   const single =
     addressing === "single-address"
       ? [
           "",
-          "All servers share 127.0.0.1. Glue carries no port, so resolving through the parent needs Linux.",
+          "All servers share 127.0.0.1. Glue records have no port, so query the clusters directly, not through the parent.",
         ]
       : [];
   return [
     "",
-    `The fleet is up. Ctrl-C stops it, and so does "${terminal.self} down${dataArgument(report.folder)}" from elsewhere.`,
+    `The playground is running. To stop it, press Ctrl-C or run "${terminal.self} down${dataArgument(report.folder)}".`,
     "",
     ...textTable(table, "  "),
     ...single,
     ...(report.labUrl === undefined ? [] : ["", `The informer lab is at ${report.labUrl}`]),
     "",
-    "Try next, in another terminal:",
+    "Try these in another terminal:",
     ...(await nextCommands(terminal, report)).map((command) => `  ${command}`),
   ];
 }

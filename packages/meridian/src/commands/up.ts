@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import type { Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import type { Command, Invocation } from "../cli/command.ts";
+import { commandGroups, type Command, type Invocation } from "../cli/command.ts";
 import { dataOption } from "../cli/data-option.ts";
 import { storageOption } from "../cli/storage-option.ts";
 import type { Terminal } from "../cli/terminal.ts";
@@ -10,7 +10,7 @@ import { ClosingStack } from "../cluster/closing-stack.ts";
 import { examplesFolder, readExampleObjects, type ExampleObjects } from "../examples/example-objects.ts";
 import { chooseLayout } from "../fleet/choose-layout.ts";
 import { Fleet } from "../fleet/fleet.ts";
-import { clusterNames, playgroundZone, type Addressing, type FleetLayout } from "../fleet/fleet-layout.ts";
+import { clusterNames, type Addressing, type FleetLayout } from "../fleet/fleet-layout.ts";
 import { FolderLock } from "../fleet/folder-lock.ts";
 import { clearLeftovers } from "../fleet/leftovers.ts";
 import { readTextIfPresent, replacePrivateFile } from "../fleet/private-file.ts";
@@ -23,33 +23,76 @@ import { upReport } from "./up-report.ts";
 export const upCommand: Command = {
   words: ["up"],
   positionals: [],
-  summary: "start a fleet of clusters on this machine, each with API server, operator and DNS server",
+  group: commandGroups.playground,
+  summary: "Start a playground of several clusters on this machine",
   details: [
-    "Each cluster is a process of its own, and so is the parent DNS server, which delegates",
-    `${playgroundZone.name} to all of them. It stays in the foreground; Ctrl-C stops everything.`,
-    "When everything answers, DIR/fleet.json tells scripts where. A second start finds its data again.",
-    "The operators' settings are read from the environment under k8gb's names (RECONCILE_REQUEUE_SECONDS ...).",
+    "Each cluster is one process with a Kubernetes-compatible API server, the operator and its DNS server. A " +
+      "parent DNS server delegates cloud.example.com to all clusters. The command applies the example manifests and " +
+      "runs until Ctrl-C or SIGTERM. Objects persist between runs.",
+    "When all servers are ready, it writes their addresses to fleet.json in the data folder. Some operator " +
+      "settings, such as RECONCILE_REQUEUE_SECONDS, are taken from the environment.",
   ],
+  examples: [
+    { description: "Start the clusters eu, us and za", command: "meridian up" },
+    {
+      description: "Start five clusters whose objects are discarded on exit",
+      command: "meridian up --clusters 5 --ephemeral --data /tmp/playground",
+    },
+    {
+      description: "Try a cluster outage: leave killed clusters down, and poll peers every 5 seconds",
+      command: "RECONCILE_REQUEUE_SECONDS=5 meridian up --no-restart",
+    },
+  ],
+  exitCodes: {
+    0: "The playground was stopped",
+    1: "The playground failed to start",
+    130: "Interrupted during start-up",
+  },
+  docs: ["docs/quick-start.md", "docs/playground.md"],
   options: [
-    { name: "clusters", value: "N", help: `how many, from ${clusterNames.join(" ")} (default 3)` },
-    dataOption,
-    { name: "ephemeral", help: "keep objects in memory only; they end with the fleet" },
+    {
+      name: "clusters",
+      value: "N",
+      group: "Cluster options",
+      help: `Number of clusters, named in this order: ${clusterNames.join(", ")}`,
+      default: "3",
+    },
+    { name: "no-examples", group: "Cluster options", help: "Do not apply the example manifests" },
+    {
+      name: "no-restart",
+      group: "Cluster options",
+      help: 'Do not restart processes that exit; use "meridian start" to do so',
+    },
+    { ...dataOption, group: "Storage options" },
     storageOption,
+    { name: "ephemeral", group: "Storage options", help: "Keep objects in memory only" },
+    {
+      name: "port",
+      value: "PORT",
+      group: "Network options",
+      help: "Port of the DNS servers; 53 requires root",
+      default: "5300",
+    },
+    {
+      name: "single-address",
+      group: "Network options",
+      help: "Listen on 127.0.0.1 only, with a port for each server. Automatic if there are no other loopback addresses, as on macOS",
+    },
     {
       name: "datapath",
-      value: "auto|mmsg|dgram",
-      help: "how datagrams are answered, as of `meridian dns` (default dgram); several with commas: clusters take turns",
+      value: "MODE[,MODE]",
+      group: "Network options",
+      help: 'UDP datapath: auto, mmsg or dgram, as in "meridian dns". A list is assigned to the clusters in rotation',
+      default: "dgram",
     },
-    { name: "port", value: "P", help: "port of the DNS servers (default 5300; 53 needs root)" },
-    { name: "single-address", help: "use 127.0.0.1 only, with a port for each server, as on macOS" },
-    { name: "no-examples", help: "apply no example manifests" },
     {
       name: "lab",
       value: "ADDR:PORT",
-      help: "where to serve the informer lab (default 127.0.0.1:8090, or a free port)",
+      group: "Informer lab options",
+      help: "Address of the informer lab",
+      default: "127.0.0.1:8090, or a free port",
     },
-    { name: "no-lab", help: "serve no informer lab" },
-    { name: "no-restart", help: "leave a process that died down until SIGHUP or `meridian start`" },
+    { name: "no-lab", group: "Informer lab options", help: "Do not serve the informer lab" },
   ],
   async run(invocation: Invocation, terminal: Terminal): Promise<number> {
     const options = parseUpOptions(invocation);
@@ -95,7 +138,7 @@ async function runFleet(
   const started = bringUp(runtime, { fleet, terminal, examples });
   if ((await Promise.race([started, interrupted])) === "interrupted") {
     started.catch(() => {}); // its processes are being ended under it
-    terminal.print("Interrupted while starting: stopping");
+    terminal.print("Interrupted during start-up; stopping");
     return 130;
   }
   await fleet.publish();
@@ -156,7 +199,9 @@ async function readExamples(options: UpOptions, terminal: Terminal): Promise<Exa
   if (!options.examples) return undefined;
   const examples = await readExampleObjects(examplesFolder, clusterNames.slice(0, options.clusterCount));
   for (const { path, missing } of examples.leftOut) {
-    terminal.print(`examples/${path} names ${missing.join(", ")}, which this fleet does not have: left out`);
+    terminal.print(
+      `Skipping examples/${path}: it refers to clusters that are not in this playground (${missing.join(", ")})`,
+    );
   }
   return examples;
 }

@@ -75,15 +75,14 @@ export class ConfigValue {
   fields(known: readonly string[]): ReadonlyMap<string, ConfigValue> {
     const found = new Map<string, ConfigValue>();
     if (this.#node.kind !== "map") {
-      this.problem(`must have keys and values; known are ${known.join(", ")}`);
+      this.problem(`must be a mapping; valid keys: ${known.join(", ")}`);
       return found;
     }
     for (const { key: name, label, line, value } of this.#node.entries) {
       const path = this.#path === "" ? label : `${this.#path}.${label}`;
       const place = this.#source.place(path, line);
-      if (!known.includes(name))
-        this.#source.report(place, `there is no such key; known are ${known.join(", ")}`);
-      else if (found.has(name)) this.#source.report(place, "is there twice; keep one");
+      if (!known.includes(name)) this.#source.report(place, `unknown key; valid keys: ${known.join(", ")}`);
+      else if (found.has(name)) this.#source.report(place, "duplicate key; keep one");
       // An empty value is as if the key were not there, so that a line can be emptied.
       else if (!isYamlNull(value)) found.set(name, new ConfigValue(this.#source, value, path));
     }
@@ -93,7 +92,7 @@ export class ConfigValue {
   /** The values of a list, without empty ones. */
   items(): readonly ConfigValue[] {
     if (this.#node.kind !== "list") {
-      this.problem("must be a list; begin each entry with - or write [ ] around them");
+      this.problem("must be a list; start each item with - or enclose the items in [ ]");
       return [];
     }
     const items = this.#node.items.map(
@@ -112,7 +111,7 @@ export class ConfigValue {
   /** A non-empty string without surrounding whitespace. Numbers and booleans are taken as written. */
   text(): string | undefined {
     const text = this.#scalar();
-    return text.trim() || text || this.problem("must be a text");
+    return text.trim() || text || this.problem("must be a non-empty string");
   }
 
   /** A host name in lower case, without the trailing dot. */

@@ -113,7 +113,7 @@ export class DnsService implements AsyncDisposable {
       if (damaged.length > 0) throw new MeridianError("BadFile", damaged.map(geoLine).join("\n"));
       return [
         ...zones.map((zone) =>
-          "zone" in zone ? `${zone.zone.origin}, serial ${zone.zone.serial}: well` : `${zone.origin}: well`,
+          "zone" in zone ? `${zone.zone.origin}, serial ${zone.zone.serial}: OK` : `${zone.origin}: OK`,
         ),
         ...torn,
         ...geoProblems.map(geoLine),
@@ -297,7 +297,7 @@ export class DnsService implements AsyncDisposable {
     const ready = (): true | string => {
       const waiting = authority.zones.filter((zone) => !zone.ready).map(({ origin }) => origin);
       if (waiting.length === 0) return true;
-      return `no content yet, or expired, of ${shortList(waiting)}; the log says why`;
+      return `zones not loaded yet or expired: ${shortList(waiting)}; see the log`;
     };
     for (const endpoint of await expandWildcards(this.#runtime.network, [listen!])) {
       const served = this.#closing.use(

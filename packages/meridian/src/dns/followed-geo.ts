@@ -63,8 +63,8 @@ export class FollowedGeo implements AsyncDisposable {
       },
       onProblems: (found) => {
         for (const { reason, message } of found)
-          log.error("a geo source is not as it should be", { reason, problem: message });
-        if (found.length === 0) log.info("all geo sources are as they should be");
+          log.error("geo source has a problem", { reason, problem: message });
+        if (found.length === 0) log.info("all geo sources are OK");
       },
     });
     await source.refresh();

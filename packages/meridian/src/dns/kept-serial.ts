@@ -52,7 +52,7 @@ export class KeptSerial implements AsyncDisposable {
       if (/^\d{1,10}$/.test(text) && serial < 2 ** 32 && isNewerSerial(serial, zone.serial))
         zone.setSoa({ serial });
     } catch (error) {
-      runtime.log.warn("the kept serial of a signed zone cannot be read", { error, zone: zone.origin });
+      runtime.log.warn("failed to read the saved serial of a signed zone", { error, zone: zone.origin });
     }
     const kept = new KeptSerial(runtime, options);
     await kept.#store();
@@ -81,7 +81,9 @@ export class KeptSerial implements AsyncDisposable {
         this.#stored = serial;
       } while (this.#isBehind);
     } catch (error) {
-      this.#log.warn("the serial of a signed zone cannot be stored and may go back at a restart", { error });
+      this.#log.warn("failed to save the serial of a signed zone; it may decrease after a restart", {
+        error,
+      });
     }
   }
 }

@@ -25,7 +25,7 @@ export function openDatapath(
 ): UdpWorkers | undefined {
   const { log } = runtime;
   if (datapath === "dgram") {
-    log.info("datagrams are answered by the main thread", { datapath: "dgram", reason: "asked for" });
+    log.info("serving UDP on the main thread", { datapath: "dgram", reason: "configured" });
     return undefined;
   }
   const availability = mmsgAvailability();
@@ -34,9 +34,12 @@ export function openDatapath(
   if (datapath === "mmsg") {
     throw new MeridianError(
       "StartFailed",
-      `--datapath mmsg does not work here: ${reason}; leave it out, or use --datapath dgram`,
+      `--datapath mmsg is not available: ${reason}; omit the option, or use --datapath dgram`,
     );
   }
-  log.warn("datagrams are answered by the main thread, several times slower", { datapath: "dgram", reason });
+  log.warn("mmsg is not available; serving UDP on the main thread, which is several times slower", {
+    datapath: "dgram",
+    reason,
+  });
   return undefined;
 }

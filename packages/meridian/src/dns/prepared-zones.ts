@@ -58,7 +58,7 @@ export function prepareSecondary(
     const origin = foldNameText(settings.origin);
     return { settings, origin, primaries, notify: serversOf(settings.notify, materials) };
   } catch (error) {
-    problems.push(`${settings.at}: the origin is no domain name: ${messageOf(error)}`);
+    problems.push(`${settings.at}: origin is not a valid domain name: ${messageOf(error)}`);
     return undefined;
   }
 }

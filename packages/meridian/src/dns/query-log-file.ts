@@ -45,7 +45,7 @@ async function openToAppend(path: string): Promise<FileHandle> {
   } catch (error) {
     throw new MeridianError(
       "BadFile",
-      `cannot write the query log ${path} (${systemCodeOf(error)}); name a file in a folder that this user may write`,
+      `cannot write the query log ${path} (${systemCodeOf(error)}); check that its folder exists and is writable`,
       { cause: error },
     );
   }

@@ -11,12 +11,12 @@ export function readChoice(value: ConfigValue): FileZoneSettings["choices"][numb
   const fields = value.fields(["name", "type", "ttl", "by", "groups", "data"]);
   const name = fields.get("name")?.text();
   const kind = fields.get("by")?.oneOf(kinds);
-  if (!fields.has("name")) value.problem("needs name: the whole name");
-  if (!fields.has("by")) value.problem(`needs by: one of ${kinds.join(", ")}`);
+  if (!fields.has("name")) value.problem("name is required (a fully qualified domain name)");
+  if (!fields.has("by")) value.problem(`by is required (one of ${kinds.join(", ")})`);
   const type = fields.has("type") ? fields.get("type")?.text() : "A";
   const ttl = fields.has("ttl") ? fields.get("ttl")?.number({ min: 0, max: 2_147_483_647 }) : ttlDefault;
   if (fields.has("groups") === fields.has("data"))
-    return value.problem("needs either data, or groups, each of data and its weight or tag");
+    return value.problem("exactly one of data and groups is required");
   const groups = fields.get("groups")?.items() ?? [];
   const data = fields.get("data")?.texts() ?? [];
   if (name === undefined || kind === undefined || type === undefined || ttl === undefined) return undefined;
@@ -29,7 +29,7 @@ export function readChoice(value: ConfigValue): FileZoneSettings["choices"][numb
     set: { ...common, data: all, policy },
   });
   if (kind === "weighted" || kind === "weightedOrder") {
-    if (!fields.has("groups")) return value.problem(`needs groups, since it answers by ${kind}`);
+    if (!fields.has("groups")) return value.problem(`groups is required with "by: ${kind}"`);
     const read = groups.map((group) => readGroup(group, "weight"));
     const policy = { kind, groups: read.map(({ weight = 0, data: some }) => ({ weight, data: some })) };
     return withPolicy(policy, allOf(read));
@@ -42,7 +42,7 @@ export function readChoice(value: ConfigValue): FileZoneSettings["choices"][numb
     );
   }
   return fields.has("groups")
-    ? value.problem(`has no groups where it answers by ${kind}; set data`)
+    ? value.problem(`groups is not allowed with "by: ${kind}"; use data`)
     : withPolicy({ kind });
 }
 
@@ -54,8 +54,8 @@ interface Group {
 
 function readGroup(value: ConfigValue, by: "weight" | "tag"): Group {
   const fields = value.fields([by, "data"]);
-  if (!fields.has(by)) value.problem(`needs ${by}`);
-  if (!fields.has("data")) value.problem("needs data: a list of records");
+  if (!fields.has(by)) value.problem(`${by} is required`);
+  if (!fields.has("data")) value.problem("data is required (a list of record values)");
   return {
     weight: by === "weight" ? fields.get(by)?.number({ min: 0, max: weightMax }) : undefined,
     tag: by === "tag" ? fields.get(by)?.text() : undefined,

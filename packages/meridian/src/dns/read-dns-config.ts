@@ -56,7 +56,7 @@ function readRoot(root: ConfigValue): DnsConfig {
   const tls = read("tls", readTls);
   const https = read("https", readHttps);
   if (https !== undefined && !fields.has("tls"))
-    fields.get("https")?.problem("needs a certificate; set tls.certificate and tls.privateKey");
+    fields.get("https")?.problem("requires a certificate; set tls.certificate and tls.privateKey");
   const cookies = read("cookies", readCookies);
   const all: { readonly [Key in keyof DnsConfig]: DnsConfig[Key] | undefined } = {
     listen: read("listen", readEndpoints),
@@ -80,7 +80,7 @@ function readRoot(root: ConfigValue): DnsConfig {
     metrics: read("metrics", (value) => {
       const listen = value.fields(["listen"]).get("listen");
       return listen === undefined
-        ? value.problem("needs listen, such as 127.0.0.1:9153")
+        ? value.problem("listen is required, for example 127.0.0.1:9153")
         : listen.endpoint({ wildcard: true });
     }),
     queryLog: read("queryLog", readQueryLog),
@@ -88,7 +88,7 @@ function readRoot(root: ConfigValue): DnsConfig {
     keys: read("keys", (value) => value.items().flatMap((item) => readKey(item) ?? [])),
     zones: read("zones", readZones) ?? [],
   };
-  if (!fields.has("zones")) root.problem("has no zones; list at least one under zones");
+  if (!fields.has("zones")) root.problem("zones is required; list at least one zone");
   return defined(all) as DnsConfig;
 }
 
@@ -137,7 +137,7 @@ function readTls(value: ConfigValue): TlsSettings | undefined {
   const fields = value.fields(["certificate", "privateKey", "listen"]);
   const [certificate, privateKey] = ["certificate", "privateKey"].map((key) => {
     const name = fields.get(key);
-    return name === undefined ? value.problem(`has no ${key}; name a file in PEM`) : name.file();
+    return name === undefined ? value.problem(`${key} is required (the path of a PEM file)`) : name.file();
   });
   const listen = fields.get("listen");
   if (certificate === undefined || privateKey === undefined) return undefined;
@@ -147,10 +147,10 @@ function readTls(value: ConfigValue): TlsSettings | undefined {
 function readHttps(value: ConfigValue): DnsSettings["https"] {
   const fields = value.fields(["listen", "path"]);
   const listen = fields.get("listen");
-  if (listen === undefined) return value.problem("needs listen, such as [0.0.0.0:443]");
+  if (listen === undefined) return value.problem("listen is required, for example [0.0.0.0:443]");
   const path = fields.get("path")?.text();
   if (path !== undefined && !path.startsWith("/"))
-    fields.get("path")?.problem("must begin with /, such as /dns-query");
+    fields.get("path")?.problem("must start with /, for example /dns-query");
   return { listen: readEndpoints(listen), ...(path === undefined ? {} : { path }) };
 }
 
@@ -161,7 +161,7 @@ function readQueryLog(value: ConfigValue): QueryLogSettings | undefined {
   if (path === undefined)
     return fields.has("file")
       ? undefined
-      : value.problem("needs file: where to write, or - for standard output");
+      : value.problem("file is required (a path, or - for standard output)");
   const format = fields.get("format")?.oneOf(["json", "text"]);
   const rate = fields.get("rate")?.number({ min: 0.000_001, max: 1, whole: false });
   return { path, ...defined({ format, rate }) };
@@ -170,12 +170,12 @@ function readQueryLog(value: ConfigValue): QueryLogSettings | undefined {
 function readGeo(value: ConfigValue): GeoSettings | undefined {
   const fields = value.fields(["database", "fields", "map", "resolvers", "pollSeconds"]);
   if (!fields.has("database") && !fields.has("map"))
-    return value.problem("needs a database (a MaxMind DB), a map, or both");
+    return value.problem("at least one of database (a MaxMind DB file) and map is required");
   const dotted = fields.get("fields");
   for (const item of dotted?.items() ?? []) {
     const text = item.text();
     if (text !== undefined && !/^[^.\s]+(\.[^.\s]+)*$/.test(text))
-      item.problem("is no dotted path; write it like country.iso_code");
+      item.problem("must be a dotted path, for example country.iso_code");
   }
   return defined({
     database: fields.get("database")?.file()?.path,
@@ -193,19 +193,22 @@ function readKey(value: ConfigValue): KeySettings | undefined {
   const fields = value.fields(["file", "name", "algorithm", "secret", "secretFile"]);
   const file = fields.get("file");
   if (file !== undefined) {
-    if (fields.size > 1) return value.problem("has a file and more; a file holds name, algorithm and secret");
+    if (fields.size > 1)
+      return value.problem(
+        "file cannot be combined with other fields; the key file contains the name, algorithm and secret",
+      );
     const named = file.file();
     return named && { kind: "file", file: named };
   }
   const secretFile = fields.get("secretFile");
   if (fields.has("secret") === (secretFile !== undefined))
     return value.problem(
-      "needs either secret or secretFile, or only file: a key file as tsig-keygen writes it",
+      "exactly one of secret, secretFile and file (a key file in tsig-keygen format) is required",
     );
   const name = fields.get("name")?.text();
   const algorithm = fields.has("algorithm") ? fields.get("algorithm")?.text() : "hmac-sha256";
   const secret = secretFile === undefined ? fields.get("secret")?.text() : secretFile.file();
-  if (!fields.has("name")) return value.problem("has no name");
+  if (!fields.has("name")) return value.problem("name is required");
   if (name === undefined || algorithm === undefined || secret === undefined) return undefined;
   return { kind: "named", at: value.at, name, algorithm, secret };
 }

@@ -49,13 +49,13 @@ export async function readMaterials(
     if (read.length === 0) unread.push(each);
     for (const key of read) {
       const at = each.kind === "named" ? each.at : each.file.at;
-      if (keys.has(key.name)) problems.push(`${at}: there is another key ${key.name}; keep one`);
+      if (keys.has(key.name)) problems.push(`${at}: duplicate TSIG key ${key.name}; keep one`);
       keys.set(key.name, key);
     }
   }
   for (const { name, at } of keyReferences(settings))
     if (!keys.has(foldNameText(name)) && !mayBeUnread(name))
-      problems.push(`${at}: there is no key ${name}; list it under keys`);
+      problems.push(`${at}: TSIG key ${name} not found; define it under keys`);
   const { cookieSecrets, tls } = settings;
   const cas = new Map<string, string>();
   for (const zone of settings.zones) {
@@ -84,7 +84,7 @@ async function readNamed(file: NamedFile, problems: string[]): Promise<string | 
 
 /** One line: where the file is named, and why it cannot be read. */
 export function unreadable({ path, at }: NamedFile, error: unknown): string {
-  return `${at}: cannot read ${path} (${systemCodeOf(error)}); name a file that is there and that this user may read`;
+  return `${at}: cannot read ${path} (${systemCodeOf(error)}); check that it exists and is readable`;
 }
 
 function* keyReferences({ zones }: DnsSettings): Generator<KeyReference> {
@@ -104,11 +104,11 @@ async function readKeys(settings: KeySettings, problems: string[], log: Logger):
       const keys = parseTsigKeyFile(text, (problem) =>
         log.warn("ambiguous TSIG key file", { file: settings.file.path, problem }),
       );
-      if (keys.length === 0) problems.push(`${settings.file.at}: ${settings.file.path} holds no key`);
+      if (keys.length === 0) problems.push(`${settings.file.at}: ${settings.file.path} contains no TSIG key`);
       return keys;
     } catch (error) {
       problems.push(
-        `${settings.file.at}: ${settings.file.path} holds no keys of HMAC-SHA-2 as tsig-keygen writes them: ${messageOf(error)}`,
+        `${settings.file.at}: ${settings.file.path} is not a valid HMAC-SHA-2 key file in tsig-keygen format: ${messageOf(error)}`,
       );
       return [];
     }
@@ -138,7 +138,7 @@ async function readCookies(file: NamedFile, problems: string[]): Promise<CookieS
     !lines.every((line) => /^[0-9a-fA-F]{32}$/.test(line))
   ) {
     problems.push(
-      `${file.at}: ${file.path} must hold one to ${cookieSecretsMax} lines of 32 hexadecimal digits, as openssl rand -hex 16 writes; the first makes cookies, all are believed`,
+      `${file.at}: ${file.path} must contain 1 to ${cookieSecretsMax} lines of 32 hexadecimal digits; generate one with "openssl rand -hex 16"`,
     );
     return undefined;
   }
@@ -156,14 +156,14 @@ async function readIdentity(
   try {
     parsed = new X509Certificate(certificatePem);
   } catch {
-    problems.push(`${certificate.at}: ${certificate.path} is no certificate in PEM`);
+    problems.push(`${certificate.at}: ${certificate.path} is not a PEM certificate`);
     return undefined;
   }
   try {
     if (parsed.checkPrivateKey(createPrivateKey(privateKeyPem))) return { certificatePem, privateKeyPem };
-    problems.push(`${privateKey.at}: ${privateKey.path} is not the key of ${certificate.path}; give a pair`);
+    problems.push(`${privateKey.at}: ${privateKey.path} does not match the certificate ${certificate.path}`);
   } catch {
-    problems.push(`${privateKey.at}: ${privateKey.path} is no private key in PEM without a passphrase`);
+    problems.push(`${privateKey.at}: ${privateKey.path} is not an unencrypted PEM private key`);
   }
   return undefined;
 }
@@ -178,7 +178,7 @@ export async function readSigningKeys(
   const before = problems.length;
   try {
     if (!(await stat(keys.path)).isDirectory()) {
-      problems.push(`${keys.at}: ${keys.path} is a file; name the folder of the key files`);
+      problems.push(`${keys.at}: ${keys.path} is a file; specify the folder that contains the key files`);
       return undefined;
     }
     const names = (await readdir(keys.path)).filter((name) =>
@@ -209,7 +209,7 @@ export async function readSigningKeys(
   if (problems.length > before) return undefined;
   if (own.length > 0) return { own, foreign };
   problems.push(
-    `${keys.at}: ${keys.path} has no key of ${origin}; make one by meridian dns keygen --zone ${origin} --folder ${keys.path}`,
+    `${keys.at}: ${keys.path} contains no DNSSEC key for ${origin}; generate one with "meridian dns keygen --zone ${origin} --folder ${keys.path}"`,
   );
   return undefined;
 }
@@ -229,6 +229,8 @@ function readForeignKeys(
     keys.push({ dnskey, wantsDs: (flags & 1) !== 0 });
   }
   if (keys.length === 0)
-    problems.push(`${file.at}: ${file.path} has no DNSKEY record on one line; take the file ending in .key`);
+    problems.push(
+      `${file.at}: ${file.path} contains no single-line DNSKEY record; use the public key file, which ends in .key`,
+    );
   return keys;
 }

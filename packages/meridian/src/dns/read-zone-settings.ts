@@ -27,11 +27,11 @@ function readZone(value: ConfigValue): ZoneSettings | undefined {
   const fields = value.fields([...keysOfAll, ...keysOfFileZones, ...keysOfSecondaries]);
   if (fields.has("file") === fields.has("primaries"))
     return value.problem(
-      "needs either file, for a zone that is kept here, or primaries, for a copy of theirs",
+      "exactly one of file (for a primary zone) and primaries (for a secondary zone) is required",
     );
   const foreign = fields.has("file") ? keysOfSecondaries : keysOfFileZones;
   for (const key of foreign)
-    fields.get(key)?.problem(`is only for zones with ${fields.has("file") ? "primaries" : "a file"}`);
+    fields.get(key)?.problem(`is only valid for zones with ${fields.has("file") ? "primaries" : "a file"}`);
   const common = {
     at: value.at,
     transfers: readList(fields.get("transfers"), readGrant),
@@ -65,7 +65,7 @@ function readSecondary(
 ): Pick<SecondaryZoneSettings, "kind" | "origin" | "primaries" | "copyFolder"> | undefined {
   const origin = fields.get("origin")?.text();
   const primaries = fields.get("primaries")?.items() ?? [];
-  if (!fields.has("origin")) value.problem("has primaries and no origin; name the zone");
+  if (!fields.has("origin")) value.problem("origin is required for a secondary zone");
   if (primaries.length === 0) fields.get("primaries")?.problem("is empty; list at least one server");
   const copyFolder = fields.get("copyFolder")?.file()?.path;
   if (origin === undefined) return undefined;
@@ -82,9 +82,9 @@ function readUpdates(fields: Fields): FileZoneSettings["updates"] {
   const updates = fields.get("updates");
   const journal = fields.get("journal");
   if (updates !== undefined && journal === undefined)
-    return updates.problem("needs journal beside it: the path of a file that keeps the updates");
+    return updates.problem("requires journal (the path of the file that stores the updates)");
   if (updates === undefined || journal === undefined)
-    return journal?.problem("is for zones with updates; list who may change what under updates");
+    return journal?.problem("requires updates (the rules that allow dynamic updates)");
   const named = journal.file();
   return named && { journal: named, rules: readList(updates, readRule) };
 }
@@ -97,9 +97,9 @@ function readRule(
   const match = fields.has("match")
     ? fields.get("match")?.oneOf(["self", "exact", "subdomain"])
     : "subdomain";
-  if (!fields.has("key")) return value.problem("needs key: the name of the key that may change something");
-  if (match === "exact" && !fields.has("name"))
-    return value.problem("matches exactly one name and has none; set name");
+  if (!fields.has("key"))
+    return value.problem("key is required (the name of the TSIG key that the rule authorizes)");
+  if (match === "exact" && !fields.has("name")) return value.problem('name is required with "match: exact"');
   const name = fields.get("name")?.text();
   const types = fields.get("types")?.texts();
   if (key === undefined || match === undefined) return undefined;
@@ -109,7 +109,7 @@ function readRule(
 function readSigning(value: ConfigValue): SigningSettings | undefined {
   const fields = value.fields(["keys", "foreignKeys", "keyTtl", "lifetimeSeconds", "ownKeysLabel"]);
   const folder = fields.get("keys");
-  if (folder === undefined) return value.problem("needs keys: a folder of key files");
+  if (folder === undefined) return value.problem("keys is required (the folder of DNSSEC key files)");
   const keys = folder.file();
   const keyTtl = fields.get("keyTtl")?.number({ min: 0, max: 604_800 });
   const lifetimeSeconds = fields.get("lifetimeSeconds")?.number({ min: 3_600, max: 31_536_000 });
@@ -126,8 +126,7 @@ function readSigning(value: ConfigValue): SigningSettings | undefined {
 
 function readGrant(value: ConfigValue): GrantSettings | undefined {
   const fields = value.fields(["key", "clients"]);
-  if (fields.size === 0)
-    return value.problem("names nobody; set key, clients (a network), or both: then both must hold");
+  if (fields.size === 0) return value.problem("at least one of key and clients (a network) is required");
   const key = readKeyReference(fields.get("key"));
   const clients = fields.get("clients")?.network();
   return { ...(key === undefined ? {} : { key }), ...(clients === undefined ? {} : { clients }) };
@@ -155,7 +154,7 @@ function readPrimary(value: ConfigValue): SecondaryZoneSettings["primaries"][num
 
 function readServerFields(value: ConfigValue, fields: Fields): ServerSettings | undefined {
   const endpoint = fields.get("server")?.endpoint();
-  if (!fields.has("server")) return value.problem("needs server: an address and a port");
+  if (!fields.has("server")) return value.problem("server is required (an address and a port)");
   const key = readKeyReference(fields.get("key"));
   return endpoint && { ...endpoint, ...(key === undefined ? {} : { key }) };
 }

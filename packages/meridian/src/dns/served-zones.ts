@@ -88,7 +88,7 @@ export class ServedZones implements AsyncDisposable {
           : prepareSecondary(each, materials, problems);
       if (zone === undefined) continue;
       const origin = originOf(zone);
-      if (prepared.has(origin)) problems.push(`${each.at}: zone ${origin} is there twice; keep one`);
+      if (prepared.has(origin)) problems.push(`${each.at}: zone ${origin} is defined twice; keep one`);
       else prepared.set(origin, zone);
     }
     const zones = [...prepared.values()];
@@ -137,7 +137,7 @@ export class ServedZones implements AsyncDisposable {
         const { wholeOctets, tornOctets } = await UpdateServer.checkJournal(this.#runtime, { zone, path });
         if (tornOctets > 0)
           torn.push(
-            `${at}: journal ${journal} ends at octet ${wholeOctets} with ${tornOctets} octets that are no whole update, which a start cuts off`,
+            `${at}: journal ${journal} ends with an incomplete update (${tornOctets} bytes at offset ${wholeOctets}), which is truncated at the next start`,
           );
       } catch (error) {
         problems.push(`${at}: ${messageOf(error).replaceAll(path, () => journal)}`);
@@ -189,10 +189,10 @@ export class ServedZones implements AsyncDisposable {
     const unsigned = zone.presigned ? whatNeedsUnsigned(settings) : undefined;
     if (unsigned !== undefined)
       problems.push(
-        `${unsigned.at}: ${zone.origin} is signed already, which ${unsigned.what} would void; take it from an unsigned file, or leave this out`,
+        `${unsigned.at}: ${zone.origin} is already signed, and ${unsigned.what} would invalidate its signatures; use an unsigned zone file, or remove this setting`,
       );
     if (isNew && settings.updates !== undefined && this.#takesUpdates(zone.origin))
-      problems.push(`${settings.updates.journal.at}: the journal of a zone changes at a start only`);
+      problems.push(`${settings.updates.journal.at}: changing the journal of a zone requires a restart`);
     try {
       UpdateServer.checkRules(zone.origin, updateRulesOf(settings));
     } catch (error) {
@@ -219,7 +219,7 @@ export class ServedZones implements AsyncDisposable {
       if (isSame) return { zone, stamp };
       if (updates === undefined) continue;
       this.#runtime.log.warn(
-        "a zone that takes updates is read from its file at a start only, which fails where the file's serial is not the journal's; put the old file back and change the zone by updates",
+        "ignoring changes to a zone with dynamic updates: its file is read only at start-up, which fails if the serial does not match the journal; restore the file and use dynamic updates instead",
         { zone: zone.origin, path: file.path },
       );
       return { zone, stamp };
@@ -381,7 +381,7 @@ function whatNeedsUnsigned({
   choices,
 }: FileZoneSettings): { readonly at: string; readonly what: string } | undefined {
   if (signing !== undefined) return { at: signing.keys.at, what: "signing it again" };
-  if (updates !== undefined) return { at: updates.journal.at, what: "any update" };
+  if (updates !== undefined) return { at: updates.journal.at, what: "dynamic updates" };
   const [choice] = choices;
-  return choice && { at: choice.at, what: "other records" };
+  return choice && { at: choice.at, what: "choices" };
 }

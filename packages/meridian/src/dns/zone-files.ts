@@ -41,18 +41,17 @@ export class ZoneFiles {
       try {
         const source = await this.open(path);
         // A pipe or a device may never end.
-        if (!source.isRegular) return `${path} is not a regular file; name a file of records`;
+        if (!source.isRegular) return `${path} is not a regular file`;
         if (!found.some(({ id }) => id === source.id)) found.push(source);
       } catch (error) {
         const code = systemCodeOf(error);
         // A directory that is merely searched may be closed to this user.
         const isSearched = found.length > 0 && code === "EACCES";
         if (code !== "ENOENT" && code !== "ENOTDIR" && !isSearched)
-          return `cannot read ${path} (${code}); name a file that this user may read`;
+          return `cannot read ${path} (${code}); check its permissions`;
       }
     }
-    if (found.length > 1)
-      return `both ${found[0]!.path} and ${found[1]!.path} exist; write the absolute path`;
+    if (found.length > 1) return `both ${found[0]!.path} and ${found[1]!.path} exist; use an absolute path`;
     return found[0] ?? `no such file (tried ${[...paths].join(", ")}); correct the path`;
   }
 

@@ -68,7 +68,7 @@ function resourceType(object: KubeObject, served: readonly ServedResource[]): Re
   if (resource === undefined) {
     throw new MeridianError(
       "BadFile",
-      `cannot apply ${describeManifest(object)}: the server has no ${object.kind} in ${object.apiVersion}`,
+      `cannot apply ${describeManifest(object)}: the API server does not serve the kind ${object.kind} in ${object.apiVersion}`,
     );
   }
   const { kind, namespaced, name: plural } = resource;

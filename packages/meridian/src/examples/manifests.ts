@@ -23,7 +23,7 @@ export function parseManifests(file: ManifestFile): readonly Manifest[] {
       if (isManifest(value)) return value;
       throw new MeridianError(
         "BadFile",
-        `${file.path}: a document lacks apiVersion, kind or metadata.name (line ${document.line})`,
+        `${file.path}: a document is missing apiVersion, kind or metadata.name (line ${document.line})`,
       );
     });
   } catch (error) {

@@ -8,7 +8,7 @@ import { pinoLogger } from "../pino-logger.ts";
  */
 export async function runChild(start: (role: ChildRole) => Promise<AsyncDisposable>): Promise<number> {
   if (process.send === undefined) {
-    throw new MeridianError("Usage", `this command is started by "meridian up" only; see meridian up --help`);
+    throw new MeridianError("Usage", `this command is internal to "meridian up"; see meridian up --help`);
   }
   const stop = stopRequested();
   const role = await new Promise<ChildRole>((resolve) =>
@@ -22,7 +22,7 @@ export async function runChild(start: (role: ChildRole) => Promise<AsyncDisposab
       error instanceof MeridianError ? error : { code: "StartFailed" as const, message: String(error) };
     await report({ kind: "failed", code, message });
     if (!(error instanceof MeridianError))
-      pinoLogger({ format: "json", level: "error" }).error("the process cannot start", { error });
+      pinoLogger({ format: "json", level: "error" }).error("process failed to start", { error });
     return 1;
   }
   await report({ kind: "ready" });

@@ -41,14 +41,14 @@ const choices = [
     rules: [[/^127\.0\.42\.1:6443/, "AddressInUse"]],
     wish: { ...plain, remembered: { kind: "own-addresses", network: 42 } },
     expect: "127.0.10.53:5300",
-    note: /127\.0\.42\.1:6443\/tcp is taken/,
+    note: /127\.0\.42\.1:6443\/tcp is in use/,
   },
   {
     name: "one address where the system has only that, and says so",
     rules: [[/^127\.0\.(?!0)/, "AddressNotAvailable"]],
     wish: plain,
     expect: "127.0.0.1:5300",
-    note: /no address 127\.0\.10\.254/,
+    note: /address 127\.0\.10\.254 is not available/,
   },
   {
     name: "one address when asked to",
@@ -85,7 +85,7 @@ const refusals = [
     rules: [[/:5399\/udp/, "AddressInUse"]],
     wish: { ...plain, dnsPort: 5399 },
     code: "PortTaken",
-    says: /127\.0\.10\.53:5399\/udp is taken.*ss -lnup 'sport = :5399'.*--port/,
+    says: /127\.0\.10\.53:5399\/udp is in use.*ss -lnup 'sport = :5399'.*--port/,
   },
   {
     name: "a port below 1024 without being root",
@@ -111,5 +111,5 @@ test("what is taken everywhere is named, not the claim of another fleet that hap
     [/^127\.0\.10\.254:6443\/tcp/, "AddressInUse"],
     [/:5300\/udp/, "AddressInUse"],
   ]);
-  await assert.rejects(chooseLayout(network, plain), /127\.0\.11\.53:5300\/udp is taken/);
+  await assert.rejects(chooseLayout(network, plain), /127\.0\.11\.53:5300\/udp is in use/);
 });

@@ -54,7 +54,7 @@ export async function chooseLayout(network: Network, wish: LayoutWish): Promise<
       const rest = await chooseLayout(network, { ...wish, singleAddress: true });
       return {
         ...rest,
-        notes: [`this system has no address ${outcome.at.address}: using 127.0.0.1 only`, ...rest.notes],
+        notes: [`address ${outcome.at.address} is not available; using 127.0.0.1 only`, ...rest.notes],
       };
     }
     if (takenByFleet) {
@@ -63,7 +63,7 @@ export async function chooseLayout(network: Network, wish: LayoutWish): Promise<
       takenByFleet = outcome.at === layout.claim;
     }
     if (sameAddressing(addressing, wish.remembered))
-      notes.push(`${describe(outcome)} is taken: using other addresses than before`);
+      notes.push(`${describe(outcome)} is in use; the addresses differ from the previous run`);
   }
   throw portTaken(taken, wish);
 }
@@ -147,7 +147,7 @@ function describe(occupied: Occupied): string {
 function permissionDenied(occupied: Occupied): MeridianError {
   return new MeridianError(
     "PermissionDenied",
-    `no permission to listen on ${describe(occupied)}: ports below 1024 belong to root; ` +
+    `no permission to listen on ${describe(occupied)}: ports below 1024 require root; ` +
       `use sudo, or a higher port, for example --port ${defaultDnsPort}`,
     { cause: occupied.cause },
   );
@@ -156,7 +156,7 @@ function permissionDenied(occupied: Occupied): MeridianError {
 function addressMissing(occupied: Occupied): MeridianError {
   return new MeridianError(
     "AddressMissing",
-    `cannot listen on ${describe(occupied)}: this system has no such address; bring its loopback interface up`,
+    `cannot listen on ${describe(occupied)}: the address is not available; bring the loopback interface up`,
     { cause: occupied.cause },
   );
 }
@@ -165,11 +165,11 @@ function portTaken(occupied: Occupied | undefined, wish: LayoutWish): MeridianEr
   if (occupied === undefined) return new MeridianError("PortTaken", "no free addresses");
   const { port } = occupied.at;
   const look = occupied.transport === "udp" ? "ss -lnup" : "ss -lntp";
-  const tried = wish.singleAddress ? "" : ` and on 127.0.${networkMin}.* to 127.0.${networkMax}.*`;
+  const tried = wish.singleAddress ? "" : ` (tried 127.0.${networkMin}.* to 127.0.${networkMax}.*)`;
   return new MeridianError(
     "PortTaken",
-    `${describe(occupied)} is taken${tried}, perhaps by another fleet or a DNS server that listens on all addresses ` +
-      `("${look} 'sport = :${port}'" shows it): stop it, or choose another port with --port`,
+    `${describe(occupied)} is in use${tried}, possibly by another playground or a DNS server that listens on all addresses; ` +
+      `find it with "${look} 'sport = :${port}'" and stop it, or choose another port with --port`,
     { cause: occupied.cause },
   );
 }

@@ -83,7 +83,7 @@ export async function readClusterIdentity(folder: string): Promise<ClusterIdenti
   if (server === undefined || token === undefined || caPem === undefined) {
     throw new MeridianError(
       "BadFile",
-      `${folder} lacks tls.crt, tls.key, token or ca.crt; start again with "npx --no-install meridian up"`,
+      `${folder} is missing tls.crt, tls.key, token or ca.crt; restart the playground with "npx --no-install meridian up"`,
     );
   }
   const peerKey = await readTextIfPresent(join(folder, peerKeyFileName));
@@ -100,7 +100,7 @@ async function prepareToken(runtime: Runtime, path: string): Promise<string> {
     if (tokenPattern.test(stored)) return stored;
     throw new MeridianError(
       "BadFile",
-      `${path} holds no bearer token; restore it, or remove it to have a new one made`,
+      `${path} does not contain a valid bearer token; restore the file, or remove it to generate a new token`,
     );
   }
   const created = Buffer.from(runtime.random.bytes(tokenBytes)).toString("base64url");

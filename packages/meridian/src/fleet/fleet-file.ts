@@ -46,11 +46,14 @@ export function decodeFleetFile(content: Uint8Array, path: string): FleetFile {
   } catch (error) {
     throw new MeridianError(
       "BadFile",
-      `cannot read ${path}: ${String(error)}; stop the fleet and remove the file`,
+      `cannot read ${path}: ${String(error)}; stop the playground and remove the file`,
       {
         cause: error,
       },
     );
   }
-  throw new MeridianError("BadFile", `${path} describes no fleet; stop the fleet and remove the file`);
+  throw new MeridianError(
+    "BadFile",
+    `${path} does not describe a playground; stop the playground and remove the file`,
+  );
 }

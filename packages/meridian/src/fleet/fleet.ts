@@ -164,17 +164,17 @@ export class Fleet {
   #onChange(label: string, change: ChildChange): void {
     const again = (inMs: number | undefined): string =>
       inMs === undefined
-        ? `stays down until "npx --no-install meridian start --data ${this.#options.folder}"`
-        : `starting again in ${inMs / 1000} s`;
+        ? `restart it with "npx --no-install meridian start --data ${this.#options.folder}"`
+        : `restarting in ${inMs / 1000} s`;
     switch (change.kind) {
       case "died":
-        this.#options.complain(`${label} died (${change.how}): ${again(change.restartInMs)}`);
+        this.#options.complain(`${label} exited (${change.how}); ${again(change.restartInMs)}`);
         return;
       case "start failed":
-        this.#options.complain(`${change.message}: ${again(change.restartInMs)}`);
+        this.#options.complain(`${change.message}; ${again(change.restartInMs)}`);
         return;
       case "started": {
-        this.#options.complain(`${label} is up again as process ${change.pid}`);
+        this.#options.complain(`${label} restarted (PID ${change.pid})`);
         this.#pids.set(label, change.pid);
         if (this.#published) void this.#write();
         return;

@@ -54,7 +54,7 @@ export class FolderLock implements AsyncDisposable {
     }
     throw new MeridianError(
       "FolderLocked",
-      `cannot lock ${folder}: others start there at the same time; try again, or use another folder with --data`,
+      `cannot lock ${folder}: other processes are starting in it; try again, or use another folder with --data`,
     );
   }
 
@@ -128,7 +128,7 @@ async function usingFolder(folder: string, work: () => Promise<void>): Promise<v
   } catch (error) {
     throw new MeridianError(
       "FolderUnusable",
-      `cannot write to the data folder ${folder} (${systemCodeOf(error)}); make it writable for you, or use another with --data`,
+      `cannot write to the data folder ${folder} (${systemCodeOf(error)}); make it writable, or use another folder with --data`,
       { cause: error },
     );
   }

@@ -16,8 +16,8 @@ export async function openFleet(folder: string): Promise<FleetFile> {
   throw new MeridianError(
     "NotRunning",
     holder === undefined
-      ? `no fleet runs in ${folder}; start one with "npx --no-install meridian up", or name its folder with --data`
-      : `the fleet in ${folder} is still starting (process ${holder.pid}); try again in a moment`,
+      ? `no playground is running in ${folder}; start one with "npx --no-install meridian up", or specify its folder with --data`
+      : `the playground in ${folder} is still starting (process ${holder.pid}); try again in a moment`,
   );
 }
 

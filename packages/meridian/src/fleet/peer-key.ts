@@ -22,7 +22,7 @@ export async function preparePeerKey(random: Random, folder: string): Promise<st
     if (isPeerKey(stored)) return stored;
     throw new MeridianError(
       "BadFile",
-      `${path} holds no TSIG key ${peerKeyName}; restore it, or remove it to have a new one made`,
+      `${path} does not contain the TSIG key ${peerKeyName}; restore the file, or remove it to generate a new key`,
     );
   }
   const created = `${tsigKeyText(random, { name: peerKeyName, algorithm: "hmac-sha256" })}\n`;

@@ -15,7 +15,7 @@ export async function readTextIfPresent(path: string): Promise<string | undefine
     if (absent.includes(code)) return undefined;
     throw new MeridianError(
       "BadFile",
-      `cannot read ${path} (${code}); make it a file that you may read, or remove it`,
+      `cannot read ${path} (${code}); make it a readable file, or remove it`,
       { cause: error },
     );
   }
@@ -30,8 +30,7 @@ export async function replacePrivateFile(path: string, text: string | Uint8Array
   try {
     await replace(path, text);
   } catch (error) {
-    const remedy =
-      systemCodeOf(error) === "ENOSPC" ? "free space on its disk" : "make its folder writable for you";
+    const remedy = systemCodeOf(error) === "ENOSPC" ? "free up disk space" : "make its folder writable";
     throw new MeridianError(
       "FolderUnusable",
       `cannot write ${path} (${systemCodeOf(error)}); ${remedy}, or use another folder with --data`,

@@ -33,7 +33,7 @@ export async function probeDnsServer(
 ): Promise<ProbeResult> {
   const verdict = await client.query({ name: asked.zone, type: "SOA", servers: [asked.server], deadlineMs });
   const ok = verdict.state === "answered" && verdict.outcome === "data" && verdict.authoritative;
-  return { ok, said: ok ? "answers" : describeVerdict(verdict) };
+  return { ok, said: ok ? "ready" : describeVerdict(verdict) };
 }
 
 /** The A or AAAA records that one server gives for a name, sorted; or what it said instead. */

@@ -167,12 +167,12 @@ function firstReport(child: ChildProcess, clock: Clock): Promise<ChildReport> {
       // So ends a process whose mapped file is shorter than it should be, or holds something else.
       const isTorn = signal === "SIGBUS" || signal === "SIGSEGV" || signal === "SIGABRT";
       const remedy = isTorn
-        ? "where its log tells nothing, its data folder may be damaged: restore it, or move it away to start empty"
+        ? "if its log shows no cause, its data folder may be corrupt: restore the folder, or move it away to start empty"
         : "see its log";
-      fail(`ended while starting (${signal ?? `exit code ${code}`}); ${remedy}`);
+      fail(`exited during start-up (${signal ?? `exit code ${code}`}); ${remedy}`);
     });
     child.once("message", cancel);
-    child.once("error", (error) => fail(`cannot be started: ${error.message}`));
+    child.once("error", (error) => fail(`failed to start: ${error.message}`));
   });
 }
 

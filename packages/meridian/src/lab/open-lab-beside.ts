@@ -21,7 +21,7 @@ export async function openLabBeside(
       return startLab(runtime, { listen: { ...labEndpoint, port: 0 }, page });
     });
   } catch (error) {
-    complain(`  no informer lab: ${error instanceof Error ? error.message : String(error)}`);
+    complain(`  failed to start the informer lab: ${error instanceof Error ? error.message : String(error)}`);
     return undefined;
   }
 }

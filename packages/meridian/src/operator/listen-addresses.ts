@@ -22,7 +22,7 @@ export async function metricsEndpoints(
   if (address === undefined)
     throw new MeridianError(
       "StartFailed",
-      `METRICS_ADDRESS names ${host}, which has no address; use an address, for example 0.0.0.0:8080`,
+      `METRICS_ADDRESS: cannot resolve ${host}; use an IP address, for example 0.0.0.0:8080`,
     );
   return [{ address, port }];
 }

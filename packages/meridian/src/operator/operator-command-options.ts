@@ -19,21 +19,48 @@ export interface OperatorOptions {
 }
 
 const placeOptions: readonly OptionDefinition[] = [
-  { name: "config", value: "FILE", help: "settings as YAML, read again when it changes and at SIGHUP" },
+  {
+    name: "config",
+    value: "FILE",
+    group: "General options",
+    help: "YAML file of settings, reloaded when it changes and on SIGHUP",
+  },
   {
     name: "kubeconfig",
     value: "FILE",
-    help: "where the cluster is (default: KUBECONFIG, the Pod's account, ~/.kube/config)",
+    group: "General options",
+    help: "Path of the kubeconfig",
+    default: "$KUBECONFIG, then the Pod's ServiceAccount, then ~/.kube/config",
   },
-  { name: "context", value: "NAME", help: "which of the kubeconfig's contexts" },
+  {
+    name: "context",
+    value: "NAME",
+    group: "General options",
+    help: "Kubeconfig context to use",
+    default: "the current context",
+  },
   {
     name: "listen",
     value: "ADDR:PORT",
     multiple: true,
-    help: "where the DNS server answers (default port 5353 on all IPv4 and IPv6 addresses); may be repeated",
+    group: "General options",
+    help: "Address of the DNS server",
+    default: "port 5353 on all IPv4 and IPv6 addresses",
   },
-  { name: "datapath", value: "auto|mmsg|dgram", help: "how datagrams are answered (default auto)" },
-  { name: "workers", value: "N", help: "threads for each address that is listened on (default 1)" },
+  {
+    name: "datapath",
+    value: "MODE",
+    group: "General options",
+    help: 'UDP datapath: auto, mmsg or dgram, as in "meridian dns"',
+    default: "auto",
+  },
+  {
+    name: "workers",
+    value: "N",
+    group: "General options",
+    help: "UDP worker threads per listen address",
+    default: "1",
+  },
 ];
 
 /** The options of `meridian operator`: those, and every setting. */
@@ -42,7 +69,9 @@ export const operatorOptions: readonly OptionDefinition[] = [
   ...settingDefinitions.map(({ flag, value, help, variable }) => ({
     name: flag,
     value,
-    help: `${help} [${variable}]`,
+    help,
+    variable,
+    group: "Settings",
   })),
 ];
 

@@ -68,12 +68,12 @@ for (const { name, args, says } of [
   {
     name: "a kubeconfig that is not there",
     args: ["--kubeconfig", join(root, "none")],
-    says: /ERROR the server failed code=InvalidKubeconfig problem="cannot use the kubeconfig \S+: there is no such file"$/,
+    says: /ERROR server failed code=InvalidKubeconfig problem="cannot use the kubeconfig \S+: there is no such file"$/,
   },
   {
     name: "a metrics address without an address",
     args: ["--metrics-address", "none.invalid:8080", "--kubeconfig", join(root, "some")],
-    says: /ERROR the server failed code=StartFailed problem="METRICS_ADDRESS names none\.invalid, which has no address; /,
+    says: /ERROR server failed code=StartFailed problem="METRICS_ADDRESS: cannot resolve none\.invalid; /,
   },
 ])
   test(`a start that fails is told in the format of the log, without a stack: ${name}`, async () => {
@@ -107,7 +107,7 @@ test("a cluster without the definitions is told of with the remedy, which crds i
       "--metrics-address",
       metrics,
     ],
-    /CustomResourceDefinitions are missing.*missing=(\S+) remedy="meridian crds \|/,
+    /waiting for missing CustomResourceDefinitions.*missing=(\S+) remedy="meridian crds \|/,
   );
   running.push(operator);
   assert.match(
@@ -144,19 +144,19 @@ test("an operator that waits for its cluster takes up further changes of its set
     ["operator", "--config", file, "--kubeconfig", join(root, "away"), "--listen", "127.0.0.1:0"].concat([
       ...["--datapath", "dgram", "--metrics-address", metrics],
     ]),
-    /the DNS server listens/,
+    /DNS server listening/,
   );
   running.push(operator);
   const logged = (text: RegExp): Promise<unknown> =>
     until(text.source, async () => text.exec(operator.printed()) ?? undefined);
   await writeFile(file, text("31"));
   operator.nudge();
-  await logged(/the operator is started with other settings/);
+  await logged(/applying the new configuration/);
   await writeFile(file, text("none"));
   operator.nudge();
-  await logged(/settings are refused/);
+  await logged(/invalid configuration; keeping/);
   assert.match(await (await fetch(`http://${metrics}/readyz`)).text(), /^not ready: /);
-  assert.doesNotMatch(operator.printed(), /settings are taken up/);
+  assert.doesNotMatch(operator.printed(), /configuration reloaded/);
   assert.equal(await operator.stop(), 0);
 });
 
@@ -313,7 +313,7 @@ test("D48, D52, O-06: meridian operator answers, tells and traces, takes setting
   operator.nudge();
   await until(
     "refused",
-    async () => /:5 nsRecordTtl.*settings are refused/.exec(operator.streams.output) ?? undefined,
+    async () => /:5 nsRecordTtl.*invalid configuration; keeping/.exec(operator.streams.output) ?? undefined,
   );
   await writeFile(file, settings(30).replace("192.0.2.2", "192.0.2.3"));
   operator.nudge();
@@ -325,7 +325,7 @@ test("D48, D52, O-06: meridian operator answers, tells and traces, takes setting
     return said.includes("192.0.2.3") ? said : undefined;
   });
   assert.deepEqual(unready, []);
-  await until("taken up", async () => /settings are taken up/.exec(operator.streams.output) ?? undefined);
+  await until("taken up", async () => /configuration reloaded/.exec(operator.streams.output) ?? undefined);
   assert.match(
     (await get("/metrics")) ?? "",
     /^k8gb_gslb_healthy_records\{namespace="demo",name="roundrobin"\} 2$/m,

@@ -93,14 +93,14 @@ const broken: readonly (readonly [string, string, RegExp])[] = [
   [
     "an unknown key",
     "clusterGeoTag: eu\nnsRecordTTl2: 3\n",
-    /^settings\.yaml:2 nsRecordTTl2: there is no such setting/,
+    /^settings\.yaml:2 nsRecordTTl2: unknown setting/,
   ],
   ["no YAML", "clusterGeoTag: [eu\n", /^settings\.yaml:\d+: /],
   ["a text", "clusterGeoTag\n", /^settings\.yaml:1: must hold settings as "key: value"/],
   [
     "a map where a value is meant",
     "clusterGeoTag: { a: b }\n",
-    /^settings\.yaml:1 clusterGeoTag: must be one value/,
+    /^settings\.yaml:1 clusterGeoTag: must be a single value/,
   ],
   [
     "a password in brackets",

@@ -80,7 +80,7 @@ function fileSettings({ path, text }: SettingsFile, problems: string[]): readonl
   if (root.kind !== "map") {
     if (!isYamlNull(root))
       problems.push(
-        `${path}:${root.line}: must hold settings as "key: value", for example clusterGeoTag: eu`,
+        `${path}:${root.line}: the configuration file must be a mapping of settings, for example clusterGeoTag: eu`,
       );
     return [];
   }
@@ -88,7 +88,7 @@ function fileSettings({ path, text }: SettingsFile, problems: string[]): readonl
     const origin = `${path}:${line} ${label}`;
     const definition = byKey.get(key.toLowerCase());
     if (definition === undefined) {
-      problems.push(`${origin}: there is no such setting; see meridian operator --help`);
+      problems.push(`${origin}: unknown setting; see meridian operator --help`);
       return [];
     }
     const value = valueText(definition, node);
@@ -105,7 +105,7 @@ function valueText(definition: SettingDefinition, node: YamlNode): string | { re
   if (node.kind === "scalar") return node.text;
   if (definition.isSecret) return { must: "a string; put it in quotes" };
   if (node.kind === "map") {
-    if (definition.value !== "OPTIONS") return { must: "one value or a list" };
+    if (definition.value !== "OPTIONS") return { must: "a single value or a list" };
     return node.entries.map(({ key, value }) => `${key}=${scalarText(value)}`).join(",");
   }
   const isZones = definition.variable === "DNS_ZONES";
@@ -117,7 +117,9 @@ function valueText(definition: SettingDefinition, node: YamlNode): string | { re
   });
   if (items.includes(undefined))
     return {
-      must: isZones ? "a list of parentZone, loadBalancedZone and dnsZoneNegTTL" : "a list of values",
+      must: isZones
+        ? "a list of mappings with parentZone, loadBalancedZone and dnsZoneNegTTL"
+        : "a list of values",
     };
   return items.join(isZones ? ";" : ",");
 }

@@ -105,7 +105,7 @@ async function serve(
     closing,
   );
   log.info("DNS provider resolved", { provider: providerNames[config.provider.kind] });
-  log.info("the DNS server listens", { at: balancer.dns.map(formatEndpoint) });
+  log.info("DNS server listening", { at: balancer.dns.map(formatEndpoint) });
   void tellMissingDefinitions(client, log);
   const reloading = new Reloading(log, { balancer, config, read: () => read(terminal, options) });
   terminal.onNudge(() => void reloading.now());
@@ -134,7 +134,7 @@ async function tellMissingDefinitions(client: KubeClient, log: Logger): Promise<
   );
   if (list === undefined || missing.length === 0) return;
   const remedy = "meridian crds | kubectl apply --server-side -f -";
-  log.error("CustomResourceDefinitions are missing, and waited for", { missing, remedy });
+  log.error("waiting for missing CustomResourceDefinitions", { missing, remedy });
 }
 
 /** As k8gb's log calls them. */
@@ -152,7 +152,7 @@ async function read(terminal: Terminal, { configPath, flags }: OperatorOptions):
     const text = await readFile(configPath);
     return operatorSettings({ ...given, file: { path: configPath, text } });
   } catch (error) {
-    return { problems: [`--config ${configPath} cannot be read: ${messageOf(error)}`] };
+    return { problems: [`cannot read the configuration file ${configPath} (--config): ${messageOf(error)}`] };
   }
 }
 
@@ -231,24 +231,24 @@ class Reloading {
       const given = await this.#read();
       if (given.config === undefined) {
         for (const problem of given.problems)
-          this.#log.error("settings are refused; all stays as it was", { problem });
+          this.#log.error("invalid configuration; keeping the previous configuration", { problem });
         return;
       }
       const { config, warnings } = given;
       logWarnings(this.#log, warnings);
       const settings = neededRestarts(this.#config, config);
-      if (settings.length > 0) this.#log.warn("a restart is needed for some settings", { settings });
+      if (settings.length > 0) this.#log.warn("some changed settings require a restart", { settings });
       if (isSame(this.#config, config)) return;
       const { ready } = await this.#balancer.reconfigure(config);
       this.#config = config;
-      this.#log.info("the operator is started with other settings");
+      this.#log.info("applying the new configuration");
       // Not waited for: it may take for ever, and then the next change is what helps.
       ready.then(
-        () => this.#log.info("settings are taken up"),
+        () => this.#log.info("configuration reloaded"),
         () => {}, // stopped for the next ones, or at the end
       );
     } catch (error) {
-      if (!this.#isEnded) this.#log.error("settings cannot be taken up", { error });
+      if (!this.#isEnded) this.#log.error("failed to apply the new configuration", { error });
     }
   }
 }

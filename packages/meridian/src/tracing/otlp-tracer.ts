@@ -108,7 +108,9 @@ function wrap(tracer: OtelTracer, span: OtelSpan): Span {
     end(error?: unknown) {
       if (error !== undefined) {
         const exception =
-          error instanceof Error ? error : new Error("failed with what is no error", { cause: error });
+          error instanceof Error
+            ? error
+            : new Error("a value that is not an Error was thrown", { cause: error });
         span.recordException(exception);
         span.setStatus({ code: SpanStatusCode.ERROR, message: exception.message });
       }
