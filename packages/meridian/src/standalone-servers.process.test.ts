@@ -255,7 +255,9 @@ test("where koffi is missing the DNS server says so, and answers without it", as
     environment,
   );
   const expected =
-    process.platform === "linux" ? /koffi cannot be loaded: Cannot find module 'koffi'/ : /has no recvmmsg/;
+    process.platform === "linux"
+      ? /failed to load koffi: Cannot find module 'koffi'/
+      : /recvmmsg is not supported/;
   assert.match(server.printed(), expected);
   await using client = new DnsClient(runtime);
   const verdict = await client.query({

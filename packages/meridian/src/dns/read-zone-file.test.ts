@@ -52,7 +52,7 @@ const cases: readonly (readonly [string, Readonly<Record<string, string>>, RegEx
   [
     "a key file, which is not quoted",
     { zone: "$INCLUDE key", key: "hmac-sha256:name:c2VjcmV0 c2VjcmV0\nKey: c2VjcmV0\n" },
-    /^key:1: this line is no directive(?!.*c2VjcmV0)/,
+    /^key:1: this line is not a directive(?!.*c2VjcmV0)/,
   ],
 ];
 for (const [name, files, expected] of cases) {

@@ -38,7 +38,7 @@ test("a file that names clusters the fleet lacks is left out, with the reason", 
 
 for (const [text, says] of [
   ["a: [", /x\.yaml: .*line 1/],
-  ["kind: Namespace", /x\.yaml: a document lacks/],
+  ["kind: Namespace", /x\.yaml: a document is missing/],
 ] as const) {
   test(`the manifest ${JSON.stringify(text)} is refused with its file`, () => {
     assert.throws(() => parseManifests({ path: "x.yaml", text }), says);

@@ -96,7 +96,7 @@ const broken: readonly (readonly [string, string, RegExp])[] = [
     /^settings\.yaml:2 nsRecordTTl2: unknown setting/,
   ],
   ["no YAML", "clusterGeoTag: [eu\n", /^settings\.yaml:\d+: /],
-  ["a text", "clusterGeoTag\n", /^settings\.yaml:1: must hold settings as "key: value"/],
+  ["a text", "clusterGeoTag\n", /^settings\.yaml:1: the configuration file must be a mapping of settings/],
   [
     "a map where a value is meant",
     "clusterGeoTag: { a: b }\n",
