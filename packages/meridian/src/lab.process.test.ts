@@ -347,7 +347,7 @@ test("where the port is taken, the lab says how to get another one", { timeout: 
   await using first = await LabProcess.start("lab", "--listen", "127.0.0.1:0");
   const { host } = new URL(first.url);
   const taken = new RegExp(
-    `the informer lab on ${host}: the port is taken.* --listen 127\\.0\\.0\\.1:0 for a free`,
+    `the informer lab on ${host}: the port is in use.* --listen 127\\.0\\.0\\.1:0 to pick a free`,
   );
   await assert.rejects(LabProcess.start("lab", "--listen", host), taken);
 });

@@ -165,7 +165,7 @@ describe("a running fleet", () => {
   test("O-03: answers to status, explain and demo failover", async () => {
     const status = await meridian(["status", "--data", up.folder]);
     assert.equal(status.code, 0, status.printed);
-    assert.match(status.printed, /za +\d+ +\S+ answers +\S+ ready/);
+    assert.match(status.printed, /za +\d+ +\S+ ready +\S+ ready/);
 
     const explained = await meridian([
       "explain",
@@ -190,7 +190,10 @@ describe("a running fleet", () => {
       ]),
     );
     assert.match(forClient.printed, / eu \(this cluster\) is healthy and is the primary/);
-    assert.match(forClient.printed, / us answered with targets, but the primary eu serves/);
+    assert.match(
+      forClient.printed,
+      / us reports healthy targets and is on standby while the primary eu is available/,
+    );
     assert.match(forClient.printed, /^ {2}for 192\.0\.2\.77 +A 192\.0\.2\.1 192\.0\.2\.2$/m);
 
     const unknown = await meridian(["explain", "nosuch.cloud.example.com", "--data", up.folder]);
@@ -213,7 +216,7 @@ describe("a running fleet", () => {
     assert.equal(key?.name, "meridian-peers");
     await eventually("all have copied the views of all others", async () => {
       const { printed } = await meridian(["explain", "roundrobin.cloud.example.com", "--data", up.folder]);
-      assert.equal(printed.match(/by serial \d+/g)?.length, 6, printed);
+      assert.equal(printed.match(/, serial \d+/g)?.length, 6, printed);
     });
     const transfers = new ZoneTransferClient(runtime);
     const zone = "_localtargets.cloud.example.com";
@@ -317,7 +320,7 @@ test("with --no-restart a killed cluster stays down until it is told to start", 
     );
     const status = await meridian(["status", "--data", up.folder]);
     assert.equal(status.code, 1);
-    assert.match(status.printed, /eu +\d+ \(gone\)/);
+    assert.match(status.printed, /eu +\d+ \(exited\)/);
     const explained = await meridian(["explain", "roundrobin.cloud.example.com", "--data", up.folder]);
     assert.equal(explained.code, 1);
     assert.match(explained.printed, /cluster eu\n +operator +unreachable/);
@@ -361,7 +364,7 @@ test("a port that is taken everywhere is named, and nothing is left running", as
   try {
     const ended = await new Up(join(root, "taken"), ["--port", String(port)]).ended;
     assert.equal(ended.code, 1);
-    assert.match(ended.printed, new RegExp(`:${port}/udp is taken.*--port`));
+    assert.match(ended.printed, new RegExp(`:${port}/udp is in use.*--port`));
     assert(!existsSync(join(root, "taken", "fleet.json")));
     assert(!existsSync(join(root, "taken", "lock")));
   } finally {

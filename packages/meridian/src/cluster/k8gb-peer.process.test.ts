@@ -78,10 +78,10 @@ test("a fleet of both kinds: who shares the key copies, and a k8gb beside them i
     );
   const peers = await fleet.until(
     () => fleet.clusters.get("eu")!.operator.explain(app).peers,
-    (found) => found.some(({ views }) => /by serial/.test(views[0]?.verdict ?? "")),
+    (found) => found.some(({ views }) => /, serial /.test(views[0]?.verdict ?? "")),
   );
   const verdict = (tag: string): string =>
     peers.find(({ geoTag }) => geoTag === tag)?.views[0]?.verdict ?? "";
-  assert.match(verdict("za"), /^1 of type A, by serial \d+ from/);
-  assert.match(verdict("us"), /^1 of type A from/);
+  assert.match(verdict("za"), /^1 A record, serial \d+ from/);
+  assert.match(verdict("us"), /^1 A record from/);
 });

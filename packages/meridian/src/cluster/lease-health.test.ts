@@ -62,7 +62,10 @@ test("D52: /healthz says why the operator does not do its work, its DNS server v
     "answers wait for no write",
   );
   await pass(200_000);
-  assert.match(await complete(health()), /^503 not alive: no reconcile has ended for \d+ s, and some wait$/);
+  assert.match(
+    await complete(health()),
+    /^503 not alive: no reconcile has finished for \d+ s although work is queued$/,
+  );
   assert.deepEqual(
     [await complete(asked(`localtargets-${host}`)), await complete(asked(host))],
     ["SERVFAIL", "data"],

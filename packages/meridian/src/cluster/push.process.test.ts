@@ -65,7 +65,7 @@ test("C-03, S-04: changes are pushed to all clusters, and one without the Gslb a
     },
     (found) => found.length > 0,
   );
-  assert.match(notes[0]!, /^no Gslb here names app\.cloud\.example\.com; /);
+  assert.match(notes[0]!, /^this cluster has no Gslb for app\.cloud\.example\.com; /);
   const kept = async (): Promise<readonly string[]> =>
     (await za.client.list(dnsEndpointType, { namespace: "k8gb" })).items
       .map(({ metadata }) => metadata.name ?? "")
@@ -74,7 +74,7 @@ test("C-03, S-04: changes are pushed to all clusters, and one without the Gslb a
 
   // What one cluster answers alone is known to the others by its view, with how it balances it.
   const view = za.operator.explain(app).peers.find(({ geoTag }) => geoTag === "eu")?.views[0];
-  assert.match(view?.verdict ?? "", /^2 of type A, by serial \d+ from 127\.0\.0\.1:\d+$/);
+  assert.match(view?.verdict ?? "", /^2 A records, serial \d+ from 127\.0\.0\.1:\d+$/);
 
   // With a Gslb of its own it takes part, at once and everywhere.
   await fleet.apply("za", {

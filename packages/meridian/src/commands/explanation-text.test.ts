@@ -31,7 +31,7 @@ const us: ClusterExplanation = {
             state: "fresh",
             targets: ["192.0.2.1"],
             asOf: at(1.2),
-            verdict: "1 of type A from 127.0.10.1:5300",
+            verdict: "1 A record from 127.0.10.1:5300",
           },
           { family: "AAAA", state: "empty", targets: [], asOf: at(1.2), verdict: "NODATA" },
         ],
@@ -82,7 +82,7 @@ cluster us
   Gslb      demo/failover, failover, primary eu, TTL 5 s
   health    Healthy (policy Any: demo/failover healthy, 2 ready)
   local     198.51.100.1 from Ingress demo/failover, published
-  peer eu   fresh: 192.0.2.1 (A, 1 of type A from 127.0.10.1:5300; answered 1.2 s ago)
+  peer eu   fresh: 192.0.2.1 (A, 1 A record from 127.0.10.1:5300; answered 1.2 s ago)
   peer ap   unreachable: no addresses (A, no reply in time; never answered, unreachable since 9.0 s ago; queried at 127.0.10.4:5300)
   decision  eu: 192.0.2.1 (0.4 s ago)
             eu is healthy and is the primary

@@ -18,7 +18,7 @@ test("kube-apiserver's CSV gives each token its user and groups", () => {
 });
 
 for (const [text, message] of [
-  ["\n", /^f holds no token/],
+  ["\n", /^f contains no token/],
   ["s3cret\ns3cret2\n", /^f:1: expected a file with a single token/],
   ['s3cret;ann;1;"dev"\n', /^f:1: /],
   ["s3cret;ann;1;system:masters\n", /^f:1: expected a file with a single token/],

@@ -8,8 +8,8 @@ const secret = "c2VjcmV0IHNlY3JldCBzZWNyZXQ=";
 /** Each text and the start of each line about it, in order. */
 const mistakes: readonly (readonly [name: string, text: string, ...lines: RegExp[]])[] = [
   ["no YAML", "zones: [\n", /^dns\.yaml:2: invalid YAML: /],
-  ["nothing", "", /^dns\.yaml:1: must be a mapping/, /^dns\.yaml:1: has no zones; list at least one/],
-  ["a list", "- a\n", /^dns\.yaml:1: must be a mapping/, /has no zones/],
+  ["nothing", "", /^dns\.yaml:1: must be a mapping/, /^dns\.yaml:1: zones is required; list at least one/],
+  ["a list", "- a\n", /^dns\.yaml:1: must be a mapping/, /zones is required/],
   [
     "an unknown key, and one that is there twice",
     `${zones}port: 53\nworkers: 1\nworkers: 2\n`,

@@ -37,7 +37,7 @@ test("what is no token, and no file, is named with what to do", async () => {
   await writeFile(join(root, "odd", "token"), "not { a token");
   await assert.rejects(prepare("odd"), {
     code: "BadFile",
-    message: `${join(root, "odd", "token")} holds no bearer token; restore it, or remove it to have a new one made`,
+    message: `${join(root, "odd", "token")} does not contain a valid bearer token; restore the file, or remove it to generate a new token`,
   });
   await rm(join(root, "odd", "token"));
   await mkdir(join(root, "odd", "token"));

@@ -29,7 +29,7 @@ test("a file without that key is named with what to do, and without a word of it
     await writeFile(path, text);
     await assert.rejects(preparePeerKey(random, root), {
       code: "BadFile",
-      message: `${path} holds no TSIG key meridian-peers; restore it, or remove it to have a new one made`,
+      message: `${path} does not contain the TSIG key meridian-peers; restore the file, or remove it to generate a new key`,
     });
   }
 });

@@ -66,12 +66,13 @@ const placeOptions: readonly OptionDefinition[] = [
 /** The options of `meridian operator`: those, and every setting. */
 export const operatorOptions: readonly OptionDefinition[] = [
   ...placeOptions,
-  ...settingDefinitions.map(({ flag, value, help, variable }) => ({
+  ...settingDefinitions.map(({ flag, value, description, default: fallback, group, variable }) => ({
     name: flag,
     value,
-    help,
+    help: description,
     variable,
-    group: "Settings",
+    group: group.endsWith(" settings") ? group : `${group} settings`,
+    ...(fallback === undefined ? {} : { default: fallback }),
   })),
 ];
 

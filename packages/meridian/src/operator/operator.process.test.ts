@@ -50,7 +50,7 @@ test("Configuration: every problem is told at once, each by its place, and nothi
     .split("\n")
     .map((line) => JSON.parse(line) as { msg: string; problem: string });
   assert.ok(lines.every(({ msg }) => msg === "Can't resolve environment variables"));
-  const told = lines.map(({ problem }) => problem.replace(/( is |: there).*/, ""));
+  const told = lines.map(({ problem }) => problem.replace(/( is |: unknown setting).*/, ""));
   assert.deepEqual(told, [
     `${file}:2 nsRecordTtlSeconds`,
     `${file}:1 clusterGeoTag`,

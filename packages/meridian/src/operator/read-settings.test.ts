@@ -95,6 +95,8 @@ const broken: readonly (readonly [string, string, RegExp])[] = [
     "clusterGeoTag: eu\nnsRecordTTl2: 3\n",
     /^settings\.yaml:2 nsRecordTTl2: unknown setting/,
   ],
+  ["a variable as a key", "MERIDIAN_NOTIFY: true\n", /: unknown setting; use the key notify$/],
+  ["a flag as a key", "cluster-geo-tag: eu\n", /: unknown setting; use the key clusterGeoTag$/],
   ["no YAML", "clusterGeoTag: [eu\n", /^settings\.yaml:\d+: /],
   ["a text", "clusterGeoTag\n", /^settings\.yaml:1: the configuration file must be a mapping of settings/],
   [

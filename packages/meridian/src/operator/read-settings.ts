@@ -88,7 +88,7 @@ function fileSettings({ path, text }: SettingsFile, problems: string[]): readonl
     const origin = `${path}:${line} ${label}`;
     const definition = byKey.get(key.toLowerCase());
     if (definition === undefined) {
-      problems.push(`${origin}: unknown setting; see meridian operator --help`);
+      problems.push(`${origin}: unknown setting; ${unknownKeyHint(key)}`);
       return [];
     }
     const value = valueText(definition, node);
@@ -96,6 +96,12 @@ function fileSettings({ path, text }: SettingsFile, problems: string[]): readonl
     problems.push(`${origin}: must be ${value.must}`);
     return [];
   });
+}
+
+/** A common mistake is to use the name of the environment variable or the flag as a key. */
+function unknownKeyHint(key: string): string {
+  const meant = settingDefinitions.find(({ variable, flag }) => key === variable || key === flag);
+  return meant === undefined ? "see meridian operator --help" : `use the key ${settingKey(meant)}`;
 }
 
 const zoneFields = ["parentZone", "loadBalancedZone", "dnsZoneNegTTL"];
