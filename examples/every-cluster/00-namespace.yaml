@@ -1,4 +1,4 @@
-# Everything of the examples lives here.
+# The namespace of the example applications.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,5 +1,5 @@
-# Where clients and clusters are, for hosts of strategy geoip. Real fleets name a MaxMind DB as well (MERIDIAN_GEOIP_DATABASE), and
-# then this map is for what such a database cannot know, as private networks.
+# Maps networks to geo tags for the geoip strategy. In production you would usually add a MaxMind database
+# (MERIDIAN_GEOIP_DATABASE) and keep this map for networks that it does not cover, such as private ones.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -13,11 +13,11 @@ metadata:
 data:
   geo.yaml: |
     networks:
-      # where the clusters are
+      # The clusters' load balancer addresses.
       192.0.2.0/24: eu
       198.51.100.0/24: us
       203.0.113.0/24: za
-      # where clients are: the nearest cluster, or several in order
+      # Client networks: the nearest cluster, or several in order of preference.
       10.1.0.0/16: eu
       10.2.0.0/16: us
       10.3.0.0/16: [za, eu]

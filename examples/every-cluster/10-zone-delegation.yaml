@@ -1,4 +1,4 @@
-# The clusters answer for cloud.example.com; the servers of example.com delegate it to all of them.
+# Every cluster is authoritative for cloud.example.com, which the parent zone example.com delegates to them.
 apiVersion: k8gb.io/v1beta1
 kind: ZoneDelegation
 metadata:

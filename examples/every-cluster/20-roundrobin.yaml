@@ -1,4 +1,4 @@
-# roundrobin.cloud.example.com: the addresses of every healthy cluster, in turn.
+# roundrobin.cloud.example.com resolves to the addresses of all healthy clusters, in rotating order.
 apiVersion: v1
 kind: Service
 metadata:
@@ -10,7 +10,7 @@ spec:
       port: 80
       targetPort: 8080
 ---
-# What runs behind the Service. A cluster is healthy for the host while one endpoint is ready.
+# Stands in for the application's Pods. The host is healthy in this cluster while at least one endpoint is ready.
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
 metadata:

@@ -1,4 +1,4 @@
-# weighted.cloud.example.com: of ten answers about five name eu first, three us, two za.
+# weighted.cloud.example.com resolves to one cluster per query: eu 50% of the time, us 30% and za 20%.
 apiVersion: v1
 kind: Service
 metadata:
@@ -10,7 +10,7 @@ spec:
       port: 80
       targetPort: 8080
 ---
-# What runs behind the Service. A cluster is healthy for the host while one endpoint is ready.
+# Stands in for the application's Pods. The host is healthy in this cluster while at least one endpoint is ready.
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
 metadata:

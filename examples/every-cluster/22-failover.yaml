@@ -1,4 +1,4 @@
-# failover.cloud.example.com: eu alone while it is healthy, the others when it is not.
+# failover.cloud.example.com resolves to eu while it is healthy, and otherwise to the other clusters.
 apiVersion: v1
 kind: Service
 metadata:
@@ -10,7 +10,7 @@ spec:
       port: 80
       targetPort: 8080
 ---
-# What runs behind the Service. A cluster is healthy for the host while one endpoint is ready.
+# Stands in for the application's Pods. The host is healthy in this cluster while at least one endpoint is ready.
 apiVersion: discovery.k8s.io/v1
 kind: EndpointSlice
 metadata:

@@ -16,7 +16,7 @@ addressType: IPv4
 ports: [{ name: http, port: 80 }]
 endpoints: [{ addresses: [10.244.8.3], conditions: { ready: true } }]
 ---
-# A Gslb of this name is made, and goes when the annotation does.
+# The k8gb.io/strategy annotation creates a Gslb with the same name. Removing the annotation deletes it.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

@@ -16,7 +16,8 @@ addressType: IPv4
 ports: [{ name: http, port: 80 }]
 endpoints: [{ addresses: [10.244.8.1], conditions: { ready: true } }]
 ---
-# A controller of the Gateway's class tells its addresses in its status; without one the Gslb's annotation does.
+# The host gets the addresses in the Gateway's status. If no Gateway controller runs, as in the playground,
+# annotate the Gslb with k8gb.io/exposed-ip-addresses.
 apiVersion: gateway.networking.k8s.io/v1
 kind: Gateway
 metadata:

@@ -16,7 +16,7 @@ addressType: IPv4
 ports: [{ name: http, port: 80 }]
 endpoints: [{ addresses: [10.244.8.2], conditions: { ready: true } }]
 ---
-# The addresses are those of the one Service, in any namespace, that has these labels or selects Pods by them.
+# The host gets the addresses of the Service, in any namespace, whose labels or Pod selector match spec.selector.
 apiVersion: networking.istio.io/v1
 kind: Gateway
 metadata:

@@ -1,4 +1,4 @@
-# What the ingress controller of cluster eu reports: the addresses at which its ingresses are reached.
+# The load balancer addresses that an ingress controller would write to the Ingresses of cluster eu.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
