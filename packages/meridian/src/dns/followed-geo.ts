@@ -64,7 +64,7 @@ export class FollowedGeo implements AsyncDisposable {
       onProblems: (found) => {
         for (const { reason, message } of found)
           log.error("geo source has a problem", { reason, problem: message });
-        if (found.length === 0) log.info("all geo sources are OK");
+        if (found.length === 0) log.info("all geo sources are loaded");
       },
     });
     await source.refresh();

@@ -71,7 +71,7 @@ export const operatorOptions: readonly OptionDefinition[] = [
     value,
     help: description,
     variable,
-    group: group.endsWith(" settings") ? group : `${group} settings`,
+    group,
     ...(fallback === undefined ? {} : { default: fallback }),
   })),
 ];
