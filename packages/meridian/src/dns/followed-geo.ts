@@ -63,7 +63,7 @@ export class FollowedGeo implements AsyncDisposable {
       },
       onProblems: (found) => {
         for (const { reason, message } of found)
-          log.error("geo source has a problem", { reason, problem: message });
+          log.error("failed to load the GeoIP database or geo map", { reason, problem: message });
         if (found.length === 0) log.info("all geo sources are loaded");
       },
     });
