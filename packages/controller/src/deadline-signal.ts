@@ -39,9 +39,7 @@ export function deadlineSignal(clock: Pick<Clock, "after">, options: DeadlineOpt
   } else {
     parent?.addEventListener("abort", onParentAbort, { once: true });
     if (options.ms !== undefined) {
-      cancelTimer = clock.after(options.ms, () =>
-        end(options.reason?.() ?? new Error("the deadline has passed")),
-      );
+      cancelTimer = clock.after(options.ms, () => end(options.reason?.() ?? new Error("deadline exceeded")));
     }
   }
   return { signal: controller.signal, abort: end, [Symbol.dispose]: detach };

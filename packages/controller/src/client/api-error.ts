@@ -2,28 +2,25 @@ import type { Status, StatusDetails, StatusReason } from "@meridian/kube";
 import { describeSubject } from "./request-subject.ts";
 import type { RequestSubject } from "./request-subject.ts";
 
-/**
- * Why a request failed without a verdict of the server.
- *
- * - `InvalidRequest`: it names no object (an empty name, no namespace); nothing was sent.
- * - `CredentialUnavailable`: there is nothing to log in with: a token file is empty, a plugin failed; nothing was sent.
- * - `RateLimited`: this client's own limit would have let it wait beyond its deadline; nothing was sent.
- * - `Unreachable`: no HTTP answer could be had; `cause` is the network's error.
- * - `DeadlineExceeded`: the answer, or the end of a watch, did not come in time.
- * - `MalformedResponse`: the answer is not the JSON that the API promises.
- * - `TruncatedResponse`: a stream ended inside a document, or broke.
- * - `ResponseTooLarge`: a document or a body is over its limit.
- * - `Closed`: the client, or the watch, was closed before.
- */
+/** Why a request failed when the server returned no `Status`. */
 export type ClientFailureReason =
+  /** Not sent: the name or namespace is missing, or `update` was given a cached object with `unknownFields` (use `get` or `patch`). */
   | "InvalidRequest"
+  /** Not sent: a token or certificate file is missing or empty, or an exec plugin failed. See `cause`. */
   | "CredentialUnavailable"
+  /** Not sent: the client-side limit would delay the request past its deadline. Raise `rateLimit` or `deadlineMs`. */
   | "RateLimited"
+  /** No HTTP response; `cause` is the `NetworkError`. Check the address, proxy, firewall and CA. */
   | "Unreachable"
+  /** The response did not complete in time, or the server did not close a watch after its timeout. */
   | "DeadlineExceeded"
+  /** The response is not valid Kubernetes JSON or protobuf. Check that the address points to an API server. */
   | "MalformedResponse"
+  /** A stream broke or ended inside a document. Watch again from the last resource version, as informers do. */
   | "TruncatedResponse"
+  /** A body exceeds 256 MiB, a streamed document 16 MiB, or a list without its items 1 MiB. */
   | "ResponseTooLarge"
+  /** The client or the watch was closed. */
   | "Closed";
 
 /** The server's word for a failure, this client's, or one that is newer than this code. */

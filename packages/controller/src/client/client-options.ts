@@ -85,7 +85,7 @@ function splitOrigin(text: string): { readonly origin: string; readonly basePath
   if (match === null) {
     throw new ControllerError(
       "InvalidKubeconfig",
-      `${JSON.stringify(text)} is no server address like https://host:6443`,
+      `${JSON.stringify(text)} is not a valid server address; expected a URL like https://host:6443`,
     );
   }
   return { origin: match[1] as string, basePath: (match[2] as string).replace(/\/+$/, "") };

@@ -99,7 +99,7 @@ export class ContainerScanner implements ContainerSpan {
     if (this.start < 0) return;
     throw new ControllerError(
       "TruncatedResponse",
-      `a stream ended after ${this.#filled - this.start} octets of a document`,
+      `the stream ended ${this.#filled - this.start} bytes into a document`,
     );
   }
 
@@ -117,7 +117,7 @@ export class ContainerScanner implements ContainerSpan {
       if (this.#scanned - this.start > containerBytesMax) {
         throw new ControllerError(
           "ResponseTooLarge",
-          `a document of a stream is longer than the ${containerBytesMax} octets allowed`,
+          `a document in the stream exceeds the limit of ${containerBytesMax} bytes`,
         );
       }
       if (!whole) return;

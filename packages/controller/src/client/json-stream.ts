@@ -46,7 +46,7 @@ export function documentStart(octets: Uint8Array, start: number, end: number): n
     if (!isWhiteSpace(octet)) {
       throw new ControllerError(
         "MalformedResponse",
-        `a stream of JSON objects contains octet ${octet} between them`,
+        `unexpected byte ${octet} between JSON objects in the stream`,
       );
     }
   }
@@ -60,7 +60,7 @@ export function parseDocument(octets: Uint8Array): unknown {
   try {
     return JSON.parse(utf8.decode(octets));
   } catch (cause) {
-    throw new ControllerError("MalformedResponse", `a document of ${octets.length} octets is not JSON`, {
+    throw new ControllerError("MalformedResponse", `a document of ${octets.length} bytes is not valid JSON`, {
       cause,
     });
   }

@@ -211,7 +211,7 @@ test("an answer of something else becomes a Status that names the attempt", asyn
   const { client: kube } = client(() => ({ status: 502, steps: [{ send: "<h1>Bad\n gateway</h1>" }] }));
   await assert.rejects(kube.get(gslbs, web), {
     code: 502,
-    message: "cannot get gslbs.k8gb.io default/web: the server answered HTTP 502: <h1>Bad gateway</h1> (502)",
+    message: "cannot get gslbs.k8gb.io default/web: the server returned HTTP 502: <h1>Bad gateway</h1> (502)",
   });
 });
 
@@ -301,7 +301,7 @@ test("a server that never answers meets the deadline, slow headers and slow bodi
     const { client: kube, simulation, openBodies } = client(script, { deadlineMs: 2000 });
     await assert.rejects(simulation.complete(kube.get(configMaps, web)), {
       reason: "DeadlineExceeded",
-      message: "cannot get configmaps default/web: no complete answer within 2000 ms (DeadlineExceeded)",
+      message: "cannot get configmaps default/web: request timed out after 2000 ms (DeadlineExceeded)",
     });
     assert.equal(simulation.nowMs, 2000);
     assert.equal(openBodies(), 0);

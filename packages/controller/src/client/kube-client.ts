@@ -87,7 +87,7 @@ export class KubeClient implements AsyncDisposable {
     const target = listTarget(type, options);
     const subject = subjectOf("list", type, { namespace: options.namespace });
     const list = completeList<T>(type, await this.#json({ method: "GET", target, subject }, options));
-    if (list === undefined) throw malformed(subject, "the answer is no list");
+    if (list === undefined) throw malformed(subject, "the response is not a list");
     return list;
   }
 
@@ -273,7 +273,7 @@ export class KubeClient implements AsyncDisposable {
       signal: options.signal,
       ms: timeoutSeconds * 1000 + watchSlackMs,
       reason: () => {
-        const message = `the server did not end it after ${timeoutSeconds} s`;
+        const message = `the server did not close the watch after its timeout of ${timeoutSeconds} s`;
         return new ApiError({ subject, reason: "DeadlineExceeded", message });
       },
     });
@@ -299,7 +299,7 @@ export class KubeClient implements AsyncDisposable {
     const { metadata, kind } = answer as { readonly metadata?: unknown; readonly kind?: unknown };
     // The answer to some subresources (an eviction, a binding) is a Status.
     if ((typeof metadata === "object" && metadata !== null) || kind === "Status") return answer as T;
-    throw malformed(exchange.subject, "the answer has no metadata");
+    throw malformed(exchange.subject, "the response has no metadata");
   }
 
   async #json(exchange: Exchange, options: RequestOptions): Promise<object> {
@@ -308,10 +308,10 @@ export class KubeClient implements AsyncDisposable {
     try {
       answer = JSON.parse(text);
     } catch (cause) {
-      throw malformed(exchange.subject, "the answer is not JSON", cause);
+      throw malformed(exchange.subject, "the response is not valid JSON", cause);
     }
     if (typeof answer === "object" && answer !== null) return answer;
-    throw malformed(exchange.subject, "the answer is no JSON object");
+    throw malformed(exchange.subject, "the response is not a JSON object");
   }
 
   async #text(exchange: Exchange, { signal, deadlineMs }: RequestOptions): Promise<string> {
@@ -321,7 +321,7 @@ export class KubeClient implements AsyncDisposable {
 
   #checkOpen(subject: RequestSubject): void {
     if (!this.#closed) return;
-    throw new ApiError({ subject, reason: "Closed", message: "the client was closed; make a new one" });
+    throw new ApiError({ subject, reason: "Closed", message: "the client is closed; create a new one" });
   }
 }
 
@@ -373,6 +373,6 @@ function deleteBody(options: DeleteOptions): object {
 }
 
 function malformed(subject: RequestSubject, what: string, cause?: unknown): ApiError {
-  const message = `${what}; see that the address is that of a Kubernetes API server`;
+  const message = `${what}; check that the address points to a Kubernetes API server`;
   return new ApiError({ subject, reason: "MalformedResponse", message, cause });
 }

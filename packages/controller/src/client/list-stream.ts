@@ -74,7 +74,10 @@ class ListFrame {
         this.#keep(octet);
         this.#depth--;
       } else if (octet !== comma && !isWhiteSpace(octet)) {
-        throw new ControllerError("MalformedResponse", `an item of a list begins with octet ${octet}`);
+        throw new ControllerError(
+          "MalformedResponse",
+          `unexpected byte ${octet} at the start of a list item`,
+        );
       }
     }
     return end;
@@ -83,14 +86,14 @@ class ListFrame {
   /** @throws ControllerError `TruncatedResponse`, `MalformedResponse` */
   metadata(): ListMeta {
     if (this.#depth > 0) {
-      throw new ControllerError("TruncatedResponse", "a list ended before its closing brace");
+      throw new ControllerError("TruncatedResponse", "the list ended before its closing brace");
     }
     const list = parseDocument(this.#octets.subarray(0, this.#length));
     const { items, metadata } = (list ?? {}) as { readonly items?: unknown; readonly metadata?: unknown };
     // Some servers write null for no items. Without the field it is no list: not one of nothing.
     const isList = items === null || (Array.isArray(items) && items.length === 0);
     if (typeof metadata === "object" && metadata !== null && isList) return metadata;
-    throw new ControllerError("MalformedResponse", "the answer is no list of the API");
+    throw new ControllerError("MalformedResponse", "the response is not a Kubernetes list");
   }
 
   #look(octet: number): void {
@@ -117,7 +120,7 @@ class ListFrame {
       if (this.#length >= frameBytesMax) {
         throw new ControllerError(
           "ResponseTooLarge",
-          `what stands around the items of a list is longer than the ${frameBytesMax} octets allowed`,
+          `the list, excluding its items, exceeds the limit of ${frameBytesMax} bytes`,
         );
       }
       this.#octets = Buffer.concat([this.#octets], this.#length * 2);

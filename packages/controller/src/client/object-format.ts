@@ -32,7 +32,7 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (cause) {
-    const message = `an object of ${text.length} characters is not JSON`;
+    const message = `an object of ${text.length} characters is not valid JSON`;
     throw new ControllerError("MalformedResponse", message, { cause });
   }
 }

@@ -42,7 +42,7 @@ export interface ObjectReading extends ObjectSpan {
 export function readingOf(value: unknown): ObjectReading {
   const { metadata } = (value ?? {}) as Partial<KubeObject>;
   if (typeof metadata !== "object" || metadata === null || typeof metadata.name !== "string") {
-    throw new ControllerError("MalformedResponse", "an object of a collection has no metadata with a name");
+    throw new ControllerError("MalformedResponse", "an object in the response has no metadata.name");
   }
   const { uid, resourceVersion = "" } = metadata;
   const text = JSON.stringify(value);

@@ -11,7 +11,7 @@ import { isWhole, unknownFieldsOf } from "./unknown-fields.ts";
  */
 export function checkReference(type: ResourceType, ref: ObjectRef, subject: RequestSubject): void {
   if (ref.name === "" || ref.name === "." || ref.name === "..") {
-    const message = `${JSON.stringify(ref.name)} is no name`;
+    const message = `${JSON.stringify(ref.name)} is not a valid object name`;
     throw new ApiError({ subject, reason: "InvalidRequest", message });
   }
   checkNamespace(type, ref, subject);
@@ -24,7 +24,7 @@ export function checkNamespace(
   subject: RequestSubject,
 ): void {
   if (!type.namespaced || namespace !== "") return;
-  const message = `${type.kind} is namespaced; give a namespace`;
+  const message = `${type.kind} is namespaced; specify a namespace`;
   throw new ApiError({ subject, reason: "InvalidRequest", message });
 }
 
@@ -35,6 +35,6 @@ export function checkNamespace(
  */
 export function checkWhole(object: KubeObject, subject: RequestSubject): void {
   if (isWhole(object)) return;
-  const message = `the object comes from a copy that leaves out ${unknownFieldsOf(object)} of its fields; read it by get, or patch it`;
+  const message = `the cached object omits ${unknownFieldsOf(object)} of its fields, which an update would delete; read it with get first, or use patch`;
   throw new ApiError({ subject, reason: "InvalidRequest", message });
 }

@@ -19,7 +19,7 @@ export class RequestRate {
   constructor(clock: Pick<Clock, "monotonicMs" | "sleep">, limit: RateLimit) {
     if (!(limit.qps > 0) || !(limit.burst >= 1)) {
       throw new RangeError(
-        `a rate limit of ${limit.qps} requests a second and a burst of ${limit.burst} lets nothing through`,
+        `invalid rate limit (qps ${limit.qps}, burst ${limit.burst}): qps must be greater than 0 and burst at least 1`,
       );
     }
     this.#clock = clock;

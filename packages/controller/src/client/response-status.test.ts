@@ -25,7 +25,7 @@ test("a Status with fields of other types than the API's is an error like any ot
     });
     assert.equal(error.name, "ApiError");
     assert.deepEqual([error.code, error.reason], [429, ""]);
-    assert.match(error.message, /^cannot get pods n\/a: refused without a word/);
+    assert.match(error.message, /^cannot get pods n\/a: the server rejected the request without a message/);
   }
   for (const details of [null, "x", 5]) assert.deepEqual(errorOf({ kind: "Status", details }).details, {});
   assert.equal(errorOf(`{"kind":"Status","message":"m","__proto__":{"code":200}}`).code, 429);

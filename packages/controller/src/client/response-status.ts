@@ -32,7 +32,7 @@ export function apiErrorOf(response: FailedResponse): ApiError {
   return new ApiError({
     subject,
     reason: status.reason ?? "",
-    message: status.message ?? "refused without a word",
+    message: status.message ?? "the server rejected the request without a message",
     status,
   });
 }
@@ -88,7 +88,7 @@ function synthesisedStatus({ code, body }: FailedResponse): Status {
     apiVersion: "v1",
     metadata: {},
     status: "Failure",
-    message: `the server answered HTTP ${code}${text === "" ? "" : `: ${text}`}`,
+    message: `the server returned HTTP ${code}${text === "" ? "" : `: ${text}`}`,
     ...(reasons.has(code) ? { reason: reasons.get(code) as StatusReason } : {}),
     code,
   };

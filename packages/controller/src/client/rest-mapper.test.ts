@@ -168,7 +168,7 @@ test("a kind that was not there is asked for again, but not for each question", 
     await assert.rejects(mapper.typeOf(widget), {
       code: "UnknownKind",
       message:
-        "the server at https://10.0.0.2:6443 serves no kind Widget of example.com/v1; it could not say what is in metrics.k8s.io/v1; see that its definition is installed",
+        "the server at https://10.0.0.2:6443 does not serve kind Widget in example.com/v1; discovery failed for metrics.k8s.io/v1; check that its CRD is installed",
     });
   }
   assert.equal(requests.length, 2);

@@ -45,7 +45,7 @@ export class RestMapper {
     options: RequestOptions = {},
   ): Promise<ApiResource> {
     const { group, version } = parseApiVersion(object.apiVersion);
-    const label = `kind ${object.kind} of ${object.apiVersion}`;
+    const label = `kind ${object.kind} in ${object.apiVersion}`;
     return this.#find(label, options, ({ resources }) =>
       resources.find(
         (resource) =>
@@ -59,7 +59,7 @@ export class RestMapper {
     of: { readonly group: string; readonly kind: string },
     options: RequestOptions = {},
   ): Promise<ApiResource> {
-    const label = `kind ${of.kind} of group ${JSON.stringify(of.group)}`;
+    const label = `kind ${of.kind} in group ${JSON.stringify(of.group)}`;
     return this.#find(label, options, ({ resources }) =>
       resources.find(({ group, kind }) => kind === of.kind && group === of.group),
     );
@@ -106,10 +106,10 @@ export class RestMapper {
     }
     if (found !== undefined) return found;
     const missing = known.failures.map(({ groupVersion }) => groupVersion);
-    const doubt = missing.length === 0 ? "" : `; it could not say what is in ${missing.join(", ")}`;
+    const doubt = missing.length === 0 ? "" : `; discovery failed for ${missing.join(", ")}`;
     throw new ControllerError(
       "UnknownKind",
-      `the server at ${this.#client.origin} serves no ${label}${doubt}; see that its definition is installed`,
+      `the server at ${this.#client.origin} does not serve ${label}${doubt}; check that its CRD is installed`,
     );
   }
 

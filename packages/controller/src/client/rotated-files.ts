@@ -83,7 +83,7 @@ export class RotatedFiles {
     for (let looks = 1; !isSame(texts, this.#texts); looks++) {
       if (looks === looksMax)
         throw new Error(
-          `${this.#paths.join(", ")}: empty, half written, not fitting each other, or changing all the time`,
+          `${this.#paths.join(", ")}: files are empty, partially written, mismatched or still changing`,
         );
       await this.#clock.sleep(settleMs);
       const again = await this.#read();

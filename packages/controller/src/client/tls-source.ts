@@ -53,7 +53,7 @@ export class TlsFiles implements TlsSource {
       const paths = Object.values(this.#options.files).join(", ");
       throw new ControllerError(
         "CredentialUnavailable",
-        `cannot read ${paths}, which the kubeconfig names; see that they are there and not empty`,
+        `cannot read the TLS files ${paths}; check that they exist and are not empty`,
         { cause },
       );
     }

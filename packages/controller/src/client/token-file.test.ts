@@ -132,7 +132,7 @@ test("a Pod without a token says where it should be", async () => {
   const source = new TokenFile(runtime.clock, system, "/nowhere");
   await assert.rejects(simulation.complete(source.current()), {
     code: "CredentialUnavailable",
-    message: "cannot read a token from /nowhere; see that the file is there and not empty",
+    message: "cannot read a token from /nowhere; check that the file exists and is not empty",
   });
   const client = new KubeClient(runtime, { origin: "https://10.0.0.2:6443", credentials: source });
   await assert.rejects(simulation.complete(client.get(configMapType, { namespace: "n", name: "a" })), {

@@ -34,7 +34,7 @@ export class TokenFile implements CredentialSource {
     } catch (cause) {
       throw new ControllerError(
         "CredentialUnavailable",
-        `cannot read a token from ${this.#path}; see that the file is there and not empty`,
+        `cannot read a token from ${this.#path}; check that the file exists and is not empty`,
         { cause },
       );
     }

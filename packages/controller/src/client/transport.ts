@@ -148,7 +148,7 @@ export class Transport {
     const tls = await this.#tls(subject, credential);
     if (rate !== undefined && !(await rate.wait(endsAtMs - this.#clock.monotonicMs(), signal))) {
       const message =
-        "this client's own rate limit lets it through only after the deadline; raise one of the two";
+        "the client-side rate limit would delay the request past its deadline; raise rateLimit or deadlineMs";
       throw new ApiError({ subject, reason: "RateLimited", message });
     }
     signal.throwIfAborted();
@@ -213,7 +213,7 @@ export function deadlineExceeded(subject: RequestSubject, ms: number): ApiError 
   return new ApiError({
     subject,
     reason: "DeadlineExceeded",
-    message: `no complete answer within ${ms} ms`,
+    message: `request timed out after ${ms} ms`,
   });
 }
 
@@ -255,7 +255,7 @@ async function readOctets(
     for await (const chunk of response.body) {
       bytes += chunk.length;
       if (bytes > bodyBytesMax) {
-        const message = `the answer is longer than the ${bodyBytesMax} octets allowed; list in pages`;
+        const message = `the response exceeds the limit of ${bodyBytesMax} bytes; use a paginated list`;
         throw new ApiError({ subject, reason: "ResponseTooLarge", message });
       }
       parts.push(chunk);

@@ -2,7 +2,7 @@
  * On objects that came in a form with a schema, and had fields that the schema does not know: how many. They are not in the
  * object, so that writing it as a whole would take them away from the one on the server. `{ ...object }` has it, too.
  */
-export const unknownFields: unique symbol = Symbol("fields that were left out");
+export const unknownFields: unique symbol = Symbol("unknown fields");
 
 /** How many fields the server has of this object that this program cannot see. */
 export function unknownFieldsOf(object: object): number {

@@ -110,12 +110,12 @@ const eventTypes: ReadonlySet<unknown> = new Set(["ADDED", "MODIFIED", "DELETED"
 export function parseWatchEvent<T extends KubeObject>(document: unknown): WatchEvent<T> | undefined {
   const { type, object } = document as { readonly type?: unknown; readonly object?: unknown };
   if (typeof type !== "string" || typeof object !== "object" || object === null) {
-    throw new ControllerError("MalformedResponse", "a document of the stream is no watch event");
+    throw new ControllerError("MalformedResponse", "a document in the stream is not a watch event");
   }
   if (!eventTypes.has(type)) return undefined;
   const { metadata } = object as { readonly metadata?: unknown };
   if (type !== "ERROR" && (typeof metadata !== "object" || metadata === null)) {
-    throw new ControllerError("MalformedResponse", `the object of a ${type} event has no metadata`);
+    throw new ControllerError("MalformedResponse", `the object in the ${type} event has no metadata`);
   }
   return { type, object } as WatchEvent<T>;
 }

@@ -105,7 +105,9 @@ function endOf({ bounds, subject }: WatchBody): { readonly closed: boolean; read
     close: () => {
       if (closed) return;
       closed = true;
-      bounds.abort(new ApiError({ subject, reason: "Closed", message: "its reader closed it" }));
+      bounds.abort(
+        new ApiError({ subject, reason: "Closed", message: "the watch was closed by the caller" }),
+      );
     },
   };
 }

@@ -209,7 +209,7 @@ test("what is thrown at once, or is no error at all, is that key's affair as wel
   );
   assert.deepEqual(
     logged.map(({ fields }) => String(fields["error"])),
-    ["TypeError: at once", "rejected with nothing", "text"],
+    ["TypeError: at once", "rejected without an error value", "text"],
   );
 });
 
@@ -233,7 +233,7 @@ test("a reconcile that never ends loses its worker after its deadline, but keeps
     delayed: 0,
     stuck: 1,
   });
-  assert.match(logged[0]?.message ?? "", /ignores its deadline/);
+  assert.match(logged[0]?.message ?? "", /still running after its timeout/);
   end();
   await simulation.run({ untilMs: 100_001 });
   assert.deepEqual(runs.slice(2), ["endless@100000"], "it runs again, once the first run has ended");
@@ -250,7 +250,10 @@ test("a terminal error is told and not tried again until something changes", asy
   controller.enqueue("a");
   await simulation.run({ untilMs: 10_000_000 });
   assert.deepEqual([runs, controller.counts.delayed], [["a@0"], 0]);
-  assert.deepEqual([logged[0]?.level, logged[0]?.message], ["error", "reconcile failed for good"]);
+  assert.deepEqual(
+    [logged[0]?.level, logged[0]?.message],
+    ["error", "reconcile failed with a terminal error; not retrying"],
+  );
   controller.enqueue("a");
   await simulation.run({ untilMs: 10_000_001 });
   assert.equal(runs.length, 2);
@@ -332,7 +335,7 @@ test("a meter that fails costs its figures, and neither a retry nor the controll
   await simulation.run({ untilMs: 200 });
   assert.deepEqual(runs, ["a@0", "b@100"]);
   assert.deepEqual(controller.counts.failed, 0);
-  assert.equal(logged.filter(({ message }) => message === "a reconcile is not metered").length, 2);
+  assert.equal(logged.filter(({ message }) => message === "failed to record reconcile metrics").length, 2);
   stop();
   await simulation.complete(running);
 });

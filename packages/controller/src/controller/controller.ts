@@ -165,7 +165,10 @@ export class Controller {
    */
   async run(signal: AbortSignal): Promise<void> {
     if (this.#started)
-      throw new ControllerError("AlreadyRunning", `controller ${this.name} runs once; make a new one`);
+      throw new ControllerError(
+        "AlreadyRunning",
+        `controller ${this.name} was already started and cannot run again; create a new one`,
+      );
     this.#started = true;
     const registrations: HandlerRegistration[] = [];
     try {
@@ -190,7 +193,7 @@ export class Controller {
       reason: () => {
         const behind = this.sources.filter((_, index) => registrations[index]?.hasSynced === false);
         const plurals = [...new Set(behind.map(({ informer }) => informer.type.plural))].join(", ");
-        const message = `controller ${this.name} has no complete copy of ${plurals} after ${syncMs} ms: does its informer run, and may it list them?`;
+        const message = `controller ${this.name} timed out after ${syncMs} ms waiting for the cache of ${plurals} to sync; check that the informer is running and has RBAC permission to list and watch`;
         return new ControllerError("DeadlineExceeded", message);
       },
     });
@@ -273,14 +276,15 @@ export class Controller {
     const about = {
       object: key,
       attempt: this.#queue.failures(key) + 1,
-      error: error ?? "rejected with nothing",
+      error: error ?? "rejected without an error value",
     };
     if (terminal) {
       this.#queue.forget(key);
-      this.#log.error("reconcile failed for good", about);
+      this.#log.error("reconcile failed with a terminal error; not retrying", about);
     } else {
       const retryMs = this.#queue.addRateLimited(key, { priority });
-      if (isStuck) this.#log.error("reconcile ignores its deadline, and is left to itself", about);
+      if (isStuck)
+        this.#log.error("reconcile is still running after its timeout; releasing its worker", about);
       else this.#log.warn("reconcile failed", { ...about, retryMs });
     }
     const ms = this.#clock.monotonicMs() - startedMs;
@@ -294,7 +298,7 @@ export class Controller {
     try {
       this.#observer?.onReconcile(run);
     } catch (error) {
-      this.#log.warn("a reconcile is not metered", { error });
+      this.#log.warn("failed to record reconcile metrics", { error });
     }
   }
 
@@ -309,7 +313,7 @@ export class Controller {
       const message = `${this.name}: ${errorText(error)}`;
       events.record(object, { type: "Warning", reason: "ReconcileFailed", action: "Reconcile", message });
     } catch (failure) {
-      this.#log.warn("a failure is not told on its object", { object: key, error: failure });
+      this.#log.warn("failed to record an event for a reconcile error", { object: key, error: failure });
     }
   }
 
@@ -325,7 +329,7 @@ export class Controller {
       if (await this.#endsWithin(ended, graceMs)) return;
     }
     const { keys } = this.#running;
-    const message = `controller ${this.name}: ${keys.length} reconciles have not ended ${stopMs} ms after the stop: ${keys.slice(0, 5).join(", ")}`;
+    const message = `controller ${this.name}: ${keys.length} reconcile(s) still running ${stopMs} ms after shutdown began: ${keys.slice(0, 5).join(", ")}`;
     throw new ControllerError("DeadlineExceeded", message);
   }
 

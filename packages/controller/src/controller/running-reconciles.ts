@@ -76,7 +76,7 @@ export class RunningReconciles {
       }
       this.#inTime.delete(key);
       this.#late.set(key, { running, cancel: this.#clock.after(graceMs, () => onIgnored(running)) });
-      const message = `reconcile of ${key} takes longer than ${deadlineMs} ms`;
+      const message = `reconcile of ${key} timed out after ${deadlineMs} ms`;
       running.stopping.abort(new ControllerError("DeadlineExceeded", message));
     }
   }

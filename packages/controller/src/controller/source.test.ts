@@ -63,7 +63,7 @@ test("what was there at the start waits for what is news", async () => {
 test("a copy that does not come in time ends the controller, which says what it waits for", async () => {
   const world = await bench(({ informer }) => [watchObjects(informer)]);
   await world.pass(120_001);
-  await assert.rejects(world.ran, { code: "DeadlineExceeded", message: /test.*configmaps.*120000/ });
+  await assert.rejects(world.ran, { code: "DeadlineExceeded", message: /test.*120000.*configmaps/ });
 });
 
 test("two sources of one copy do not mix up their keys, and one that fails for an object is asked again", async () => {

@@ -116,44 +116,28 @@ test("what is no note about an object is logged and ignored, and what follows is
   const record = recorder.record.bind(recorder) as (about?: unknown, note?: unknown) => void;
   const { metadata, ...unnamed } = gslb;
   const malformed: readonly (readonly [problem: string, about?: unknown, note?: unknown])[] = [
-    ["the object must be one with apiVersion, kind and metadata, not undefined"],
-    ['the object must be one with apiVersion, kind and metadata, not "shop"', "shop", note],
+    ["expected an object with apiVersion, kind and metadata, got undefined"],
+    ['expected an object with apiVersion, kind and metadata, got "shop"', "shop", note],
     ["the object has no metadata", {}, note],
     ["the object has no metadata", { ...gslb, metadata: null }, note],
+    ["the object's kind must be a non-empty string, got undefined", { apiVersion: "v1", metadata }, note],
+    ['the object\'s name must be a non-empty string, got ""', { ...gslb, metadata: { name: "" } }, note],
+    ["the object's uid must be a string, got 7", { ...unnamed, metadata: { ...metadata, uid: 7 } }, note],
+    ["event for Gslb n shop: expected type, reason and message, got undefined", gslb],
+    ["event for Gslb n shop: type must be Normal or Warning, got undefined", gslb, {}],
+    ['event for Gslb n shop: type must be Normal or Warning, got "Error"', gslb, { ...note, type: "Error" }],
+    ["event for Gslb n shop: reason must be a non-empty string, got undefined", gslb, { type: "Normal" }],
     [
-      "the object's kind must be a text that is not empty, not undefined",
-      { apiVersion: "v1", metadata },
-      note,
-    ],
-    [
-      'the object\'s name must be a text that is not empty, not ""',
-      { ...gslb, metadata: { name: "" } },
-      note,
-    ],
-    ["the object's uid must be a text, not 7", { ...unnamed, metadata: { ...metadata, uid: 7 } }, note],
-    ["the note about Gslb n shop must have type, reason and message, and is undefined", gslb],
-    ["of the note about Gslb n shop the type must be Normal or Warning, not undefined", gslb, {}],
-    [
-      'of the note about Gslb n shop the type must be Normal or Warning, not "Error"',
-      gslb,
-      { ...note, type: "Error" },
-    ],
-    [
-      "of the note about Gslb n shop the reason must be a text that is not empty, not undefined",
-      gslb,
-      { type: "Normal" },
-    ],
-    [
-      "of the note about Gslb n shop the message must be a text, not an object",
+      "event for Gslb n shop: message must be a string, got an object",
       gslb,
       { ...note, message: new Error("x") },
     ],
-    ["of the note about Gslb n shop the action must be a text, not a list", gslb, { ...note, action: [] }],
+    ["event for Gslb n shop: action must be a string, got an array", gslb, { ...note, action: [] }],
   ];
   for (const [problem, about, malformedNote] of malformed) {
     record(about, malformedNote);
     const { level, message, fields } = logged.at(-1)!;
-    assert.deepEqual([level, message, fields["problem"]], ["error", "event ignored", problem]);
+    assert.deepEqual([level, message, fields["problem"]], ["error", "ignoring invalid event", problem]);
   }
   assert.deepEqual([recorder.dropped, logged.length], [malformed.length, malformed.length]);
   record(gslb, { ...note, message: "" });

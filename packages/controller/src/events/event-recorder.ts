@@ -63,7 +63,7 @@ export class EventRecorder {
     const problem = noteProblem(about, note);
     if (problem !== undefined) {
       this.#dropped++;
-      this.#log.error("event ignored", { problem });
+      this.#log.error("ignoring invalid event", { problem });
       return;
     }
     const timed = { ...note, about: referenceTo(about), atMs: this.#clock.now() };
@@ -147,7 +147,7 @@ export class EventRecorder {
     this.#dropped++;
     onDropped();
     const { kind, namespace, name } = about.regarding ?? {};
-    this.#log.warn("event not written", { kind, namespace, name, reason: about.reason, error });
+    this.#log.warn("failed to write event", { kind, namespace, name, reason: about.reason, error });
   }
 }
 

@@ -3,8 +3,7 @@
  * Whatever else the server may find, it says when the Event is written.
  */
 export function noteProblem(about: unknown, note: unknown): string | undefined {
-  if (!isRecord(about))
-    return `the object must be one with apiVersion, kind and metadata, not ${textOf(about)}`;
+  if (!isRecord(about)) return `expected an object with apiVersion, kind and metadata, got ${textOf(about)}`;
   if (!isRecord(about["metadata"])) return "the object has no metadata";
   const { apiVersion, kind } = about;
   const object: Readonly<Record<string, unknown>> = { ...about["metadata"], apiVersion, kind };
@@ -16,14 +15,13 @@ export function noteProblem(about: unknown, note: unknown): string | undefined {
   if (ofObject !== undefined) return `the object's ${ofObject}`;
   const { namespace, name } = object;
   const named = [kind, namespace, name].filter((part) => typeof part === "string").join(" ");
-  if (!isRecord(note))
-    return `the note about ${named} must have type, reason and message, and is ${textOf(note)}`;
+  if (!isRecord(note)) return `event for ${named}: expected type, reason and message, got ${textOf(note)}`;
   const { type } = note;
   const ofNote =
     type === "Normal" || type === "Warning"
       ? fieldProblem(note, { required: ["reason"], texts: ["message"], optional: ["action"] })
-      : `type must be Normal or Warning, not ${textOf(type)}`;
-  return ofNote === undefined ? undefined : `of the note about ${named} the ${ofNote}`;
+      : `type must be Normal or Warning, got ${textOf(type)}`;
+  return ofNote === undefined ? undefined : `event for ${named}: ${ofNote}`;
 }
 
 function fieldProblem(
@@ -31,11 +29,10 @@ function fieldProblem(
   { required, texts, optional }: Readonly<Record<"required" | "texts" | "optional", readonly string[]>>,
 ): string | undefined {
   const missing = required.find((name) => typeof value[name] !== "string" || value[name] === "");
-  if (missing !== undefined)
-    return `${missing} must be a text that is not empty, not ${textOf(value[missing])}`;
+  if (missing !== undefined) return `${missing} must be a non-empty string, got ${textOf(value[missing])}`;
   const present = optional.filter((name) => value[name] !== undefined);
   const wrong = [...texts, ...present].find((name) => typeof value[name] !== "string");
-  return wrong === undefined ? undefined : `${wrong} must be a text, not ${textOf(value[wrong])}`;
+  return wrong === undefined ? undefined : `${wrong} must be a string, got ${textOf(value[wrong])}`;
 }
 
 function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
@@ -45,6 +42,6 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
 /** Short, and never of what a value holds. */
 function textOf(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value.slice(0, 40));
-  if (Array.isArray(value)) return "a list";
+  if (Array.isArray(value)) return "an array";
   return value === null || typeof value !== "object" ? String(value) : "an object";
 }

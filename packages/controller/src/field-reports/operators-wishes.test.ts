@@ -11,7 +11,7 @@ import { fleet } from "../testdata/fleet.ts";
 test("js#596: a health check fails when no word of the server came in time, although the watch looks well", async () => {
   const { truth, informer, start, stop, pass } = await fleet();
   truth.put("a", {});
-  assert.match(String(freshness([informer])), /configmaps were not read whole yet/);
+  assert.match(String(freshness([informer])), /configmaps cache has not synced/);
   start();
   await pass(1000);
   const bounds = { silentMsMax: 150_000 };
@@ -23,7 +23,7 @@ test("js#596: a health check fails when no word of the server came in time, alth
   }
   await pass(160_000);
   assert.equal(informer.connected, true);
-  assert.match(String(freshness([informer], bounds)), /^configmaps are \d+ s old$/);
+  assert.match(String(freshness([informer], bounds)), /^configmaps cache is \d+ s stale$/);
   truth.bookmark();
   await pass(1000);
   assert.equal(freshness([informer], bounds), true);

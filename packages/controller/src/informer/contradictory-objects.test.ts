@@ -16,7 +16,7 @@ for (const [field, metadata] of [
     });
     await pass(500);
     const { lister } = informer;
-    const message = `the object n/a has another ${field} when it is read as a whole`;
+    const message = `object n/a is inconsistent: its ${field} differs after full decoding`;
     assert.throws(() => lister.get("n/a"), { code: "MalformedResponse", message });
     assert.equal(lister.get("n/b")?.metadata.uid, "v");
     assert.deepEqual(told, ["add b@5 initial"]);

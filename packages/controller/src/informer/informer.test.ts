@@ -247,7 +247,7 @@ test("indexes hold at every moment, for objects before and after they were added
   assert.throws(() => informer.addIndex("v", () => []), { code: "IndexConflict" });
   assert.throws(() => informer.lister.byIndex("nope", ""), {
     code: "UnknownIndex",
-    message: /there are: v, late/,
+    message: /available: v, late/,
   });
 });
 

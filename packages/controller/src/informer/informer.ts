@@ -222,7 +222,7 @@ export class Informer<T extends KubeObject = KubeObject> {
     if (version === undefined || version === "") {
       throw new ControllerError(
         "NoVersion",
-        `there is no version to wait for: take metadata.resourceVersion of what the server answered`,
+        `resourceVersion must not be empty; pass metadata.resourceVersion from the server's response`,
       );
     }
     await this.#waiters.wait(version, options.signal);
@@ -272,7 +272,7 @@ export class Informer<T extends KubeObject = KubeObject> {
     if (this.#running) {
       throw new ControllerError(
         "AlreadyRunning",
-        `the informer of ${describeTarget(this.type)} is running already`,
+        `the informer for ${describeTarget(this.type)} is already running`,
       );
     }
     this.#running = true;

@@ -67,7 +67,7 @@ export class ObjectStore<T> implements Lister<T> {
     const known = [...this.#indexes.keys()].join(", ");
     throw new ControllerError(
       "UnknownIndex",
-      `there is no index ${JSON.stringify(name)}; there are: ${known || "none"}`,
+      `index ${JSON.stringify(name)} not found; available: ${known || "none"}`,
     );
   }
 
@@ -76,7 +76,7 @@ export class ObjectStore<T> implements Lister<T> {
     if (this.#indexes.has(name)) {
       throw new ControllerError(
         "IndexConflict",
-        `there is an index ${JSON.stringify(name)} already; choose another name`,
+        `index ${JSON.stringify(name)} already exists; choose another name`,
       );
     }
     const index = new ObjectIndex<T>(valuesOf);

@@ -108,7 +108,7 @@ export class RawCopy<T extends KubeObject> {
         objectKey(value.metadata) === reading.key &&
         compactVersion(resourceVersion) === reading.version &&
         uid === reading.octets.toString("utf8", reading.uidStart, reading.uidEnd);
-      if (!same) throw new Error("the transform changed name, namespace, uid or resourceVersion");
+      if (!same) throw new Error("a transform must not change name, namespace, uid or resourceVersion");
       return { value: freeze(value), reading: readingOf(value) };
     } catch (error) {
       this.#options.onTransformError(error, { key: reading.key });

@@ -83,7 +83,7 @@ export class RawObject<T> {
     // Of two fields of one name the reader takes the first and JSON.parse the last: nobody may act on one for the other.
     const differing = this.#differingField(value.metadata ?? {});
     if (differing !== undefined) {
-      const message = `the object ${this.key} has another ${differing} when it is read as a whole`;
+      const message = `object ${this.key} is inconsistent: its ${differing} differs after full decoding`;
       throw new ControllerError("MalformedResponse", message);
     }
     return freezeTree(value) as T;

@@ -36,18 +36,20 @@ export const retryJitter = 1.2;
 export function electionTimes(options: Partial<ElectionTimes>): ElectionTimes {
   const { leaseDurationMs = 15_000, renewDeadlineMs = 10_000, retryPeriodMs = 2_000 } = options;
   const problems: string[] = [];
-  if (!(retryPeriodMs > 0)) problems.push(`retryPeriodMs (${retryPeriodMs}) must be more than 0`);
+  if (!(retryPeriodMs > 0)) problems.push(`retryPeriodMs (${retryPeriodMs}) must be greater than 0`);
   if (!(leaseDurationMs >= 1000 && leaseDurationMs % 1000 === 0)) {
-    problems.push(`leaseDurationMs (${leaseDurationMs}) must be whole seconds: the lease carries no less`);
+    problems.push(
+      `leaseDurationMs (${leaseDurationMs}) must be a positive multiple of 1000, because a Lease stores whole seconds`,
+    );
   }
   if (!(leaseDurationMs > renewDeadlineMs)) {
     problems.push(
-      `leaseDurationMs (${leaseDurationMs}) must be more than renewDeadlineMs (${renewDeadlineMs})`,
+      `leaseDurationMs (${leaseDurationMs}) must be greater than renewDeadlineMs (${renewDeadlineMs})`,
     );
   }
   if (!(renewDeadlineMs > retryPeriodMs * retryJitter)) {
     problems.push(
-      `renewDeadlineMs (${renewDeadlineMs}) must be more than ${retryJitter} times retryPeriodMs (${retryPeriodMs})`,
+      `renewDeadlineMs (${renewDeadlineMs}) must be greater than ${retryJitter} times retryPeriodMs (${retryPeriodMs})`,
     );
   }
   if (problems.length > 0) throw new ControllerError("InvalidElection", problems.join("; "));

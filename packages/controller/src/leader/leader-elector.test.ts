@@ -94,7 +94,7 @@ test("in a longer one the leader gives up before anybody may follow it, and says
   await world.simulation.complete(leader.ended);
   const outcome = leader.outcome();
   assert.ok(outcome instanceof Error);
-  assert.equal(outcome.message, "no longer the leader by lease n/role: it was not renewed within 10000 ms");
+  assert.equal(outcome.message, "lost leader lease n/role: not renewed within 10000 ms");
 });
 
 test("the time of a leader counts from the sending of a renewal, however late its answer comes", async () => {
@@ -208,7 +208,7 @@ test("while the work ends the lease is renewed, and only then released", async (
 test("the log says when a lease was given back, and nothing of it where none was held or it could not be", async () => {
   const world = await ElectionWorld.start();
   const givenBack = (): readonly string[] =>
-    world.logged.filter(({ message }) => message === "lease given back").map(({ node }) => node);
+    world.logged.filter(({ message }) => message === "released lease").map(({ node }) => node);
   const leader = world.run(world.machine("a", "10.0.0.2"));
   await world.pass(1_000);
   const other = world.run(world.machine("b", "10.0.0.3"));
@@ -226,7 +226,7 @@ test("the log says when a lease was given back, and nothing of it where none was
   cutOff.stop();
   await world.simulation.complete(cutOff.ended);
   assert.deepEqual(givenBack(), ["a"]);
-  assert.equal(world.logged.at(-1)?.message, "lease not released");
+  assert.equal(world.logged.at(-1)?.message, "failed to release lease");
 });
 
 test("work that goes on after the leadership is lost is overdue", async () => {
@@ -313,7 +313,7 @@ test("a leader whose lease is given to another ends at once", async () => {
   assert.ok(lease !== undefined);
   world.truth.put({ ...lease, spec: { ...lease.spec, holderIdentity: "usurper" } });
   await world.pass(2_500);
-  assert.match(String(leader.outcome()), /usurper holds it/);
+  assert.match(String(leader.outcome()), /the current holder is usurper/);
   assert.equal(world.holder, "usurper");
 });
 
@@ -358,10 +358,10 @@ test("after a stop nothing is left: no timer, no exchange, no listener", async (
 
 const badTimes: readonly { readonly times: Parameters<typeof electionTimes>[0]; readonly problem: RegExp }[] =
   [
-    { times: { leaseDurationMs: 10_000 }, problem: /must be more than renewDeadlineMs/ },
+    { times: { leaseDurationMs: 10_000 }, problem: /must be greater than renewDeadlineMs/ },
     { times: { renewDeadlineMs: 2_400 }, problem: /more than 1\.2 times retryPeriodMs/ },
     { times: { leaseDurationMs: 15_500 }, problem: /whole seconds/ },
-    { times: { retryPeriodMs: 0 }, problem: /must be more than 0/ },
+    { times: { retryPeriodMs: 0 }, problem: /must be greater than 0/ },
     { times: { leaseDurationMs: Number.NaN }, problem: /whole seconds/ },
   ];
 

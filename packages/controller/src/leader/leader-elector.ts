@@ -103,7 +103,7 @@ export class LeaderElector {
     if (this.#running) {
       throw new ControllerError(
         "AlreadyRunning",
-        `the election by lease ${this.#options.name} goes on already`,
+        `leader election for lease ${this.#options.name} is already running`,
       );
     }
     this.#running = true;
@@ -131,15 +131,15 @@ export class LeaderElector {
         if (signal.aborted) break;
         // Once, since it is the same until the server is back.
         const told = { error, attempt: ++failures };
-        if (failures === 1) this.#log.warn("cannot stand for election", told);
-        else this.#log.debug("cannot stand for election", told);
+        if (failures === 1) this.#log.warn("failed to acquire lease", told);
+        else this.#log.debug("failed to acquire lease", told);
       }
       const renewed = this.#renewed;
       // An answer that comes too late makes no leader: the next attempt renews what it has brought.
       if (renewed !== undefined && sinceMs(this.#clock, renewed) < renewDeadlineMs) return renewed;
       if (this.status.holder !== holder) {
         holder = this.status.holder;
-        this.#log.info("another one leads", { holder });
+        this.#log.info("lease is held by another candidate", { holder });
       }
       await this.#sleep(retryPeriodMs * (1 + retryJitter * this.#random.float()), signal);
     }
@@ -163,7 +163,7 @@ export class LeaderElector {
     if (signal.aborted) onStop();
     else signal.addEventListener("abort", onStop, { once: true });
 
-    this.#log.info("this one leads");
+    this.#log.info("acquired lease");
     this.#tell("became leader");
     const workEnded = new AbortController();
     const renewing = this.#renewWhileLeading(term, workEnded.signal);
@@ -192,11 +192,11 @@ export class LeaderElector {
       try {
         await this.#tryToHold({ signal: workEnded, deadlineMs });
         const { holderIdentity } = this.#view.record ?? {};
-        if (holderIdentity !== this.identity) term.lose(`${holderIdentity ?? "nobody"} holds it`);
+        if (holderIdentity !== this.identity) term.lose(`the current holder is ${holderIdentity ?? "unset"}`);
         else if (this.#renewed !== undefined) term.renew(this.#renewed);
       } catch (error) {
         if (!workEnded.aborted)
-          this.#log.debug("lease not renewed", { error, remainingMs: term.remainingMs });
+          this.#log.debug("failed to renew lease", { error, remainingMs: term.remainingMs });
       }
     }
   }
@@ -250,7 +250,7 @@ export class LeaderElector {
         if (lease === undefined) return;
         try {
           this.#see(await this.#options.client.update<Lease>(leaseType, lease, bounds));
-          this.#log.info("lease given back");
+          this.#log.info("released lease");
           return;
         } catch (error) {
           // The last renewal arrived after all, or somebody else has it.
@@ -259,7 +259,7 @@ export class LeaderElector {
         }
       }
     } catch (error) {
-      this.#log.info("lease not released", { error });
+      this.#log.info("failed to release lease", { error });
     } finally {
       this.#renewed = undefined;
       this.#unanswered = false;

@@ -83,10 +83,7 @@ export class RenewableTerm implements LeaderTerm {
   /** Ends it for a reason that is not the clocks'. */
   lose(why: string): void {
     if (this.#lost !== undefined) return;
-    this.#lost = new ControllerError(
-      "LeadershipLost",
-      `no longer the leader by lease ${this.#lease}: ${why}`,
-    );
+    this.#lost = new ControllerError("LeadershipLost", `lost leader lease ${this.#lease}: ${why}`);
     this.#ending.abort(this.#lost);
     this.close();
     this.#onLost(this.#lost);
@@ -105,7 +102,7 @@ export class RenewableTerm implements LeaderTerm {
   #isHeld(): boolean {
     if (this.#lost !== undefined) return false;
     if (this.remainingMs > 0) return true;
-    this.lose(`it was not renewed within ${this.#renewDeadlineMs} ms`);
+    this.lose(`not renewed within ${this.#renewDeadlineMs} ms`);
     return false;
   }
 

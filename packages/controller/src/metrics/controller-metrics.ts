@@ -42,7 +42,7 @@ export class ControllerMetrics implements ControllerMeter {
     );
     this.#panics = counter(
       "reconcile_panics_total",
-      "Reconciles that threw at once, or rejected with what is no error",
+      "Total number of reconciliations per controller that threw synchronously or rejected with a non-Error value",
     );
     this.#timeouts = counter(
       "reconcile_timeouts_total",
@@ -103,7 +103,7 @@ export class ControllerMetrics implements ControllerMeter {
     });
     gauge(
       "stuck_reconciles",
-      "Reconciles that have not ended since their deadline",
+      "Number of reconciliations per controller that are still running after their timeout",
       ({ counts }) => counts.stuck,
     );
   }

@@ -26,39 +26,51 @@ export function registerInformerMetrics(registry: Registry, informers: readonly 
     });
   };
   read(Counter, "reflector_lists_total", {
-    help: "How often the collection was read as a whole.",
+    help: "Total number of completed lists, including streaming lists.",
     of: ({ replaces }) => replaces,
   });
-  read(Counter, "reflector_watches_total", { help: "Watches opened.", of: ({ watches }) => watches });
+  read(Counter, "reflector_watches_total", {
+    help: "Total number of watches opened.",
+    of: ({ watches }) => watches,
+  });
   read(Counter, "reflector_expired_total", {
-    help: "How often the history was gone (410).",
+    help: "Total number of expired resource version errors (410 Gone).",
     of: ({ expired }) => expired,
   });
   read(Counter, "reflector_failures_total", {
-    help: "Lists and watches that failed.",
+    help: "Total number of failed lists and watches.",
     of: ({ failures }) => failures,
   });
-  read(Counter, "reflector_events_total", { help: "Events received.", of: ({ events }) => events });
+  read(Counter, "reflector_events_total", {
+    help: "Total number of watch events received.",
+    of: ({ events }) => events,
+  });
   read(Counter, "reflector_bookmarks_total", {
-    help: "Bookmarks received.",
+    help: "Total number of watch bookmarks received.",
     of: ({ bookmarks }) => bookmarks,
   });
   read(Gauge, "reflector_last_resource_version", {
-    help: "The version that the copy is complete up to.",
+    help: "Resource version that the informer cache is synced to.",
     of: ({ version }) => Number(version),
   });
   read(Gauge, "informer_connected", {
-    help: "1 while a watch is open.",
+    help: "1 if the informer has an open watch, otherwise 0.",
     of: ({ connected }) => (connected ? 1 : 0),
   });
   read(Gauge, "informer_lag_seconds", {
-    help: "Time since the server last confirmed the copy by a list, an event or a bookmark.",
+    help: "Seconds since the informer last received a list, watch event or bookmark.",
     of: ({ lagMs }) => lagMs / 1000,
   });
-  read(Gauge, "informer_objects", { help: "Objects in the copy.", of: ({ objects }) => objects });
-  read(Gauge, "informer_bytes", { help: "Memory of the objects as octets.", of: ({ bytes }) => bytes });
+  read(Gauge, "informer_objects", {
+    help: "Number of objects in the informer cache.",
+    of: ({ objects }) => objects,
+  });
+  read(Gauge, "informer_bytes", {
+    help: "Memory used by encoded objects in the informer cache, in bytes.",
+    of: ({ bytes }) => bytes,
+  });
   read(Counter, "informer_handler_errors_total", {
-    help: "Errors of handlers, transforms and index functions.",
+    help: "Total number of errors from event handlers, transforms and index functions.",
     of: ({ handlerErrors }) => handlerErrors,
   });
 }

@@ -23,11 +23,11 @@ export function freshness(
 ): true | string {
   const problems = informers.flatMap((informer) => {
     const { plural } = informer.type;
-    if (!informer.hasSynced) return [`${plural} were not read whole yet`];
+    if (!informer.hasSynced) return [`${plural} cache has not synced`];
     const lagMs = informer.lagMs();
     if (lagMs <= (informer.connected ? silentMsMax : cutMsMax)) return [];
     const seconds = Math.round(lagMs / 1000);
-    return [`${plural} are ${seconds} s old${informer.connected ? "" : " and not watched"}`];
+    return [`${plural} cache is ${seconds} s stale${informer.connected ? "" : " and has no open watch"}`];
   });
   return problems.length === 0 ? true : problems.join("; ");
 }
@@ -39,11 +39,11 @@ export function liveness(
 ): true | string {
   const problems = controllers
     .filter(({ counts }) => counts.stuck > 0)
-    .map(({ name, counts }) => `${counts.stuck} reconciles of ${name} have not ended since their deadline`);
+    .map(({ name, counts }) => `controller ${name} has ${counts.stuck} reconcile(s) stuck past the timeout`);
   const overdueMs = election?.status.overdueMs ?? 0;
   if (overdueMs > overdueMsMax)
     problems.push(
-      `lease ${election?.name} is lost since ${Math.round(overdueMs / 1000)} s, and its work has not ended`,
+      `lease ${election?.name} was lost ${Math.round(overdueMs / 1000)} s ago, but the leader's work is still running`,
     );
   return problems.length === 0 ? true : problems.join("; ");
 }

@@ -105,7 +105,10 @@ test("readiness ends when a copy was not confirmed in time, and comes back with 
   await pass(50_000);
   assert.equal(await ask("/readyz"), "200 ok");
   await pass(15_000);
-  assert.match(await ask("/readyz"), /^503 not ready: configmaps are \d+ s old and not watched$/);
+  assert.match(
+    await ask("/readyz"),
+    /^503 not ready: configmaps cache is \d+ s stale and has no open watch$/,
+  );
   assert.equal(await ask("/healthz"), "200 ok", "a restart would not help");
   truth.isAway = false;
   await pass(35_000);
@@ -125,7 +128,7 @@ test("a reconcile that will not end makes the process unhealthy, which a restart
   await pass(4000);
   assert.equal(
     await ask("/healthz"),
-    "503 not alive: 1 reconciles of test have not ended since their deadline",
+    "503 not alive: controller test has 1 reconcile(s) stuck past the timeout",
   );
 });
 

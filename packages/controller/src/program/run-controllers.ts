@@ -122,7 +122,7 @@ function start(
   );
   return {
     stop() {
-      ending.abort(new Error("the program stops"));
+      ending.abort(new Error("shutting down"));
       return ended;
     },
   };

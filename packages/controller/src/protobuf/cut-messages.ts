@@ -73,6 +73,6 @@ export class CutMessages {
 /** @throws ControllerError `ResponseTooLarge` */
 export function checkLength(length: number, lengthMax: number): void {
   if (length <= lengthMax) return;
-  const message = `a message of ${length} octets is longer than the ${lengthMax} allowed`;
+  const message = `a message of ${length} bytes exceeds the limit of ${lengthMax} bytes`;
   throw new ControllerError("ResponseTooLarge", message);
 }

@@ -34,7 +34,7 @@ export class EnvelopeReader {
     const beginning = this.#beginning;
     this.isOfKind = end - at >= beginning.length && hasOctets(octets, at, beginning);
     if (!this.isOfKind && (end - at < magic.length || !hasOctets(octets, at, magic))) {
-      throw cursor.broken("a document does not begin as one of Kubernetes");
+      throw cursor.broken("the document lacks the Kubernetes protobuf prefix");
     }
     cursor.at += this.isOfKind ? beginning.length : magic.length;
     // An empty message is written as no octets, and those may be left out.

@@ -73,7 +73,7 @@ let lastText: { readonly seconds: number; readonly text: string } = { seconds: N
 function secondsText(cursor: WireCursor, seconds: number): string {
   if (lastText.seconds === seconds) return lastText.text;
   const time = new Date(seconds * 1000);
-  if (Number.isNaN(time.getTime())) throw cursor.broken(`there is no time ${seconds} s after 1970`);
+  if (Number.isNaN(time.getTime())) throw cursor.broken(`timestamp ${seconds} is out of range`);
   lastText = { seconds, text: time.toISOString().slice(0, -5) };
   return lastText.text;
 }
@@ -114,7 +114,7 @@ function readJson(cursor: WireCursor): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw cursor.broken(`${text.length} characters are not JSON`);
+    throw cursor.broken(`an embedded value of ${text.length} characters is not valid JSON`);
   }
 }
 

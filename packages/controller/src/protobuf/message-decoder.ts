@@ -131,4 +131,4 @@ function readPacked(field: FieldSchema, cursor: WireCursor, list: unknown[]): vo
 }
 
 const wrongType = (cursor: WireCursor, { name }: FieldSchema): Error =>
-  cursor.broken(`the field ${name} has another type than its schema`);
+  cursor.broken(`the wire type of field ${name} does not match the schema`);

@@ -84,7 +84,7 @@ export class SchemaSet {
     const known = this.#messages.get(name);
     if (known !== undefined) return known;
     const line = this.#lines.get(name);
-    if (line === undefined) throw new ControllerError("UnknownKind", `there is no schema of ${name}`);
+    if (line === undefined) throw new ControllerError("UnknownKind", `protobuf schema for ${name} not found`);
     const fields: (FieldSchema | undefined)[] = [];
     const always: FieldSchema[] = [];
     const message: MessageSchema = { fields, always };
@@ -100,7 +100,7 @@ export class SchemaSet {
 
   #field(text: string, folder: string): readonly [number, FieldSchema] {
     const match = /^(\d+)([=!*?<])([^:]*):(\[\]|\{\}|)(\S+)$/.exec(text);
-    if (match === null) throw new ControllerError("UnknownKind", `the schema has a field ${text}`);
+    if (match === null) throw new ControllerError("UnknownKind", `invalid field in protobuf schema: ${text}`);
     const [, number, rule, name = "", brackets, type = ""] = match;
     const shape = brackets === "[]" ? "list" : brackets === "{}" ? "map" : "one";
     const scalar = scalarReaders.get(type);

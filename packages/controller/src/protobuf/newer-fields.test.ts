@@ -55,7 +55,7 @@ test("such an object does not replace the one on the server", async () => {
     server.client.update(configMapType, { ...object, data: {} }),
     server.client.updateStatus(configMapType, object),
   ])
-    await assert.rejects(refused, { reason: "InvalidRequest", message: /leaves out 1 of its fields/ });
+    await assert.rejects(refused, { reason: "InvalidRequest", message: /omits 1 of its fields/ });
   assert.deepEqual(server.requests, []);
 });
 

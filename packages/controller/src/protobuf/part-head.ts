@@ -33,12 +33,12 @@ export class PartHead {
   #lengthOf(wireType: number, octets: Buffer, end: number): number {
     if (wireType === wireTypes.fixed64) return 8;
     if (wireType === wireTypes.fixed32) return 4;
-    if (wireType !== wireTypes.varint) throw malformed(`a field has the wire type ${wireType}`);
+    if (wireType !== wireTypes.varint) throw malformed(`unsupported wire type ${wireType}`);
     for (let length = 1; length <= 10; length++) {
       if (this.#at + length > end) return 0;
       if ((octets[this.#at + length - 1] as number) < 0x80) return length;
     }
-    throw malformed("a number is too long");
+    throw malformed("varint is too long");
   }
 
   /** A tag or a length; -1 where it is cut. */
@@ -52,9 +52,9 @@ export class PartHead {
       if (octet < 0x80) return value;
       factor *= 0x80;
     }
-    throw malformed("a number is too long");
+    throw malformed("varint is too long");
   }
 }
 
 const malformed = (why: string): ControllerError =>
-  new ControllerError("MalformedResponse", `broken protobuf between two objects: ${why}`);
+  new ControllerError("MalformedResponse", `invalid protobuf between objects: ${why}`);

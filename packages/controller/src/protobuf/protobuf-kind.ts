@@ -66,7 +66,7 @@ export class ProtobufKind implements WireFormatOfKind {
     cursor.reset(octets, 0, octets.length);
     const envelope = new EnvelopeReader({ apiVersion: "v1", kind: "Status" });
     envelope.open(cursor);
-    if (!envelope.isOfKind) throw new ControllerError("MalformedResponse", "the answer is no Status");
+    if (!envelope.isOfKind) throw new ControllerError("MalformedResponse", "the response is not a Status");
     const { start, end } = envelope;
     return this.#status({ octets, start, end });
   }

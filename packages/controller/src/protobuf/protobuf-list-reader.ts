@@ -54,7 +54,7 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
 
   finish(): ListMeta {
     if (this.#place === "list" || this.#cut.rest > 0 || this.#metadata === undefined) {
-      throw new ControllerError("TruncatedResponse", "a list ended before its end");
+      throw new ControllerError("TruncatedResponse", "the list is truncated");
     }
     return this.#metadata;
   }
@@ -79,7 +79,7 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
     const next = head.bodyEnd;
     checkLength(next - at, documentBytesMaxDefault);
     if (this.#place === "list" && next - at > this.#listRest)
-      throw malformed("a part is longer than its list");
+      throw malformed("a field extends past the end of the list");
     if (next > end) {
       this.wanted = next - at;
       return -1;
@@ -96,7 +96,7 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
   #begin(octets: Buffer, at: number, end: number): number {
     const length = Math.min(magic.length, end - at);
     if (octets.compare(magic, 0, length, at, at + length) !== 0) {
-      throw malformed("the answer does not begin as protobuf of Kubernetes");
+      throw malformed("the response lacks the Kubernetes protobuf prefix");
     }
     this.wanted = magic.length;
     if (length < magic.length) return -1;
@@ -105,7 +105,7 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
   }
 
   #enterList({ bodyAt, bodyEnd }: PartHead): number {
-    if (!this.#typed) throw malformed("the answer does not say what it is a list of");
+    if (!this.#typed) throw malformed("the list has no apiVersion and kind");
     this.#listRest = bodyEnd - bodyAt;
     if (this.#listRest > 0) this.#place = "list";
     return bodyAt;
@@ -117,7 +117,7 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
     if (tag === unknownTags.contentEncoding) return refuseEncoding(this.#cursor);
     const { apiVersion, kind } = readTypeMeta(this.#cursor);
     this.#typed = apiVersion === this.#options.apiVersion && kind === this.#options.kind;
-    if (!this.#typed) throw malformed(`the answer is ${apiVersion} ${kind}, and no ${this.#options.kind}`);
+    if (!this.#typed) throw malformed(`expected ${this.#options.kind}, got ${apiVersion} ${kind}`);
   }
 
   #takeOfList(octets: Buffer, { tag, bodyAt, bodyEnd }: PartHead): void {

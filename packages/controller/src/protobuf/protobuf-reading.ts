@@ -129,4 +129,4 @@ function versionOf(octets: Buffer, start: number, end: number): CompactVersion {
 }
 
 const noName = (): ControllerError =>
-  new ControllerError("MalformedResponse", "an object of a collection has no metadata with a name");
+  new ControllerError("MalformedResponse", "an object in the response has no metadata.name");

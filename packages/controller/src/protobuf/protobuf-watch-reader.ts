@@ -47,7 +47,7 @@ export class ProtobufWatchReader implements WireReader<void>, MessageParser {
 
   finish(): void {
     if (this.#cut.rest === 0) return;
-    const message = `a stream ended after ${this.#cut.rest} octets of an event`;
+    const message = `the stream ended ${this.#cut.rest} bytes into an event`;
     throw new ControllerError("TruncatedResponse", message);
   }
 
@@ -85,7 +85,7 @@ export class ProtobufWatchReader implements WireReader<void>, MessageParser {
       else if (tag === objectTag) found = this.#readExtension(cursor) || found;
       else cursor.skip(tag);
     }
-    if (!found) throw cursor.broken("an event has no object");
+    if (!found) throw cursor.broken("the watch event has no object");
     const { reading, readObject, readStatus } = this.#options;
     const { isOfKind, start: from, end: to } = this.#envelope;
     if (type === "ERROR") return { type, object: readStatus(octets, from, to) };

@@ -23,5 +23,5 @@ export function readTypeMeta(cursor: WireCursor): { apiVersion: string; kind: st
 /** Reads how the octets of a document are packed, from where the cursor is to its end: nobody has defined a way yet. */
 export function refuseEncoding(cursor: WireCursor): void {
   const encoding = cursor.text(cursor.end);
-  if (encoding !== "") throw cursor.broken(`a document has the encoding ${JSON.stringify(encoding)}`);
+  if (encoding !== "") throw cursor.broken(`unsupported content encoding ${JSON.stringify(encoding)}`);
 }

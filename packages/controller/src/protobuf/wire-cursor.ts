@@ -34,7 +34,7 @@ export class WireCursor {
       if (octet < 0x80) return value;
       factor *= 0x80;
     }
-    throw this.broken("a number is too long");
+    throw this.broken("varint is too long");
   }
 
   /** A whole number of 64 bits with a sign, as near as a number comes to it: as JSON is read. */
@@ -51,13 +51,13 @@ export class WireCursor {
       } else high |= bits << (shift - 32);
       if (octet < 0x80) return (high | 0) * 0x1_0000_0000 + (low >>> 0);
     }
-    throw this.broken("a number is too long");
+    throw this.broken("varint is too long");
   }
 
   /** One past what a length that is read here delimits. */
   delimited(): number {
     const length = this.size();
-    if (length > this.end - this.at) throw this.broken("a field is longer than what it stands in");
+    if (length > this.end - this.at) throw this.broken("a field extends past the end of its message");
     return this.at + length;
   }
 
@@ -86,7 +86,7 @@ export class WireCursor {
       case wireTypes.fixed32:
         return this.#pass(4);
       default:
-        throw this.broken(`a field has the wire type ${tag & 7}`);
+        throw this.broken(`unsupported wire type ${tag & 7}`);
     }
   }
 
@@ -98,16 +98,16 @@ export class WireCursor {
   }
 
   broken(why: string): ControllerError {
-    return new ControllerError("MalformedResponse", `broken protobuf at octet ${this.at}: ${why}`);
+    return new ControllerError("MalformedResponse", `invalid protobuf at byte ${this.at}: ${why}`);
   }
 
   #octet(): number {
-    if (this.at >= this.end) throw this.broken("a message ends inside of a number");
+    if (this.at >= this.end) throw this.broken("the message ends in the middle of a number");
     return this.octets[this.at++] as number;
   }
 
   #pass(octets: number): void {
-    if (octets > this.end - this.at) throw this.broken("a message ends inside of a number");
+    if (octets > this.end - this.at) throw this.broken("the message ends in the middle of a number");
     this.at += octets;
   }
 }

@@ -194,11 +194,11 @@ export class Reflector {
     const events = this.#counts.events + this.#counts.bookmarks - eventsBefore;
     const failure = ending === undefined ? ({ kind: "ended" } as const) : failureOf(ending, { opened: true });
     const input = { seen: "watch end", failure, events, lastedMs: atMs - openedAtMs, atMs } as const;
-    if (ending !== undefined) return this.#failed("watch broken", ending, input);
+    if (ending !== undefined) return this.#failed("watch ended with an error", ending, input);
     this.#step(input);
     if (this.#state.pause === undefined) return;
     this.#counts.failures++;
-    this.#log.warn("watch ended at once", { lastedMs: input.lastedMs, events, version: place.version });
+    this.#log.warn("watch closed immediately", { lastedMs: input.lastedMs, events, version: place.version });
   }
 
   /** Takes events until the stream ends or the machine leaves it. @throws what the stream throws, or its ERROR event. */
@@ -209,12 +209,12 @@ export class Reflector {
     };
     using silence =
       this.#state.place.at === "streaming"
-        ? expectSpeech(this.#clock, silentStreamMs, () => giveUp(`${silentStreamMs} ms without an event`))
+        ? expectSpeech(this.#clock, silentStreamMs, () => giveUp(`no event for ${silentStreamMs} ms`))
         : undefined;
     const cancel =
       silence === undefined
         ? undefined
-        : this.#clock.after(endlessStreamMs, () => giveUp(`no end after ${endlessStreamMs} ms`));
+        : this.#clock.after(endlessStreamMs, () => giveUp(`timed out after ${endlessStreamMs} ms`));
     try {
       return await this.#takeEvents(stream, silence);
     } finally {
@@ -250,7 +250,7 @@ export class Reflector {
   #skipped(): void {
     this.#heard();
     if (this.#counts.skipped++ > 0) return;
-    this.#log.warn("event skipped: another kind than the informer's type says, or an unknown type", {
+    this.#log.warn("skipping watch event with an unexpected object kind or unknown event type", {
       kind: this.#options.type.kind,
     });
   }
@@ -326,7 +326,7 @@ export class Reflector {
     try {
       return this.#options.onFailure?.(error, notice);
     } catch (cause) {
-      this.#log.error("the hook for failures failed", { error: cause });
+      this.#log.error("onFailure callback failed", { error: cause });
       return undefined;
     }
   }
@@ -338,4 +338,4 @@ export class Reflector {
 }
 
 const incompleteStream = (why: string): ControllerError =>
-  new ControllerError("DeadlineExceeded", `the initial state was not completed: ${why}`);
+  new ControllerError("DeadlineExceeded", `streaming list did not complete: ${why}`);

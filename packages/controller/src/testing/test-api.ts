@@ -53,5 +53,5 @@ export function testApi(options: TestApiOptions): TestApi {
 }
 
 function unserved(message: string): Error {
-  return new Error(`${message}, or let "unserved" be "answer" if the test is about its absence`);
+  return new Error(`${message}, or set unserved: "answer" to return 404 instead`);
 }

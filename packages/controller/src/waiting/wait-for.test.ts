@@ -93,7 +93,7 @@ test("a deadline ends the waiting, and all that belongs to it", async () => {
   const made = world({ first: notFound });
   await assert.rejects(made.wait(), {
     code: "DeadlineExceeded",
-    message: "configmaps n/a did not come to be as wanted within 60000 ms",
+    message: "timed out after 60000 ms waiting for the condition on configmaps n/a",
   });
   assert.equal(made.simulation.nowMs, 60_000);
   await assertClean(made);

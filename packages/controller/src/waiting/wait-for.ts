@@ -45,7 +45,7 @@ export async function waitFor<T extends KubeObject = KubeObject>(
       const target = describeTarget(type, ref);
       return new ControllerError(
         "DeadlineExceeded",
-        `${target} did not come to be as wanted within ${deadlineMs} ms`,
+        `timed out after ${deadlineMs} ms waiting for the condition on ${target}`,
       );
     },
   });
@@ -62,7 +62,7 @@ export async function waitFor<T extends KubeObject = KubeObject>(
     fieldSelector: `metadata.name=${name}`,
   });
   let outcome: { readonly object: T | undefined } | { readonly error: unknown } | undefined;
-  const over = new Error("the waiting is over");
+  const over = new Error("the wait has finished");
   const look = (object: T | undefined): void => {
     if (outcome !== undefined) return;
     try {

@@ -69,8 +69,8 @@ test("an object that another one controls keeps it, whichever part of the refere
       name: "ControllerError",
       code: "AlreadyOwned",
       message:
-        `ConfigMap n/a is controlled by ${other.kind} ${other.name}, so Service web cannot control it; ` +
-        `choose another name, or let go of it there`,
+        `ConfigMap n/a is already controlled by ${other.kind} ${other.name}, so Service web cannot control it; ` +
+        `choose another name or remove the existing owner reference`,
     });
   }
 });

@@ -18,12 +18,15 @@ export function setControllerReference<T extends KubeObject>(
   const { metadata } = object;
   const { name = "", uid = "", namespace = "" } = owner.metadata;
   if (name === "" || uid === "") {
-    throw invalidOwner(object, `${ownerType.kind} ${name} has no uid yet; take it as the server has it`);
+    throw invalidOwner(
+      object,
+      `${ownerType.kind} ${name} has no name or UID; use the object returned by the API server`,
+    );
   }
   if (ownerType.namespaced && namespace !== (metadata.namespace ?? "")) {
     throw invalidOwner(
       object,
-      `${ownerType.kind} ${name} is in namespace ${namespace}; an owner is in the same one, or of a type without any`,
+      `${ownerType.kind} ${name} is in namespace ${namespace}; an owner must be in the same namespace or cluster-scoped`,
     );
   }
   const reference = ownerReferenceTo(owner, ownerType);
@@ -43,8 +46,8 @@ export function throwIfControlledByAnother(object: KubeObject, controller: Owner
   if (other === undefined) return;
   throw new ControllerError(
     "AlreadyOwned",
-    `${textOf(object)} is controlled by ${other.kind} ${other.name}, so ${controller.kind} ${controller.name} cannot ` +
-      `control it; choose another name, or let go of it there`,
+    `${textOf(object)} is already controlled by ${other.kind} ${other.name}, so ${controller.kind} ${controller.name} cannot ` +
+      `control it; choose another name or remove the existing owner reference`,
   );
 }
 
@@ -65,7 +68,10 @@ function areOfOneObject(a: OwnerReference, b: OwnerReference): boolean {
 }
 
 function invalidOwner(object: KubeObject, problem: string): ControllerError {
-  return new ControllerError("InvalidOwner", `${textOf(object)} cannot be controlled: ${problem}`);
+  return new ControllerError(
+    "InvalidOwner",
+    `cannot set the controller reference on ${textOf(object)}: ${problem}`,
+  );
 }
 
 function textOf({ kind, metadata: { namespace = "", name = "" } }: KubeObject): string {

@@ -145,26 +145,31 @@ const single = (server: string): string =>
   `{current-context: a, contexts: [{name: a, context: {cluster: c}}], clusters: [{name: c, cluster: {server: "${server}"}}]}`;
 
 const failures: readonly (readonly [string, string, string | undefined, RegExp])[] = [
-  ["a context that is not there", kubeconfig, "us", /contexts has no "us"; it has: eu, files/],
-  ["a cluster that is not there", kubeconfig, "lost", /clusters has no "nowhere"/],
-  ["files without a system", kubeconfig, "files", /names the file ca.pem; give the option system/],
-  ["no current context", "clusters: []", undefined, /no current context/],
-  ["another kind of text", "- a", undefined, /no YAML mapping/],
-  ["a plugin without a system", kubeconfig, "exec", /names an exec plugin; give the option system/],
+  ["a context that is not there", kubeconfig, "us", /"us" not found in contexts; available: eu, files/],
+  ["a cluster that is not there", kubeconfig, "lost", /"nowhere" not found in clusters/],
+  ["files without a system", kubeconfig, "files", /the file ca.pem requires the "system" option/],
+  ["no current context", "clusters: []", undefined, /current-context is not set/],
+  ["another kind of text", "- a", undefined, /must be a YAML mapping/],
+  ["a plugin without a system", kubeconfig, "exec", /an exec plugin requires the "system" option/],
   ["a plugin for people", kubeconfig, "person", /requires interactive input/],
-  ["a provider that is gone", kubeconfig, "old", /auth provider "gcp", which Kubernetes has dropped/],
-  ["two ways to log in", kubeconfig, "two", /user "two": it logs in with a token and with a name/],
-  ["half a certificate", kubeconfig, "half", /client certificate without its key/],
-  ["groups of nobody", kubeconfig, "groups", /as-groups or as-user-extra without as/],
-  ["a number as a token", kubeconfig, "number", /user "number": token is no text; put it in quotes/],
-  ["a proxy of no known kind", kubeconfig, "badproxy", /cluster "badproxy": proxy-url is no address/],
+  ["a provider that is gone", kubeconfig, "old", /unsupported auth provider "gcp"/],
+  ["two ways to log in", kubeconfig, "two", /user "two": both a token and a username are set/],
+  ["half a certificate", kubeconfig, "half", /client certificate requires client-key/],
+  ["groups of nobody", kubeconfig, "groups", /as-groups and as-user-extra require the "as" field/],
+  ["a number as a token", kubeconfig, "number", /user "number": token must be a string; put it in quotes/],
+  ["a proxy of no known kind", kubeconfig, "badproxy", /cluster "badproxy": proxy-url must be a URL/],
   [
     "a password in the address",
     single("https://me:hunter2@host"),
     undefined,
-    /server holds a name or a pass/,
+    /server must not contain a username or pass/,
   ],
-  ["a password in no address", single("me:hunter2@@"), undefined, /server holds a name or a password/],
+  [
+    "a password in no address",
+    single("me:hunter2@@"),
+    undefined,
+    /server must not contain a username or password/,
+  ],
   ["broken YAML", "users: [{token: hunter2", undefined, /not YAML/],
   ["an item without a name", "clusters: [{cluster: {}}]", undefined, /an item of clusters has no name/],
 ];
@@ -219,11 +224,11 @@ test("kubeconfigs are where kubectl finds them", async () => {
   assert.equal(await originOf("/b", "/a"), "https://a");
   await assert.rejects(originOf("/missing:/gone"), {
     code: "InvalidKubeconfig",
-    message: "cannot use the kubeconfig /missing, /gone: KUBECONFIG names no file that exists",
+    message: "cannot use the kubeconfig /missing, /gone: none of the files in KUBECONFIG exist",
   });
   await assert.rejects(originOf("/b", "/missing"), {
     code: "InvalidKubeconfig",
-    message: "cannot use the kubeconfig /missing: there is no such file",
+    message: "cannot use the kubeconfig /missing: file not found",
   });
   assert.equal((await loadKubeconfig(fakeSystem())).currentContext, undefined);
 });

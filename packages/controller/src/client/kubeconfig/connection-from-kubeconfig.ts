@@ -76,7 +76,7 @@ export function connectionFromKubeconfig(
 function contextOf(config: Kubeconfig, wanted: string | undefined): KubeconfigEntry {
   const name = wanted ?? config.currentContext;
   if (name !== undefined && name !== "") return named(config.contexts, "contexts", name);
-  throw invalidKubeconfig("it names no current context; set current-context or choose a context");
+  throw invalidKubeconfig("current-context is not set; set it or specify a context");
 }
 
 function named(entries: ReadonlyMap<string, KubeconfigEntry>, list: string, name: string): KubeconfigEntry {
@@ -84,19 +84,22 @@ function named(entries: ReadonlyMap<string, KubeconfigEntry>, list: string, name
   if (entry !== undefined) return entry;
   const known = [...entries.keys()].join(", ");
   throw invalidKubeconfig(
-    `${list} has no ${JSON.stringify(name)}; it has: ${known === "" ? "nothing" : known}`,
+    `${JSON.stringify(name)} not found in ${list}; available: ${known === "" ? "none" : known}`,
   );
 }
 
 /** Without a scheme, what is encrypted where there is something to encrypt with, as in client-go. */
 function originOf(cluster: KubeconfigEntry, hasTls: boolean): string {
   const server = cluster.text("server");
-  if (server === undefined) throw cluster.invalid("it has no server");
+  if (server === undefined) throw cluster.invalid("server is required");
   const origin = server.includes("://") ? server : `${hasTls ? "https" : "http"}://${server}`;
   // They would not be sent, but stand in messages.
-  if (server.includes("@")) throw cluster.invalid("server holds a name or a password; give them to its user");
+  if (server.includes("@"))
+    throw cluster.invalid("server must not contain a username or password; set them in the user entry");
   if (!URL.canParse(origin) || !/^https?:\/\//.test(origin)) {
-    throw cluster.invalid(`${JSON.stringify(server)} is no server address like https://host:6443`);
+    throw cluster.invalid(
+      `${JSON.stringify(server)} is not a valid server address; expected a URL like https://host:6443`,
+    );
   }
   return origin;
 }
@@ -110,7 +113,7 @@ function proxyOf(
     return from.system === undefined ? undefined : environmentProxy(from.system.environment, from.origin);
   }
   if (!URL.canParse(own) || !/^(https?|socks5h?):\/\//.test(own)) {
-    throw cluster.invalid("proxy-url is no address like http://host:3128 or socks5://host:1080");
+    throw cluster.invalid("proxy-url must be a URL like http://host:3128 or socks5://host:1080");
   }
   return own;
 }
@@ -144,7 +147,7 @@ function tlsOf(
     delete texts.privateKeyPem;
     delete files.privateKeyPem;
   } else if (found.privateKeyPem === undefined) {
-    throw from.user?.invalid("it has a client certificate without its key");
+    throw from.user?.invalid("a client certificate requires client-key or client-key-data");
   }
   const serverName = from.cluster.text("tls-server-name");
   const settings: TlsSettings = {
@@ -177,9 +180,9 @@ function credentialsOf(
   const token = user.text("token");
   const userName = user.text("username");
   if ((tokenFile ?? token) !== undefined && userName !== undefined)
-    throw user.invalid("it logs in with a token and with a name and a password; keep one of them");
+    throw user.invalid("both a token and a username are set; remove one");
   if (user.has("exec") && user.has("auth-provider"))
-    throw user.invalid("it logs in with an exec plugin and with an auth provider; keep one of them");
+    throw user.invalid("both exec and auth-provider are set; remove one");
 
   if (tokenFile !== undefined) {
     const file = new TokenFile(runtime.clock, systemFor(system, `the file ${tokenFile}`), tokenFile);
@@ -200,12 +203,12 @@ function credentialsOf(
   if (provider === undefined) return {};
   const name = provider.text("name") ?? "";
   if (name === "oidc") {
-    const machine = systemFor(system, "tokens to renew");
+    const machine = systemFor(system, "the oidc auth provider");
     return { credentials: oidcCredentialsOf(runtime, machine, { user, provider }) };
   }
   throw new ControllerError(
     "UnsupportedCredential",
-    `${user.place.label} of the kubeconfig logs in with the auth provider ${JSON.stringify(name)}, which Kubernetes has dropped; use its exec plugin`,
+    `${user.place.label} in the kubeconfig uses the unsupported auth provider ${JSON.stringify(name)}; use an exec plugin instead`,
   );
 }
 
@@ -224,7 +227,7 @@ function impersonationOf(user: KubeconfigEntry): Impersonation | undefined {
   const extra = user.entry("as-user-extra");
   if (name === undefined) {
     if (uid === undefined && groups.length === 0 && extra === undefined) return undefined;
-    throw user.invalid("it has as-uid, as-groups or as-user-extra without as");
+    throw user.invalid('as-uid, as-groups and as-user-extra require the "as" field');
   }
   return {
     user: name,
@@ -238,5 +241,5 @@ function impersonationOf(user: KubeconfigEntry): Impersonation | undefined {
 
 function systemFor(system: LocalSystem | undefined, what: string): LocalSystem {
   if (system !== undefined) return system;
-  throw invalidKubeconfig(`it names ${what}; give the option system, for example nodeLocalSystem()`);
+  throw invalidKubeconfig(`${what} requires the "system" option, for example nodeLocalSystem()`);
 }

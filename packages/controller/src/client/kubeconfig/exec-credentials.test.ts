@@ -174,23 +174,31 @@ const failures: readonly (readonly [string, FakeSystemOptions["run"], RegExp])[]
   [
     "is missing",
     () => Promise.reject(missing("login")),
-    /no such command; its author says: get it from example.org/,
+    /command not found; install hint: get it from example.org/,
   ],
-  ["fails", async () => ({ exitCode: 3, stderr: "x\nlog in first\n" }), /exit code 3: log in first/],
+  ["fails", async () => ({ exitCode: 3, stderr: "x\nlog in first\n" }), /exited with code 3: log in first/],
   [
     "complains without end",
     async () => ({ exitCode: 1, stderr: "x".repeat(1_000_000) }),
-    /exit code 1: x{500} \(/,
+    /exited with code 1: x{500} \(/,
   ],
-  ["prints no JSON", async () => "s3cr3t", /not JSON/],
-  ["prints something else", async () => "{}", /did not print an ExecCredential/],
-  ["prints nothing to log in with", async () => printed({}), /neither a token nor a certificate/],
-  ["prints half a pair", async () => printed({ clientCertificateData: "C" }), /without its key/],
-  ["prints no time", async () => printed({ token: "s3cr3t", expirationTimestamp: "soon" }), /is no time/],
+  ["prints no JSON", async () => "s3cr3t", /not valid JSON/],
+  ["prints something else", async () => "{}", /output is not an ExecCredential/],
+  ["prints nothing to log in with", async () => printed({}), /neither a token nor a client certificate/],
+  [
+    "prints half a pair",
+    async () => printed({ clientCertificateData: "C" }),
+    /both clientCertificateData and clientKeyData/,
+  ],
+  [
+    "prints no time",
+    async () => printed({ token: "s3cr3t", expirationTimestamp: "soon" }),
+    /is not a valid timestamp/,
+  ],
   [
     "speaks another version",
     async () => JSON.stringify({ apiVersion: "v0", kind: "ExecCredential", status: { token: "s3cr3t" } }),
-    /speaks v0/,
+    /has apiVersion v0/,
   ],
 ];
 for (const [name, run, message] of failures) {

@@ -89,7 +89,7 @@ export class ExecCredentials implements CredentialSource {
   }
 
   [Symbol.dispose](): void {
-    this.#closing.abort(new Error("the client was closed"));
+    this.#closing.abort(new Error("the client is closed"));
   }
 
   /** Runs the plugin, unless it has just run. */
@@ -142,11 +142,11 @@ export class ExecCredentials implements CredentialSource {
       });
     } catch (cause) {
       const missing = (cause as { readonly code?: unknown }).code === "ENOENT";
-      throw this.#failed(missing ? "there is no such command" : messageOf(cause), { cause, missing });
+      throw this.#failed(missing ? "command not found" : messageOf(cause), { cause, missing });
     }
     if (result.exitCode !== 0) {
       const said = (result.stderr.trim().split("\n").at(-1) ?? "").slice(0, complaintCharactersMax);
-      throw this.#failed(`it ended with exit code ${result.exitCode}${said === "" ? "" : `: ${said}`}`);
+      throw this.#failed(`exited with code ${result.exitCode}${said === "" ? "" : `: ${said}`}`);
     }
     return this.#parse(result.stdout);
   }
@@ -157,21 +157,22 @@ export class ExecCredentials implements CredentialSource {
       answer = JSON.parse(printed);
     } catch {
       // The parser would quote what was printed, which may be a token.
-      throw this.#failed("what it printed is not JSON");
+      throw this.#failed("output is not valid JSON");
     }
     const { kind, apiVersion, status } = (answer ?? {}) as ExecCredentialAnswer;
-    if (kind !== "ExecCredential") throw this.#failed("it did not print an ExecCredential");
+    if (kind !== "ExecCredential") throw this.#failed("output is not an ExecCredential");
     if (apiVersion !== this.#plugin.apiVersion) {
       throw this.#failed(
-        `it speaks ${String(apiVersion)}, and the kubeconfig says ${this.#plugin.apiVersion}`,
+        `output has apiVersion ${String(apiVersion)}, but the kubeconfig specifies ${this.#plugin.apiVersion}`,
       );
     }
     const { token, clientCertificateData, clientKeyData, expirationTimestamp } = status ?? {};
     const hasToken = typeof token === "string" && token !== "";
     const hasCertificate = typeof clientCertificateData === "string" && clientCertificateData !== "";
-    if (!hasToken && !hasCertificate) throw this.#failed("it printed neither a token nor a certificate");
+    if (!hasToken && !hasCertificate)
+      throw this.#failed("output contains neither a token nor a client certificate");
     if (hasCertificate !== (typeof clientKeyData === "string" && clientKeyData !== "")) {
-      throw this.#failed("it printed a certificate without its key, or a key without its certificate");
+      throw this.#failed("output must contain both clientCertificateData and clientKeyData, or neither");
     }
     const credential = {
       ...(hasToken ? { authorization: `Bearer ${token}` } : {}),
@@ -185,7 +186,7 @@ export class ExecCredentials implements CredentialSource {
     }
     const expiresAtMs =
       typeof expirationTimestamp === "string" ? Date.parse(expirationTimestamp) : Number.NaN;
-    if (Number.isNaN(expiresAtMs)) throw this.#failed("its expirationTimestamp is no time");
+    if (Number.isNaN(expiresAtMs)) throw this.#failed("expirationTimestamp is not a valid timestamp");
     const nowMs = this.#clock.now();
     return { credential, expiresAtMs, renewAtMs: nowMs + (expiresAtMs - nowMs) * 0.9 };
   }
@@ -195,10 +196,10 @@ export class ExecCredentials implements CredentialSource {
     { cause, missing = false }: { readonly cause?: unknown; readonly missing?: boolean } = {},
   ): ControllerError {
     const { label, command, installHint } = this.#plugin;
-    const hint = missing && installHint !== undefined ? `; its author says: ${installHint.trim()}` : "";
+    const hint = missing && installHint !== undefined ? `; install hint: ${installHint.trim()}` : "";
     return new ControllerError(
       "CredentialUnavailable",
-      `the exec plugin ${command} of ${label} gave nothing to log in with: ${what}${hint}`,
+      `failed to get credentials from exec plugin ${command} for ${label}: ${what}${hint}`,
       cause === undefined ? {} : { cause },
     );
   }

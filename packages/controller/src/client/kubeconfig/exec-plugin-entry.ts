@@ -17,7 +17,7 @@ export function execCredentialsOf(
 ): ExecCredentials {
   const { exec, cluster } = from;
   const command = exec.text("command");
-  if (command === undefined) throw exec.invalid("it has no command");
+  if (command === undefined) throw exec.invalid("command is required");
   const apiVersion = exec.text("apiVersion") ?? "";
   if (!apiVersions.includes(apiVersion)) {
     throw exec.invalid(
@@ -29,7 +29,7 @@ export function execCredentialsOf(
   if (mode === "Always" && !interactive) {
     throw new ControllerError(
       "UnsupportedCredential",
-      `${exec.place.label} of the kubeconfig requires interactive input (interactiveMode: Always), but standard input is not a terminal`,
+      `${exec.place.label} in the kubeconfig requires interactive input (interactiveMode: Always), but standard input is not a terminal`,
     );
   }
   const installHint = exec.text("installHint");

@@ -26,7 +26,7 @@ export async function inClusterConnection(
   if (origin === undefined) {
     throw new ControllerError(
       "InvalidKubeconfig",
-      "this is no Pod: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set; use a kubeconfig",
+      "not running in a Pod: KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set; use a kubeconfig",
     );
   }
   const namespace = await system

@@ -19,7 +19,7 @@ export class KubeconfigEntry {
   /** @throws ControllerError `InvalidKubeconfig` where it is no mapping */
   constructor(fields: unknown, place: EntryPlace) {
     if (typeof fields !== "object" || fields === null || Array.isArray(fields)) {
-      throw invalidKubeconfig(`${place.label} is no mapping`, place);
+      throw invalidKubeconfig(`${place.label} must be a mapping`, place);
     }
     this.#fields = fields as Readonly<Record<string, unknown>>;
     this.place = place;
@@ -34,7 +34,7 @@ export class KubeconfigEntry {
   text(field: string): string | undefined {
     const value = this.#fields[field];
     if (value === undefined || value === null || value === "") return undefined;
-    if (typeof value !== "string") throw this.invalid(`${field} is no text; put it in quotes`);
+    if (typeof value !== "string") throw this.invalid(`${field} must be a string; put it in quotes`);
     if (value.includes("\ufffd")) throw this.invalid(`${field} has invalid UTF-8; save the file as UTF-8`);
     // The value of an exec plugin's environment variable may be a password too.
     if (field === "value") return value;
@@ -44,14 +44,14 @@ export class KubeconfigEntry {
   flag(field: string): boolean {
     const value = this.#fields[field] ?? false;
     const flag = typeof value === "string" ? parseBoolean(value) : value;
-    if (typeof flag !== "boolean") throw this.invalid(`${field} is neither true nor false`);
+    if (typeof flag !== "boolean") throw this.invalid(`${field} must be true or false`);
     return flag;
   }
 
   texts(field: string): readonly string[] {
     const value = this.#fields[field] ?? [];
     if (!Array.isArray(value) || !value.every((item) => typeof item === "string")) {
-      throw this.invalid(`${field} is no list of texts`);
+      throw this.invalid(`${field} must be a list of strings`);
     }
     return value;
   }
@@ -78,10 +78,10 @@ export class KubeconfigEntry {
   /** Mappings in a list inside. */
   items(field: string): readonly KubeconfigEntry[] {
     const value = this.#fields[field] ?? [];
-    if (!Array.isArray(value)) throw this.invalid(`${field} is no list`);
+    if (!Array.isArray(value)) throw this.invalid(`${field} must be a list`);
     return value.map(
       (item: unknown) =>
-        new KubeconfigEntry(item, { ...this.place, label: `an item of ${field} of ${this.place.label}` }),
+        new KubeconfigEntry(item, { ...this.place, label: `an entry in ${field} of ${this.place.label}` }),
     );
   }
 

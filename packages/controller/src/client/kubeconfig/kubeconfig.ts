@@ -33,7 +33,7 @@ export function parseKubeconfig(text: string, source: KubeconfigSource = {}): Ku
     throw error instanceof YamlError ? invalidKubeconfig(error.message, source) : error;
   }
   if (typeof config !== "object" || config === null || Array.isArray(config)) {
-    throw invalidKubeconfig("it is no YAML mapping", source);
+    throw invalidKubeconfig("the document must be a YAML mapping", source);
   }
   const fields = config as Readonly<Record<string, unknown>>;
   const current = fields["current-context"] ?? "";
@@ -66,7 +66,7 @@ function entries(
 ): ReadonlyMap<string, KubeconfigEntry> {
   const list = `${field}s`;
   const items = fields[list] ?? [];
-  if (!Array.isArray(items)) throw invalidKubeconfig(`${list} is no list`, source);
+  if (!Array.isArray(items)) throw invalidKubeconfig(`${list} must be a list`, source);
   const found = new Map<string, KubeconfigEntry>();
   for (const item of items as readonly unknown[]) {
     const { name, [field]: value } = (item ?? {}) as Readonly<Record<string, unknown>>;
@@ -74,7 +74,7 @@ function entries(
       throw invalidKubeconfig(`the name ${name} in ${list} must be a string; put it in quotes`, source);
     }
     if (typeof name !== "string" || name === "") {
-      throw invalidKubeconfig(`an item of ${list} has no name`, source);
+      throw invalidKubeconfig(`an entry in ${list} has no name`, source);
     }
     if (found.has(name)) continue;
     const label = `${field} ${JSON.stringify(name)}`;

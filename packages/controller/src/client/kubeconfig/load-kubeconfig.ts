@@ -16,7 +16,7 @@ export async function loadKubeconfig(
 ): Promise<Kubeconfig> {
   if (options.path !== undefined) {
     const config = await readOne(system, options.path);
-    if (config === undefined) throw invalidKubeconfig("there is no such file", { path: options.path });
+    if (config === undefined) throw invalidKubeconfig("file not found", { path: options.path });
     return config;
   }
   const named = splitList(system.environment["KUBECONFIG"] ?? "", system.pathListSeparator);
@@ -25,7 +25,7 @@ export async function loadKubeconfig(
     (config) => config !== undefined,
   );
   if (named.length > 0 && configs.length === 0) {
-    throw invalidKubeconfig("KUBECONFIG names no file that exists", { path: paths.join(", ") });
+    throw invalidKubeconfig("none of the files in KUBECONFIG exist", { path: paths.join(", ") });
   }
   return mergeKubeconfigs(configs);
 }
@@ -36,7 +36,7 @@ async function readOne(system: Pick<LocalSystem, "readFile">, path: string): Pro
     content = await system.readFile(path);
   } catch (cause) {
     if ((cause as { readonly code?: unknown }).code === "ENOENT") return undefined;
-    throw invalidKubeconfig("it cannot be read", { path, cause });
+    throw invalidKubeconfig("failed to read the file", { path, cause });
   }
   // Invalid bytes matter only in the fields that are used, and `KubeconfigEntry` rejects them there.
   return parseKubeconfig(decodeText(content, { lossy: true }), { path });

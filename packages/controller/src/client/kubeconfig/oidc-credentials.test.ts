@@ -136,7 +136,7 @@ test("a refresh token that somebody has used is told of, without tokens", async 
     await assert.rejects(ask(client), {
       reason: "CredentialUnavailable",
       message:
-        'cannot get configmaps n/a: cannot renew the id token of user "ada": https://idp/token answered HTTP 400: invalid_grant (CredentialUnavailable)',
+        'cannot get configmaps n/a: cannot refresh the ID token for user "ada": https://idp/token returned HTTP 400: invalid_grant (CredentialUnavailable)',
     });
   }
   assert.deepEqual(used, ["r0", "r0"]); // the provider was asked once
@@ -145,12 +145,12 @@ test("a refresh token that somebody has used is told of, without tokens", async 
 test("tokens that have no file are never renewed: the new ones would be lost", async () => {
   const { system, runtime, ask, used } = world({ idTokenEndsMs: 0 });
   const client = clientFromKubeconfig(runtime, parseKubeconfig(system.files.get(path) ?? ""), { system });
-  await assert.rejects(ask(client), /could not be kept; read the kubeconfig from its file/);
+  await assert.rejects(ask(client), /could not be saved; load the kubeconfig from a file/);
   assert.deepEqual(used, []);
 });
 
 test("a lock that nobody takes away is told of", async () => {
   const { open, ask, system } = world({ idTokenEndsMs: 0 });
   system.files.set(`${path}.lock`, "");
-  await assert.rejects(ask(await open()), /config\.lock has been there for 10 s; remove it/);
+  await assert.rejects(ask(await open()), /after 10 s waiting for the lock \S*config\.lock; remove it/);
 });

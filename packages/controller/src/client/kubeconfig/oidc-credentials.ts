@@ -30,7 +30,7 @@ export function oidcCredentialsOf(
   const url = config?.text("idp-issuer-url");
   const clientId = config?.text("client-id");
   if (config === undefined || url === undefined || clientId === undefined) {
-    throw provider.invalid("its config lacks idp-issuer-url or client-id");
+    throw provider.invalid("config.idp-issuer-url and config.client-id are required");
   }
   const clientSecret = config.text("client-secret");
   const caPem = config.decoded("idp-certificate-authority-data");
@@ -94,7 +94,7 @@ class OidcCredentials implements CredentialSource {
   }
 
   [Symbol.dispose](): void {
-    this.#closing.abort(new Error("the client was closed"));
+    this.#closing.abort(new Error("the client is closed"));
   }
 
   #isGood({ idToken }: OidcTokens): boolean {
@@ -123,7 +123,7 @@ class OidcCredentials implements CredentialSource {
     const { path } = this.#options;
     if (path === undefined) {
       throw this.#failed(
-        "it is over, and renewed tokens could not be kept; read the kubeconfig from its file",
+        "the token has expired and a refreshed token could not be saved; load the kubeconfig from a file",
       );
     }
     const unlock = await this.#lock(`${path}.lock`);
@@ -139,7 +139,7 @@ class OidcCredentials implements CredentialSource {
       }
       const refreshToken = this.#unwritten ?? before.refreshToken;
       if (refreshToken === undefined) {
-        throw this.#failed("it is over, and there is no refresh-token; log in again");
+        throw this.#failed("the token has expired and the kubeconfig has no refresh-token; log in again");
       }
       const fresh = await this.#askIssuer(refreshToken);
       const updated = updateYaml(text, at, {
@@ -175,7 +175,7 @@ class OidcCredentials implements CredentialSource {
   #pathInside(config: unknown): readonly (string | number)[] {
     const { users } = (config ?? {}) as { readonly users?: readonly { readonly name?: unknown }[] };
     const index = users?.findIndex((user) => user.name === this.#options.userName) ?? -1;
-    if (index < 0) throw this.#failed("it has gone from its kubeconfig");
+    if (index < 0) throw this.#failed("the user is no longer in the kubeconfig");
     return ["users", index, "user", "auth-provider", "config"];
   }
 
@@ -185,7 +185,7 @@ class OidcCredentials implements CredentialSource {
     while (!(await this.#system.createFile(file))) {
       if (clock.monotonicMs() >= endsAtMs) {
         throw this.#failed(
-          `${file} has been there for ${lockWaitMs / 1000} s; remove it if nobody renews tokens`,
+          `timed out after ${lockWaitMs / 1000} s waiting for the lock ${file}; remove it if no other process is refreshing tokens`,
         );
       }
       await clock.sleep(lockPollMs, this.#closing.signal);
@@ -196,7 +196,7 @@ class OidcCredentials implements CredentialSource {
   #failed(what: string, cause?: unknown): ControllerError {
     return new ControllerError(
       "CredentialUnavailable",
-      `cannot renew the id token of user ${JSON.stringify(this.#options.userName)}: ${what}`,
+      `cannot refresh the ID token for user ${JSON.stringify(this.#options.userName)}: ${what}`,
       cause === undefined ? {} : { cause },
     );
   }
@@ -233,6 +233,6 @@ function expiryOf(token: string): number | undefined {
     const { exp } = claims as { readonly exp?: unknown };
     return typeof exp === "number" ? exp * 1000 : undefined;
   } catch {
-    throw invalidKubeconfig("an id-token is no JSON Web Token");
+    throw invalidKubeconfig("id-token is not a valid JSON Web Token");
   }
 }

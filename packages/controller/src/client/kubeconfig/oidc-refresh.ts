@@ -34,7 +34,7 @@ export async function refreshIdToken(
   using deadline = deadlineSignal(runtime.clock, {
     signal: options.signal,
     ms: deadlineMs,
-    reason: () => new Error(`${issuer.url} did not answer within ${deadlineMs} ms`),
+    reason: () => new Error(`${issuer.url} did not respond within ${deadlineMs} ms`),
   });
   const { signal } = deadline;
   const base = issuer.url.replace(/\/$/, "");
@@ -42,7 +42,8 @@ export async function refreshIdToken(
     askJson(runtime, { url, caPem: issuer.caPem, proxyUrl: issuer.proxyFor?.(url) }, { signal, ...request });
 
   const { token_endpoint: endpoint } = await ask(`${base}/.well-known/openid-configuration`, {});
-  if (typeof endpoint !== "string") throw new Error(`${issuer.url} names no token_endpoint`);
+  if (typeof endpoint !== "string")
+    throw new Error(`the discovery document of ${issuer.url} has no token_endpoint`);
   const form = new URLSearchParams({
     grant_type: "refresh_token",
     refresh_token: options.refreshToken,
@@ -55,7 +56,7 @@ export async function refreshIdToken(
     body: new TextEncoder().encode(form.toString()),
   });
   const { id_token: idToken, refresh_token: refreshToken } = answer;
-  if (typeof idToken !== "string") throw new Error(`${issuer.url} gave no id_token`);
+  if (typeof idToken !== "string") throw new Error(`${issuer.url} returned no id_token`);
   return { idToken, ...(typeof refreshToken === "string" ? { refreshToken } : {}) };
 }
 
@@ -75,7 +76,7 @@ async function askJson(
   const decoder = new TextDecoder();
   for await (const chunk of response.body) {
     text += decoder.decode(chunk, { stream: true });
-    if (text.length > answerBytesMax) throw new Error(`${origin}${pathname} answered too much`);
+    if (text.length > answerBytesMax) throw new Error(`the response from ${origin}${pathname} is too large`);
   }
   let answer: unknown;
   try {
@@ -84,12 +85,12 @@ async function askJson(
     answer = undefined;
   }
   if (typeof answer !== "object" || answer === null) {
-    throw new Error(`${origin}${pathname} answered HTTP ${response.status} without a JSON object`);
+    throw new Error(`${origin}${pathname} returned HTTP ${response.status} without a JSON object`);
   }
   const fields = answer as Record<string, unknown>;
   if (response.status === 200) return fields;
   // RFC 6749 §5.2: `invalid_grant` is what a refresh token that was used before gets.
   throw new Error(
-    `${origin}${pathname} answered HTTP ${response.status}: ${typeof fields["error"] === "string" ? fields["error"] : "no reason"}`,
+    `${origin}${pathname} returned HTTP ${response.status}: ${typeof fields["error"] === "string" ? fields["error"] : "no error code"}`,
   );
 }

@@ -46,7 +46,7 @@ export const refusals: {
   expired: { code: 410, reason: "Expired", message: "too old resource version: 1 (2)" },
   unauthorized: { code: 401, reason: "Unauthorized", message: "Unauthorized" },
   busy: { code: 429, reason: "TooManyRequests", message: "too many requests", retryAfterSeconds: 1 },
-  broken: { code: 500, reason: "InternalError", message: "the store is away" },
+  broken: { code: 500, reason: "InternalError", message: "storage is unavailable" },
   unavailable: { code: 503, reason: "ServiceUnavailable", message: "starting" },
   // Old servers say it in the message only.
   tooLargeVersion: { code: 504, reason: "Timeout", message: "Too large resource version: 9, current: 8" },

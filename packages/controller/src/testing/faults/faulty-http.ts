@@ -212,7 +212,8 @@ export class FaultyHttp {
     exchange.signal.addEventListener("abort", forget, { once: true });
     try {
       await this.#passable(exchange.signal);
-      if (fault?.do === "unreachable") throw new NetworkError("Unreachable", "the network has no way there");
+      if (fault?.do === "unreachable")
+        throw new NetworkError("Unreachable", "network unreachable (injected fault)");
       if (fault?.do === "refuse") return this.#refused(fault.with, exchange);
       const response = await inner.request({ ...request, signal: exchange.signal });
       if (fault?.do === "loseAnswer") throw broken();
@@ -352,7 +353,7 @@ export class FaultyHttp {
   #forget(exchange: FaultyExchange): void {
     this.#exchanges.delete(exchange);
     this.#watches.delete(exchange);
-    exchange.close(new NetworkError("Closed", "the box has no use for this exchange any more"));
+    exchange.close(new NetworkError("Closed", "FaultyHttp closed the request"));
     this.#changed();
   }
 }
@@ -362,7 +363,7 @@ function piece(text: string): Piece {
 }
 
 function broken(): NetworkError {
-  return new NetworkError("Broken", "the connection broke: something between has cut it");
+  return new NetworkError("Broken", "connection reset by an injected fault");
 }
 
 /** An answer that does not come. */

@@ -22,7 +22,7 @@ export function httpTo(handler: HttpHandler): HttpClient {
       return { status: answer.status, headers: answer.headers, body: chunks(answer.body, either) };
     },
     async [Symbol.asyncDispose]() {
-      closing.abort(new NetworkError("Closed", "this HTTP client was disposed; make a new one"));
+      closing.abort(new NetworkError("Closed", "the HTTP client is closed; create a new one"));
     },
   };
 }

@@ -69,13 +69,13 @@ const planted: readonly {
       { do: "put", name: "b", shown: true },
       { do: "pass", ms: 1_000 },
     ],
-    message: /is not the truth at that version/,
+    message: /differs from the API server's state at that version/,
   },
   {
     name: "a transform that changes what is kept",
     acts: [{ do: "pass", ms: 5_000 }],
     options: { informer: { transform: (object) => ({ ...object, data: {} }) } },
-    message: /is not the truth at that version/,
+    message: /differs from the API server's state at that version/,
   },
   {
     name: "a handler that forgets deletions",
@@ -114,7 +114,7 @@ test("what fails is told as a short program that fails again", async () => {
     () => assert.fail("it passed"),
     (error: unknown) => error as Error,
   );
-  assert.match(failure.message, /^program \d+ of seed 3 fails: no d, please\nplayProgram\(/);
+  assert.match(failure.message, /^program \d+ with seed 3 failed: no d, please\nplayProgram\(/);
   const text = /playProgram\((.*)\)$/.exec(failure.message)?.[1] ?? "";
   const program = JSON.parse(text) as Parameters<typeof playProgram>[0];
   assert.deepEqual(

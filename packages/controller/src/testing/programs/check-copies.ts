@@ -49,7 +49,7 @@ export async function checkCopies<T extends KubeObject = KubeObject>(
     const short = await shrunk(program, options);
     const error = (await failureOf(short, options)) ?? failure;
     throw new Error(
-      `program ${run} of seed ${seed} fails: ${error.message}\nplayProgram(${JSON.stringify(short)})`,
+      `program ${run} with seed ${seed} failed: ${error.message}\nplayProgram(${JSON.stringify(short)})`,
       { cause: error },
     );
   }

@@ -54,16 +54,16 @@ export class HandlerHistory<T extends KubeObject = KubeObject> {
 
   /** @throws Error with the first problem, or with what differs where the objects told are not exactly these */
   check(expected: Iterable<T>): void {
-    if (this.#problems.length > 0) throw new Error(`a handler was told: ${this.#problems[0]}`);
+    if (this.#problems.length > 0) throw new Error(`invalid sequence of handler calls: ${this.#problems[0]}`);
     const told = [...this.#objects.values()].map(stateOf).sort().join("\n");
     const there = Array.from(expected, stateOf).sort().join("\n");
     if (told !== there) {
-      throw new Error(`a handler was told of\n${told}\nand in truth there is\n${there}`);
+      throw new Error(`the handler observed\n${told}\nbut the API server has\n${there}`);
     }
   }
 
   #call(pass: () => void | Promise<void>, note: () => void): void | Promise<void> {
-    if (this.#inCall) this.#problems.push("a call began before the last had ended");
+    if (this.#inCall) this.#problems.push("a call started before the previous one finished");
     this.#inCall = true;
     const succeed = (): void => {
       this.#inCall = false;
@@ -95,9 +95,9 @@ export class HandlerHistory<T extends KubeObject = KubeObject> {
     const told = this.#objects.get(key);
     if (told === undefined) this.#problems.push(`${key} was updated before it was added`);
     else if (stateOf(told) !== stateOf(old)) {
-      this.#problems.push(`${key} was updated from ${stateOf(old)} and is known as ${stateOf(told)}`);
+      this.#problems.push(`${key} was updated from ${stateOf(old)} but was last seen as ${stateOf(told)}`);
     }
-    if (old.metadata.uid !== object.metadata.uid) this.#problems.push(`${key} was updated to another uid`);
+    if (old.metadata.uid !== object.metadata.uid) this.#problems.push(`${key} changed its UID in an update`);
     if (versionOf(object) < versionOf(old)) {
       this.#problems.push(`${key} went back from ${stateOf(old)} to ${stateOf(object)}`);
     }
@@ -107,8 +107,9 @@ export class HandlerHistory<T extends KubeObject = KubeObject> {
   #deleted(object: T): void {
     const key = objectKey(object.metadata);
     const told = this.#objects.get(key);
-    if (told === undefined) this.#problems.push(`${key} was deleted and not there`);
-    else if (told.metadata.uid !== object.metadata.uid) this.#problems.push(`another ${key} was deleted`);
+    if (told === undefined) this.#problems.push(`${key} was deleted but not previously added`);
+    else if (told.metadata.uid !== object.metadata.uid)
+      this.#problems.push(`${key} was deleted with a different UID`);
     this.#objects.delete(key);
   }
 }

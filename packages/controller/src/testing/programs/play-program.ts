@@ -225,7 +225,7 @@ class Play<T extends KubeObject> {
       await simulation.run({ until: () => informer.connected, untilMs: simulation.nowMs + 60_000 });
       const there = truth.list<T>(type).filter(part.selects);
       if (statesOf(informer.lister.list()) !== statesOf(there)) {
-        throw new Error("in the end a copy does not equal the truth");
+        throw new Error("an informer cache did not converge to the API server's state");
       }
       for (const { history, subject } of listeners) {
         history.check(there);
@@ -233,7 +233,7 @@ class Play<T extends KubeObject> {
       }
     }
     await simulation.complete(Promise.resolve(this.#options.atRest?.(this.#world)));
-    this.#stopping.abort(new Error("the program is over"));
+    this.#stopping.abort(new Error("the test program finished"));
     await simulation.complete(Promise.all(this.#running));
     await simulation.complete(client[Symbol.asyncDispose]());
     await simulation.run({ untilMs: simulation.nowMs + 1_000 });
@@ -287,7 +287,9 @@ class Play<T extends KubeObject> {
       if (!informer.hasSynced || part.ofSeveralVersions === true) continue;
       const there = truth.list<T>(type, Number(informer.version)).filter(part.selects);
       if (statesOf(informer.lister.list()) !== statesOf(there)) {
-        throw new Error(`the copy at ${informer.version} is not the truth at that version`);
+        throw new Error(
+          `the informer cache at resourceVersion ${informer.version} differs from the API server's state at that version`,
+        );
       }
     }
   }

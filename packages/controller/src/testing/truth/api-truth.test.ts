@@ -151,8 +151,8 @@ test("a kind that the test forgot is named by every wait, however often a contro
   void copy.run(stopping.signal);
   const named = {
     message:
-      `this test's API serves no services of v1; add its type to "types", ` +
-      `or let "unserved" be "answer" if the test is about its absence`,
+      `the fake API server does not serve services in v1; add its type to "types", ` +
+      `or set unserved: "answer" to return 404 instead`,
   };
   await assert.rejects(
     clock.until(() => copy.hasSynced),
@@ -171,14 +171,14 @@ test("what the test forgot is named as the request names it", async () => {
   const routeType = { group: "e.com", version: "v1", plural: "routes", kind: "Route", namespaced: false };
   const forgotten: readonly (readonly [RegExp, (client: TestApi["client"]) => Promise<unknown>])[] = [
     [
-      / no Event \(events of events\.k8s\.io\/v1\);/,
+      / does not serve Event \(events in events\.k8s\.io\/v1\);/,
       (client) => client.create<KubeObject>(seriesEventType, event),
     ],
-    [/ no leases of coordination\.k8s\.io\/v1;/, (client) => client.get(leaseType, ref)],
-    [/ no routes of e\.com\/v1;/, (client) => client.list(routeType)],
-    [/ no namespaces of v1;/, (client) => client.get(namespaceType, { name: "n" })],
+    [/ does not serve leases in coordination\.k8s\.io\/v1;/, (client) => client.get(leaseType, ref)],
+    [/ does not serve routes in e\.com\/v1;/, (client) => client.list(routeType)],
+    [/ does not serve namespaces in v1;/, (client) => client.get(namespaceType, { name: "n" })],
     [
-      / no namespaces of v1;/,
+      / does not serve namespaces in v1;/,
       (client) => client.get(namespaceType, { name: "n" }, { subresource: "status" }),
     ],
   ];

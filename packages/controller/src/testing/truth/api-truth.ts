@@ -148,7 +148,7 @@ export class ApiTruth {
     try {
       const parsed = parseTruthRequest(request, this.#types);
       if (!("unserved" in parsed)) return this.#answer(parsed);
-      const message = `this test's API serves no ${parsed.unserved}; add its type to "types"`;
+      const message = `the fake API server does not serve ${parsed.unserved}; add its type to "types"`;
       this.#onUnserved?.(message);
       return json(404, { ...unknownPath().status, message });
     } catch (error) {
@@ -264,7 +264,8 @@ export class ApiTruth {
 
   #typeOf({ apiVersion, kind }: KubeObject): ResourceType {
     const found = this.#types.find((type) => type.kind === kind && apiVersionOf(type) === apiVersion);
-    if (found === undefined) throw new Error(`this truth does not serve ${apiVersion} ${kind}; add its type`);
+    if (found === undefined)
+      throw new Error(`the fake API server does not serve ${apiVersion} ${kind}; add it to "types"`);
     return found;
   }
 

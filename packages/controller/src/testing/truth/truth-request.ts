@@ -36,7 +36,7 @@ export function parseTruthRequest(
     const [first, , behind] = rest;
     const ofNamespace = core && (behind === undefined || namespaceSubresources.has(behind));
     const asked = first === "namespaces" && !ofNamespace ? behind : first;
-    return { unserved: kindText(request, `${asked} of ${core ? version : `${group}/${version}`}`) };
+    return { unserved: kindText(request, `${asked} in ${core ? version : `${group}/${version}`}`) };
   }
   if (type === undefined || (name !== undefined && type.namespaced !== namespaced)) throw unknownPath();
   return {
@@ -70,6 +70,6 @@ export function jsonBody(request: TruthRequest): unknown {
   try {
     return JSON.parse(new TextDecoder().decode(request.body)) as unknown;
   } catch {
-    throw badRequest("the body is no JSON");
+    throw badRequest("the request body is not valid JSON");
   }
 }

@@ -128,14 +128,14 @@ function ownedByServer({ metadata }: KubeObject): Partial<KubeObject["metadata"]
 /** The object that a body means, with its kind and its place. @throws StatusError 400, 422 */
 function sentObject(request: TruthRequest, value: unknown): WritableObject {
   if (typeof value !== "object" || value === null || Array.isArray(value))
-    throw badRequest("the body is no object");
+    throw badRequest("the request body is not a JSON object");
   const { type, namespace, name } = request;
   const sent = value as Partial<WritableObject>;
   const kind = sent.kind ?? type.kind;
   const apiVersion = sent.apiVersion ?? apiVersionOf(type);
   if (kind !== type.kind || apiVersion !== apiVersionOf(type)) {
     throw badRequest(
-      `${apiVersion} ${kind} in the body is not ${apiVersionOf(type)} ${type.kind}, which the URL means`,
+      `${apiVersion} ${kind} in the request body does not match ${apiVersionOf(type)} ${type.kind} in the URL`,
     );
   }
   const metadata = {
