@@ -49,7 +49,7 @@ const states: readonly {
   readonly story?: true;
   readonly signs: { readonly en: string; readonly ja: string };
 }[] = [
-  { name: "fresh", commands: [], signs: { en: "Same as the truth", ja: "真実と同じ" } },
+  { name: "fresh", commands: [], signs: { en: "Up to date", ja: "真実と同じ" } },
   {
     name: "cut and stale, with a controller that trusts it",
     commands: [
@@ -129,7 +129,7 @@ describe("axe finds nothing", { skip: (await browserAbsence()) ?? false }, () =>
     await using away = await LabProcess.start();
     await using visit = await LabVisit.open(here.browser, away.url, { reducedMotion: "reduce" });
     await away[Symbol.asyncDispose]();
-    await reads(visit.page.locator(".notices"), "The server is away.");
+    await reads(visit.page.locator(".notices"), "The lab server is unreachable.");
     assert.deepEqual(await findings(visit), []);
   });
 

@@ -48,16 +48,16 @@ describe("without a pointer", { skip: (await browserAbsence()) ?? false }, () =>
     await tabTo("Cut the watch: copy-1");
     await keyboard.press("Space");
     await reads(visit.copy(), "watch cut");
-    assert.equal(await focused(), "Connect again: copy-1", "the same button, with what it does now");
+    assert.equal(await focused(), "Reconnect: copy-1", "the same button, with what it does now");
     await keyboard.press("Shift+Tab");
-    assert.equal(await focused(), "Change web-3 as copy-1 has it");
+    assert.equal(await focused(), "Update web-3 from copy-1");
     await keyboard.press("Enter");
     await reads(visit.copy(), "1 version behind");
     await keyboard.press("Enter");
     await reads(visit.log, "409 Conflict");
-    await tabTo("Connect again: copy-1");
+    await tabTo("Reconnect: copy-1");
     await keyboard.press("Enter");
-    await reads(visit.copy(), "Same as the truth");
+    await reads(visit.copy(), "Up to date");
     visit.assertQuiet();
   });
 
@@ -75,7 +75,7 @@ describe("without a pointer", { skip: (await browserAbsence()) ?? false }, () =>
     await reads(visit.truth, "web-1");
     await tabTo("Remove: copy-1");
     await keyboard.press("Enter");
-    await reads(visit.page.locator("main"), "There is no copy. Add one.");
+    await reads(visit.page.locator("main"), "No copies. Add one to start an informer.");
     await expectFocus("Add a copy");
     await keyboard.press("Enter");
     await reads(visit.copy(), "version");
@@ -94,21 +94,21 @@ describe("without a pointer", { skip: (await browserAbsence()) ?? false }, () =>
     await keyboard.press("Control+A");
     await keyboard.type("2");
     await keyboard.press("Enter");
-    await reads(visit.log, "the history keeps 2 writes");
+    await reads(visit.log, "The history now keeps 2 writes");
     await visit.truth.getByLabel("Writes kept (1–50)").focus();
     await keyboard.press("Control+A");
     await keyboard.type("99");
     await keyboard.press("Enter");
-    await reads(visit.log, "the history keeps 50 writes");
+    await reads(visit.log, "The history now keeps 50 writes");
     await visit.elsewhere({ do: "addCopy" });
     await reads(visit.copy("copy-2"), "version 2");
-    await visit.controller.getByLabel("trusts").focus();
+    await visit.controller.getByLabel("Cache").focus();
     await keyboard.press("ArrowDown");
-    await visit.controller.getByLabel("wants").focus();
+    await visit.controller.getByLabel("Replicas").focus();
     await keyboard.press("ArrowUp");
     await keyboard.press("Tab");
     await keyboard.press("Enter");
-    await reads(visit.log, "trusts copy-2 from now on and wants 4 Pods");
+    await reads(visit.log, "now reads from copy-2 and wants 4 Pods");
     await reads(visit.truth, "web-4");
     await reads(visit.copy("copy-1"), "web-4");
   });
@@ -140,7 +140,7 @@ describe("without a pointer", { skip: (await browserAbsence()) ?? false }, () =>
     await visit.page.reload();
     await reads(visit.copy(), "3 versions behind");
     await visit.elsewhere({ do: "compact" });
-    await reads(announcer, /^The history was forgotten/);
+    await reads(announcer, /^The history was compacted/);
   });
 
   test("the page has its landmarks and headings", async () => {
@@ -151,11 +151,11 @@ describe("without a pointer", { skip: (await browserAbsence()) ?? false }, () =>
       "- contentinfo:",
       `- heading "Informer lab" [level=1]`,
       `- region "The truth"`,
-      `- region "Copies"`,
+      `- region "Copies (informer caches)"`,
       `- article "copy-1"`,
-      `- region "Small controller"`,
+      `- region "Controller"`,
       `- region "What happened"`,
-      `table "The newest versions: what was written, and which copies have it"`,
+      `table "Recent writes and which copies have received them"`,
     ]) {
       assert.ok(tree.includes(part), `${part} is missing in\n${tree}`);
     }

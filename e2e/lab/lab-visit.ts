@@ -22,7 +22,12 @@ export interface Words {
 
 /** The headings of the page, in each language. */
 export const words: Readonly<Record<"en" | "ja", Words>> = {
-  en: { truth: "The truth", copies: "Copies", controller: "Small controller", log: "What happened" },
+  en: {
+    truth: "The truth",
+    copies: "Copies (informer caches)",
+    controller: "Controller",
+    log: "What happened",
+  },
   ja: { truth: "真実", copies: "写し", controller: "小さなコントローラー", log: "起きたこと" },
 };
 

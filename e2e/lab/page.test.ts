@@ -62,13 +62,13 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
     await visit.press("Add a copy");
     await visit.press("Add a copy");
     await reads(visit.copy("copy-3"), "version 2");
-    await visit.press("Let it go silent: copy-2");
-    await reads(visit.copy("copy-2"), "silent, believes it is connected");
+    await visit.press("Stall the watch: copy-2");
+    await reads(visit.copy("copy-2"), "watch stalled, still looks open");
     await visit.press("Cut the watch: copy-1");
     await visit.press("Create a Pod");
     await reads(visit.copy("copy-1"), "1 version behind");
     await reads(visit.copy("copy-2"), "1 event held back");
-    await reads(visit.copy("copy-3"), "Same as the truth");
+    await reads(visit.copy("copy-3"), "Up to date");
     const boxes = await Promise.all(
       [visit.truth, visit.copy("copy-1"), visit.copy("copy-2")].map((part) => part.boundingBox()),
     );
@@ -76,16 +76,16 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
     assert.ok(truth! < first! && first! < second!, "the truth is on the left, copies to the right of it");
     await reads(
       visit.page.getByRole("row", { name: /^copy-1/ }),
-      /^copy-1 ▲ Stale has it has it not seen yet/,
+      /^copy-1 ▲ Stale received received not received yet/,
     );
 
-    await visit.press("Connect again: copy-1");
-    await visit.press("Connect again: copy-2");
-    await reads(visit.copy("copy-1"), "Same as the truth");
-    await reads(visit.copy("copy-2"), "Same as the truth");
+    await visit.press("Reconnect: copy-1");
+    await visit.press("Reconnect: copy-2");
+    await reads(visit.copy("copy-1"), "Up to date");
+    await reads(visit.copy("copy-2"), "Up to date");
     await visit.press("Remove: copy-2");
     await visit.copy("copy-2").waitFor({ state: "detached" });
-    assert.equal(await counter(visit.truth, "full reads"), 3);
+    assert.equal(await counter(visit.truth, "lists"), 3);
     visit.assertQuiet();
   });
 
@@ -108,7 +108,7 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
     await visit.copy("copy-6").waitFor();
     await visit.press("Add a copy");
     const notices = visit.page.locator(".notices");
-    await reads(notices, "There are 6 copies, and no more fit.");
+    await reads(notices, "The lab is limited to 6 copies.");
     await visit.press("Close");
     await eventually("it is gone", async () => assert.equal(await notices.innerText(), ""));
     await visit.elsewhere({ do: "reset" });
@@ -120,7 +120,7 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
       route.fulfill({ json: { refusal: { code: "NoSuchCopy", about: "<img src=x onerror=alert(1)>" } } }),
     );
     await visit.press("Create a Pod");
-    await reads(visit.page.locator(".notices"), "There is no <img src=x onerror=alert(1)> any more.");
+    await reads(visit.page.locator(".notices"), "<img src=x onerror=alert(1)> no longer exists.");
     visit.assertQuiet();
   });
 
@@ -129,12 +129,12 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
     const { port } = here.lab;
     await here.lab[Symbol.asyncDispose]();
     const notices = visit.page.locator(".notices");
-    await reads(notices, "The server is away.");
+    await reads(notices, "The lab server is unreachable.");
     await visit.press("Create a Pod");
-    await reads(notices, "The server does not answer. Nothing was changed.");
+    await reads(notices, "The server is not responding. Nothing was changed.");
     here.lab = await LabProcess.start(port);
     await eventually("the page has connected again", async () =>
-      assert.doesNotMatch(await notices.innerText(), /The server is away/),
+      assert.doesNotMatch(await notices.innerText(), /The lab server is unreachable/),
     );
     await visit.press("Create a Pod");
     await reads(visit.copy(), "web-3");

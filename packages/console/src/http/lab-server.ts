@@ -93,7 +93,7 @@ async function answer(door: Door, request: HttpRequest): Promise<HttpResponse> {
       ? answerCommand(door.lab, request)
       : respondText(refused.status, refused.message);
   }
-  if (request.method !== "GET") return respondText(405, "only GET is answered here");
+  if (request.method !== "GET") return respondText(405, "method not allowed; use GET");
   const refused = checkSameOrigin(request);
   if (refused !== undefined) return respondText(refused.status, refused.message);
   if (path === "/lab/events") return door.streams.respond(request.signal);
@@ -105,7 +105,7 @@ async function answerState(lab: Lab): Promise<HttpResponse> {
   try {
     return respondJson(200, await lab.look());
   } catch {
-    return respondText(503, "the API server did not answer");
+    return respondText(503, "the API server did not respond");
   }
 }
 

@@ -7,7 +7,7 @@ export type PageFiles = ReadonlyMap<string, Uint8Array>;
 /** Serves the page's files, and nothing that is not one of them: no path is ever looked up on a disk. */
 export function servePageFile(files: PageFiles, request: HttpRequest): HttpResponse {
   if (request.method !== "GET" && request.method !== "HEAD")
-    return respondText(405, "only GET is answered here");
+    return respondText(405, "method not allowed; use GET");
   const path = (request.target.split(/[?#]/)[0] ?? "").slice(1);
   const name = path === "" ? "index.html" : path;
   const body = files.get(name);

@@ -20,7 +20,7 @@ export function checkHost(
   if (isAddress || name === "localhost" || names.includes(name)) return undefined;
   return {
     status: 403,
-    message: "this server answers to its address, to localhost, and to the names it was given (--host)",
+    message: "Host header not allowed; use an IP address, localhost or a name passed with --host",
   };
 }
 
@@ -34,14 +34,15 @@ export function checkSameOrigin(request: Pick<HttpRequest, "headers">): Refused 
   const foreign =
     (origin !== undefined && origin !== `http://${host}` && origin !== `https://${host}`) ||
     (site !== undefined && site !== "same-origin" && site !== "none");
-  return foreign ? { status: 403, message: "requests of other pages are not answered" } : undefined;
+  return foreign ? { status: 403, message: "cross-origin requests are not allowed" } : undefined;
 }
 
 /**
  * Checks a request that makes something happen: from the page itself, and with a body that no form can send. Pure.
  */
 export function checkCommand(request: Pick<HttpRequest, "method" | "headers">): Refused | undefined {
-  if (request.method !== "POST") return { status: 405, message: "send commands by POST" };
+  if (request.method !== "POST")
+    return { status: 405, message: "method not allowed; send commands with POST" };
   const type = (request.headers["content-type"] ?? "").split(";")[0]?.trim().toLowerCase();
   if (type !== "application/json") return { status: 415, message: "send commands as application/json" };
   return checkSameOrigin(request);

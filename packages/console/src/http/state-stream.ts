@@ -29,7 +29,7 @@ export class StateStreams {
   /** A stream that goes on until the signal aborts; 503 when there are too many. */
   respond(signal: AbortSignal): HttpResponse {
     if (this.#open >= streamsMax) {
-      const busy = respondText(503, `${streamsMax} pages are open already`);
+      const busy = respondText(503, `too many open lab pages (limit ${streamsMax})`);
       return { ...busy, headers: { ...busy.headers, "retry-after": "5" } };
     }
     return { status: 200, headers: { "content-type": "text/event-stream" }, body: this.#states(signal) };

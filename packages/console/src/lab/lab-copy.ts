@@ -146,7 +146,7 @@ export class LabCopy implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#stopping.abort(new Error(`${this.name} is removed`));
+    this.#stopping.abort(new Error(`${this.name} was removed`));
     await this.#running;
     await this.#client[Symbol.asyncDispose]();
   }

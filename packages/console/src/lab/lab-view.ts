@@ -81,7 +81,7 @@ export class LabView {
 
   /** The newest state. */
   get state(): LabState {
-    if (this.#state === undefined) throw new Error("the lab has no state before it was looked at");
+    if (this.#state === undefined) throw new Error("the lab state has not been loaded yet");
     return this.#state;
   }
 
@@ -127,7 +127,8 @@ export class LabView {
         try {
           await this.look();
         } catch (error) {
-          if (!this.#signal.aborted) this.#runtime.log.warn("the lab cannot see its API server", { error });
+          if (!this.#signal.aborted)
+            this.#runtime.log.warn("failed to read lab state from the API server", { error });
         }
       });
     });

@@ -167,7 +167,7 @@ export class Lab implements AsyncDisposable {
       return refusal === undefined ? { counter: this.state.counter } : { refusal };
     } catch (error) {
       if (this.#closing.signal.aborted) return { refusal: { code: "Unavailable", about: "closing" } };
-      this.#runtime.log.warn("a command of the lab failed", { command: command.do, error });
+      this.#runtime.log.warn("lab command failed", { command: command.do, error });
       return { refusal: { code: "Unavailable", about: command.do } };
     }
   }

@@ -77,7 +77,7 @@ export class Truth implements AsyncDisposable {
 
   async #bounded<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const bounds = new AbortController();
-    const late = new Error(`the API server has not answered within ${patienceMs} ms`);
+    const late = new Error(`the API server did not respond within ${patienceMs} ms`);
     const cancel = this.#clock.after(patienceMs, () => bounds.abort(late));
     this.#open.add(bounds);
     try {
@@ -163,7 +163,7 @@ export class Truth implements AsyncDisposable {
     const decoder = new TextDecoder();
     for await (const chunk of response.body) text += decoder.decode(chunk, { stream: true });
     if (response.status !== 200) {
-      throw new Error(`${method} ${target} was answered ${response.status}: ${text.slice(0, 500)}`);
+      throw new Error(`${method} ${target} returned HTTP ${response.status}: ${text.slice(0, 500)}`);
     }
     return JSON.parse(text) as T;
   }

@@ -5,15 +5,15 @@ import { fromTo } from "./from-to.ts";
 export function englishSentence(event: LabEvent): string {
   switch (event.code) {
     case "started":
-      return `The lab begins. The history keeps the newest ${count(event.historyMax, "write")}.`;
+      return `The lab started. The history keeps the last ${count(event.historyMax, "write")}.`;
     case "podCreated":
       return `${writer(event.by)} created ${event.name}: version ${event.version}.`;
     case "podChanged":
-      return `${writer(event.by)} changed ${event.name}: version ${event.version}.`;
+      return `${writer(event.by)} updated ${event.name}: version ${event.version}.`;
     case "podDeleted":
       return `${writer(event.by)} deleted ${event.name}: version ${event.version}.`;
     case "pageRefused":
-      return `The server refused to ${event.action} ${event.name}: ${answer(event)}.`;
+      return `The server rejected your request to ${event.action === "change" ? "update" : event.action} ${event.name}: ${answer(event)}.`;
     case "copyAdded":
       return `${event.copy} was added.`;
     case "copyRemoved":
@@ -21,77 +21,77 @@ export function englishSentence(event: LabEvent): string {
     case "everythingRead": {
       const read = `${count(event.pods, "Pod")} at version ${event.version}`;
       return {
-        first: `${event.copy} read everything once, ${read}, and opened a watch from there.`,
-        tooOld: `${event.copy} read everything again, ${read}, since differences could not help. That is a resync.`,
-        other: `${event.copy} read everything again, ${read}, to be sure.`,
+        first: `${event.copy} listed ${read} and opened a watch from there.`,
+        tooOld: `${event.copy} relisted ${read} because its watch could not resume.`,
+        other: `${event.copy} relisted ${read} as a precaution.`,
       }[event.why];
     }
     case "wireCut":
-      return `The watch of ${event.copy} was cut${at(event.version)}. Changes from now on do not reach it.`;
+      return `The watch for ${event.copy} was cut${at(event.version)}. It receives no further events.`;
     case "wireSilent":
-      return `The watch of ${event.copy} went silent${at(event.version)}. The connection looks alive, and nothing comes through.`;
+      return `The watch for ${event.copy} stalled${at(event.version)}. The connection looks open, but no events arrive.`;
     case "wireConnected":
       return event.behind === 0
-        ? `The watch of ${event.copy} is connected again. Nothing was missed.`
-        : `The watch of ${event.copy} is connected again, and the copy is ${count(event.behind, "version")} behind.`;
+        ? `The watch for ${event.copy} reconnected. Nothing was missed.`
+        : `The watch for ${event.copy} reconnected. The copy is ${count(event.behind, "version")} behind.`;
     case "caughtUp":
       return event.changes === 0
-        ? `${event.copy} follows again from version ${event.toVersion}. There was nothing to catch up with.`
-        : `${event.copy} caught up by the differences: ${count(event.changes, "change")}, from version ${event.fromVersion} to ${event.toVersion}. Nothing was read in full.`;
+        ? `${event.copy} resumed its watch from version ${event.toVersion}. It had missed nothing.`
+        : `${event.copy} resumed its watch and caught up: ${count(event.changes, "change")}, from version ${event.fromVersion} to ${event.toVersion}. No relist was needed.`;
     case "tooOld":
-      return `${event.copy} asked for what came after version ${event.version}, but the history begins after version ${event.oldestResumable}: 410 Gone.`;
+      return `${event.copy} tried to watch from version ${event.version}, but the history is compacted up to version ${event.oldestResumable}: 410 Gone.`;
     case "compacted":
-      return `The history was forgotten up to version ${event.oldestResumable}. A copy that has not come so far has to read everything.`;
+      return `The history was compacted up to version ${event.oldestResumable}. Any copy behind that version must relist.`;
     case "historyMaxSet":
-      return `From now on the history keeps ${count(event.historyMax, "write")}.`;
+      return `The history now keeps ${count(event.historyMax, "write")}.`;
     case "copyRead": {
       const { after, before } = event;
       const quiet = before.fullReads === after.fullReads && before.watches === after.watches;
-      const counted = `full reads ${fromTo(before.fullReads, after.fullReads)}, watches ${fromTo(before.watches, after.watches)}`;
-      return `${event.copy} was read ${count(event.times, "time")}, ${count(event.pods, "Pod")} each. The server counted ${counted}${quiet ? ": it did not notice" : ", for other reasons"}.`;
+      const counted = `lists ${fromTo(before.fullReads, after.fullReads)}, watches ${fromTo(before.watches, after.watches)}`;
+      return `${event.copy} was read ${count(event.times, "time")}, ${count(event.pods, "Pod")} each. Server: ${counted}. ${quiet ? "No read reached the server" : "The increase was not caused by these reads"}.`;
     }
     case "staleWriteRefused": {
-      const sent = `${event.copy} knew ${event.name} at version ${event.sentVersion}, and a change of that was sent`;
+      const sent = `An update of ${event.name} was sent from ${event.copy}, based on version ${event.sentVersion}`;
       return event.currentVersion === null
-        ? `${sent}. There is no such Pod any more, so the server refused: ${answer(event)}.`
-        : `${sent}. The Pod is at version ${event.currentVersion} by now, so the server refused: ${answer(event)}. Otherwise a change that the copy never saw would have been undone.`;
+        ? `${sent}. The Pod no longer exists, so the server rejected it: ${answer(event)}.`
+        : `${sent}. The Pod is now at version ${event.currentVersion}, so the server rejected it: ${answer(event)}. It would have overwritten a change that the copy had not seen.`;
     }
     case "staleWriteAccepted":
-      return `A change of ${event.name} as ${event.copy} knew it (version ${event.sentVersion}) was accepted, since that was the newest: version ${event.version}.`;
+      return `An update of ${event.name} from ${event.copy} was accepted because version ${event.sentVersion} was still current. The Pod is now at version ${event.version}.`;
     case "faultArmed":
       return {
-        lose: `The next event for ${event.copy} will be lost, and its connection with it.`,
-        loseSilently: `The next event for ${event.copy} will be taken out, and the connection will stay.`,
-        double: `The next event for ${event.copy} will come twice.`,
-        delay: `The next event for ${event.copy} will come ${seconds(event.ms)} late.`,
+        lose: `The next event for ${event.copy} will be dropped and the connection will break.`,
+        loseSilently: `The next event for ${event.copy} will be dropped silently and the connection will stay open.`,
+        double: `The next event for ${event.copy} will be delivered twice.`,
+        delay: `The next event for ${event.copy} will be delayed by ${seconds(event.ms)}.`,
       }[event.fault];
     case "eventLost":
-      return `On the way to ${event.copy}, ${news(event)} was lost and the connection broke with it. So the copy knows that it has to ask again.`;
+      return `${capital(news(event))} was dropped and the connection to ${event.copy} broke, so the informer knows to reconnect.`;
     case "eventLostSilently":
-      return `On the way to ${event.copy}, ${news(event)} was taken out. Neither end can know.`;
+      return `${capital(news(event))} was dropped silently on its way to ${event.copy}. Neither side can detect this.`;
     case "eventDoubled":
-      return `${capital(news(event))} reached ${event.copy} twice. The second time changes nothing.`;
+      return `${capital(news(event))} reached ${event.copy} twice. The duplicate has no effect.`;
     case "eventDelayed":
-      return `On the way to ${event.copy}, ${news(event)} is held back for ${seconds(event.ms)}.`;
+      return `${capital(news(event))} is delayed by ${seconds(event.ms)} on its way to ${event.copy}.`;
     case "eventDelivered":
       return `${capital(news(event))} reached ${event.copy}, ${seconds(event.ms)} late.`;
     case "controllerStarted":
-      return `The small controller trusts ${event.copy} from now on and wants ${count(event.desired, "Pod")}.`;
+      return `The controller now reads from ${event.copy} and wants ${count(event.desired, "Pod")}.`;
     case "controllerStopped":
-      return `The small controller stopped.`;
+      return `The controller stopped.`;
     case "controllerActed": {
       const did = event.action === "create" ? "created" : "deleted";
-      return `The small controller counted ${event.seen} in ${event.copy}, wants ${event.desired}, and ${did} ${event.name}.${stale(event)}`;
+      return `The controller counted ${count(event.seen, "Pod")} in ${event.copy}, wanted ${event.desired} and ${did} ${event.name}.${stale(event)}`;
     }
     case "controllerRefused":
-      return `The small controller wanted to ${event.action} ${event.name}, and the server refused: ${answer(event)}.${stale(event)} It will count again.`;
+      return `The controller tried to ${event.action} ${event.name}, but the server rejected the request: ${answer(event)}.${stale(event)} It will reconcile again.`;
   }
 }
 
 function writer(by: Writer): string {
   if (by.who === "page") return "You";
   if (by.who === "lab") return "The lab";
-  return by.who === "controller" ? "The small controller" : `Another program (${by.user})`;
+  return by.who === "controller" ? "The controller" : `Another program (${by.user})`;
 }
 
 function answer(refused: { readonly status: number; readonly reason: string }): string {
@@ -99,7 +99,7 @@ function answer(refused: { readonly status: number; readonly reason: string }): 
 }
 
 function at(version: number | null): string {
-  return version === null ? " before it had read anything" : ` at version ${version}`;
+  return version === null ? " before its first list" : ` at version ${version}`;
 }
 
 function stale({ behind, copy }: { readonly behind: number; readonly copy: string }): string {
@@ -107,7 +107,7 @@ function stale({ behind, copy }: { readonly behind: number; readonly copy: strin
 }
 
 function news(event: { readonly name: string; readonly change: string; readonly version: number }): string {
-  return `the news “${event.name} ${event.change}” (version ${event.version})`;
+  return `the event “${event.name} ${event.change === "changed" ? "updated" : event.change}” (version ${event.version})`;
 }
 
 function capital(text: string): string {

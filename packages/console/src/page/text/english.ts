@@ -7,124 +7,123 @@ import type { Messages } from "./messages.ts";
 export const english: Messages = {
   language: "en",
   title: "Informer lab",
-  tagline: "One truth, some copies of it, and a connection between them that you can break.",
+  tagline: "An API server, informer caches that copy it, and watches that you can break.",
   skipToLab: "Skip to the lab",
   languageLabel: "Language",
   themeLabel: "Appearance",
   themes: { system: "System", light: "Light", dark: "Dark" },
 
   connecting: "Connecting to the lab…",
-  away: (since) =>
-    `The server is away. What you see is as it was at ${since}. The page tries again by itself.`,
+  away: (since) => `The lab server is unreachable. Showing the state as of ${since}. Reconnecting…`,
   reset: "Start over",
-  complaintTitle: "Not done.",
+  complaintTitle: "Command failed.",
   dismiss: "Close",
-  serverAway: "The server does not answer. Nothing was changed.",
+  serverAway: "The server is not responding. Nothing was changed.",
   refusal: ({ about, code }) => {
     switch (code) {
       case "BadCommand":
-        return `The lab did not understand “${about}”.`;
+        return `The command has an invalid field: “${about}”.`;
       case "NoSuchCopy":
-        return `There is no ${about} any more.`;
+        return `${about} no longer exists.`;
       case "NoSuchPod":
-        return `The copy has no ${about}.`;
+        return `${about} is not in this copy.`;
       case "TooMany":
         return about === "copies"
-          ? `There are ${labLimits.copies} copies, and no more fit.`
-          : `There are ${labLimits.pods} Pods, and no more fit.`;
+          ? `The lab is limited to ${labLimits.copies} copies.`
+          : `The lab is limited to ${labLimits.pods} Pods.`;
       case "Unavailable":
         return about === "busy"
-          ? "The lab has too much to do. Try again in a moment."
-          : "The lab could not ask its API server.";
+          ? "The lab is busy. Try again in a moment."
+          : "The lab could not reach its API server.";
     }
   },
 
-  aboutTitle: "What you see",
+  aboutTitle: "About this lab",
   about: [
-    "A controller has to know what there is. Asking the server for everything again and again would wear it out; asking seldom would make the controller slow. So it keeps a copy: it reads everything once, and from then on has only the changes sent to it, over a connection that stays open, its watch. This is an informer.",
-    "“The truth” is an API server; it alone is right. The copies are real informers of it. Nothing here is staged: the Pods are in that server, and each copy follows it by a watch of its own, which you can cut.",
+    "A controller needs to know the current state of the cluster. Polling often would overload the API server, and polling rarely would make the controller slow. So it uses an informer: the informer lists all objects once, keeps a copy in a local cache, and then receives only the changes over a long-lived connection called a watch.",
+    "“The truth” is the API server, and each copy is the cache of a real informer. Nothing is simulated: the Pod objects are stored in that server, and each copy follows it through its own watch, which you can cut.",
   ],
-  aboutMore: "What follows from that",
+  aboutMore: "What this means for controllers",
   lessons: [
     [
-      "Reading is free",
-      "Whoever reads a copy does not touch the server. That is why a controller can afford to count everything anew, each time.",
+      "Reads are free",
+      "Reading from the cache sends no request to the API server, so a controller can afford to recount everything on every reconcile.",
     ],
     [
-      "A copy may be old",
-      "While its watch is cut, nothing reaches it. A Pod that is gone still stands in it, and a new one does not.",
+      "A cache can be stale",
+      "While the watch is down, no events arrive. The cache still holds deleted Pods and is missing new ones.",
     ],
     [
-      "The past is short",
-      "The server remembers its last changes only. A copy that was away for longer cannot be told the differences, and has to read everything again.",
+      "History is limited",
+      "The API server keeps only recent changes. An informer that was disconnected for too long gets 410 Gone and must list everything again (a relist).",
     ],
     [
-      "What counts is what is",
-      "A copy ends at the last state, whatever was lost, doubled or late on the way. So a controller that counts what is there, instead of remembering what was reported, ends right as well.",
+      "Reconcile state, not events",
+      "The cache converges on the latest state even if events are dropped, duplicated or delayed. A controller that acts on current state rather than on individual events (level-triggered) converges too.",
     ],
     [
-      "Writes name a version",
-      "Whoever writes from an old copy would undo what it has not seen. The server compares versions, and refuses.",
+      "Updates carry a resourceVersion",
+      "An update based on a stale cache would overwrite newer changes. The API server compares resourceVersions and rejects it (optimistic concurrency).",
     ],
   ],
 
   story: {
-    title: "The story",
-    begin: "Tell me the story",
-    hide: "Close the story",
+    title: "Guided tour",
+    begin: "Start the tour",
+    hide: "Close the tour",
     invitation:
-      "Eight short steps show what copies are good for, how they go wrong, and why that does no harm. The lab starts over for it.",
-    stepsLabel: "Steps of the story",
+      "Eight short steps show why controllers use caches, how a cache goes stale, and why that is safe. Starting the tour resets the lab.",
+    stepsLabel: "Tour steps",
     stepOf: (step, steps) => `Step ${step} of ${steps}`,
     tried: "done",
     back: "Back",
     next: "Next",
     seenLabel: "What you saw",
     late: "The delayed event is on its way. It takes five seconds.",
-    waiting: "Waiting for what follows. If nothing comes, something else came between:",
-    again: "Begin this step again",
+    waiting: "Waiting for the result. If nothing happens, another action may have interfered:",
+    again: "Restart this step",
     ending:
-      "What to try next: let a watch go silent, take an event out of it, or add a second copy and let the controller trust that one.",
+      "What to try next: stall a watch, drop an event silently, or add a second copy and point the controller at it.",
     steps: {
       differences: {
-        title: "Everything once, then differences",
-        text: "The copy has read all Pods once, and its watch is open. Create a Pod: only this one change travels.",
-        seen: "Both sides came to the same version, and the server still counts one full read.",
+        title: "List once, then watch",
+        text: "The informer has listed all Pods and opened a watch. Create a Pod: only that change is sent.",
+        seen: "The copy reached the same version as the server, and the server still counts only one list.",
       },
       reading: {
-        title: "Reading costs nothing",
-        text: "A controller reads its copy all the time. Do that a hundred times and look at what the server counts.",
-        seen: "The server's numbers stand still: none of the reads left the copy.",
+        title: "Reads are free",
+        text: "A controller reads its cache constantly. Read the copy 100 times and check the server's counters.",
+        seen: "The server's counters did not change. Every read was served from the cache.",
       },
       cut: {
-        title: "Cut off, a copy grows old",
-        text: "Cut the watch, then delete a Pod and change another one twice. The truth moves on.",
-        seen: "The copy stays where it was. The deleted Pod still stands in it, and it shows the other one with its old image. Its lag grows, and whoever reads it believes all this.",
+        title: "A cache goes stale",
+        text: "Cut the watch, then delete one Pod and update another twice. The API server moves on without the copy.",
+        seen: "The copy has not changed. It still holds the deleted Pod and shows the other with its old image. Its lag grows, and anything that reads it gets stale data.",
       },
       caughtUp: {
-        title: "Caught up by the differences",
-        text: "Connect again. The history still holds all that was missed, so the copy asks for what came after its version.",
-        seen: "The differences were enough: no full read was added. The Pod that changed twice stands there as it is now; what it was in between no longer matters.",
+        title: "Resuming the watch",
+        text: "Reconnect. The history still holds every missed change, so the informer resumes the watch from its last resourceVersion.",
+        seen: "The copy caught up without another list. The Pod that was updated twice shows its latest state; the intermediate state no longer matters.",
       },
       tooOld: {
-        title: "Too long away",
-        text: "Now let more be written than the history holds, and connect.",
-        seen: "The server could not tell the differences any more (410 Gone). The copy read everything again: one full read more, and one resync.",
+        title: "Disconnected too long",
+        text: "Cut the watch, make more writes than the history holds, then reconnect.",
+        seen: "The server no longer had the missed changes and returned 410 Gone, so the informer listed everything again. The list and relist counters each rose by one.",
       },
       staleWrite: {
-        title: "A change from an old copy",
-        text: "Cut the copy off, change a Pod, then send a change of that Pod as the copy knows it.",
-        seen: "The server compared versions and refused: 409 Conflict. Who has an old copy can be wrong, and still cannot undo what others wrote.",
+        title: "Updating from a stale cache",
+        text: "Cut the watch and update a Pod. Then send another update, based on the copy's outdated version of that Pod.",
+        seen: "The server compared resourceVersions and returned 409 Conflict. A client with a stale cache can be wrong, but its update cannot overwrite a newer one.",
       },
       controller: {
-        title: "A controller that trusts its copy",
-        text: "The small controller keeps three Pods, by what it counts in the copy. Cut it off and delete a Pod: it counts three and is content. Then connect.",
-        seen: "It did nothing while its copy was old, and the right thing as soon as the copy was not. It had not remembered an event; it counted again.",
+        title: "A controller trusts its cache",
+        text: "The controller keeps three Pods by counting them in the copy. Cut the watch and delete a Pod: it still counts three and does nothing. Then reconnect.",
+        seen: "The controller did nothing while its cache was stale, and replaced the Pod once the cache caught up. It did not need to remember an event; it simply counted again.",
       },
       faults: {
-        title: "Lost, doubled, late",
-        text: "Spoil events on their way to the copy, one after the other, each time while a Pod is deleted.",
-        seen: "Each time it ended with three Pods. Whoever counts what is there needs the news to arrive at some point; it need not come exactly once, nor on time.",
+        title: "Dropped, duplicated, delayed",
+        text: "Delete a Pod three times, each time with a different fault in the delivery of the watch event.",
+        seen: "Each time, the controller got back to three Pods. A level-triggered controller needs changes to arrive eventually, not exactly once or on time.",
       },
     },
     moves: {
@@ -132,154 +131,153 @@ export const english: Messages = {
       read: "Read the copy 100 times",
       cut: "Cut the watch",
       deleteFirst: "Delete a Pod",
-      changeTwice: "Change a Pod twice",
-      connect: "Connect again",
-      overflow: "Write more than fits",
-      changeOnce: "Change a Pod",
-      sendFromCopy: "Send a change from the copy",
+      changeTwice: "Update a Pod twice",
+      connect: "Reconnect",
+      overflow: "Overflow the history",
+      changeOnce: "Update a Pod",
+      sendFromCopy: "Update it from the copy",
       startController: "Start the controller",
-      loseAndDelete: "Lose the news of a deletion",
-      doubleAndDelete: "Double it",
-      delayAndDelete: "Delay it by 5 s",
+      loseAndDelete: "Drop a delete event",
+      doubleAndDelete: "Duplicate one",
+      delayAndDelete: "Delay one by 5 s",
     },
   },
 
   score: {
-    title: "How far each has come",
-    caption: "The newest versions: what was written, and which copies have it",
+    title: "Version timeline",
+    caption: "Recent writes and which copies have received them",
     who: "Version",
     cell: {
       created: "created",
-      changed: "changed",
+      changed: "updated",
       deleted: "deleted",
-      forgotten: "forgotten",
-      has: "has it",
-      unseen: "not seen yet",
-      lost: "not seen, and forgotten",
-      takenOut: "taken out on the way",
+      forgotten: "compacted",
+      has: "received",
+      unseen: "not received yet",
+      lost: "missed and compacted",
+      takenOut: "dropped silently",
       future: "",
       other: "",
     },
     legend: [
       ["created", "created"],
-      ["changed", "changed"],
+      ["changed", "updated"],
       ["deleted", "deleted"],
-      ["forgotten", "no longer in the history"],
-      ["has", "the copy has it"],
-      ["unseen", "not seen, can still be sent"],
-      ["lost", "not seen, and forgotten"],
-      ["takenOut", "taken out, the copy cannot know"],
+      ["forgotten", "compacted (no longer in the history)"],
+      ["has", "received by the copy"],
+      ["unseen", "not received, still in the history"],
+      ["lost", "missed and compacted"],
+      ["takenOut", "dropped silently"],
     ],
   },
 
   truth: "The truth",
-  truthNote: "What the API server has. It alone is right.",
+  truthNote: "The API server: the only authoritative state.",
   version: (version) => `version ${version}`,
   versionShort: (version) => `v${version}`,
   pods: "Pods",
   noPods: "No Pods.",
   create: "Create a Pod",
-  change: "Change",
+  change: "Update",
   delete: "Delete",
   onPod: (action, name) => `${action} ${name}`,
   history: "History",
   historyLength: "Writes kept",
   bounds: (min, max) => `(${min}–${max})`,
-  historyEmpty: "Nothing is remembered.",
-  forgotten: (version) => `forgotten up to version ${version}`,
-  compact: "Forget the history",
-  changes: { created: "created", changed: "changed", deleted: "deleted" },
-  by: ({ user, who }) => ({ page: "you", lab: "the lab", controller: "small controller", other: user })[who],
-  counters: "Counted by the server",
+  historyEmpty: "The history is empty.",
+  forgotten: (version) => `compacted up to version ${version}`,
+  compact: "Compact the history",
+  changes: { created: "created", changed: "updated", deleted: "deleted" },
+  by: ({ user, who }) => ({ page: "you", lab: "the lab", controller: "controller", other: user })[who],
+  counters: "Requests to the server",
   counterNames: {
-    fullReads: "full reads",
+    fullReads: "lists",
     watches: "watches",
     watchesOpen: "open now",
-    resyncs: "resyncs",
-    expired: "“too old”",
+    resyncs: "relists",
+    expired: "410 Gone",
     events: "events",
-    reads: "reads of it",
+    reads: "cache reads",
   },
 
-  copies: "Copies",
-  noCopies: "There is no copy. Add one.",
+  copies: "Copies (informer caches)",
+  noCopies: "No copies. Add one to start an informer.",
   addCopy: "Add a copy",
   removeCopy: "Remove",
-  noVersion: "nothing yet",
+  noVersion: "not synced",
   wire: (wire, connected) => {
     if (wire === "cut") return "watch cut";
-    if (wire === "silent") return connected ? "silent, believes it is connected" : "silent";
+    if (wire === "silent") return connected ? "watch stalled, still looks open" : "watch stalled";
     return connected ? "watch open" : "connecting";
   },
-  fresh: "Same as the truth",
+  fresh: "Up to date",
   stale: "Stale",
   behind: (versions) => `${count(versions, "version")} behind`,
-  differs: "differs from the truth",
+  differs: "differs from the server",
   confirmed: (seconds) => (seconds === null ? "never confirmed" : `last confirmed ${seconds} s ago`),
   outlook: {
-    fresh: "What you read here is how things are.",
-    differences: "The history reaches back far enough: the differences will do.",
-    everything: "The history does not reach back so far: it will have to read everything.",
-    heldBack: "The news is on its way and is held back.",
+    fresh: "This cache matches the API server.",
+    differences: "The missed changes are still in the history, so the watch can resume.",
+    everything: "Some missed changes were compacted, so the informer must relist.",
+    heldBack: "Events are being held back in transit.",
     differs:
-      "An event was taken out of its stream, and it cannot know. Another change of the same Pod would help, or a full read.",
-    catchingUp: "The differences are on their way.",
+      "An event was dropped silently, and the informer cannot detect that. A relist or another change to the same Pod will fix it.",
+    catchingUp: "The missed changes are on their way.",
   },
-  podMark: { older: "outdated", gone: "gone in truth", missing: "not here yet" },
+  podMark: { older: "outdated", gone: "deleted on server", missing: "not cached yet" },
   cut: "Cut the watch",
-  silence: "Let it go silent",
-  connect: "Connect again",
-  nextEvent: "Spoil the next event",
-  lose: "Lose",
-  loseSilently: "Take out",
-  double: "Double",
+  silence: "Stall the watch",
+  connect: "Reconnect",
+  nextEvent: "Disrupt the next event",
+  lose: "Drop",
+  loseSilently: "Drop silently",
+  double: "Duplicate",
   delay: (seconds) => `Delay ${seconds} s`,
   armed: (fault) =>
     ({
-      lose: "The next event will be lost, with its connection.",
-      loseSilently: "The next event will be taken out, and nobody will know.",
-      double: "The next event will come twice.",
-      delay: "The next event will be late.",
+      lose: "The next event will be dropped and the connection will break.",
+      loseSilently: "The next event will be dropped without the informer noticing.",
+      double: "The next event will be delivered twice.",
+      delay: "The next event will be delayed.",
     })[fault],
   heldBack: (events) => `${count(events, "event")} held back`,
   read: (times) => `Read ${times} times`,
   readResult: ({ fullReads, pods, times, watches }) =>
-    `${count(times, "read")} of ${count(pods, "Pod")}. Server: full reads ${fromTo(...fullReads)}, watches ${fromTo(...watches)}.`,
-  copyPods: "Pods as this copy has them",
-  sendChange: "Change",
-  sendChangeLabel: (name, copy) => `Change ${name} as ${copy} has it`,
+    `${count(times, "read")} of ${count(pods, "Pod")}. Server: lists ${fromTo(...fullReads)}, watches ${fromTo(...watches)}.`,
+  copyPods: "Cached Pods",
+  sendChange: "Update",
+  sendChangeLabel: (name, copy) => `Update ${name} from ${copy}`,
   actionOn: (action, copy) => `${action}: ${copy}`,
 
-  controller: "Small controller",
-  controllerNote: "Keeps Pods at a number. It knows what its copy says, and nothing else.",
-  controllerMark: "written by the small controller",
-  trusts: "trusts",
-  wants: "wants",
+  controller: "Controller",
+  controllerNote: "Maintains a number of Pods, like a ReplicaSet. It reads only from its cache.",
+  controllerMark: "written by the controller",
+  trusts: "Cache",
+  wants: "Replicas",
   start: "Start",
   stop: "Stop",
   running: "running",
   stopped: "stopped",
   thought: (thought) => {
     const { actual, behind, copy, decides, desired, seen, state, version } = thought;
-    if (state === "stopped") return "It is not running.";
-    if (state === "never") return "It is about to count.";
+    if (state === "stopped") return "The controller is not running.";
+    if (state === "never") return "Waiting for the first reconcile.";
     const decision = {
       nothing: "so it does nothing",
       create: "so it creates one",
       delete: "so it deletes one",
     }[decides];
-    const belief = `It counts ${seen} in ${copy} (version ${version}) and wants ${desired}, ${decision}.`;
-    if (state === "right") return `${belief} Its copy matches the truth.`;
-    const lag =
-      behind > 0 ? `Its copy is ${count(behind, "version")} behind` : "Its copy differs from the truth";
-    return `${belief} ${lag}: in truth there ${actual === 1 ? "is 1" : `are ${actual}`}.`;
+    const belief = `It counts ${count(seen, "Pod")} in ${copy} (version ${version}) and wants ${desired}, ${decision}.`;
+    if (state === "right") return `${belief} Its cache is up to date.`;
+    const lag = behind > 0 ? `Its cache is ${count(behind, "version")} behind` : "Its cache is out of sync";
+    return `${belief} ${lag}: the server has ${count(actual, "Pod")}.`;
   },
-  controllerCounters: { counts: "counts", writes: "writes", refusals: "refused" },
+  controllerCounters: { counts: "reconciles", writes: "writes", refusals: "rejected" },
 
   log: "What happened",
-  logNote: "The newest line is at the top.",
+  logNote: "Newest first.",
   logEmpty: "Nothing has happened yet.",
   sentence: englishSentence,
   more: (sentences) => `${count(sentences, "other line")} in the log.`,
-  footer: "Everything on this page comes from the server that you opened it from. Nothing else is asked.",
+  footer: "This page makes requests only to the server that it was loaded from.",
 };

@@ -20,35 +20,36 @@ const cases: readonly Case[] = [
     name: "stopped",
     running: false,
     ...{ seen: 3, pods: 3, behind: 0, stale: false },
-    english: "It is not running.",
+    english: "The controller is not running.",
   },
   {
     name: "just started",
     ...{ seen: null, pods: 3, behind: 0, stale: false },
-    english: "It is about to count.",
+    english: "Waiting for the first reconcile.",
   },
   {
     name: "right",
     ...{ seen: 3, pods: 3, behind: 0, stale: false },
-    english: "It counts 3 in copy-1 (version 6) and wants 3, so it does nothing. Its copy matches the truth.",
+    english:
+      "It counts 3 Pods in copy-1 (version 6) and wants 3, so it does nothing. Its cache is up to date.",
   },
   {
     name: "content while Pods are missing",
     ...{ seen: 3, pods: 1, behind: 2, stale: true },
     english:
-      "It counts 3 in copy-1 (version 6) and wants 3, so it does nothing. Its copy is 2 versions behind: in truth there is 1.",
+      "It counts 3 Pods in copy-1 (version 6) and wants 3, so it does nothing. Its cache is 2 versions behind: the server has 1 Pod.",
   },
   {
     name: "eager while there are enough",
     ...{ seen: 2, pods: 3, behind: 1, stale: true },
     english:
-      "It counts 2 in copy-1 (version 6) and wants 3, so it creates one. Its copy is 1 version behind: in truth there are 3.",
+      "It counts 2 Pods in copy-1 (version 6) and wants 3, so it creates one. Its cache is 1 version behind: the server has 3 Pods.",
   },
   {
     name: "wrong at the newest version",
     ...{ seen: 4, pods: 3, behind: 0, stale: true },
     english:
-      "It counts 4 in copy-1 (version 6) and wants 3, so it deletes one. Its copy differs from the truth: in truth there are 3.",
+      "It counts 4 Pods in copy-1 (version 6) and wants 3, so it deletes one. Its cache is out of sync: the server has 3 Pods.",
   },
 ];
 
