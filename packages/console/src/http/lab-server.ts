@@ -28,14 +28,22 @@ export interface LabServer extends AsyncDisposable {
 }
 
 /**
- * Starts the lab against an API server and serves it. Disposing it ends its informers; the API server stays.
+ * Starts the lab against an API server. Disposing of the lab stops its informers but not the API server.
+ *
+ * The API server must be Meridian's, because the lab uses its non-Kubernetes endpoints for history, request counts and
+ * compaction. It must accept a token for each of `labUsers`.
  *
  * ```ts
  * await using lab = await startLabServer(runtime, { apiServer: { origin, tokenOf }, page });
  * await runtime.network.serveHttp({ address, port, handler: lab.handler, bodyBytesMax: labBodyBytesMax });
  * ```
  *
- * `GET /` is the page, `GET /lab/events` the stream of states, `GET /lab/state` the newest one, `POST /lab/commands` a command.
+ * - `GET /` serves the page.
+ * - `GET /lab/state` returns the current snapshot.
+ * - `GET /lab/events` streams full snapshots as server-sent events named `state`. A slow reader may skip snapshots but always
+ *   gets the latest. Beyond 32 open streams it returns 503 with `Retry-After`.
+ * - `POST /lab/commands` runs a `LabCommand` and returns a `LabCommandAnswer`. Snapshots from its `counter` onward show the effect.
+ *   A write that the API server rejects appears in the lab's log and is not a command error.
  */
 export async function startLabServer(runtime: Runtime, options: LabServerOptions): Promise<LabServer> {
   const lab = await Lab.open(runtime, options);

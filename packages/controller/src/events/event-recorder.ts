@@ -23,10 +23,12 @@ const retryMs = 10_000;
 const flushMs = 2_000;
 
 /**
- * Writes Events (events.k8s.io/v1) in the background; `kubectl describe` shows them. Notes that repeat are one Event with a
- * count, more than ten similar ones become one, and an object gets at most 25 new ones at once and then one per five
- * minutes. Recording never waits and never fails, so that no reconcile ends by it: what is no note about an object is
- * logged as an error and ignored, as client-go does; what cannot be written is dropped. Both are counted.
+ * Writes Events (events.k8s.io/v1) in the background. Repeats within 6 minutes become one series, whose count is written
+ * immediately and then after 10 s, 20 s and so on, up to 6 minutes. More than ten similar messages are combined. Each object
+ * gets a burst of 25 new Events, then one per five minutes.
+ *
+ * `record` never blocks or throws, so it cannot fail a reconcile. Invalid events are logged and ignored, as in client-go, and
+ * events that cannot be written are dropped. Both are counted in `dropped`.
  */
 export class EventRecorder {
   readonly #clock: Pick<Clock, "now" | "monotonicMs" | "after" | "sleep">;

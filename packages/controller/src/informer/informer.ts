@@ -105,11 +105,15 @@ interface Feed {
 }
 
 /**
- * A copy of a collection that follows its server, shared by any number of readers.
+ * A local cache of one resource, kept up to date by list and watch and shared by any number of readers.
  *
- * The copy at version r is the collection at version r. When the stream breaks it is resumed without a gap; when the
- * history is gone everything is taken again, and only what differs is told to the handlers. Objects are kept as the JSON
- * that came and decoded when somebody reads them; they are frozen.
+ * Once synced, the cache at a resource version equals the server's collection at that version. A broken watch resumes without
+ * a gap. After 410 Gone the informer relists and notifies handlers only of the differences. An out-of-order event is dropped
+ * if the cache has that object at the same or a newer version, and otherwise causes a relist. This check compares resource
+ * versions as decimal numbers, as Kubernetes allows since 1.35; it is skipped for non-numeric versions.
+ *
+ * Objects are stored as the bytes that the server sent and decoded on demand. A decoded object is frozen, and shared for as
+ * long as any reader holds it.
  *
  *     const services = new Informer<Service>(runtime, { client, type: serviceType });
  *     services.addHandler(enqueueKeys(controller));

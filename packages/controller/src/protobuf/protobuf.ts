@@ -8,8 +8,12 @@ import { schemaText } from "./schema-text.ts";
 let schemas: SchemaSet | undefined;
 
 /**
- * Protobuf of the kinds that Kubernetes has built in, of their versions that are stable. What it costs in memory is paid by
- * who imports it, and what a kind costs when its first object is decoded.
+ * The protobuf wire format for informers. `kinds` lists what it covers: the stable versions of the built-in kinds. It is a
+ * separate entry point, so programs that do not import it do not load the schemas.
+ *
+ * Decoded objects equal their JSON form except for field order. Fields that are newer than the schemas are hidden and counted
+ * under the symbol `unknownFields`. `client.update` rejects such an object with `InvalidRequest`; `createOrUpdate` and
+ * `writeStatus` reread it as JSON. The result of a custom transform is not marked. Use JSON if you need to read newer fields.
  *
  *     new Informer(runtime, { client, type: configMapType, wireFormat: protobuf });
  */

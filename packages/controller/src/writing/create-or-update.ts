@@ -30,15 +30,15 @@ export interface CreateOrUpdateResult<T extends KubeObject> {
 const attemptsMax = 5;
 
 /**
- * Makes one object what it should be, and writes nothing where it already is, also where the server has added defaults to what
- * was written or changed it: that is remembered for as long as the client lives. (A new process writes such an object
- * once, which changes nothing.) A write that conflicts, or meets an object that came or went meanwhile, starts again from
- * the newest state. The status is not written: see `writeStatus`.
+ * Creates or updates an object, and skips the write if nothing would change. The client remembers how the server defaulted or
+ * pruned its last 4,096 writes, so those differences do not cause repeated updates. A new process, or an evicted entry, costs
+ * one redundant write. After a conflict, or a concurrent create or delete, it starts again from the latest state, for up to five
+ * attempts. It does not write the status: see `writeStatus`.
  *
- * Where `desired` names its controller, an object that has another one is not written, also if `mutate` would leave that
- * one in place. What nobody controls is taken.
+ * If `desired` has a controller reference, an object with a different controller is not written, unless `mutate` replaces that
+ * reference. An unowned object is adopted, and a reference to an earlier owner of the same name is replaced.
  *
- * @throws ControllerError `AlreadyOwned`; ApiError what the server refuses
+ * @throws ControllerError `AlreadyOwned`; ApiError if the server rejects the request
  */
 export async function createOrUpdate<T extends KubeObject>(
   client: Pick<KubeClient, "get" | "create" | "update">,
