@@ -359,7 +359,7 @@ test("after a stop nothing is left: no timer, no exchange, no listener", async (
 const badTimes: readonly { readonly times: Parameters<typeof electionTimes>[0]; readonly problem: RegExp }[] =
   [
     { times: { leaseDurationMs: 10_000 }, problem: /must be greater than renewDeadlineMs/ },
-    { times: { renewDeadlineMs: 2_400 }, problem: /more than 1\.2 times retryPeriodMs/ },
+    { times: { renewDeadlineMs: 2_400 }, problem: /greater than 1\.2 times retryPeriodMs/ },
     { times: { leaseDurationMs: 15_500 }, problem: /whole seconds/ },
     { times: { retryPeriodMs: 0 }, problem: /must be greater than 0/ },
     { times: { leaseDurationMs: Number.NaN }, problem: /whole seconds/ },

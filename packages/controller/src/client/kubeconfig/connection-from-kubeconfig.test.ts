@@ -170,8 +170,8 @@ const failures: readonly (readonly [string, string, string | undefined, RegExp])
     undefined,
     /server must not contain a username or password/,
   ],
-  ["broken YAML", "users: [{token: hunter2", undefined, /not YAML/],
-  ["an item without a name", "clusters: [{cluster: {}}]", undefined, /an item of clusters has no name/],
+  ["broken YAML", "users: [{token: hunter2", undefined, /invalid YAML/],
+  ["an item without a name", "clusters: [{cluster: {}}]", undefined, /an entry in clusters has no name/],
 ];
 for (const [name, text, context, message] of failures) {
   test(`${name} is an error that says what to do, without secrets`, () => {
@@ -250,7 +250,7 @@ test("a Pod connects as its service account, in its namespace, without a proxy",
   await client.get(configMapType, { namespace: "n", name: "a" });
   assert.deepEqual(world.clientOptions, [{ origin: "https://[fd00::1]:443", tls: { caPem: "CA" } }]);
   assert.equal(world.requests[0]?.headers?.["authorization"], "Bearer t");
-  await assert.rejects(inClusterConnection(world.runtime, fakeSystem()), /this is no Pod/);
+  await assert.rejects(inClusterConnection(world.runtime, fakeSystem()), /not running in a Pod/);
 });
 
 test("a kubeconfig that was named goes before the Pod, and the Pod before the one at home", async () => {

@@ -207,7 +207,7 @@ for (const [name, run, message] of failures) {
     for (let count = 0; count < 3; count++) {
       await assert.rejects(get(), (error: Error) => {
         assert.match(error.message, message);
-        assert.match(error.message, /exec plugin login of user "u".*\(CredentialUnavailable\)/);
+        assert.match(error.message, /exec plugin login for user "u".*\(CredentialUnavailable\)/);
         assert.ok(!JSON.stringify([error.message, error.cause, String(error.stack)]).includes("s3cr3t"));
         return true;
       });

@@ -81,7 +81,7 @@ const stories: readonly {
 }[] = [
   { fault: { do: "drop" }, told: ["drop a"], received: ["b"] },
   { fault: { do: "double" }, told: ["double a"], received: ["a", "a", "b"] },
-  { fault: { do: "break" }, told: ["break a"], received: ["~", "the connection broke"] },
+  { fault: { do: "break" }, told: ["break a"], received: ["~", "connection reset by an injected fault"] },
   { fault: { do: "delay", ms: 10 }, told: ["delay… a", "delay a"], received: ["a", "b"] },
 ];
 for (const { fault, told, received } of stories) {
@@ -133,7 +133,7 @@ test("what a silent box holds is gone when it is cut", async () => {
   await bench.write("a");
   bench.box.cut();
   await bench.pass();
-  assert.deepEqual(bench.received, ["the connection broke"]);
+  assert.deepEqual(bench.received, ["connection reset by an injected fault"]);
   assert.equal(bench.box.heldEvents, 0);
 });
 

@@ -272,6 +272,6 @@ test("a wall clock that jumps does not move what is measured", async () => {
   assert.equal(Math.round(clock.monotonicMs() - startMs), 1_000);
   await assert.rejects(
     clock.until(() => false, { withinMs: 1_000 }),
-    /does not hold/,
+    /condition is still false/,
   );
 });
