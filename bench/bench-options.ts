@@ -32,28 +32,31 @@ const defaultFleets = "2x10,4x10,5x10,20x10,2x1000,5x1000,20x1000,2x10000,5x1000
 /** Gslbs of all clusters that run as processes: each takes some 150 KiB and 15 ms of CPU until its fleet is at rest. */
 const fittingGslbsMax = 10_000;
 
-export const benchUsage: string = `usage: npm run bench -- [options]
+export const benchUsage: string = `Usage: npm run bench -- [options]
 
-Measures Meridian beside its peers and writes bench/results/.
+Compares Meridian with other implementations and writes the results to bench/results/.
 
-  --only NAME      a part, several times for several: gslb; footprint; dns (all of the following),
-                   ${sectionNames.join(", ")};
-                   controller (all of the following), ${controllerSectionNames.join(", ")}
-  --smoke          a short cut that shows that the benches work; writes to .cache/bench-smoke only
-  --resume         go on with the run that was aborted, with the same options
-  --sizes N,N      numbers of hosts in the zone (dns; default 10,10000,1000000), of objects (controller; default 20000,100000),
-                   of Gslbs (footprint; default 10,100,1000)
-  --memory MIB     the container's memory limit (footprint; default 128)
-  --servers A,B    only these servers (dns; Meridian, "Meridian (dgram)", gdnsd, NSD, Knot, BIND, CoreDNS)
-  --clients "A;B"  only these informers (controller; Meridian, "client-go, JSON", "client-node 2.0.1", …)
-  --fleets CxN,…   numbers of clusters and of Gslbs in each (gslb; default
-                   ${defaultFleets})
-  --rounds N       rounds over all (dns; default 5; controller and footprint; default 3)
-  --seconds N      length of one load (dns; default 2), of live updates (controller; default 60)
-  --help           this text
+Options:
+  --only NAME      Run only this benchmark; repeatable: gslb, footprint, dns, controller, or one section:
+                   ${sectionNames.join(", ")},
+                   ${controllerSectionNames.join(", ")}
+  --smoke          Check quickly that the benchmarks run; writes only to .cache/bench-smoke
+  --resume         Continue an interrupted run; pass the same options
+  --sizes N,N      dns: hosts in the zone (default 10,10000,1000000)
+                   controller: objects (default 20000,100000)
+                   footprint: Gslbs (default 10,100,1000)
+  --memory MIB     footprint: container memory limit (default 128)
+  --servers A,B    dns: servers to measure (Meridian, "Meridian (dgram)", gdnsd, NSD, Knot, BIND, CoreDNS)
+  --clients "A;B"  controller: clients to measure (Meridian, "client-go, JSON", "client-node 2.0.1", …)
+  --fleets CxN,…   gslb: C clusters with N Gslbs each
+                   (default ${defaultFleets})
+  --rounds N       Number of rounds (default 5 for dns, 3 for controller and footprint)
+  --seconds N      Duration of each dns load (default 2) or of the controller's live updates (default 60)
+  --help           Show this help
 
-Needs Debian's bind9, nsd, knot, gdnsd and dnsperf, and Go for CoreDNS, kube-apiserver, etcd and client-go; other clients come from npm. What is missing is skipped and said so, and is a
-failure with CI=true. The footprint part needs root, buildah and runc. Run it on a quiet machine.`;
+Run it on an idle machine. It needs the Debian packages bind9, nsd, knot, gdnsd and dnsperf, and Go to build
+CoreDNS, kube-apiserver, etcd and client-go. Other clients are installed from npm. The footprint benchmark needs
+root, buildah and runc. A missing dependency is reported and skipped; with CI=true it fails the run.`;
 
 /** @throws BenchUsageError */
 export function parseBenchOptions(args: readonly string[]): BenchOptions | "help" {
@@ -65,7 +68,7 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | "help
   );
   for (const name of only) {
     if (!known.includes(name))
-      throw new BenchUsageError(`--only ${name}: there is no such part; the parts are ${known.join(", ")}`);
+      throw new BenchUsageError(`--only ${name}: unknown benchmark; must be one of ${known.join(", ")}`);
   }
   const { smoke } = values;
   return {
@@ -121,7 +124,7 @@ function gslbSettings({ smoke, fleets }: Values): GslbSettings {
     const [, clusters, gslbs] = (/^(\d+)x(\d+)$/.exec(each) ?? []).map(Number);
     if (clusters === undefined || gslbs === undefined || clusters < 2 || clusters > 200 || gslbs < 1)
       throw new BenchUsageError(
-        `--fleets ${each}: clusters (2 to 200) and Gslbs are expected, for example --fleets 2x10,5x1000`,
+        `--fleets ${each}: must be CLUSTERSxGSLBS with 2 to 200 clusters, for example --fleets 2x10,5x1000`,
       );
     return {
       ...{ program: "meridian-cluster", clusters, gslbs },
@@ -186,6 +189,6 @@ function parsed(args: readonly string[]): Values {
 function numbers(name: string, text: string | undefined): number[] | undefined {
   const values = text?.split(",").map(Number);
   if (values?.some((value) => !(value > 0)) === true)
-    throw new BenchUsageError(`--${name} ${text}: numbers above 0 are expected, for example --${name} 5`);
+    throw new BenchUsageError(`--${name} ${text}: must be greater than 0, for example --${name} 5`);
   return values;
 }

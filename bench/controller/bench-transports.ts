@@ -20,7 +20,7 @@ export interface BenchTarget {
 
 /** All ways that are measured, by name; ours is the first. */
 export const transports: Readonly<Record<string, (target: BenchTarget) => BenchTransport>> = {
-  "ours (node:http2)": ({ origin, caPem }) => {
+  "Meridian (node:http2)": ({ origin, caPem }) => {
     const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
     const client = runtime.network.httpClient({ origin, tls: { caPem } });
     return {

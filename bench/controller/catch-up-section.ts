@@ -7,7 +7,7 @@ import type { StandingClients } from "./standing-clients.ts";
 export const catchUpFigures: readonly Figure[] = [
   { key: "eventsPerSecond", title: "events/s", digits: 0, compared: true },
   { key: "cpuMicrosecondsPerEvent", title: "µs CPU per event", digits: 1, compared: true },
-  { key: "backMs", title: "ms from the end of the gap to the last event", digits: 0, compared: false },
+  { key: "backMs", title: "time to catch up, ms", digits: 0, compared: false },
 ];
 
 const backMsMax = 120_000;

@@ -57,7 +57,8 @@ export class ClientProcess implements AsyncDisposable {
   /** The next line that it tells, which must be this one. */
   async next<Name extends At>(at: Name, withinMs: number = withinMsDefault): Promise<ClientReports[Name]> {
     const line = await this.#next(at, withinMs);
-    if (line.at !== at) throw new Error(`a client says ${JSON.stringify(line)} where ${at} is due`);
+    if (line.at !== at)
+      throw new Error(`expected the report "${at}" from the client, got ${JSON.stringify(line)}`);
     return line as unknown as ClientReports[Name];
   }
 
@@ -83,13 +84,16 @@ export class ClientProcess implements AsyncDisposable {
       };
       const timer = setTimeout(() => {
         end();
-        reject(new Error(`${at} did not come within ${withinMs} ms; it said: ${this.#stderr}`));
+        reject(
+          new Error(`timed out after ${withinMs} ms waiting for the report "${at}"; stderr: ${this.#stderr}`),
+        );
       }, withinMs);
       this.#look = () => {
         const line = this.#lines.shift();
         if (line === undefined && this.#running) return;
         end();
-        if (line === undefined) reject(new Error(`it ended before ${at}; it said: ${this.#stderr}`));
+        if (line === undefined)
+          reject(new Error(`the client exited before the report "${at}"; stderr: ${this.#stderr}`));
         else resolve(line);
       };
       this.#look();

@@ -42,27 +42,27 @@ const clientGo = [
 
 const sections: Readonly<Record<ControllerSectionName, Section>> = {
   "controller-sync": {
-    title: "Initial sync, and the memory of the copy, each client alone in a new process",
+    title: "Initial sync and cache memory, one client at a time",
     figures: syncFigures,
     references: clientGo,
   },
   "controller-catch-up": {
-    title: "Catching up after a gap in which every object was changed once, each client alone",
+    title: "Catching up on one change to every object, one client at a time",
     figures: catchUpFigures,
     references: clientGo,
   },
   "controller-live": {
-    title: "Live updates one by one, all clients at once",
+    title: "Live updates, all clients at once",
     figures: liveFigures,
     references: clientGo,
   },
   "controller-half-open": {
-    title: "A connection that is dead without a word, all clients at once",
+    title: "Detecting a half-open connection, all clients at once",
     figures: halfOpenFigures,
     references: clientGo,
   },
   "controller-reconcile": {
-    title: "Controllers, alone: all keys queued at the start, each reconciled once",
+    title: "Reconcile throughput, with all keys queued at the start",
     figures: reconcileFigures,
     references: [{ server: "controller-runtime", sign: "/c" }],
   },
@@ -96,7 +96,7 @@ export async function runControllerBench(options: ControllerBenchOptions): Promi
           command: options.command,
           measured: new Date().toISOString(),
           complete: done,
-          conditions: `${settings.rounds} ${settings.rounds === 1 ? "round" : "rounds"} (${settings.largeRounds} of the larger sizes); load average before it ${load}`,
+          conditions: `${settings.rounds} ${settings.rounds === 1 ? "round" : "rounds"} (${settings.largeRounds} for the larger sizes); initial load average ${load}`,
           versions,
           remarks: run.remarksOf(name),
           cases: reportedCases(journal.samples, { section: name, ...sections[name] }),
@@ -160,13 +160,17 @@ const resultFiles = ({
 });
 
 const frame = (machine: string): ReportFrame => ({
-  title: "Informers and controllers, measured side by side",
+  title: "Informer and controller benchmark",
   reading: [
-    `${machine}. Each table is one run against one server, clients in turn or at once; median (min–max) of the rounds. \`/j\` and`,
-    "`/p` are the median's ratio to client-go's with JSON and with protobuf, `/c` to controller-runtime's, in the same run. CPU is user",
-    "and system time of the client's whole process. Objects are ConfigMaps with 1 KB of data, about 1.5 KB of JSON with metadata and",
-    "managed fields, which all clients keep. Meridian keeps octets and decodes on demand; `decoding` has a handler that takes objects.",
-    "`stream`: the initial state comes as a watch. Meridian and client-go have kube-apiserver compress lists, which is the default of both;",
-    "what is in these objects shrinks to a twentieth. Compare ratios, not figures of two runs.",
+    `Machine: ${machine}. For a summary, see [Performance](../../docs/performance.md#controller-library).`,
+    "",
+    "- Each table is one run against one server. Cells show the median (min–max) of the rounds; of two rounds, the lower value.",
+    "- `/j` and `/p` are the ratios to client-go with JSON and with protobuf, and `/c` is the ratio to controller-runtime, in",
+    "  the same run. To compare runs, use these ratios.",
+    "- CPU is the user and system time of the client's process.",
+    "- Objects are ConfigMaps with 1 KB of data, or about 1.5 KB of JSON with the metadata. All clients keep `managedFields`.",
+    "- Meridian caches bytes and decodes on demand. With `decoding`, a handler reads every object.",
+    "- With `stream`, the initial state comes from a streaming list (a watch).",
+    "- Meridian and client-go request compressed lists by default. These objects compress about 20 to 1.",
   ],
 });

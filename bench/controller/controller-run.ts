@@ -78,7 +78,7 @@ export class ControllerRun {
   }
 }
 
-/** `20,000 objects of kube-apiserver` */
+/** `20,000 objects in kube-apiserver` */
 export function caseText(server: BenchServer, objects: number): string {
-  return `${objects.toLocaleString("en-US")} objects of ${server.name}`;
+  return `${objects.toLocaleString("en-US")} objects in ${server.name}`;
 }

@@ -40,10 +40,14 @@ export class EtcdWriter implements Disposable {
       stream.on("trailers", (trailers) => {
         if (trailers["grpc-status"] === "0") resolve();
         else
-          reject(new Error(`etcd answers ${trailers["grpc-status"]}: ${String(trailers["grpc-message"])}`));
+          reject(
+            new Error(
+              `etcd returned gRPC status ${trailers["grpc-status"]}: ${String(trailers["grpc-message"])}`,
+            ),
+          );
       });
       stream.on("error", reject);
-      stream.on("close", () => reject(new Error("etcd closed a stream without an answer")));
+      stream.on("close", () => reject(new Error("etcd closed the stream without a response")));
       stream.resume();
       stream.end(grpcMessage([key, value]));
     });

@@ -6,8 +6,8 @@ import type { ControllerRun } from "./controller-run.ts";
 import type { StandingClient, StandingClients } from "./standing-clients.ts";
 
 export const halfOpenFigures: readonly Figure[] = [
-  { key: "noticedMs", title: "new connection after, ms", digits: 0, compared: true },
-  { key: "eventsAgainMs", title: "events again after, ms", digits: 0, compared: true },
+  { key: "noticedMs", title: "time to reconnect, ms", digits: 0, compared: true },
+  { key: "eventsAgainMs", title: "time to the next event, ms", digits: 0, compared: true },
 ];
 
 const pollMs = 20;
@@ -46,7 +46,7 @@ export async function measureHalfOpen(
     const noticedMs = noticed.get(name);
     if (noticedMs === undefined)
       run.remark(
-        `${name}: the half-open connection was not noticed within ${run.settings.halfOpenMs} ms`,
+        `${name}: the half-open connection was not detected within ${run.settings.halfOpenMs} ms`,
         key.section,
       );
     await run.record({

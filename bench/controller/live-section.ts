@@ -43,7 +43,7 @@ export async function measureLive(
     const { delaysMs, unknown } = updateDelays(recorded.arrivals, writes);
     const events = recorded.arrivals.length;
     if (events !== sent || unknown > 0)
-      run.remark(`${name}: was told of ${events} of ${sent} live updates`, key.section);
+      run.remark(`${name}: received ${events} of ${sent} live updates`, key.section);
     const { p50, p99 } = summary(delaysMs);
     await run.record({
       ...key,
@@ -57,7 +57,7 @@ export async function measureLive(
   clients.pause();
   const offered = seconds * updatesPerSecond;
   if (sent < offered * 0.95)
-    run.remark(`${server.name} took ${sent} of ${offered} live updates in the time`, key.section);
+    run.remark(`${server.name} accepted only ${sent} of ${offered} live updates during the run`, key.section);
 }
 
 async function writeSteadily(

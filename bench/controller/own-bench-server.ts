@@ -26,7 +26,7 @@ interface Parts {
 
 /** Our API server over a store in memory. Objects come by requests. */
 export class OwnBenchServer implements BenchServer {
-  readonly name = "our API server";
+  readonly name = "Meridian's API server";
   readonly #parts: Parts;
   readonly #proxies: TcpProxy[] = [];
   #objects = 0;

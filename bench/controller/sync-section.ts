@@ -8,10 +8,10 @@ import type { ControllerRun } from "./controller-run.ts";
 export const syncFigures: readonly Figure[] = [
   { key: "ms", title: "sync, ms", digits: 0, compared: true },
   { key: "cpuMs", title: "CPU ms", digits: 0, compared: true },
-  { key: "startCpuMs", title: "CPU ms of loading", digits: 0, compared: false },
+  { key: "startCpuMs", title: "process start, CPU ms", digits: 0, compared: false },
   { key: "syncMebibytes", title: "RSS at sync, MiB", digits: 0, compared: true },
-  { key: "collectedMebibytes", title: "after GC, MiB", digits: 0, compared: true },
-  { key: "objectBytes", title: "bytes per object", digits: 0, compared: true },
+  { key: "collectedMebibytes", title: "RSS after GC, MiB", digits: 0, compared: true },
+  { key: "objectBytes", title: "RSS per object, bytes", digits: 0, compared: true },
   { key: "heapMebibytes", title: "heap, MiB", digits: 0, compared: false },
 ];
 
@@ -54,7 +54,7 @@ async function measureOne(
     const synced = await child.ask("start", "synced");
     const collected = await child.ask("collect", "collected");
     if (collected.objects !== objects)
-      throw new Error(`its copy has ${collected.objects} of ${objects} objects`);
+      throw new Error(`the informer cache has ${collected.objects} of ${objects} objects`);
     await run.record({
       ...key,
       values: {

@@ -168,7 +168,7 @@ function report(
   const names = Object.keys(transports);
   const ofBase = names[0] ?? "";
   for (const task of tasks) {
-    console.log(`\n${task.name} (${task.unit}; in brackets: times ${ofBase})`);
+    console.log(`\n${task.name} (${task.unit}; in parentheses: ratio to ${ofBase})`);
     const figure = (name: string, part: keyof Sample): number => {
       const each =
         median((samples.get(`${name}/${task.name}`) ?? []).map((sample) => sample[part])) / task.count;

@@ -9,7 +9,7 @@ const clientCookie = Uint8Array.from([1, 2, 3, 4, 5, 6, 7, 8]);
  */
 export async function askCookie(port: number): Promise<Uint8Array> {
   const answer = await askUdp(port, { name: origin, type: "SOA", cookie: clientCookie }, 3000);
-  if (answer === undefined) throw new Error("no answer to a question with a client cookie");
+  if (answer === undefined) throw new Error("no response to a query with a client cookie");
   const at = answer.message.lastIndexOf(Buffer.from(clientCookie));
   if (at < 4 || answer.message.readUInt16BE(at - 4) !== 10) return clientCookie;
   const length = answer.message.readUInt16BE(at - 2);

@@ -37,9 +37,9 @@ export async function corePlacement(): Promise<CorePlacement> {
     },
     note: [
       hasRealTime
-        ? "both sides in the round-robin real-time class (servers once they have started, at nice -20 until then)"
-        : "real-time class not permitted: other work on the machine is in the figures",
-      hasCores ? "pinned with taskset" : "pinning to a core not permitted",
+        ? "client and servers under SCHED_RR (servers start at nice -20)"
+        : "real-time scheduling not permitted, so other load affects the results",
+      hasCores ? "pinned with taskset" : "CPU pinning not permitted",
     ].join(", "),
   };
 }

@@ -127,11 +127,15 @@ const resultFiles = ({ resultFolder, machine }: DnsBenchOptions): ResultFiles<Se
 });
 
 const frame = (machine: string): ReportFrame => ({
-  title: "DNS servers, measured side by side",
+  title: "DNS server benchmark",
   reading: [
-    `${machine}. Each table is one run, servers in turn; median (min–max) of the rounds. \`/g\` and \`/B\` are the median's ratio`,
-    "to gdnsd's and to BIND's of the same run. µs CPU is user and system time of all of a server's processes and threads; where the",
-    "client is busy, it is the figure that decides, and q/s a lower bound. gdnsd answers a CNAME without its target. Compare ratios,",
-    "not figures of two runs.",
+    `Machine: ${machine}. For a summary, see [Performance](../../docs/performance.md#dns-server).`,
+    "",
+    "- Each table is one run, with the servers measured in turn. Cells show the median (min–max) of the rounds.",
+    "- `/g` and `/B` are the ratios to gdnsd and BIND in the same run. To compare runs, use these ratios.",
+    "- `hit` queries the A records of a random host. `mixed` is 60% hits, 15% NXDOMAIN, 10% NODATA, and 5% each of CNAMEs,",
+    "  wildcards and referrals. gdnsd answers a CNAME without its target's records.",
+    "- CPU is the user and system time of all of a server's processes and threads. If the client is saturated, queries per",
+    "  second (q/s) is a lower bound, and CPU per query is the better comparison.",
   ],
 });

@@ -27,7 +27,7 @@ export const loadFigures: readonly Figure[] = [
   { key: "cpuMicrosecondsPerQuery", title: "µs CPU/query", digits: 2, compared: true },
   { key: "answeredPercent", title: "answered %", digits: 3, compared: false },
   { key: "clientBusyPercent", title: "client busy %", digits: 0, compared: false },
-  { key: "responseOctets", title: "octets", digits: 0, compared: false },
+  { key: "responseOctets", title: "response bytes", digits: 0, compared: false },
   { key: "bufferErrors", title: "buffer errors", digits: 0, compared: false },
 ];
 

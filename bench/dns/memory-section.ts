@@ -10,7 +10,7 @@ export const memoryFigures: readonly Figure[] = [
   { key: "rssMebibytes", title: "RSS, MiB", digits: 1, compared: true },
   { key: "pssMebibytes", title: "PSS, MiB", digits: 1, compared: false },
   { key: "loadedRssMebibytes", title: "RSS after load, MiB", digits: 1, compared: true },
-  { key: "startCpuSeconds", title: "CPU s of the start", digits: 2, compared: true },
+  { key: "startCpuSeconds", title: "start, CPU s", digits: 2, compared: true },
 ];
 
 /** Starts each server alone, from nothing to its first right answer, and weighs it before and after a load. */

@@ -76,7 +76,7 @@ export class RunningServer implements AsyncDisposable {
       leaders.delete(leader);
       const printed = await readFile(log, "utf8");
       throw new Error(
-        `${driver.name} gave no right answer in ${Math.round(startMs)} ms; it printed: ${printed.slice(-2000)}`,
+        `${driver.name} gave no correct answer within ${Math.round(startMs)} ms; output: ${printed.slice(-2000)}`,
       );
     }
     // Only now: while Node loads modules its main thread may poll without sleeping, and in the FIFO class on one core the threads

@@ -20,7 +20,7 @@ const pace = 20_000;
 
 export const sections: Readonly<Record<SectionName, Section>> = {
   "dns-udp": {
-    title: "UDP, one worker on one core, the client on the other",
+    title: "UDP, with one worker and the client on separate cores",
     figures: loadFigures,
     async measure(run) {
       for (const hosts of run.settings.sizes) {
@@ -30,7 +30,7 @@ export const sections: Readonly<Record<SectionName, Section>> = {
     },
   },
   "dns-cookies": {
-    title: "UDP, a valid cookie in each query (CoreDNS has none and gets a client cookie)",
+    title: "UDP with a valid server cookie (client cookie only for CoreDNS)",
     figures: loadFigures,
     measure: (run) => measureOneLoad(run, "dns-cookies", { mix: "hit", cookie: true }),
   },
@@ -40,23 +40,22 @@ export const sections: Readonly<Record<SectionName, Section>> = {
     measure: (run) => measureOneLoad(run, "dns-tcp", { mix: "hit", transport: "tcp" }),
   },
   "dns-two-workers": {
-    title: "UDP, two workers that share both cores with the client's two threads",
+    title: "UDP, with two workers and two client threads sharing both cores",
     figures: twoWorkersFigures,
     measure: measureTwoWorkers,
   },
   "dns-latency": {
-    title: `UDP latency at ${pace.toLocaleString("en-US")} queries a second`,
+    title: `UDP latency at ${pace.toLocaleString("en-US")} queries per second`,
     figures: latencyFigures,
     measure: (run) => measureOneLoad(run, "dns-latency", { mix: "mixed", pace }),
   },
   "dns-memory": {
-    title: "Start until the first answer, and memory of all processes (a million names: three rounds)",
+    title: "Start-up time and memory (at most three rounds for a million hosts)",
     figures: memoryFigures,
     measure: measureMemory,
   },
   "dns-update": {
-    title:
-      "One name changed by a signed UPDATE until an answer shows it (asked again as fast as answers come)",
+    title: "Time until a TSIG-signed dynamic update is visible, polled continuously",
     figures: updateFigures,
     measure: measureUpdates,
   },

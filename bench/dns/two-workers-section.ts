@@ -8,10 +8,15 @@ import { ServerSet } from "./server-set.ts";
 
 export const twoWorkersFigures: readonly Figure[] = [
   { key: "queriesPerSecond", title: "q/s", digits: 0, compared: true },
-  { key: "oneWorkerQueriesPerSecond", title: "q/s of one worker", digits: 0, compared: false },
-  { key: "gain", title: "gain", digits: 2, compared: true },
+  { key: "oneWorkerQueriesPerSecond", title: "q/s with one worker", digits: 0, compared: false },
+  { key: "gain", title: "speed-up", digits: 2, compared: true },
   { key: "cpuMicrosecondsPerQuery", title: "µs CPU/query", digits: 2, compared: true },
-  { key: "oneWorkerCpuMicrosecondsPerQuery", title: "of one worker", digits: 2, compared: false },
+  {
+    key: "oneWorkerCpuMicrosecondsPerQuery",
+    title: "µs CPU/query with one worker",
+    digits: 2,
+    compared: false,
+  },
   { key: "answeredPercent", title: "answered %", digits: 3, compared: false },
   { key: "bufferErrors", title: "buffer errors", digits: 0, compared: false },
 ];
@@ -25,7 +30,7 @@ export async function measureTwoWorkers(run: BenchRun): Promise<void> {
   const load: LoadCase = { section: "dns-two-workers", case: `${hostsText(hosts)}, hit`, hosts, mix: "hit" };
   const { section } = load;
   for (const driver of run.drivers.filter(({ can }) => !can.twoWorkers))
-    run.remark(`${driver.name}: skipped in ${section}, it has one worker only`);
+    run.remark(`${driver.name}: skipped in ${section}, supports only one worker`);
   const drivers = run.drivers.filter(({ can }) => can.twoWorkers);
   const isDone = (server: string, round: number): boolean =>
     run.journal.has({ section, case: load.case, server, round });
@@ -67,7 +72,7 @@ export async function measureTwoWorkers(run: BenchRun): Promise<void> {
           gain,
         },
       });
-      console.error(`${section}, round ${round + 1}: ${name} gains ${gain.toFixed(2)} times`);
+      console.error(`${section}, round ${round + 1}: ${name} speed-up ${gain.toFixed(2)}`);
     }
   }
 }

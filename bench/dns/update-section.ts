@@ -11,8 +11,8 @@ import { ServerSet } from "./server-set.ts";
 import type { UpdateOrder, UpdateTimes } from "./update-client.ts";
 
 export const updateFigures: readonly Figure[] = [
-  { key: "seenMs", title: "seen, ms", digits: 2, compared: true },
-  { key: "seenMsMax", title: "slowest seen, ms", digits: 2, compared: false },
+  { key: "seenMs", title: "visible, ms", digits: 2, compared: true },
+  { key: "seenMsMax", title: "visible, max ms", digits: 2, compared: false },
   { key: "acceptedMs", title: "accepted, ms", digits: 2, compared: false },
   { key: "cpuMicrosecondsPerUpdate", title: "µs CPU/update", digits: 0, compared: true },
 ];
@@ -29,7 +29,7 @@ export async function measureUpdates(run: BenchRun): Promise<void> {
   const drivers: ServerDriver[] = [];
   for (const driver of run.drivers) {
     if (await driver.can.updates()) drivers.push(driver);
-    else run.remark(`${driver.name}: skipped in dns-update, it takes no updates`);
+    else run.remark(`${driver.name}: skipped in dns-update, does not support dynamic updates`);
   }
   for (const hosts of run.settings.sizes) {
     const key = (server: string, round: number) =>
@@ -72,7 +72,7 @@ async function measureRound(
   const refused = [seen, weighed].some(({ rcodes }) => Object.keys(rcodes).some((rcode) => rcode !== "0"));
   if (refused) {
     run.fail(
-      `${server.name}: refuses updates, rcodes ${JSON.stringify(seen.rcodes)} ${JSON.stringify(weighed.rcodes)}`,
+      `${server.name}: refused updates, rcodes ${JSON.stringify(seen.rcodes)} ${JSON.stringify(weighed.rcodes)}`,
     );
     return undefined;
   }

@@ -2,7 +2,8 @@ import { output } from "../../e2e/harness/command.ts";
 import { buildImage, imageAbsence, type Image } from "../../e2e/harness/image.ts";
 import { realControlPlaneAbsence, startRealControlPlane } from "../../e2e/harness/real-control-plane.ts";
 import type { BenchRunOptions } from "../report/bench-run-options.ts";
-import { writeSection } from "../report/result-files.ts";
+import type { ReportFrame } from "../report/report-text.ts";
+import { writeSection, type ResultFiles } from "../report/result-files.ts";
 import { SampleJournal } from "../report/sample-journal.ts";
 import { reportedCases } from "../report/section-report.ts";
 import { FootprintFleet } from "./footprint-fleet.ts";
@@ -29,7 +30,7 @@ export async function runFootprintBench(
     console.error(`footprint is skipped: ${absence}`);
     return process.env["CI"] === "true" ? [absence] : [];
   }
-  const { settings, resume, resultFolder, machine, command } = options;
+  const { settings, resume, command } = options;
   const image = await buildImage();
   const journal = await SampleJournal.open(options.journalFile, {
     settings: JSON.stringify(settings),
@@ -47,32 +48,37 @@ export async function runFootprintBench(
     }
   }
   const node = (await output(`${image.rootfs}/bin/node`, ["--version"])).trim();
-  const reading = [
-    `${machine}. \`/n\` is the ratio to a bare Node process in the same image.`,
-    "The method is in [docs/performance.md](../../docs/performance.md#operator-footprint).",
-  ];
-  await writeSection(
-    {
-      resultFolder,
-      machine,
-      name: section,
-      order: [section],
-      frame: { title: "Operator footprint", reading },
-      sectionOf: () => ({ title: "Start, memory and idle CPU", subject: "run", figures, references }),
-    },
-    section,
-    {
-      command,
-      measured: new Date().toISOString(),
-      complete: true,
-      conditions: `Node ${node} in the image, memory limit ${settings.memoryLimitMiB} MiB`,
-      versions: { node },
-      remarks: failures,
-      cases: reportedCases(journal.samples, { section, figures, references }),
-    },
-  );
+  await writeSection(resultFiles(options), section, {
+    command,
+    measured: new Date().toISOString(),
+    complete: true,
+    conditions: `Node ${node} in the image, memory limit ${settings.memoryLimitMiB} MiB`,
+    versions: { node },
+    remarks: failures,
+    cases: reportedCases(journal.samples, { section, figures, references }),
+  });
   return failures;
 }
+
+const resultFiles = ({
+  resultFolder,
+  machine,
+}: BenchRunOptions<FootprintSettings>): ResultFiles<typeof section> => ({
+  ...{ resultFolder, machine, name: section, frame: frame(machine), order: [section] },
+  sectionOf: () => ({ title: "Start, memory and idle CPU", subject: "run", figures, references }),
+});
+
+const frame = (machine: string): ReportFrame => ({
+  title: "Operator footprint benchmark",
+  reading: [
+    `Machine: ${machine}. For the set-up and a summary, see [Performance](../../docs/performance.md#operator-footprint).`,
+    "",
+    "- Times count from the start of the container's process. An answer is correct if it has the address of the peer, which",
+    "  is the failover primary.",
+    "- Cells show the median (min–max) of the rounds, or a single run. `/n` is the ratio to a bare Node process in the same image.",
+    "- Idle CPU is measured over 30 s, with one metrics scrape.",
+  ],
+});
 
 type Run = readonly [name: string, values: Record<string, number>];
 

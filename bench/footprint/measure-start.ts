@@ -14,7 +14,7 @@ export const startFigures: readonly Figure[] = [
   { key: "peerQueries", title: "peer queries until then", digits: 0, compared: false },
   { key: "peakMiB", title: "cgroup peak, MiB", digits: 0, compared: false },
   { key: "peakRssMiB", title: "peak RSS, MiB", digits: 0, compared: true },
-  { key: "anonymousMiB", title: "anonymous at the end, MiB", digits: 0, compared: false },
+  { key: "anonymousMiB", title: "final anonymous memory, MiB", digits: 0, compared: false },
   { key: "idleMillicores", title: "idle CPU, millicores", digits: 0, compared: false },
 ];
 
@@ -50,7 +50,7 @@ export async function measureStart(fleet: FootprintFleet, plan: StartPlan): Prom
     }
     return { ...values, ...(await memoryFigures(container)) };
   } catch (error) {
-    const reason = (await container.memory()).oomKills > 0 ? "killed at its memory limit" : String(error);
+    const reason = (await container.memory()).oomKills > 0 ? "OOM-killed at the memory limit" : String(error);
     throw new Error(`${reason}\n${container.log().slice(-1_000)}`, { cause: error });
   } finally {
     await container.stop();

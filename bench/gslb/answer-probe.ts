@@ -81,7 +81,7 @@ export class AnswerProbe implements Disposable {
         const { index, address, target, isPrimaryReady } = wanted[at]!;
         const what = `${isPrimaryReady ? "with" : "without"} ${target}`;
         throw new Error(
-          `${address} did not answer ${hostName(index)} ${what} within ${withinMs} ms, nor did ${open.size - 1} more`,
+          `${address} did not answer ${hostName(index)} ${what} within ${withinMs} ms; ${open.size - 1} other answers are also pending`,
         );
       }
       for (const each of [...open.values()].slice(0, askedAtOnce)) ask(each);

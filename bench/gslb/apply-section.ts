@@ -2,10 +2,10 @@ import type { Figure } from "../report/sample.ts";
 import type { BenchFleet } from "./bench-fleet.ts";
 
 export const applyFigures: readonly Figure[] = [
-  { key: "appliedMs", title: "last write accepted: ms", digits: 0, compared: false },
-  { key: "everywhereMs", title: "all answered everywhere: ms", digits: 0, compared: false },
-  { key: "writtenMs", title: "all DNSEndpoints and statuses written: ms", digits: 0, compared: false },
-  { key: "cpuSeconds", title: "CPU s and cluster", digits: 2, compared: false },
+  { key: "appliedMs", title: "last write accepted, ms", digits: 0, compared: false },
+  { key: "everywhereMs", title: "answered by all clusters, ms", digits: 0, compared: false },
+  { key: "writtenMs", title: "all DNSEndpoints and statuses written, ms", digits: 0, compared: false },
+  { key: "cpuSeconds", title: "CPU s per cluster", digits: 2, compared: false },
   { key: "apiWrites", title: "API writes/Gslb", digits: 2, compared: false },
 ];
 

@@ -140,6 +140,6 @@ export class BenchFleet implements AsyncDisposable {
       else if (machineMs() - last.atMs >= calmMs) return last.atMs;
       await new Promise((resolve) => setTimeout(resolve, 1000));
     }
-    throw new Error(`the fleet has not come to rest within ${startWithinMs} ms`);
+    throw new Error(`the fleet did not settle within ${startWithinMs} ms`);
   }
 }

@@ -4,12 +4,12 @@ import type { BenchFleet } from "./bench-fleet.ts";
 import { machineMs, type ClusterCounts } from "./cluster-protocol.ts";
 
 export const changeFigures: readonly Figure[] = [
-  { key: "p50", title: "to every cluster: p50 ms", digits: 1, compared: true },
-  { key: "p99", title: "p99 ms", digits: 1, compared: true },
-  { key: "ownP50", title: "own cluster: p50 ms", digits: 1, compared: false },
-  { key: "cpuMs", title: "CPU ms/change and cluster", digits: 1, compared: false },
-  { key: "apiWrites", title: "API writes/change and cluster", digits: 2, compared: false },
-  { key: "reconciles", title: "reconciles/change and cluster", digits: 2, compared: false },
+  { key: "p50", title: "all clusters, p50 ms", digits: 1, compared: true },
+  { key: "p99", title: "all clusters, p99 ms", digits: 1, compared: true },
+  { key: "ownP50", title: "local cluster, p50 ms", digits: 1, compared: false },
+  { key: "cpuMs", title: "CPU ms", digits: 1, compared: false },
+  { key: "apiWrites", title: "API writes", digits: 2, compared: false },
+  { key: "reconciles", title: "reconciles", digits: 2, compared: false },
 ];
 
 /** How the changes follow each other. */

@@ -27,7 +27,8 @@ export class ClusterProcess {
       else reject(new Error(`cluster ${tag}: ${message.error}`));
     });
     this.#child.on("exit", () => {
-      for (const { reject } of this.#pending.values()) reject(new Error(`the process of ${tag} ended`));
+      for (const { reject } of this.#pending.values())
+        reject(new Error(`the process of cluster ${tag} exited`));
     });
   }
 

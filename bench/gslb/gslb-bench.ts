@@ -24,26 +24,26 @@ export interface GslbSettings {
 export type GslbBenchOptions = BenchRunOptions<GslbSettings>;
 
 const startFigures: readonly Figure[] = [
-  { key: "firstMs", title: "first start, all clusters at once: ms", digits: 0, compared: false },
-  { key: "firstCpuSeconds", title: "CPU s and cluster", digits: 2, compared: false },
-  { key: "againMs", title: "again, one alone, from what is stored: ms", digits: 0, compared: false },
-  { key: "againWrites", title: "API writes by that", digits: 0, compared: false },
+  { key: "firstMs", title: "first start of all clusters, ms", digits: 0, compared: false },
+  { key: "firstCpuSeconds", title: "CPU s per cluster", digits: 2, compared: false },
+  { key: "againMs", title: "restart of one cluster, ms", digits: 0, compared: false },
+  { key: "againWrites", title: "API writes in the restart", digits: 0, compared: false },
 ];
 
 const sections: Readonly<
   Record<GslbSectionName, { readonly title: string; readonly figures: readonly Figure[] }>
 > = {
   "gslb-change": {
-    title: "From the accepted write of an EndpointSlice to the changed answer",
+    title: "Time from an EndpointSlice write to the new answer, and cost per change and cluster",
     figures: changeFigures,
   },
-  "gslb-quiet": { title: "Nothing changes, by cluster and period", figures: quietFigures },
-  "gslb-apply": { title: "Gslbs applied at every cluster at once", figures: applyFigures },
+  "gslb-quiet": { title: "Idle cost per cluster", figures: quietFigures },
+  "gslb-apply": { title: "Creating Gslbs in all clusters at once", figures: applyFigures },
   "gslb-start": {
-    title: "From the start of the operator until the DNS server answers",
+    title: "Time from operator start to the first answer",
     figures: startFigures,
   },
-  "gslb-loss": { title: "The primary of every host dies", figures: lossFigures },
+  "gslb-loss": { title: "Failover after the primary cluster is killed", figures: lossFigures },
 };
 
 const references = [{ server: "polling as k8gb", sign: "/k" }];
@@ -66,7 +66,7 @@ export async function runGslbBench(options: GslbBenchOptions): Promise<readonly 
         command: options.command,
         measured: new Date().toISOString(),
         complete,
-        conditions: `period ${settings.periodSeconds} s, failover with a primary, one host each; ${settings.changes} changes`,
+        conditions: `period ${settings.periodSeconds} s, one failover host per Gslb; ${settings.changes} changes`,
         versions: {},
         remarks: failures,
         cases: reportedCases(journal.samples, { section: name, figures: sections[name].figures, references }),
@@ -98,7 +98,7 @@ export async function runGslbBench(options: GslbBenchOptions): Promise<readonly 
 }
 
 const nameOf = ({ gslbs, clusters, standIns }: FleetCase): string =>
-  `${gslbs.toLocaleString("en-US")} Gslbs, ${clusters} clusters${standIns === 0 ? "" : ` (${standIns} simulated)`}`;
+  `${gslbs.toLocaleString("en-US")} Gslbs, ${clusters} clusters${standIns === 0 ? "" : ` (${standIns} stubs)`}`;
 
 const resultFiles = ({ resultFolder, machine }: GslbBenchOptions): ResultFiles<GslbSectionName> => ({
   ...{ resultFolder, machine, name: "gslb", frame: frame(machine), order: gslbSectionNames },
@@ -106,17 +106,33 @@ const resultFiles = ({ resultFolder, machine }: GslbBenchOptions): ResultFiles<G
 });
 
 const frame = (machine: string): ReportFrame => ({
-  title: "The balancer, measured",
+  title: "Balancer benchmark",
   reading: [
-    `${machine}. Every cluster is a process with its API server, its operator and its DNS server, all fleets on this machine, clusters`,
-    "with the fleet's key and the default settings. CPU is that of the whole process. `/k` is the ratio to a fleet of the same run",
-    "that asks for each host once a period, as k8gb does, by the model of the simulation over real sockets, which has no API server.",
-    "Where a fleet has more than 10,000 Gslbs in all, all but two of its clusters are simulated: DNS servers that give a view of all hosts away and",
-    "fetch the primary's changes, and are not measured. What the figures mean for the aims: [docs/performance.md](../../docs/performance.md).",
+    `Machine: ${machine}. For a summary, see [Performance](../../docs/performance.md#balancer).`,
     "",
-    "Real k8gb v0.21 with CoreDNS, API server and etcd, measured apart on such a machine, so that only magnitudes compare: the other cluster's answer",
-    "17.4 s (p50), 27.6 s (max) after a change, its own 17 ms; with nothing changing, for 1,000 Gslbs in each of two clusters, 990 questions taken, 2,960 API writes and",
-    "990 reconciles a period, 41 CPU s/min (of which the operator 7.6); for 10 Gslbs 15 questions, 40 writes; 1,000 applied",
-    "Gslbs (by kubectl) are answered at home after 41 s and with the other's addresses after 60 s. With a silent peer and 25 Gslbs a change at home takes 8–55 s.",
+    "- Each cluster is one process with an in-memory API server, the operator and the DNS server. CPU and RSS cover all three.",
+    "- Clusters share the peer key and use the default settings. Each figure is from one run.",
+    "- `polling as k8gb` is not k8gb. It is the simulator's model of k8gb on real sockets: it queries each host once per",
+    "  period and has no API server. `/k` is the ratio to it.",
+    "- With more than 10,000 Gslbs in total, only two clusters are complete. The others are stubs: DNS servers that serve a",
+    "  `_localtargets` zone and transfer the primary's. Stubs do not poll, so idle query counts are too low in those fleets.",
+    "",
+    "## Real k8gb",
+    "",
+    "This benchmark does not produce these figures. They are from a separate run of k8gb v0.21.0-rc4 with CoreDNS,",
+    "kube-apiserver 1.36 and etcd: two clusters with round-robin Gslbs, on a two-core machine that also had other load.",
+    "The period is 30 s unless stated. Compare only orders of magnitude.",
+    "",
+    "| Measurement | Result |",
+    "| --- | --- |",
+    "| A change reaches the other cluster | p50 17.4 s, max 27.6 s |",
+    "| The same with a period of 1 s | p50 0.56 s, max 1.05 s |",
+    "| A change reaches the local DNS server | p50 17 ms |",
+    "| The same with an unresponsive peer, 25 Gslbs and a period of 5 s | 8–55 s |",
+    "| Idle, 10 Gslbs, per cluster and period | 15 queries, 40 API writes |",
+    "| Idle, 1,000 Gslbs, per cluster and period | 990 queries, 2,960 API writes, 990 reconciles |",
+    "| Idle CPU, 1,000 Gslbs, per cluster | 41 s/min, of which the operator uses 7.6 |",
+    "| Idle RSS, 1,000 Gslbs | operator 90 MiB, CoreDNS 69 MiB |",
+    "| Creating 1,000 Gslbs with kubectl | applied after 20 s, answered locally after 41 s and everywhere after 60 s |",
   ],
 });

@@ -5,11 +5,11 @@ import { machineMs } from "./cluster-protocol.ts";
 export const lossFigures: readonly Figure[] = [
   {
     key: "noticedMs",
-    title: "until the first host fails over (within a period): ms",
+    title: "first host fails over (at the next poll), ms",
     digits: 0,
     compared: false,
   },
-  { key: "restMs", title: "from then until the last: ms", digits: 0, compared: false },
+  { key: "restMs", title: "first to last host, ms", digits: 0, compared: false },
 ];
 
 /** Hosts that are looked at, from the first to the last: as many as are asked at a time. */

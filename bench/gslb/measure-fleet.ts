@@ -47,19 +47,19 @@ export async function measureFleet(
     await onMeasured({ section: "gslb-change", about, values });
   };
 
-  await onMeasured({ section: "gslb-quiet", about: "quiet", values: await measureQuiet(fleet, 1) });
+  await onMeasured({ section: "gslb-quiet", about: "idle", values: await measureQuiet(fleet, 1) });
   // Those that poll are slow and alike for every host: their changes may overlap, over one period.
   if (isPolling) {
-    await change("one change after the other", (periodSeconds * 1000) / changes, true);
+    await change("sequential changes", (periodSeconds * 1000) / changes, true);
     return;
   }
-  await change("one change after the other", apartMs, false);
-  await change(`${1000 / burstGapMs} changes a second`, burstGapMs, true);
+  await change("sequential changes", apartMs, false);
+  await change(`${1000 / burstGapMs} changes per second`, burstGapMs, true);
   const firstMs = Math.max(...fleet.startMs);
   const firstCpuSeconds = fleet.startCpuMs / 1000;
   const again = tries.includes("restart") ? await measureRestart(fleet) : {};
   await onMeasured({ section: "gslb-start", about: "start", values: { firstMs, firstCpuSeconds, ...again } });
-  const lost = tries.includes("lost peers") ? ["one peer silent, one dead"] : [];
+  const lost = tries.includes("lost peers") ? ["one peer unresponsive, one killed"] : [];
   for (const about of lost) {
     await fleet.lose(fleet.tags.at(-1)!, "silent");
     await fleet.lose(fleet.tags.at(-2)!, "dead");
@@ -70,7 +70,7 @@ export async function measureFleet(
   }
   // In the first round V8 compiles what runs for the first time, on the same cores.
   for (let done = 0; done < more; done += applied) {
-    const about = [...lost, `${applied} more`, `round ${done / applied + 1}`].join(", ");
+    const about = [...lost, `${applied} new Gslbs`, `round ${done / applied + 1}`].join(", ");
     await onMeasured({
       section: "gslb-apply",
       about,

@@ -70,7 +70,7 @@ class PollingCluster implements ClusterCommands {
   }
 
   restart(): Promise<number> {
-    return Promise.reject(new Error("it keeps nothing"));
+    return Promise.reject(new Error("the k8gb model does not support restarts"));
   }
 
   async setReady(index: number, ready: boolean): Promise<number> {

@@ -3,7 +3,7 @@ import type { BenchFleet } from "./bench-fleet.ts";
 import type { ClusterCounts } from "./cluster-protocol.ts";
 
 export const quietFigures: readonly Figure[] = [
-  { key: "dnsMessages", title: "DNS questions taken/period", digits: 1, compared: true },
+  { key: "dnsMessages", title: "DNS queries received/period", digits: 1, compared: true },
   { key: "tcpConnections", title: "TCP connections/period", digits: 1, compared: false },
   { key: "apiWrites", title: "API writes/period", digits: 1, compared: false },
   { key: "apiRequests", title: "API requests/period", digits: 1, compared: false },

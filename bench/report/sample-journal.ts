@@ -31,7 +31,7 @@ export class SampleJournal {
     }
     if (first !== options.settings) {
       throw new BenchUsageError(
-        `cannot resume: ${file} was measured with ${first}, asked is ${options.settings}; leave out --resume to start anew`,
+        `cannot resume: ${file} has the settings ${first}, but this run has ${options.settings}; omit --resume to start over`,
       );
     }
     return new SampleJournal(

@@ -52,7 +52,7 @@ export async function serveCommands(informer: MeasuredInformer): Promise<void> {
         tell("recorded", updates.recorded());
         break;
       default:
-        throw new Error(`there is no command ${JSON.stringify(line)}`);
+        throw new Error(`unknown command ${JSON.stringify(line)}`);
     }
   }
   process.exit();

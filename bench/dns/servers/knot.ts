@@ -7,7 +7,7 @@ import { benchKey } from "../tsig-key.ts";
 
 export const knot: ServerDriver = {
   name: "Knot",
-  absence: async () => ((await installed("knotd")) ? undefined : "knotd is missing (Debian: knot)"),
+  absence: async () => ((await installed("knotd")) ? undefined : "knotd not found (Debian package: knot)"),
   version: async () => (await output("knotd", ["--version"])).trim(),
   can: { twoWorkers: true, updates: () => Promise.resolve(true) },
   async prepare({ folder, port, zoneFile, workers, cookies, updates }) {
