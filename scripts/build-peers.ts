@@ -4,6 +4,6 @@ import { peerNames, peerProgram } from "../e2e/harness/peer-programs.ts";
 const names = process.argv.length > 2 ? process.argv.slice(2) : peerNames;
 for (const name of names) {
   const known = peerNames.find((peer) => peer === name);
-  if (known === undefined) throw new Error(`there is no peer "${name}": choose from ${peerNames.join(", ")}`);
+  if (known === undefined) throw new Error(`unknown peer "${name}": must be one of ${peerNames.join(", ")}`);
   console.log(`${name}: ${await peerProgram(known)}`);
 }

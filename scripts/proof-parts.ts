@@ -25,7 +25,7 @@ function testStep(file: string, units: number, env: Readonly<Record<string, numb
 
 export const proofParts: readonly ProofPart[] = [
   {
-    name: "kill -9 of a process that writes, per storage",
+    name: "kill -9 during writes, for each storage backend",
     unit: "kills",
     goal: 1_000,
     step: () =>
@@ -34,7 +34,7 @@ export const proofParts: readonly ProofPart[] = [
       }),
   },
   {
-    name: "crashes of the write-ahead log on a simulated disk",
+    name: "write-ahead log crashes on a simulated disk",
     unit: "seeds",
     goal: 1_000,
     step: () =>
@@ -61,7 +61,7 @@ export const proofParts: readonly ProofPart[] = [
     }),
   },
   {
-    name: "copies against the truth, through a hostile network and restarts",
+    name: "informer caches match the API server after network faults and restarts",
     unit: "programs",
     goal: 20_000,
     step: (number) =>
@@ -71,7 +71,7 @@ export const proofParts: readonly ProofPart[] = [
       }),
   },
   {
-    name: "copies and handlers against the testing kit's API",
+    name: "informer caches and handlers against the testing kit's API",
     unit: "programs",
     goal: 50_000,
     step: (number) =>
@@ -81,7 +81,7 @@ export const proofParts: readonly ProofPart[] = [
       }),
   },
   {
-    name: "one leader at most, through pauses, cuts, restarts and clocks of other rates",
+    name: "at most one leader under pauses, partitions, restarts and clock drift",
     unit: "programs",
     goal: 20_000,
     step: (number) =>
@@ -91,13 +91,13 @@ export const proofParts: readonly ProofPart[] = [
       }),
   },
   {
-    name: "copies that are cut off every five seconds, with no growth of memory or handles",
+    name: "no memory or handle leaks in informers that are disconnected every five seconds",
     unit: "minutes",
     goal: 60,
     step: () => testStep("dist/e2e/copy-soak.test.js", 60, { MERIDIAN_SOAK_SECONDS: 3_600 }),
   },
   {
-    name: "the controller library on kube-apiserver as others configure it",
+    name: "the controller library against other kube-apiserver configurations",
     unit: "suites",
     goal: 1,
     step: () =>
@@ -116,7 +116,7 @@ export const proofParts: readonly ProofPart[] = [
       }),
   },
   {
-    name: "answers beside BIND's, NSD's and Knot's, over random zones",
+    name: "answers match BIND, NSD and Knot on random zones",
     unit: "zones",
     goal: 5_000,
     step: (number) =>
@@ -143,7 +143,7 @@ export const proofParts: readonly ProofPart[] = [
       testStep("dist/test/fuzz/dns-server.process.test.js", 1_000_000, { MERIDIAN_FUZZ_SEED: number }),
   },
   {
-    name: "hostile API requests",
+    name: "malformed API requests",
     unit: "requests",
     goal: 2_000_000,
     step: (number) => testStep("dist/test/fuzz/api-requests.test.js", 25_000, { MERIDIAN_FUZZ_SEED: number }),

@@ -11,7 +11,7 @@ import { proofParts, type ProofPart, type ProofStep } from "./proof-parts.ts";
  *
  * Each part goes on until its goal, its first failure, or its share of the minutes; at least one step of it runs. With
  * `--from N` steps count from N, so that another machine proves something else; with `--jobs J` so many steps run at once.
- * What was run stands in `bench/results/proof.json`; parts that a run leaves out keep what earlier ones proved.
+ * What was run stands in `.cache/proof.json`; parts that a run leaves out keep what earlier ones proved.
  */
 const { values } = parseArgs({
   options: {
@@ -22,7 +22,7 @@ const { values } = parseArgs({
   },
 });
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
-const resultFile = path.join(root, "bench/results/proof.json");
+const resultFile = path.join(root, ".cache/proof.json");
 const firstStep = Number(values.from);
 const minutes = values.minutes === undefined ? Infinity : Number(values.minutes);
 /** A step that takes longer hangs. */

@@ -1,15 +1,14 @@
 import { execFileSync } from "node:child_process";
-import { appendFile, writeFile } from "node:fs/promises";
+import { appendFile, mkdir, writeFile } from "node:fs/promises";
 import { parseArgs } from "node:util";
 import type { SimLogLine } from "@meridian/runtime/sim";
-import { format, resolveConfig } from "prettier";
-import { matrixDocument, matrixPath } from "./matrix/matrix-text.ts";
+import { matrixPages } from "./matrix/matrix-text.ts";
 import { runSeed } from "./run-seed.ts";
 import { violationText } from "./violation-text.ts";
 
 /**
  * `npm run sim -- --seed N [--verbose]` runs one seed; `npm run sim -- --seeds 100 [--from N] [--record]` runs a range, and
- * adds a line about it to `bench/results/simulation.jsonl`; `npm run sim -- --matrix` writes the partition matrix.
+ * adds a line about it to `.cache/simulation.jsonl`; `npm run sim -- --matrix` writes the partition matrix.
  */
 const { values } = parseArgs({
   options: {
@@ -23,9 +22,10 @@ const { values } = parseArgs({
 });
 
 if (values.matrix) {
-  const options = { ...(await resolveConfig(matrixPath)), parser: "markdown" };
-  await writeFile(matrixPath, await format(await matrixDocument(), options));
-  console.log(`${matrixPath} is written`);
+  for (const [file, text] of await matrixPages()) {
+    await writeFile(file, text);
+    console.log(`wrote ${file}`);
+  }
   process.exit();
 }
 
@@ -45,7 +45,7 @@ for (let seed = first; seed < first + count; seed++) {
     console.log(violationText(result));
   } else if (count === 1) {
     console.log(
-      `seed ${seed} holds: ${(result.virtualMs / 1000).toFixed(0)} virtual seconds, trace ${result.traceHash}`,
+      `seed ${seed} passed: ${(result.virtualMs / 1000).toFixed(0)} virtual seconds, trace ${result.traceHash}`,
     );
   }
   if (count > 1 && (seed - first + 1) % 10 === 0) {
@@ -55,7 +55,7 @@ for (let seed = first; seed < first + count; seed++) {
   }
 }
 console.log(
-  `judged: ${[...judged].map(([invariant, times]) => `invariant ${invariant} ${times} times`).join(", ")}`,
+  `checks per invariant: ${[...judged].map(([invariant, times]) => `${invariant}: ${times}`).join(", ")}`,
 );
 if (values.record) {
   const line = {
@@ -64,7 +64,8 @@ if (values.record) {
     virtualSeconds: Math.round(virtualMs / 1000),
     judged: Object.fromEntries(judged),
   };
-  await appendFile("bench/results/simulation.jsonl", `${JSON.stringify(line)}\n`);
+  await mkdir(".cache", { recursive: true });
+  await appendFile(".cache/simulation.jsonl", `${JSON.stringify(line)}\n`);
 }
 process.exitCode = failed.length > 0 ? 1 : 0;
 

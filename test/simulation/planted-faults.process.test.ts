@@ -9,7 +9,7 @@ const allSeeds = Array.from({ length: seedsMax }, (_, index) => index + 1);
 
 await runThenReport(
   plantedFaults.map(({ name, invariant, plant, settings, seed: known }) => ({
-    name: `invariant ${invariant} finds it when ${name}`,
+    name: `invariant ${invariant} detects the fault: ${name}`,
     async run() {
       const seeds = known === undefined ? allSeeds : [known, ...allSeeds];
       for (const seed of seeds) {
@@ -22,7 +22,7 @@ await runThenReport(
         console.log(`MEASURED found by seed ${seed}: ${violation.seen}`);
         return;
       }
-      assert.fail(`no seed up to ${seedsMax} finds it: the checker of invariant ${invariant} is blind`);
+      assert.fail(`the checker of invariant ${invariant} missed the fault in seeds 1 to ${seedsMax}`);
     },
   })),
 );

@@ -110,7 +110,7 @@ class SeedRun {
 
     const repairMs = startMs + scenario.repairMs;
     await simulation.run({ untilMs: repairMs });
-    this.#options.onStep?.(simulation.nowMs, "repair everything");
+    this.#options.onStep?.(simulation.nowMs, "clear all faults");
     this.fleet.repair();
     await simulation.run({ untilMs: repairMs + quietMs(world) });
 
@@ -153,17 +153,15 @@ class SeedRun {
   /** Without this a fleet that never comes back would satisfy every checker. */
   #checkRecovered(world: World): void {
     for (const tag of tags) {
-      if (!this.fleet.member(tag).user.idle) this.#report(4, `${tag} still refuses what its users write`);
+      if (!this.fleet.member(tag).user.idle)
+        this.#report(4, `${tag} still rejects writes after all faults were cleared`);
       for (const facts of world.facts(tag).applications) {
         const isWanted = facts.strategy.value !== null;
         const isExcused =
           this.fleet.member(tag).kind === "k8gb" &&
           peersOf(tag).some((peer) => mayBeCut(world.sameIn(peer, facts).published.value));
         if (isWanted && !isExcused && world.expectation(tag, facts)?.isWhole !== true)
-          this.#report(
-            4,
-            `${tag} has not come back to a state in which ${facts.application.host} can be judged`,
-          );
+          this.#report(4, `${tag} has not recovered enough to check ${facts.application.host}`);
       }
     }
   }

@@ -29,7 +29,7 @@ export function seedTests(first: number, count: number): SimulationTest[] {
     async run() {
       assert.deepEqual([...judged.keys()], [1, 2, 3, 4, 5, 6, 7, 8]);
       for (const [invariant, times] of judged)
-        assert(times > judgedPerSeedMin * count, `invariant ${invariant} was judged only ${times} times`);
+        assert(times > judgedPerSeedMin * count, `invariant ${invariant} was checked only ${times} times`);
     },
   });
   return tests;

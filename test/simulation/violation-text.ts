@@ -5,8 +5,8 @@ export function violationText({ seed, violation }: RunResult): string {
   if (violation === undefined) return "";
   const { invariant, seen, atMs } = violation;
   return [
-    `seed ${seed} breaks invariant ${invariant} at ${atMs.toFixed(0)} ms of virtual time:`,
+    `seed ${seed} violates invariant ${invariant} at ${atMs.toFixed(0)} ms of virtual time:`,
     `  ${seen}`,
-    `  replay it: npm run sim -- --seed ${seed} --verbose`,
+    `  to replay: npm run sim -- --seed ${seed} --verbose`,
   ].join("\n");
 }

@@ -58,7 +58,8 @@ async function increment(
   const current = await readCounter(client);
   const value = Number(current?.data?.["value"] ?? 0);
   if (value < known) onWrong(`${tag} shows the counter at ${value} after ${known} acknowledged increments`);
-  if (value > ledger.sent) onWrong(`${tag} shows the counter at ${value}, and only ${ledger.sent} were sent`);
+  if (value > ledger.sent)
+    onWrong(`${tag} shows the counter at ${value}, but only ${ledger.sent} increments were sent`);
   const next: ConfigMap = {
     ...(current ?? configMap(counterName)),
     data: { value: String(value + 1) },

@@ -118,13 +118,13 @@ function checkRefused(datagram: Uint8Array, onWrong: (seen: string) => void): vo
   try {
     message = parseMessage(datagram);
   } catch {
-    onWrong(`a DNS server answered ${datagram.length} octets that are no message to an intrusion`);
+    onWrong(`a DNS server sent a malformed response of ${datagram.length} bytes to an unauthorized request`);
     return;
   }
   const isAllowed = Object.values(rcodes).includes(message.rcode) || message.opcode === 4;
   if (!isAllowed || message.answers.length > 0)
     onWrong(
-      `a DNS server answered rcode ${message.rcode} with ${message.answers.length} records to an intrusion ` +
+      `a DNS server answered rcode ${message.rcode} with ${message.answers.length} records to an unauthorized request ` +
         `(opcode ${message.opcode}, ${message.questions.map(({ type }) => type).join()})`,
     );
 }

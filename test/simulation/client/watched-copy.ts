@@ -50,9 +50,11 @@ export class WatchedCopy {
       if (object === undefined) this.#wrong(`${name} at version ${version} lacks ${key}`);
       else if (object.metadata.resourceVersion !== String(event.revision)) {
         const has = object.metadata.resourceVersion ?? "none";
-        this.#wrong(`${name} at version ${version} has ${key} at ${has}, the truth is ${event.revision}`);
+        this.#wrong(
+          `${name} at version ${version} has ${key} at ${has}, but the store has ${event.revision}`,
+        );
       } else if (!isSame(object, truth.decode<Object>(event)))
-        this.#wrong(`${name} at version ${version} has another content of ${key} than the truth`);
+        this.#wrong(`${name} at version ${version} differs from the store in the content of ${key}`);
     }
     for (const key of found.keys())
       if (!expected.has(key)) this.#wrong(`${name} at version ${version} has ${key}, which does not exist`);
@@ -65,7 +67,7 @@ export class WatchedCopy {
     const newest = truth.newestOf(collectionKey(type), untilMs);
     const { version, lister } = this.#informer;
     if (Number(version) < newest)
-      this.#wrong(`${name} is still at version ${version}; the truth is at ${newest}`);
+      this.#wrong(`${name} is still at version ${version}; the store is at ${newest}`);
     const shown = lister.list();
     const isUntold =
       this.#told.size !== shown.length ||
@@ -74,7 +76,7 @@ export class WatchedCopy {
           this.#told.get(objectKey(object.metadata))?.metadata.resourceVersion !==
           object.metadata.resourceVersion,
       );
-    if (isUntold) this.#wrong(`the handler of ${name} was not told of everything in the copy`);
+    if (isUntold) this.#wrong(`the handler of ${name} was not notified of every cached object`);
   }
 
   #hear(what: "added" | "updated" | "deleted", object: KubeObject, old?: KubeObject): void {
@@ -83,17 +85,19 @@ export class WatchedCopy {
     const { name } = this.#options;
     if ((what === "added") !== (known === undefined))
       this.#wrong(
-        `the handler of ${name} heard that ${key} was ${what}, and ${known ? "knows" : "never met"} it`,
+        `the handler of ${name} was notified that ${key} was ${what}, but ${known ? "already has" : "does not have"} it`,
       );
     if (old !== undefined && old.metadata.resourceVersion !== known?.metadata.resourceVersion)
       this.#wrong(
-        `the handler of ${name} heard of ${key} that it changed from a state that it was not told of`,
+        `the handler of ${name} received an update of ${key} from a version that it never received`,
       );
     if (
       what === "updated" &&
       Number(object.metadata.resourceVersion) <= Number(known?.metadata.resourceVersion)
     )
-      this.#wrong(`the handler of ${name} heard that ${key} went back in time`);
+      this.#wrong(
+        `the handler of ${name} received an update of ${key} whose resource version did not increase`,
+      );
     if (what === "deleted") this.#told.delete(key);
     else this.#told.set(key, object);
   }

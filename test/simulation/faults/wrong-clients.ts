@@ -57,7 +57,7 @@ export class BackingOffClient extends DnsClient {
     const key = question.servers[0]?.address ?? "";
     const nowMs = this.#runtime.clock.monotonicMs();
     const pause = this.#until.get(key);
-    if (pause !== undefined && nowMs < pause.untilMs) return { state: "unreachable", reason: "left alone" };
+    if (pause !== undefined && nowMs < pause.untilMs) return { state: "unreachable", reason: "backing off" };
     const verdict = await super.query(question);
     if (verdict.state !== "unreachable") this.#until.delete(key);
     else {

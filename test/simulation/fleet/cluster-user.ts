@@ -124,7 +124,7 @@ export class ClusterUser implements MemberUser {
         retryMs = retryMsMin;
       } catch (error) {
         this.#touch(next);
-        runtime.log.debug("writing what is wanted failed; trying again", { what: next, error });
+        runtime.log.debug("failed to write the desired state; retrying", { what: next, error });
         await runtime.clock.sleep(retryMs);
         retryMs = Math.min(2 * retryMs, retryMsMax);
       }

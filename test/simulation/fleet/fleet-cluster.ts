@@ -119,7 +119,7 @@ export class FleetCluster implements Member {
       // Nothing starts on a disk that breaks meanwhile; it is started again with the next one.
       if (this.#isDiskBroken) return;
       const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-      this.#options.onWrong(6, `${tag} does not start again: ${text}`);
+      this.#options.onWrong(6, `${tag} failed to restart: ${text}`);
       return;
     }
     void this.user.live(runtime);
@@ -242,7 +242,7 @@ export class FleetCluster implements Member {
     async function* body(): AsyncGenerator<Uint8Array> {
       let breakOne: () => void = () => {};
       const broken = new Promise<never>((_resolve, reject) => {
-        breakOne = () => reject(new Error("the scenario broke this stream"));
+        breakOne = () => reject(new Error("stream closed by the scenario"));
       });
       broken.catch(() => {});
       watches.add(breakOne);

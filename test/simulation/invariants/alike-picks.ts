@@ -55,8 +55,8 @@ export class AlikePicks implements Invariant {
     const found = targetsIn(answer);
     if (found.join() !== expectation.targets.join())
       this.#report(
-        `${tag} answers ${facts.application.host} with ${listed(found)}; by ` +
-          `${JSON.stringify(facts.strategy.value)} and what it sees it must be ${listed(expectation.targets)}`,
+        `${tag} answers ${facts.application.host} with ${listed(found)}; given ` +
+          `${JSON.stringify(facts.strategy.value)} and its peer data, expected ${listed(expectation.targets)}`,
       );
     else this.#checkClients(tag, facts);
   }
@@ -73,8 +73,8 @@ export class AlikePicks implements Invariant {
     this.#judged++;
     if (ourAnswer.A.join() === theirAnswer.A.join()) return;
     this.#report(
-      `${our} answers ${facts.application.host} with ${listed(ourAnswer.A)} and ${their}, which runs k8gb and sees the ` +
-        `same, with ${listed(theirAnswer.A)}`,
+      `${our} answers ${facts.application.host} with ${listed(ourAnswer.A)}, but ${their}, which runs k8gb and has the ` +
+        `same peer data, answers with ${listed(theirAnswer.A)}`,
     );
   }
 
@@ -101,7 +101,7 @@ export class AlikePicks implements Invariant {
         if (answer[family].join() === expected.join()) continue;
         this.#report(
           `${tag} answers ${facts.application.host} to a client at ${site} with ${listed(answer[family])}, ` +
-            `which must be ${listed(expected)}`,
+            `expected ${listed(expected)}`,
         );
       }
     }
@@ -132,10 +132,12 @@ export class AlikePicks implements Invariant {
     this.#judged++;
     // Those without a weight are drawn together.
     if (new Set(targets.map(ownerOf)).size > 1 && targets.some((target) => weightOf(target) !== undefined))
-      this.#report(`${tag} answers ${host} with ${listed(targets)}: one draw is of one cluster`);
+      this.#report(
+        `${tag} answers ${host} with ${listed(targets)}, but a weighted answer must come from one cluster`,
+      );
     if (targets.some((target) => weightOf(target) === 0) && all.some((target) => (weightOf(target) ?? 0) > 0))
       this.#report(
-        `${tag} answers ${host} with ${listed(targets)}; by ${JSON.stringify(of.weight)} it must not`,
+        `${tag} answers ${host} with ${listed(targets)}, which includes a cluster with weight 0 in ${JSON.stringify(of.weight)}`,
       );
   }
 }

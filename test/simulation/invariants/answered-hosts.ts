@@ -57,7 +57,7 @@ export class AnsweredHosts implements Invariant {
         const answer = facts.answer.value;
         const healthy = [...expectation.usable.keys()].join(", ");
         if (answer === null || targetsIn(answer).length === 0) {
-          this.#report(`${tag} answers ${host} with nothing, while it sees ${healthy} healthy`);
+          this.#report(`${tag} returns an empty answer for ${host}, although it sees ${healthy} as healthy`);
           continue;
         }
         // A family of a peer that is not known yet is no fault.
@@ -69,7 +69,9 @@ export class AnsweredHosts implements Invariant {
             answer[family].length === 0 && expectation.targets.some((each) => familyOf(each) === family),
         );
         if (missing.length > 0)
-          this.#report(`${tag} answers ${host} with nothing of ${missing.join(", ")}, which its picks have`);
+          this.#report(
+            `${tag} returns no ${missing.join(", ")} records for ${host}, although the selected clusters have some`,
+          );
       }
   }
 
@@ -80,7 +82,7 @@ export class AnsweredHosts implements Invariant {
     const { host } = application;
     if (isParentNear && this.#isDelegationWhole() && referral?.length !== this.#serverCount())
       this.#report(
-        `the parent refers to ${referral?.join(" ") ?? "nobody"} for ${host}, not to all clusters`,
+        `the parent delegates ${host} to ${referral?.join(" ") ?? "no server"}, not to all clusters`,
       );
     if (answer === undefined) return;
     const facts = this.#world.facts(answer.tag).applications.find((each) => each.application === application);
@@ -89,7 +91,7 @@ export class AnsweredHosts implements Invariant {
     if (expectation === undefined || expectation.usable.size === 0 || !isSteady) return;
     this.#judged++;
     if (answer.targets.length === 0)
-      this.#report(`a resolver got nothing for ${host} from ${answer.tag} at ${nowMs.toFixed(0)} ms`);
+      this.#report(`a resolver got an empty answer for ${host} from ${answer.tag} at ${nowMs.toFixed(0)} ms`);
   }
 
   /** What a cluster once wrote into the parent zone stays: nobody leaves here, and nobody takes out what is another's. */
@@ -104,7 +106,7 @@ export class AnsweredHosts implements Invariant {
       this.#judged++;
       if (lost.length > 0)
         this.#report(
-          `the parent of ${name} does not refer to ${lost.join(" ")} any more, and nobody has left`,
+          `the parent of ${name} no longer delegates to ${lost.join(" ")}, although no cluster has left`,
         );
       this.#delegated.set(name, now);
     }
@@ -118,7 +120,7 @@ export class AnsweredHosts implements Invariant {
     for (const { name } of this.#world.fleet.settings.zones.slice(0, 1))
       if (this.#delegated.get(name)?.length !== tags.length)
         this.#report(
-          `the parent of ${name} refers to ${this.#delegated.get(name)?.join(" ") ?? "nobody"} in the end`,
+          `the parent of ${name} delegates to ${this.#delegated.get(name)?.join(" ") ?? "no server"} at the end of the run`,
         );
   }
 
@@ -137,7 +139,7 @@ export class AnsweredHosts implements Invariant {
     this.#judged++;
     if (a !== 0 || aaaa !== 0)
       this.#report(
-        `${tag} answers ${facts.application.host} with the codes ${a} and ${aaaa}, and a Gslb holds it`,
+        `${tag} answers ${facts.application.host} with the rcodes ${a} and ${aaaa}, although it has a Gslb for that host`,
       );
   }
 
@@ -168,8 +170,8 @@ export class AnsweredHosts implements Invariant {
     const { value } = facts.answer;
     if (value === null || targetsIn(value).length > 0) return;
     this.#report(
-      `${tag}, which has no Gslb for ${facts.application.host}, answers it with nothing (codes ${value.rcodes.join(" and ")}), ` +
-        `while ${serving} serves it`,
+      `${tag}, which has no Gslb for ${facts.application.host}, returns an empty answer (rcodes ${value.rcodes.join(" and ")}), ` +
+        `although ${serving} serves the host`,
     );
   }
 

@@ -84,8 +84,8 @@ export class BelievedTargets implements Invariant {
       const said = application.targets[tag].filter((target) => publishedHistory.last(target) === Infinity);
       if (said.length > 0)
         this.#report(
-          `${tag} publishes ${said.join(" ")} for ${application.host} although its operator is dead since ` +
-            `${timeOf(diedAtMs)}, bound ${boundMs} ms`,
+          `${tag} publishes ${said.join(" ")} for ${application.host} although its operator has been down since ` +
+            `${timeOf(diedAtMs)} (limit ${boundMs} ms)`,
         );
     }
   }
@@ -101,7 +101,7 @@ export class BelievedTargets implements Invariant {
       healthyMs === undefined || addressMs === undefined ? undefined : Math.min(healthyMs, addressMs);
     if (last !== undefined && nowMs <= last + localMs) return;
     this.#report(
-      `${tag} answers ${application.host} with its own ${target}, not healthy since ${timeOf(last)}, bound ${localMs} ms`,
+      `${tag} answers ${application.host} with its own ${target}, unhealthy since ${timeOf(last)} (limit ${localMs} ms)`,
     );
   }
 
@@ -132,8 +132,8 @@ export class BelievedTargets implements Invariant {
     const untilMs = Math.max(belief.noticedMs + thresholdMs, standInMs);
     if (nowMs <= untilMs) return;
     this.#report(
-      `${tag} answers ${host} with ${target}, which ${ownerOf(target)} last published where ${tag} could hear it ` +
-        `at ${timeOf(belief.heardMs)}; with a threshold of ${thresholdMs} ms it may stand until ${timeOf(untilMs)}`,
+      `${tag} answers ${host} with ${target}, which ${ownerOf(target)} last published while reachable from ${tag} ` +
+        `at ${timeOf(belief.heardMs)}; with a threshold of ${thresholdMs} ms it expired at ${timeOf(untilMs)}`,
     );
   }
 

@@ -31,7 +31,7 @@ export class ClosedDoors implements Invariant {
   check(): void {
     for (const tag of this.#world.fleet.ours) {
       const trace = this.#world.facts(tag).changedKeys.find((key) => key.includes(intruderName));
-      if (trace !== undefined) this.#report(`${tag} let an intruder write ${trace}`);
+      if (trace !== undefined) this.#report(`${tag} accepted an unauthorized write to ${trace}`);
     }
   }
 }

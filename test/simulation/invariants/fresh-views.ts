@@ -52,7 +52,7 @@ export class FreshViews implements Invariant {
     if (facts.own.value.join() === facts.published.value.join()) return;
     this.#report(
       `${tag} publishes ${listed(facts.published.value)} for ${facts.application.host}; since ` +
-        `${facts.own.sinceMs.toFixed(0)} ms it can serve ${listed(facts.own.value)}, bound ${bounds.localMs} ms`,
+        `${facts.own.sinceMs.toFixed(0)} ms its healthy targets are ${listed(facts.own.value)} (limit ${bounds.localMs} ms)`,
     );
   }
 
@@ -72,9 +72,9 @@ export class FreshViews implements Invariant {
       this.#judged++;
       const views = peers.find(({ geoTag }) => geoTag === peer)?.views ?? [];
       const stale = views.find(({ state }) => state !== "fresh" && state !== "empty");
-      const reached = `which it reaches since ${reach.sinceMs.toFixed(0)} ms`;
+      const reached = `although that peer has been reachable since ${reach.sinceMs.toFixed(0)} ms`;
       if (stale !== undefined || views.length === 0) {
-        this.#report(`${tag} sees ${peer} as ${stale?.state ?? "nothing"} for ${host}, ${reached}`);
+        this.#report(`${tag} sees ${peer} as ${stale?.state ?? "absent"} for ${host}, ${reached}`);
         continue;
       }
       const { published } = this.#world.sameIn(peer, facts);
@@ -83,8 +83,8 @@ export class FreshViews implements Invariant {
       const seen = views.flatMap(({ targets }) => targets).toSorted();
       if (seen.join() === published.value.join()) continue;
       this.#report(
-        `${tag} sees ${listed(seen)} of ${peer} for ${host}, ${reached}; since ` +
-          `${published.sinceMs.toFixed(0)} ms it publishes ${listed(published.value)}, bound ${boundMs} ms`,
+        `${tag} sees ${listed(seen)} as the targets of ${peer} for ${host}, ${reached}; since ` +
+          `${published.sinceMs.toFixed(0)} ms the peer publishes ${listed(published.value)} (limit ${boundMs} ms)`,
       );
     }
   }

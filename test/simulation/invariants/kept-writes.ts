@@ -52,7 +52,7 @@ export class KeptWrites implements Invariant {
         const stored = event === undefined ? undefined : truth.decode<ConfigMap>(event)?.data?.["value"];
         if (stored !== String(value) || event?.revision !== Number(version))
           this.#report(
-            `${tag} acknowledged ${value} at version ${version}, and stored ${stored ?? "nothing"}`,
+            `${tag} acknowledged ${value} at version ${version}, but stored ${stored ?? "nothing"}`,
           );
       }
     }
@@ -68,9 +68,7 @@ export class KeptWrites implements Invariant {
         );
       for (const { name, version } of ledger.created)
         if (String(truth.current(storeKey(types.configMap, name))?.revision) !== version)
-          this.#report(
-            `${tag} acknowledged the creation of ${name} at version ${version} and has it no more`,
-          );
+          this.#report(`${tag} acknowledged the creation of ${name} at version ${version}, but has lost it`);
     }
   }
 

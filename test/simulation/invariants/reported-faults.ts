@@ -56,15 +56,14 @@ export class ReportedFaults implements Invariant {
     const sinceMs = truth.history(key).findLast((event) => event.value === undefined)?.atMs;
     const createdMs = truth.history(key).find((event) => event.atMs > (sinceMs ?? -1))?.atMs ?? nowMs;
     if (!bad.isGslb || stored === undefined || readySinceMs === undefined) return;
-    if (user.refused.has(bad.name))
-      this.#report(`${tag} refused ${bad.name} (${bad.about}) and stored it all the same`);
+    if (user.refused.has(bad.name)) this.#report(`${tag} rejected ${bad.name} (${bad.about}), but stored it`);
     if (nowMs < Math.max(createdMs, readySinceMs) + reportedMs) return;
     this.#judged++;
     const accepted = stored.status?.conditions?.find(({ type }) => type === "Accepted");
     if (accepted?.status !== "False")
       this.#report(
-        `${tag} says of ${bad.name} (${bad.about}) Accepted=${accepted?.status ?? "nothing"}, ` +
-          `${(nowMs - createdMs).toFixed(0)} ms after it was made`,
+        `${tag} reports Accepted=${accepted?.status ?? "<unset>"} for ${bad.name} (${bad.about}), ` +
+          `${(nowMs - createdMs).toFixed(0)} ms after its creation`,
       );
   }
 }

@@ -72,7 +72,7 @@ export class TrueCopies implements Invariant {
     return kinds.map(
       (type) =>
         new WatchedCopy(node.runtime, {
-          name: `the copy of ${tag}'s ${type.plural} on ${node.name}`,
+          name: `the informer cache of ${tag}'s ${type.plural} on ${node.name}`,
           client,
           type,
           truth,

@@ -1,3 +1,4 @@
+import { format, resolveConfig } from "prettier";
 import { forTags, parentName, tags, type Tag } from "../fleet/fleet-map.ts";
 import { allCuts, isTogether, textOf, type Cut } from "./cuts.ts";
 import { documentedByK8gb } from "./k8gb-documents.ts";
@@ -6,52 +7,89 @@ import { runMatrix, type Matrix } from "./run-matrix.ts";
 
 type Answers = Readonly<Record<Tag, readonly Tag[] | undefined>>;
 
-/** Where the matrix stands, from the root of the checkout. */
-export const matrixPath = "docs/partition-matrix.md";
+type Matrices = Readonly<Record<"meridian" | "held" | "k8gb", Matrix>>;
 
-/** Runs every cut under every strategy, and writes the document about it. */
-export async function matrixDocument(): Promise<string> {
+const summaryPath = "docs/partition-matrix.md";
+const tablesPath = "test/simulation/matrix/results.md";
+const generatedNote = "`npm run sim -- --matrix` generates this page, and a test fails if it is out of date.";
+
+/** Runs every partition under every strategy. Returns the formatted pages by their path from the repository root. */
+export async function matrixPages(): Promise<ReadonlyMap<string, string>> {
   const matrices = {
     meridian: await runMatrix({ kind: "meridian" }),
     held: await runMatrix({ kind: "meridian", splitBrainThresholdSeconds: 86_400 }),
     k8gb: await runMatrix({ kind: "k8gb" }),
   };
-  const parts = [head(matrices), ...matrixCases.map((of, index) => section(of, { index, ...matrices }))];
-  return `${parts.join("\n\n")}\n`;
+  const tables = [legend, ...matrixCases.map((of, index) => section(of, { index, ...matrices }))];
+  const options = { ...(await resolveConfig(summaryPath)), parser: "markdown" };
+  return new Map([
+    [summaryPath, await format(summary(matrices), options)],
+    [tablesPath, await format(tables.join("\n\n"), options)],
+  ]);
 }
 
-function head(of: { readonly meridian: Matrix; readonly held: Matrix; readonly k8gb: Matrix }): string {
-  const rows = (["meridian", "held", "k8gb"] as const).map((name) => {
-    const counts = countsOf(of[name]);
-    const label = { meridian: "Meridian", held: "Meridian with a threshold", k8gb: "k8gb" }[name];
-    return `| ${label} | ${counts.premature} | ${counts.empty} | ${counts.apart} |`;
+/** The partitions that the summary shows. */
+const examples: readonly (readonly [label: string, cut: string])[] = [
+  ["No partition", "none"],
+  ["The primary is isolated", "eu / us za parent"],
+  ["`us` is isolated", "eu za parent / us"],
+  ["The parent is isolated", "eu us za / parent"],
+];
+
+function summary(matrices: Matrices): string {
+  const columns = [matrices.meridian, matrices.held, matrices.k8gb];
+  const header = (first: string): string[] => [
+    `| ${first} | Meridian | Meridian within the threshold | k8gb model |`,
+    "| --- | --- | --- | --- |",
+  ];
+  const failover = matrixCases.findIndex((of) => of.strategy.type === "failover" && of.isPrimaryHealthy);
+  const exampleRows = examples.map(([label, cut]) => {
+    const row = allCuts().findIndex((each) => textOf(each) === cut);
+    return `| ${label} | ${columns.map((matrix) => matrix[row]![failover]!.us.join(", ")).join(" | ")} |`;
   });
+  const countRow = (label: string, key: keyof ReturnType<typeof countsOf>): string =>
+    `| ${label} | ${columns.map((matrix) => countsOf(matrix)[key]).join(" | ")} |`;
   return [
-    `# What is answered when the network falls apart`,
-    ``,
-    `Every cut of three clusters and their parent's DNS server, under every strategy, with the primary \`${primary}\` healthy or`,
-    `not (under the other strategies the same cluster is); \`us\` and \`za\` are healthy. The simulator makes this document:`,
-    `\`npm run sim -- --matrix\`, and a test fails where it differs.`,
-    ``,
-    `- A cut names the groups that still reach each other: \`eu / us za parent\` leaves \`eu\` alone.`,
-    `- A cell says which clusters' addresses are answered: \`eu\` where all clusters answer that, else by cluster. \`-\` is`,
-    `  an empty answer. What a cluster answers that clients beside the parent do not reach stands in brackets.`,
-    `- **Meridian** is without \`splitBrainThresholdSeconds\`, or with one that has passed: what does not answer counts for nothing, as with`,
-    `  k8gb. **With a threshold** is for as long as it lasts: the last known targets of an unreachable peer stand.`,
-    `- **k8gb** is a model of k8gb v0.21 written from its observable behaviour; **its documents** is what its page on split brain says of`,
-    `  two clusters and the edge DNS server, \`?\` where that says nothing.`,
-    ``,
-    `Over all ${allCuts().length * matrixCases.length} rows and three clusters each:`,
-    ``,
-    `| | answered a secondary although the primary is healthy | answered nothing | answered otherwise than another cluster |`,
-    `| --- | --- | --- | --- |`,
-    ...rows,
-    ``,
-    `A cluster that is cut off from the parent only, and not from its peers, differs most: Meridian keeps the last known addresses of its`,
-    `peers and asks them, while k8gb forgets whom it cannot look up. Without a threshold a primary that nobody reaches is`,
-    `left in favour of those that are reached, also while it serves: that is the price of leaving a dead one at once.`,
+    "# Answers during a network partition",
+    "",
+    `The simulator splits three clusters (\`eu\`, \`us\`, \`za\`) and the parent DNS server in all ${allCuts().length} possible ways, under every`,
+    `strategy, with \`${primary}\` healthy or unhealthy. Health does not change during a partition. The k8gb column is a model of`,
+    "k8gb v0.21, not the real program.",
+    "",
+    `For a failover host whose primary \`${primary}\` is healthy, \`us\` answers with the addresses of these clusters:`,
+    "",
+    ...header("Partition"),
+    ...exampleRows,
+    "",
+    `Of all ${allCuts().length * matrixCases.length * tags.length} answers, this many are:`,
+    "",
+    ...header("Answer"),
+    countRow("A secondary, although the primary is healthy", "premature"),
+    countRow("Empty", "empty"),
+    countRow("Different from another cluster's", "apart"),
+    "",
+    "- By default, Meridian drops an unreachable peer's addresses, as k8gb does, even if that peer is still serving.",
+    "- Within `splitBrainThresholdSeconds`, it keeps them. The cost is that a dead cluster stays in the answers for that long.",
+    "- If only the parent is unreachable, Meridian queries its peers at their last known addresses. k8gb loses them.",
+    "",
+    `The [full tables](../${tablesPath}) list every answer.`,
+    generatedNote,
   ].join("\n");
 }
+
+const legend = [
+  "# Partition matrix: full tables",
+  "",
+  `These are the results behind the [summary](../../../${summaryPath}). \`${primary}\` is the failover primary; \`us\` and \`za\` are healthy.`,
+  generatedNote,
+  "",
+  "- A partition lists the groups that can still communicate: `eu / us za parent` isolates `eu`.",
+  "- A cell lists the clusters whose addresses are in the answer, for each queried cluster or once if all agree. `-` is an",
+  "  empty answer. Parentheses mark a cluster that clients on the parent's side cannot reach.",
+  "- **Meridian** has no `splitBrainThresholdSeconds`, or it has expired. **Within the threshold**, it has not expired yet.",
+  "- **k8gb model** is the simulator's model of k8gb v0.21. **k8gb docs** is the answer according to k8gb's page on split",
+  "  brain, or `?` if that page does not cover the case.",
+].join("\n");
 
 function countsOf(matrix: Matrix): { premature: number; empty: number; apart: number } {
   const counts = { premature: 0, empty: 0, apart: 0 };
@@ -71,7 +109,7 @@ function section(
   of: MatrixCase,
   at: { readonly index: number; readonly meridian: Matrix; readonly held: Matrix; readonly k8gb: Matrix },
 ): string {
-  const state = of.isPrimaryHealthy ? "healthy" : "not healthy";
+  const state = of.isPrimaryHealthy ? "healthy" : "unhealthy";
   const rows = allCuts().map((cut, row) => {
     const cells = [at.meridian, at.held, at.k8gb].map((matrix) => cell(cut, matrix[row]![at.index]!));
     const documented = forTags((tag) => documentedByK8gb(cut, of, tag));
@@ -80,7 +118,7 @@ function section(
   return [
     `## ${of.name}, ${primary} ${state}`,
     ``,
-    `| cut | Meridian | with a threshold | k8gb | k8gb's documents |`,
+    `| Partition | Meridian | Within the threshold | k8gb model | k8gb docs |`,
     `| --- | --- | --- | --- | --- |`,
     ...rows,
   ].join("\n");

@@ -20,10 +20,10 @@ export class DnsGuard {
       const isAnswer = length > 2 && (input[offset + 2]! & 0x80) !== 0;
       const limit = Math.min(udpOctetsMax, payloadSize(input.subarray(offset, offset + length)));
       const size = answer(input, offset, length, client, output);
-      if (isAnswer && size > 0)
-        this.#onWrong(`${name} answered ${size} octets to a message that is an answer`);
-      if (size > limit) this.#onWrong(`${name} answered ${size} octets where ${limit} are allowed`);
-      if (length < 12 && size > 0) this.#onWrong(`${name} answered ${length} octets, which are no message`);
+      if (isAnswer && size > 0) this.#onWrong(`${name} replied to a DNS response with ${size} bytes`);
+      if (size > limit) this.#onWrong(`${name} sent ${size} bytes, but the limit is ${limit}`);
+      if (length < 12 && size > 0)
+        this.#onWrong(`${name} replied to a datagram of ${length} bytes, shorter than a DNS header`);
       if (serialsOf(authority()) !== serials)
         this.#onWrong(`a datagram from ${client.address} changed a zone of ${name}`);
       return size;

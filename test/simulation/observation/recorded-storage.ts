@@ -43,7 +43,7 @@ export async function compareReopened(
   const wrong: string[] = [];
   const newest = storage.revision();
   if (newest < log.newest) {
-    wrong.push(`revision ${log.newest} was acknowledged, and the store came back at ${newest}`);
+    wrong.push(`revision ${log.newest} was acknowledged, but the store recovered at revision ${newest}`);
     return wrong;
   }
   const readable = Math.max(log.newest, storage.compactedRevision());
@@ -65,14 +65,14 @@ async function compareAt(
   for (const [key, event] of log.at("", acknowledged)) {
     const record = found.get(key);
     if (record === undefined && at.revision === acknowledged) {
-      wrong.push(`${key} was acknowledged at revision ${event.revision} and is gone`);
+      wrong.push(`${key} was acknowledged at revision ${event.revision}, but is missing`);
     } else if (record === undefined) {
       log.record({ key, value: undefined, revision: at.revision, atMs: at.nowMs });
     } else if (record.modRevision === event.revision && !sameOctets(record.value, event.value)) {
-      wrong.push(`${key} has another value at revision ${event.revision} than was acknowledged`);
+      wrong.push(`${key} at revision ${event.revision} differs from the acknowledged value`);
     } else if (record.modRevision < event.revision) {
       wrong.push(
-        `${key} was acknowledged at revision ${event.revision} and came back at ${record.modRevision}`,
+        `${key} was acknowledged at revision ${event.revision}, but was recovered at ${record.modRevision}`,
       );
     }
   }
@@ -81,7 +81,7 @@ async function compareAt(
     if (known?.revision === record.modRevision) continue;
     if (record.modRevision <= acknowledged) {
       wrong.push(
-        `${record.key} came back at revision ${record.modRevision}, which was never acknowledged for it`,
+        `${record.key} was recovered at revision ${record.modRevision}, which was never acknowledged for it`,
       );
     } else log.record({ key: record.key, value: record.value, revision: record.modRevision, atMs: at.nowMs });
   }

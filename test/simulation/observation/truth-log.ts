@@ -31,7 +31,7 @@ export class TruthLog {
     const events = this.#byKey.get(event.key) ?? [];
     const last = events.at(-1);
     if (last !== undefined && last.revision >= event.revision) {
-      throw new Error(`the store gave revision ${event.revision} to ${event.key} after ${last.revision}`);
+      throw new Error(`the store assigned revision ${event.revision} to ${event.key} after ${last.revision}`);
     }
     events.push(event);
     this.#byKey.set(event.key, events);

@@ -28,17 +28,24 @@ export function drawBadObject(random: Random, name: string, applications: readon
       }),
     () => badGslb(name, "a host outside every zone", { host: `${name}.example.org`, strategy: good }),
     () =>
-      badGslb(name, "a host in a zone that ends alike", { host: `${name}.my${zoneName}`, strategy: good }),
+      badGslb(name, "a host that ends with a zone's name without being in it", {
+        host: `${name}.my${zoneName}`,
+        strategy: good,
+      }),
     () => badGslb(name, "a host that contains a zone", { host: `${own}.evil.example`, strategy: good }),
     () =>
       badGslb(name, "a host whose localtargets- name is too long", {
         host: `${"long".repeat(13)}.${zoneName}`,
         strategy: good,
       }),
-    () => badGslb(name, "a rival claim on a host", { host: pick(random, applications).host, strategy: good }),
+    () =>
+      badGslb(name, "a conflicting Gslb for a host", {
+        host: pick(random, applications).host,
+        strategy: good,
+      }),
     () => ({
       name,
-      about: "a DNSEndpoint that reaches for others' names",
+      about: "a DNSEndpoint for names that other objects own",
       isGslb: false,
       objects: [
         {

@@ -215,7 +215,7 @@ class ScenarioDraw {
     const wanted = { application, ...this.#wanted.get(`${tag} ${application.name}`)! };
     const { ready, targets, strategy } = wanted;
     const text =
-      `${tag} wants ${application.host} ${ready ? "ready" : "not ready"} at ${targets.join(" ") || "no address"}, ` +
+      `${tag} sets ${application.host} ${ready ? "ready" : "not ready"} at ${targets.join(" ") || "no address"}, ` +
       JSON.stringify(strategy ?? "no Gslb");
     return { atMs, text, act: (fleet) => fleet.member(tag).user.want(wanted) };
   }
@@ -225,13 +225,13 @@ class ScenarioDraw {
     const bad = drawBadObject(this.#random, `bad-${this.#badCount++}`, this.#applications.slice(0, 1));
     this.#steps.push({
       atMs,
-      text: `${tag} gets ${bad.name}: ${bad.about}`,
+      text: `create ${bad.name} in ${tag}: ${bad.about}`,
       act: (fleet) => fleet.cluster(tag).user.addBad(bad),
     });
     if (chance(this.#random, 0.5)) return;
     this.#steps.push({
       atMs: atMs + between(this.#random, 100, 40_000),
-      text: `${tag} loses ${bad.name}`,
+      text: `delete ${bad.name} in ${tag}`,
       act: (fleet) => fleet.cluster(tag).user.removeBad(bad.name),
     });
   }
@@ -241,8 +241,12 @@ class ScenarioDraw {
     const both = chance(this.#random, 0.6);
     const untilMs = atMs + this.#durationMs();
     this.#steps.push(
-      { atMs, text: `cut ${a} ${both ? "and" : "to"} ${b}`, act: ({ paths }) => paths.cut(a, b, both) },
-      { atMs: untilMs, text: `heal ${a} and ${b}`, act: ({ paths }) => paths.heal(a, b) },
+      {
+        atMs,
+        text: `block traffic ${both ? `between ${a} and` : `from ${a} to`} ${b}`,
+        act: ({ paths }) => paths.cut(a, b, both),
+      },
+      { atMs: untilMs, text: `unblock traffic between ${a} and ${b}`, act: ({ paths }) => paths.heal(a, b) },
     );
   }
 
@@ -257,10 +261,10 @@ class ScenarioDraw {
     this.#steps.push(
       {
         atMs,
-        text: `storm between ${a} and ${b}: ${JSON.stringify(weather)}`,
+        text: `degrade the link between ${a} and ${b}: ${JSON.stringify(weather)}`,
         act: ({ paths }) => paths.storm(a, b, weather),
       },
-      { atMs: untilMs, text: `calm between ${a} and ${b}`, act: ({ paths }) => paths.calm(a, b) },
+      { atMs: untilMs, text: `restore the link between ${a} and ${b}`, act: ({ paths }) => paths.calm(a, b) },
     );
   }
 
@@ -271,8 +275,8 @@ class ScenarioDraw {
       fleet.member(tag).dnsIllness = value;
     };
     this.#steps.push(
-      { atMs, text: `the DNS server of ${tag} is ${illness}`, act: turn(illness) },
-      { atMs: atMs + this.#durationMs(), text: `the DNS server of ${tag} is well`, act: turn(undefined) },
+      { atMs, text: `the DNS server of ${tag} fails (${illness})`, act: turn(illness) },
+      { atMs: atMs + this.#durationMs(), text: `the DNS server of ${tag} recovers`, act: turn(undefined) },
     );
   }
 
@@ -284,7 +288,7 @@ class ScenarioDraw {
       { atMs, text: `${tag} crashes (${kind})`, act: (fleet) => fleet.member(tag).crash(kind) },
       {
         atMs: atMs + downMs,
-        text: `${tag} starts again`,
+        text: `${tag} restarts`,
         act: (fleet) => void fleet.member(tag).start(),
       },
     );
@@ -308,10 +312,10 @@ class ScenarioDraw {
     const tag = pick(this.#random, this.#ours);
     const endMs = atMs + between(this.#random, 100, 20_000);
     this.#steps.push(
-      { atMs, text: `the disk of ${tag} breaks`, act: (fleet) => fleet.cluster(tag).breakDisk() },
+      { atMs, text: `the disk of ${tag} fails`, act: (fleet) => fleet.cluster(tag).breakDisk() },
       {
         atMs: endMs,
-        text: `${tag} gets another disk`,
+        text: `the disk of ${tag} is repaired`,
         act: (fleet) => {
           const cluster = fleet.cluster(tag);
           if (!cluster.isDiskBroken) return;
@@ -328,7 +332,7 @@ class ScenarioDraw {
     const how = pick(this.#random, ["delete", "edit"] as const);
     this.#steps.push({
       atMs,
-      text: `somebody ${how}s the DNSEndpoint of ${application.name} in ${tag}`,
+      text: `a user ${how}s the DNSEndpoint of ${application.name} in ${tag}`,
       act: (fleet) => void fleet.member(tag).user.tamper(application, how),
     });
   }
@@ -344,8 +348,8 @@ class ScenarioDraw {
       fleet.member(tag).deadAddress = value;
     };
     this.#steps.push(
-      { atMs, text: `nothing comes from ${address} of ${tag}`, act: set(address) },
-      { atMs: atMs + this.#durationMs(), text: `all addresses of ${tag} are well`, act: set(undefined) },
+      { atMs, text: `address ${address} of ${tag} stops responding`, act: set(address) },
+      { atMs: atMs + this.#durationMs(), text: `all addresses of ${tag} respond again`, act: set(undefined) },
     );
   }
 
@@ -355,7 +359,7 @@ class ScenarioDraw {
     const hang = (isHanging: boolean) => (fleet: Fleet) => fleet.k8gbClusters.get(tag)?.hang(isHanging);
     this.#steps.push(
       { atMs, text: `the operator of ${tag} hangs`, act: hang(true) },
-      { atMs: atMs + this.#durationMs(), text: `the operator of ${tag} goes on`, act: hang(false) },
+      { atMs: atMs + this.#durationMs(), text: `the operator of ${tag} resumes`, act: hang(false) },
     );
   }
 
@@ -366,7 +370,7 @@ class ScenarioDraw {
       { atMs, text: `the operator of ${tag} dies`, act: (fleet) => fleet.cluster(tag).killOperator() },
       {
         atMs: atMs + this.#durationMs(),
-        text: `${tag} is started again`,
+        text: `${tag} restarts`,
         act: (fleet) => {
           const cluster = fleet.cluster(tag);
           if (cluster.operatorDiedAtMs === undefined) return;
