@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
-import { cp, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readFile, rm, symlink } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { installed, output } from "./harness/command.ts";
-import { Terminal } from "./harness/terminal.ts";
+import { TutorialReader } from "./harness/tutorial-reader.ts";
 import { shownPattern, tutorialSteps } from "./harness/tutorial-steps.ts";
 import type { TutorialStep } from "./harness/tutorial-steps.ts";
 
@@ -63,67 +63,13 @@ async function makeClone(clone: string): Promise<void> {
 }
 
 async function follow(steps: readonly TutorialStep[], folder: string): Promise<void> {
-  const environment = readerEnvironment();
-  const clone = path.join(folder, "meridian");
-  const projectFolder = path.join(folder, project);
-  await using terminals = new Terminals({ cwd: clone, projectFolder, environment });
-  let runs = 0;
+  assert.ok(steps.length > 20, `only ${steps.length} steps were found`);
+  await using reader = new TutorialReader({
+    folder: path.join(folder, project),
+    startFolder: path.join(folder, "meridian"),
+  });
   for (const step of steps) {
-    if (step.do === "write") {
-      await mkdir(path.dirname(path.join(projectFolder, step.file)), { recursive: true });
-      await writeFile(path.join(projectFolder, step.file), step.text);
-    } else if (step.do === "run" && step.terminal === undefined) {
-      runs += 1;
-      if (!inCi && /^npm (ci|run build)$/.test(step.command)) continue;
-      const said = await terminals.first.run(step.command);
-      if (step.shown !== "") {
-        const whole = new RegExp(`${shownPattern(step.shown).source}$(?![\\s\\S])`);
-        assert.match(said, whole, step.command);
-      }
-    } else {
-      await terminals.doIn(step);
-    }
-  }
-  assert.ok(runs > 20, `only ${runs} commands were found`);
-}
-
-/** Without what this test, its runner and npm have put there. */
-function readerEnvironment(): NodeJS.ProcessEnv {
-  const own = /^(KUBECONFIG|NODE_TEST_CONTEXT|NODE_OPTIONS|CI|TEST_\w+|npm_(?!config_registry)\w+|INIT_CWD)$/;
-  const kept = Object.entries(process.env).filter(([name]) => !own.test(name));
-  return { ...Object.fromEntries(kept), npm_config_prefer_offline: "true" };
-}
-
-/** The terminals that the reader has open. */
-class Terminals implements AsyncDisposable {
-  readonly first: Terminal;
-  readonly #options: { readonly projectFolder: string; readonly environment: NodeJS.ProcessEnv };
-  readonly #others = new Map<string, Terminal>();
-
-  constructor(options: {
-    readonly cwd: string;
-    readonly projectFolder: string;
-    readonly environment: NodeJS.ProcessEnv;
-  }) {
-    this.#options = options;
-    this.first = new Terminal({ folder: options.cwd, environment: options.environment });
-  }
-
-  async doIn(step: Exclude<TutorialStep, { readonly do: "write" }>): Promise<void> {
-    const { terminal: name = "", command, shown } = step;
-    const { projectFolder, environment } = this.#options;
-    if (step.do === "run")
-      this.#others.set(name, new Terminal({ folder: projectFolder, environment, command }));
-    const terminal = this.#others.get(name);
-    assert.ok(terminal !== undefined, `nothing runs in terminal ${name}`);
-    if (step.do === "interrupt") {
-      assert.equal(await terminal.interrupt(), 0, terminal.said);
-      this.#others.delete(name);
-    }
-    if (shown !== "") await terminal.read(shownPattern(shown));
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (const terminal of [...this.#others.values(), this.first]) await terminal[Symbol.asyncDispose]();
+    const isBuildStep = step.do === "run" && /^npm (ci|run build)$/.test(step.command);
+    if (inCi || !isBuildStep) await reader.follow(step);
   }
 }

@@ -28,15 +28,15 @@ export class Terminal implements AsyncDisposable {
     return this.#said;
   }
 
-  /** Runs a command to its end and returns what it said. @throws Error where it fails, or does not end in time */
-  async run(command: string, withinMs = 300_000): Promise<string> {
+  /** Runs a command and returns its exit code and output. @throws Error if it does not end in time */
+  async run(command: string, withinMs = 300_000): Promise<{ code: number; output: string }> {
     const mark = `ended-${this.#said.length}`;
-    this.#shell.stdin.write(`${command} 2>&1\necho "${mark} $?"\n`);
-    const end = await this.#until(new RegExp(`^${mark} (\\d+)\\n`, "m"), withinMs);
+    // The braces keep the command from reading the shell's own input, and order its stderr before the mark.
+    this.#shell.stdin.write(`{ ${command}\n} </dev/null 2>&1\necho "${mark} $?"\n`);
+    const end = await this.#until(new RegExp(`${mark} (\\d+)\\n`), withinMs);
     const output = this.#said.slice(this.#readUpTo, end.index);
     this.#readUpTo = end.index + end[0].length;
-    if (end[1] !== "0") throw new Error(`"${command}" ended with ${end[1]}:\n${output}`);
-    return output;
+    return { code: Number(end[1]), output: output.replace(/(?<=[^\n])$/, "\n") };
   }
 
   /** Waits until it says something that was not read yet. @throws Error where it does not in time */

@@ -29,8 +29,9 @@ export function tutorialSteps(markdown: string): TutorialStep[] {
 function consoleSteps(text: string, terminal: string | undefined): TutorialStep[] {
   const parts = text.split(/^(?=\$ |\^C$)/m).filter((part) => part !== "");
   return parts.map((part) => {
-    const [first = "", ...rest] = part.split("\n");
-    const shown = rest.join("\n").trimEnd();
+    // A trailing backslash continues a command, as in a shell.
+    const [first = ""] = /^(?:.*\\\n)*.*/.exec(part) ?? [];
+    const shown = part.slice(first.length + 1).trimEnd();
     if (first.startsWith("$ ")) return { do: "run", terminal, command: first.slice(2), shown };
     if (first === "^C") return { do: "interrupt", terminal, command: "", shown };
     return { do: "read", terminal, command: "", shown: part.trimEnd() };
