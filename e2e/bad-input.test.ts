@@ -134,5 +134,5 @@ spec: { loadBalancedZone: cloud.example.org, parentZone: example.com, dnsZoneNeg
 `,
   });
   assert.notEqual(result.code, 0);
-  assert.match(result.stderr, /loadBalancedZone must be subdomain/);
+  assert.match(result.stderr, /loadBalancedZone must be a subdomain of parentZone/);
 });

@@ -79,7 +79,11 @@ function define(): void {
 
   test("without a key nothing is written, and the condition says where to put one; with it the delegation is there at once", async () => {
     await fleet.join("eu", { settings });
-    await programmed("eu", "False", /no key for parent zone example\.com; put one into a Secret labelled/);
+    await programmed(
+      "eu",
+      "False",
+      /no TSIG key found for parent zone example\.com; add one .* to a Secret labelled/,
+    );
     assert.deepEqual(await fleet.parent.delegation(balancedZone), []);
     await giveKey("eu");
     await fleet.delegates(["eu"]);
@@ -91,7 +95,7 @@ function define(): void {
     const serial = await fleet.parent.serial();
     const secret = Buffer.from("quite another secret of 32 bytes").toString("base64");
     await giveKey("eu", `key "eu-key" { algorithm hmac-sha256; secret "${secret}"; };`);
-    await programmed("eu", "False", /cannot read .*BADSIG/);
+    await programmed("eu", "False", /failed to query .*BADSIG/);
     assert.equal(await fleet.parent.serial(), serial);
     await giveKey("eu");
     await programmed("eu", "True", /RFC 2136/);
@@ -128,7 +132,7 @@ function define(): void {
 
   test("D3, D-10: a parent that is down takes no cluster out, neither of the answers nor of the delegation", async () => {
     await fleet.parent.kill();
-    await programmed("eu", "False", /cannot read .* of parent zone example\.com/);
+    await programmed("eu", "False", /failed to query .* in parent zone example\.com/);
     const known = async (): Promise<void> => {
       for (const [tag, cluster] of fleet.clusters) {
         assert.deepEqual((await cluster.dig("written.cloud.example.com")).addresses, [eu, us, za].toSorted());

@@ -126,7 +126,7 @@ for (const datapath of datapaths) {
     const checked = meridian("check", "--config", config);
     assert.deepEqual(
       [checked.status, checked.stdout, checked.stderr],
-      [0, "example.org, serial 1: well\nexample.net: well\n", ""],
+      [0, "example.org, serial 1: OK\nexample.net: OK\n", ""],
     );
     const map = path.join(folder, "geo.yaml");
     const mapText = await readFile(map, "utf8");
@@ -137,7 +137,7 @@ for (const datapath of datapaths) {
     await rm(map);
     const absent = meridian("check", "--config", config);
     assert.equal(absent.status, 0);
-    assert.match(absent.stdout, /well\ngeo: .*geo\.yaml is not there; answers hold all targets/);
+    assert.match(absent.stdout, /OK\ngeo: .*geo\.yaml is not there; answers hold all targets/);
     await writeFile(map, mapText);
 
     await using server = await serve(folder, "--datapath", datapath);
@@ -238,19 +238,19 @@ zones:
   assert.equal(stdout, "");
   const lines = stderr.trimEnd().split("\n");
   const expected = [
-    /dns\.yaml:2: keys\[0\]\.file: .*no\.key holds no keys of HMAC-SHA-2/,
+    /dns\.yaml:2: keys\[0\]\.file: .*no\.key is not a valid HMAC-SHA-2 key file/,
     /dns\.yaml:3: keys\[1\]: the secret of key short has 3 octets/,
     /dns\.yaml:4: keys\[2\]\.secretFile: cannot read .*absent \(ENOENT\)/,
-    /dns\.yaml:6: keys\[4\]: there is another key twice; keep one/,
+    /dns\.yaml:6: keys\[4\]: duplicate TSIG key twice; keep one/,
     /dns\.yaml:7: keys\[5\]: algorithm "hmac-md5" of key md5 is not taken/,
-    /dns\.yaml:12: zones\[1\]\.notify\[0\]\.key: there is no key nobody; list it under keys/,
-    /dns\.yaml:8: cookies\.secretsFile: .* must hold one to 3 lines of 32 hexadecimal digits/,
-    /dns\.yaml:9: tls\.privateKey: .*two\.key is not the key of .*one\.crt; give a pair/,
+    /dns\.yaml:12: zones\[1\]\.notify\[0\]\.key: TSIG key nobody not found; define it under keys/,
+    /dns\.yaml:8: cookies\.secretsFile: .* must contain 1 to 3 lines of 32 hexadecimal digits/,
+    /dns\.yaml:9: tls\.privateKey: .*two\.key does not match the certificate .*one\.crt/,
     /bad\.zone:3: /,
     /dns\.yaml:12: zones\[1\]\.file: cannot read .*absent\.zone \(ENOENT\)/,
-    /dns\.yaml:13: zones\[2\]\.signing\.keys: .* has no key of good\.test; make one by meridian dns keygen/,
-    /dns\.yaml:14: zones\[3\]: zone good\.test is there twice; keep one/,
-    /dns\.yaml:15: zones\[4\]: the origin is no domain name/,
+    /dns\.yaml:13: zones\[2\]\.signing\.keys: .* contains no DNSSEC key for good\.test; generate one with "meridian dns keygen/,
+    /dns\.yaml:14: zones\[3\]: zone good\.test is defined twice; keep one/,
+    /dns\.yaml:15: zones\[4\]: origin is not a valid domain name/,
   ];
   assert.equal(lines.length, expected.length, stderr);
   for (const [index, line] of expected.entries()) assert.match(lines[index]!, line);
@@ -260,10 +260,10 @@ zones:
 test("flags and a configuration that contradict each other are mistakes of the command line", () => {
   const both = meridian("--config", "dns.yaml", "--zone-file", "a.zone");
   assert.equal(both.status, 2);
-  assert.match(both.stderr, /--zone-file does not go with --config/);
+  assert.match(both.stderr, /--zone-file cannot be combined with --config/);
   const none = meridian();
   assert.equal(none.status, 2);
-  assert.match(none.stderr, /--config FILE or --zone-file FILE is missing; --listen ADDR:PORT is missing/);
+  assert.match(none.stderr, /--config FILE or --zone-file FILE is required; --listen ADDR:PORT is required/);
   assert.equal(meridian("keygen", "--zone", "a.test", "--tsig", "b").status, 2);
 });
 
@@ -309,7 +309,7 @@ for (const datapath of datapaths) {
     await writeFile(file("dns.yaml"), configOf("one.test three.test", secrets.second));
     makeCertificate(folder, "tls");
     server.signal("SIGHUP");
-    await server.until(/read everything again/);
+    await server.until(/configuration reloaded/);
     assert.equal(await ask(at, "www.one.test"), "192.0.2.8");
     assert.equal(await ask(at, "www.two.test"), "REFUSED");
     assert.equal(await ask(at, "www.three.test"), "192.0.2.7");
@@ -325,25 +325,27 @@ for (const datapath of datapaths) {
 
     await writeFile(file("one.test.zone"), zoneText("one.test", 3, "192.0.2.7"));
     server.signal("SIGHUP");
-    await server.until(/read everything again/);
+    await server.until(/configuration reloaded/);
     assert.equal(await fetchWith(secrets.second, 2), "changes", "a reload keeps transfers incremental");
 
     await writeFile(file("three.test.zone"), "www 60 A nonsense\n");
     await writeFile(file("one.test.zone"), zoneText("one.test", 4, "192.0.2.9"));
     server.signal("SIGHUP");
-    await server.until(/three\.test\.zone:1: .*kept everything as it was/);
+    await server.until(/three\.test\.zone:1: .*reload failed; keeping the previous configuration/);
     assert.equal(await ask(at, "www.one.test"), "192.0.2.7");
     assert.equal(await ask(at, "www.three.test"), "192.0.2.7");
 
     await writeFile(file("dns.yaml"), "zones: [{ file: one.test.zone, port: 1 }]\n");
     server.signal("SIGHUP");
-    await server.until(/dns\.yaml:1: zones\[0\]\.port: there is no such key.*kept everything as it was/);
+    await server.until(
+      /dns\.yaml:1: zones\[0\]\.port: unknown key.*reload failed; keeping the previous configuration/,
+    );
 
     await writeFile(file("one.test.zone"), zoneText("one.test", 4, "192.0.2.8"));
     const moved = { listen: ["127.0.0.1:1"], zones: [{ file: "one.test.zone" }] };
     await writeFile(file("dns.yaml"), JSON.stringify(moved));
     server.signal("SIGHUP");
-    await server.until(/"settings":\["listen","tls\.listen"\].*a restart is needed for some settings/);
+    await server.until(/"settings":\["listen","tls\.listen"\].*some changed settings require a restart/);
     assert.equal(await ask(at, "one.test", "SOA"), "ns.one.test. hostmaster.one.test. 4 7200 1800 86400 30");
     flooding = false;
     await flood;
@@ -387,7 +389,7 @@ test("a signed zone that takes updates survives kill -9, reloads and restarts, w
     assert.equal((await ask(at, "a.test", "TXT")).split(",").length, round + 1);
     if (round === 1) {
       server.signal("SIGHUP");
-      await server.until(/read everything again/);
+      await server.until(/configuration reloaded/);
       for (const name of acknowledged) assert.equal(await ask(at, name), "192.0.2.1", "after a reload");
     }
     await new Promise<void>((resolve) => {
@@ -410,11 +412,11 @@ test("a signed zone that takes updates survives kill -9, reloads and restarts, w
   const check = (): ReturnType<typeof meridian> =>
     meridian("check", "--config", path.join(folder, "dns.yaml"));
   const whole = await readFile(journal);
-  assert.match(check().stdout, /^a\.test, serial \d+: well\n$/);
+  assert.match(check().stdout, /^a\.test, serial \d+: OK\n$/);
   assert.deepEqual(await readFile(journal), whole, "a check writes nothing");
   await writeFile(journal, Buffer.concat([whole, Buffer.from("MUJ1")]));
   const torn = check().stdout;
-  const end = `zones[0].journal: journal ${journal} ends at octet ${whole.length} with 4 octets`;
+  const end = `zones[0].journal: journal ${journal} ends with an incomplete update (4 bytes at offset ${whole.length})`;
   assert.ok(torn.includes(end), torn);
   whole[20]! ^= 1;
   await writeFile(journal, whole);
@@ -456,7 +458,7 @@ test("a signed zone whose file changes stays signed, and its serial never stands
   const serial = async (): Promise<number> => Number((await ask(server.at, "a.test", "SOA")).split(" ")[2]);
   const reload = async (): Promise<void> => {
     server.signal("SIGHUP");
-    await server.until(/read everything again/);
+    await server.until(/configuration reloaded/);
   };
   const first = await serial();
   await writeFile(path.join(folder, "a.zone"), zoneText("a.test", first, "192.0.2.8"));
@@ -490,7 +492,7 @@ test("a restart takes the serial of a signed zone not back behind the steps of i
     await using server = await serve(folder);
     assert.equal(keygen("--zsk"), 0);
     server.signal("SIGHUP");
-    await server.until(/read everything again/);
+    await server.until(/configuration reloaded/);
     last = await serial(server.at);
   }
   await using server = await serve(folder);

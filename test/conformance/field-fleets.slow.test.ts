@@ -327,7 +327,7 @@ test("F-12: of two tenants who claim a host the first keeps it in every cluster,
       assert.equal(await fleet.at(tag).condition(name, "Accepted"), "True Accepted");
       assert.equal(
         await ofThief(tag),
-        `HostConflict: host ${host} is held by the older Gslb default/${name}; remove it from one of the two`,
+        `HostConflict: host ${host} is already used by the older Gslb default/${name}; remove it from one of the two`,
       );
     }
   };

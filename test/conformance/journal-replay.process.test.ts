@@ -48,7 +48,7 @@ test("SIGTERM ends a start that is at a huge journal, which stays as it is", asy
     );
     await using server = await ChildServer.start(
       [...meridianCommand, "dns", "--config", config],
-      /an update journal is being put on top of its zone/,
+      /replaying the update journal/,
     );
     server.signal("SIGTERM");
     await assert.rejects(server.until(/Serving/), /it ended/);

@@ -246,7 +246,7 @@ test("annotated Ingress: failover without a primary makes no Gslb, and says what
   assert.equal(await gslbOf("refused"), undefined);
   assert.ok(
     (await world.events("refused")).some((event) =>
-      /^Ingress AnnotationRefused: .*needs k8gb.io\/primary-geotag/.test(event),
+      /^Ingress AnnotationRefused: .*requires k8gb.io\/primary-geotag/.test(event),
     ),
   );
   await setAnnotations(ingressType, "refused", { [primary]: "eu" });
@@ -372,7 +372,7 @@ test("a bad address in the annotation is told, and what was answered stays", asy
   assert.equal(await world.condition("typo", "ResolvedRefs"), "False ExposedAddressesUnresolved");
   assert.ok(
     (await world.events("typo")).some((event) =>
-      /^Gslb ExposedIPResolutionError: .*"192.0.2.test" is no address/.test(event),
+      /^Gslb ExposedIPResolutionError: .*"192.0.2.test" is not an IP address/.test(event),
     ),
   );
 });

@@ -344,7 +344,7 @@ test("migration: an existing successor is never changed, takes everything over, 
   assert.equal((await find(legacyGslbType))?.metadata.labels?.[migrated], "true");
   const events = (await world.events(name)).filter((event) => event.startsWith("Gslb LegacyIgnored"));
   assert.equal(events.length, 1, events.join("\n"));
-  assert.match(events[0]!, /already exists and stays as it is, with another spec\.strategy/);
+  assert.match(events[0]!, /already exists and differs in spec\.strategy/);
 });
 
 test("a successor that is made without any label is in effect alone, and outlives the legacy Gslb", async () => {

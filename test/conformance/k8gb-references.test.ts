@@ -304,7 +304,9 @@ test("F-12, D46: of two Gslbs that name one host the first keeps it, after a res
     assert.equal(await world.condition("pay-z", "Accepted"), "True Accepted");
     assert.equal(await world.condition("pay-a", "Accepted"), "False HostConflict");
     assert.ok(
-      (await world.events("pay-a")).some((event) => event.includes("held by the older Gslb default/pay-z")),
+      (await world.events("pay-a")).some((event) =>
+        event.includes("already used by the older Gslb default/pay-z"),
+      ),
     );
     await world.setReady("pay-z", false);
     await world.settle();

@@ -123,7 +123,9 @@ test("F-04: a Service of type NodePort is served at nodes, and at what is stated
   await world.settle();
   assert.equal(await world.condition("ports", "ResolvedRefs"), "False ExposedAddressesUnresolved");
   assert.ok(
-    (await world.events("ports")).some((event) => /Service default\/ports is reached at no node/.test(event)),
+    (await world.events("ports")).some((event) =>
+      /Service default\/ports has no address: no ready node/.test(event),
+    ),
   );
   await world.create(nodes, "one");
   const conditions = [condition("Ready", "True")];

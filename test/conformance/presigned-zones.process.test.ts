@@ -147,14 +147,14 @@ test(
     await writeFile(keyFile, `key "ci" { algorithm hmac-sha256; secret "${secret}"; };\n`);
     const head = `listen: ["127.0.0.1:0"]\nkeys: [{ file: ${keyFile} }]\nzones:\n  - origin: ${origin}\n    file: ${file}\n`;
     for (const [setting, where] of [
-      [`signing: { keys: ${file}-keys }`, /:6: zones\[0\]\.signing\.keys: nsec\.test is signed already/],
+      [`signing: { keys: ${file}-keys }`, /:6: zones\[0\]\.signing\.keys: nsec\.test is already signed/],
       [
         "journal: j\n    updates: [{ key: ci, match: subdomain }]",
-        /zones\[0\]\.journal: nsec\.test is signed already/,
+        /zones\[0\]\.journal: nsec\.test is already signed/,
       ],
       [
         "choices: [{ name: www.nsec.test, by: rotate, data: [192.0.2.9] }]",
-        /choices\[0\].*: nsec\.test is signed already/,
+        /choices\[0\].*: nsec\.test is already signed/,
       ],
     ] as const) {
       const config = path.join(folder, "dns.yaml");

@@ -85,9 +85,9 @@ const cases: readonly (readonly [name: string, verdict: string])[] = [
   ["chain.t.test", "data, CNAME end.t.test., A 192.0.2.2"],
   ["leads-on.t.test", "data, CNAME plain.t.test., A 192.0.2.1"],
   ["cut.t.test", "data, A 192.0.2.3"],
-  ["always-cut.t.test", "the reply was truncated, and none came over TCP"],
-  ["other-id.t.test", "no reply in time"],
-  ["echo.t.test", "no reply in time"],
+  ["always-cut.t.test", "the response was truncated, and the retry over TCP failed"],
+  ["other-id.t.test", "query timed out"],
+  ["echo.t.test", "query timed out"],
   ["refused.t.test", "REFUSED"],
   ["none.t.test", "nxdomain"],
 ];

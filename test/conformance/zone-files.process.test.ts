@@ -161,7 +161,7 @@ describe("zone files", { skip }, () => {
     const file = path.join(folder, "parts", "two");
     await writeFile(file, "k TXT changed\n");
     server.signal("SIGHUP");
-    await server.until(/read everything again/);
+    await server.until(/configuration reloaded/);
     const expected = await loadedByBind("include");
     assert.ok(expected.includes('k.sub.include.test. 77 IN TXT "changed"'));
     assert.deepEqual(await served("include"), expected);

@@ -78,7 +78,7 @@ test("D13: what the API server refuses is logged, and written once it takes it",
   const told = world.logged.filter(({ message }) => message === "Failed to update DNSEndpoint");
   assert.ok(told.length > 0);
   assert.ok(told.every(({ level, fields }) => level === "warn" && fields["gslb"] === "demo/app"));
-  assert.match(String(told[0]!.fields["error"]), /the store is away/);
+  assert.match(String(told[0]!.fields["error"]), /storage is unavailable/);
   assert.ok(world.truth.get<DnsEndpoint>(dnsEndpointType, { namespace: "demo", name: "app" }) !== undefined);
   await world.close();
 });

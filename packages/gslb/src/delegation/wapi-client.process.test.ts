@@ -144,7 +144,8 @@ describe("a grid over TLS", { skip: isMissing && "openssl is not installed" }, (
       const pin = (pem: string): object => ({
         MERIDIAN_INFOBLOX_CERT_SHA256: new X509Certificate(pem).fingerprint256,
       });
-      const hint = /not accepted.*MERIDIAN_INFOBLOX_SERVER_NAME, or MERIDIAN_INFOBLOX_CERT_SHA256/;
+      const hint =
+        /certificate verification failed.*MERIDIAN_INFOBLOX_SERVER_NAME, or MERIDIAN_INFOBLOX_CERT_SHA256/;
       await assert.rejects(lookWith(tls.certificatePem, {}), hint);
       await assert.rejects(lookWith(undefined, name), hint);
       await assert.rejects(lookWith(undefined, pin(other)), hint);

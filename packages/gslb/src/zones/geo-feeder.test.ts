@@ -136,7 +136,7 @@ test("a list that is forbidden is told, and the map of the feeder before stands 
   Object.assign(server.client, { listRaw: refuse, watchRaw: refuse });
   const second = open({}, { server, lastGood: first.feeder.lastGood });
   await second.simulation.complete(second.feeder.opened);
-  assert.match(second.feeder.knowledge?.problem?.message ?? "", /forbidden.*the last good one stays/);
+  assert.match(second.feeder.knowledge?.problem?.message ?? "", /forbidden.*the last valid version stays/);
   assert.deepEqual(second.states, first.states);
   second.stop();
 });
