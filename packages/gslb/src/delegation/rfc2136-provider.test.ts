@@ -79,7 +79,7 @@ test("D-10: a parent that cannot be read is an error, and nothing is written in 
   for (const act of [(): Promise<unknown> => atEu.ensure(us, signal), () => atEu.withdraw(eu, signal)])
     await assert.rejects(
       sim.complete(act()),
-      /failed to query \S+ (NS|A|AAAA) in parent zone example\.com: no reply/,
+      /failed to query \S+ (NS|A|AAAA) in parent zone example\.com: query timed out/,
     );
   sim.heal();
   assert.equal(zone.serial, serial);

@@ -73,7 +73,7 @@ const cases: readonly Case[] = [
   { name: "IPv6 alone", host: "v6.one.test", A: [], AAAA: ["2001:db8::6"] },
   { name: "one good server among bad ones", host: "lb.one.test", servers: [refusing, silent, good], ...both },
   { name: "all servers bad", host: "lb.one.test", servers: [refusing, silent], A: /REFUSED|reply/ },
-  { name: "all servers silent", host: "lb.one.test", servers: [silent], A: /reply/ },
+  { name: "all servers silent", host: "lb.one.test", servers: [silent], A: /query timed out/ },
   {
     name: "no server",
     host: "lb.one.test",
