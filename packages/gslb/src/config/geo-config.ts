@@ -44,11 +44,7 @@ function parseResolvers(reader: EnvironmentReader): readonly GeoNetwork[] | unde
   return texts.flatMap((text) => {
     const network = networkFromText(text);
     if (typeof network !== "string") return network;
-    reader.refuse(
-      "MERIDIAN_GEOIP_RESOLVERS",
-      `be a comma-separated list of networks, for example 192.0.2.0/24 (${network})`,
-      text,
-    );
+    reader.refuse("MERIDIAN_GEOIP_RESOLVERS", `be a comma-separated list of networks: ${network}`, text);
     return [];
   });
 }
