@@ -228,7 +228,7 @@ test("F-03: a Gslb that an Ingress made goes with the annotation, and one that i
   assert.deepEqual((await gslbOf("own"))?.spec, spec);
   assert.ok(
     (await world.events("own")).some((event) =>
-      event.startsWith("Ingress GslbNotOwned: Gslb default/own exists"),
+      event.startsWith("Ingress GslbNotOwned: Gslb default/own already exists"),
     ),
   );
   await setAnnotations(ingressType, "own", { [strategy]: null });

@@ -323,7 +323,7 @@ test("with --no-restart a killed cluster stays down until it is told to start", 
     assert.match(status.printed, /eu +\d+ \(exited\)/);
     const explained = await meridian(["explain", "roundrobin.cloud.example.com", "--data", up.folder]);
     assert.equal(explained.code, 1);
-    assert.match(explained.printed, /cluster eu\n +operator +unreachable/);
+    assert.match(explained.printed, /cluster eu\n(?: .*\n)* +operator +unreachable/);
     assert.equal((await meridian(["start", "--data", up.folder])).code, 0);
     await eventually("it is up again", async () => {
       assert.equal((await meridian(["status", "--data", up.folder])).code, 0);

@@ -73,25 +73,25 @@ const za: ClusterExplanation = {
   answers: [{ type: "A", said: "no answer (no reply in 2000 ms)", addresses: [] }],
 };
 
-test("each cluster is explained from health to what its DNS server answers, and one that cannot be asked says so", () => {
+test("each cluster is explained with its answer first and then the reasons, and one that cannot be asked says so", () => {
   assert.equal(
     explanationText("failover.cloud.example.com", [us, za], now).join("\n"),
     `failover.cloud.example.com
 
 cluster us
-  Gslb      demo/failover, failover, primary eu, TTL 5 s
-  health    Healthy (policy Any: demo/failover healthy, 2 ready)
-  local     198.51.100.1 from Ingress demo/failover, published
-  peer eu   fresh: 192.0.2.1 (A, 1 A record from 127.0.10.1:5300; answered 1.2 s ago)
-  peer ap   unreachable: no addresses (A, no reply in time; never answered, unreachable since 9.0 s ago; queried at 127.0.10.4:5300)
-  decision  eu: 192.0.2.1 (0.4 s ago)
-            eu is healthy and is the primary
   answer    A 192.0.2.1
             AAAA no records
+  decision  eu: 192.0.2.1 (0.4 s ago)
+            eu is healthy and is the primary
+  Gslb      demo/failover, failover, primary eu, TTL 5 s
+  health    Healthy (policy Any: demo/failover healthy, 2 ready)
+  local     198.51.100.1 from Ingress demo/failover, published to peers
+  peer eu   fresh: 192.0.2.1 (1 A record from 127.0.10.1:5300; answered 1.2 s ago)
+  peer ap   unreachable: no addresses (A, no reply in time; never answered, unreachable since 9.0 s ago; queried at 127.0.10.4:5300)
 
 cluster za
-  operator  unreachable: connection refused
-  answer    A no answer (no reply in 2000 ms)`,
+  answer    A no answer (no reply in 2000 ms)
+  operator  unreachable: connection refused`,
   );
 });
 

@@ -49,12 +49,23 @@ function clusterText(cluster: ClusterExplanation, now: number): readonly string[
     at === 0 ? asked(answer.client) : "",
     answerText(answer),
   ]);
-  return [`cluster ${cluster.name}`, ...textTable([...rows, ...answers], "  ")];
+  return [`cluster ${cluster.name}`, ...textTable([...answers, ...rows], "  ")];
 }
 
 function explanationRows(explanation: Explanation, now: number): readonly string[][] {
   const rows: string[][] = [];
   if (explanation.problem !== undefined) rows.push(["problem", explanation.problem]);
+  if (explanation.decision !== undefined) {
+    const { picked, targets, held, at } = explanation.decision;
+    const addresses = addressesText([...targets.A, ...targets.AAAA]);
+    const waiting = held ? ", held until every peer has been queried" : "";
+    rows.push([
+      "decision",
+      `${picked.join(", ") || "no cluster"}: ${addresses} (${agoText(at, now)}${waiting})`,
+    ]);
+    for (const reason of explanation.decision.reasons) rows.push(["", reason.text]);
+  }
+  for (const warning of explanation.warnings) rows.push(["warning", warning]);
   if (explanation.gslb !== undefined) {
     rows.push([
       "Gslb",
@@ -76,22 +87,14 @@ function explanationRows(explanation: Explanation, now: number): readonly string
   if (explanation.local !== undefined) {
     const { targets, published, source } = explanation.local;
     const addresses = addressesText([...targets.A, ...targets.AAAA]);
-    rows.push(["local", `${addresses} from ${source}, ${published ? "published" : "not published"}`]);
+    rows.push([
+      "local",
+      `${addresses} from ${source}, ${published ? "published" : "not published"} to peers`,
+    ]);
   }
   for (const peer of explanation.peers) {
     for (const text of peerTexts(peer, now)) rows.push([`peer ${peer.geoTag}`, text]);
   }
-  if (explanation.decision !== undefined) {
-    const { picked, targets, held, at } = explanation.decision;
-    const addresses = addressesText([...targets.A, ...targets.AAAA]);
-    const waiting = held ? ", held until every peer has been queried" : "";
-    rows.push([
-      "decision",
-      `${picked.join(", ") || "no cluster"}: ${addresses} (${agoText(at, now)}${waiting})`,
-    ]);
-    for (const reason of explanation.decision.reasons) rows.push(["", reason.text]);
-  }
-  for (const warning of explanation.warnings) rows.push(["warning", warning]);
   return rows;
 }
 
@@ -123,7 +126,9 @@ function peerTexts(peer: ExplainedPeer, now: number): readonly string[] {
     const asked = peer.servers.length === 0 ? "no known server" : `queried at ${peer.servers.join(", ")}`;
     // The verdict of an answer names the server that gave it.
     const where = view.state === "fresh" || view.state === "empty" ? "" : `; ${asked}`;
-    return `${view.state}: ${addressesText(view.targets)} (${view.family}, ${view.verdict}; ${when}${since}${where})`;
+    // The verdict of a fresh view names the record type.
+    const family = view.state === "fresh" ? "" : `${view.family}, `;
+    return `${view.state}: ${addressesText(view.targets)} (${family}${view.verdict}; ${when}${since}${where})`;
   });
 }
 

@@ -68,7 +68,7 @@ for (const { name, args, says } of [
   {
     name: "a kubeconfig that is not there",
     args: ["--kubeconfig", join(root, "none")],
-    says: /ERROR server failed code=InvalidKubeconfig problem="cannot use the kubeconfig \S+: there is no such file"$/,
+    says: /ERROR server failed code=InvalidKubeconfig problem="cannot use the kubeconfig \S+: file not found"$/,
   },
   {
     name: "a metrics address without an address",
