@@ -110,7 +110,7 @@ test("a key that comes to one cluster after the other is taken up by all at once
     );
   // Only a peer that shares the key tells which hosts it carries.
   await fleet.shareKey(["us"]);
-  await told(/^us has no Gslb for app\.cloud\.example\.com; without/);
+  await told(/^us has no Gslb for app\.cloud\.example\.com; a cluster without/);
   await fleet.shareKey(["za"]);
   await told(/^us has no Gslb for app\.cloud\.example\.com; za has no Gslb/);
 });
