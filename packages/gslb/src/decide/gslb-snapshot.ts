@@ -1,7 +1,7 @@
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
 import type { AddressFamily, FamilyTargets } from "./address-family.ts";
-import type { GeoKnowledge } from "./geo-knowledge.ts";
+import type { GeoKnowledge } from "./geo-availability.ts";
 import type { BackendHealth } from "./health.ts";
 import type { PeerView } from "./peer-view.ts";
 

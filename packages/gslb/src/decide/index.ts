@@ -45,4 +45,4 @@ export type {
   Server,
   ServiceRef,
 } from "./gslb-snapshot.ts";
-export type { ConditionOutcome, GslbConditionType } from "./gslb-conditions.ts";
+export type { ConditionOutcome, GslbConditionType } from "./conditions/condition-types.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { delegated } from "../testdata/parent-world.ts";
-import type { ParentDelegation } from "./parent-delegation.ts";
+import type { ParentDelegation } from "./discovery/parent-delegation.ts";
 import { ZoneWithdrawal, type WithdrawalStep } from "./zone-withdrawal.ts";
 
 const signal = new AbortController().signal;

@@ -1,9 +1,9 @@
 import type { Clock } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
 import type { ZonePair } from "../decide/zone-names.ts";
-import type { DelegatedZone, DelegationProvider } from "./delegation-provider.ts";
-import type { FleetLookup } from "./fleet-lookup.ts";
-import type { ParentDelegation } from "./parent-delegation.ts";
+import type { DelegatedZone, DelegationProvider } from "./providers/delegation-provider.ts";
+import type { FleetLookup } from "./discovery/fleet-lookup.ts";
+import type { ParentDelegation } from "./discovery/parent-delegation.ts";
 
 /** How far a withdrawal has come. */
 export type WithdrawalStep =

@@ -4,7 +4,7 @@ import type { DnsClient, Verdict } from "@meridian/dns";
 import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { TaskScope } from "../tasks/task-scope.ts";
-import type { PeerMemory } from "./peer-memory.ts";
+import type { PeerMemory } from "./peer-view-store.ts";
 import { PeerSession } from "./peer-session.ts";
 import { PeerViews } from "./peer-views.ts";
 

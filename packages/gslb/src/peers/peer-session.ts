@@ -2,15 +2,15 @@ import type { DnsClient, TsigKey, ZoneTransferClient } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { addressFamilies, type AddressFamily } from "../decide/address-family.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
-import { Ending } from "../tasks/ending.ts";
+import { Ending } from "../tasks/child-abort.ts";
 import { oneAtATime } from "../tasks/one-at-a-time.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { Wakeup } from "../tasks/wakeup.ts";
-import { HintGate } from "./hint-gate.ts";
+import { HintGate } from "./notify-throttle.ts";
 import { recordCountText } from "./peer-answer.ts";
-import { HostQuestions } from "./host-questions.ts";
+import { HostQuestions } from "./host-poller.ts";
 import type { PeerViews } from "./peer-views.ts";
-import type { ViewCopy } from "./view-copy.ts";
+import type { ViewCopy } from "./transferred-view.ts";
 import { ViewTransfer, type ViewCheck } from "./view-transfer.ts";
 
 /** Which peer to talk with about which zone, and how often. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PeerMemoryEntry } from "../decide/peer-view.ts";
-import type { MemoryKey, PeerMemory } from "./peer-memory.ts";
+import type { MemoryKey, PeerMemory } from "./peer-view-store.ts";
 import { PeerViews, type ViewKey } from "./peer-views.ts";
 
 /** Peer memory in a map. */

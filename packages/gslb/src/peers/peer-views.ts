@@ -9,7 +9,7 @@ import {
   type PeerAnswer,
   type PeerView,
 } from "../decide/peer-view.ts";
-import type { PeerMemory } from "./peer-memory.ts";
+import type { PeerMemory } from "./peer-view-store.ts";
 
 /** Which view: a peer's of one host and family. The host alone names the zone. */
 export interface ViewKey {

@@ -9,7 +9,7 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { geoTagOfNameServer, zoneOfLocalTargetsZone, type ZonePair } from "../decide/zone-names.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { peerKey, peerKeyName } from "./peer-key.ts";
+import { peerKey, peerKeyName } from "../keys/peer-key.ts";
 import { PeerSession } from "./peer-session.ts";
 import type { PeerViews } from "./peer-views.ts";
 

@@ -9,9 +9,9 @@ import {
 } from "@meridian/dns";
 import { formatEndpoint, type Clock, type Endpoint } from "@meridian/runtime";
 import { localTargetsZone } from "../decide/zone-names.ts";
-import { Ending } from "../tasks/ending.ts";
+import { Ending } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { ViewCopy, type CopyChange } from "./view-copy.ts";
+import { ViewCopy, type CopyChange } from "./transferred-view.ts";
 
 /** Whose view is transferred, and by what means. */
 export interface ViewTransferOptions {

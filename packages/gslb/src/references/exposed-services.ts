@@ -2,7 +2,7 @@ import { objectKey, type LoadBalancerIngress, type Service } from "@meridian/kub
 import { readyEndpoints } from "../decide/health.ts";
 import { serviceObjects } from "../resources/core-kinds.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import type { Frontend } from "./reference-kind.ts";
+import type { Frontend } from "./kinds/reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
 /** A Service's external addresses: those of its load balancer, or else `spec.externalIPs`. */

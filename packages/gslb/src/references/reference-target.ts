@@ -1,9 +1,9 @@
 import { labelSelectorFromSpec, type LabelSelector } from "@meridian/kube";
 import type { ReferenceFailure } from "../decide/gslb-snapshot.ts";
 import type { Gslb, ResourceReference } from "../resources/gslb.ts";
-import { ingressKind } from "./ingress-kind.ts";
-import type { ReferenceKind } from "./reference-kind.ts";
-import { referenceKindOf, supportedText } from "./reference-kinds.ts";
+import { ingressKind } from "./kinds/ingress/ingress-kind.ts";
+import type { ReferenceKind } from "./kinds/reference-kind.ts";
+import { referenceKindOf, supportedText } from "./kinds/reference-kinds.ts";
 
 /** Which object a Gslb refers to. */
 export type ReferenceTarget =

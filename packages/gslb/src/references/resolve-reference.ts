@@ -2,7 +2,7 @@ import { objectKey, type Ingress, type KubeObject } from "@meridian/kube";
 import type { ReferenceFailure, ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import { ignoreDataPlaneAnnotation, isSwitchedOn } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { embeddedRouting } from "./embedded-routing.ts";
+import { embeddedRouting } from "./kinds/ingress/embedded-routing.ts";
 import { findObject, unreadKind, type Found } from "./find-object.ts";
 import {
   reachedBy,
@@ -11,7 +11,7 @@ import {
   unusable,
   type ReachedAt,
   type Routing,
-} from "./reference-kind.ts";
+} from "./kinds/reference-kind.ts";
 import { RecordedReads, type ReferenceSource } from "./reference-source.ts";
 import { referenceTarget, type ReferenceTarget } from "./reference-target.ts";
 import { serverList } from "./server-list.ts";

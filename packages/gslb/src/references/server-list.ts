@@ -9,7 +9,7 @@ import {
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
 import { BackendServices } from "./backend-services.ts";
 import type { Backend } from "./backend.ts";
-import type { Frontend, HostRouting } from "./reference-kind.ts";
+import type { Frontend, HostRouting } from "./kinds/reference-kind.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
 /** The hosts of a Gslb, and what is wrong with their backends. */

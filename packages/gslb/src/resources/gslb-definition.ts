@@ -1,5 +1,5 @@
 import type { CustomResourceDefinition, PrinterColumn, StructuralSchema } from "@meridian/kube";
-import type { GslbConditionType } from "../decide/gslb-conditions.ts";
+import type { GslbConditionType } from "../decide/conditions/condition-types.ts";
 import {
   conditionsSchema,
   generatorAnnotation,

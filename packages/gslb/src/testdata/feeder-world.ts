@@ -6,8 +6,8 @@ import { PeerViews } from "../peers/peer-views.ts";
 import { Peers } from "../peers/peers.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
-import { SerialStore } from "../zones/serial-store.ts";
-import { ZoneFeeder } from "../zones/zone-feeder.ts";
+import { SerialStore } from "../publish/serial-store.ts";
+import { ZoneFeeder } from "../publish/zone-publisher.ts";
 import { FakeObjects } from "./fake-objects.ts";
 
 /** A feeder and the DNS server that it feeds; DNSEndpoints named `own…` count as those of Gslbs. */

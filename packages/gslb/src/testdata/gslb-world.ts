@@ -8,11 +8,11 @@ import {
   type KubeObject,
   type ResourceType,
 } from "@meridian/kube";
-import { ClusterCopies } from "../controllers/cluster-copies.ts";
-import { watchCluster } from "../controllers/cluster-triggers.ts";
-import { GslbController } from "../controllers/gslb-controller.ts";
-import { observeAll } from "../controllers/observe-all.ts";
-import type { LookedUp } from "../references/exposed-addresses.ts";
+import { ClusterCopies } from "../cache/cluster-cache.ts";
+import { watchCluster } from "../reconcile/triggers.ts";
+import { GslbController } from "../reconcile/gslb-controller.ts";
+import { observeAll } from "../reconcile/initial-claims.ts";
+import type { LookedUp } from "../references/addresses/exposed-addresses.ts";
 import { dnsEndpointType, gslbType, zoneDelegationType } from "../resources/resource-types.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import { TaskScope } from "../tasks/task-scope.ts";

@@ -13,8 +13,8 @@ import {
 } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { Simulation, type SimNode } from "@meridian/runtime/sim";
-import type { DelegatedZone } from "../delegation/delegation-provider.ts";
-import { Rfc2136Provider, type Rfc2136ProviderOptions } from "../delegation/rfc2136-provider.ts";
+import type { DelegatedZone } from "../delegation/providers/delegation-provider.ts";
+import { Rfc2136Provider, type Rfc2136ProviderOptions } from "../delegation/providers/rfc2136/rfc2136-provider.ts";
 
 const parentAddress = "10.0.0.53";
 const child = "cloud.example.com";

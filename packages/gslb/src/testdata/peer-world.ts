@@ -19,7 +19,7 @@ import { localTargetsZone } from "../decide/zone-names.ts";
 import { PeerSession } from "../peers/peer-session.ts";
 import { PeerViews } from "../peers/peer-views.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
-import { viewTransferServer } from "../zones/view-transfer-server.ts";
+import { viewTransferServer } from "../publish/view-transfer-server.ts";
 
 export const zoneName = "cloud.example.com";
 export const periodMs = 30_000;

@@ -1,0 +1,124 @@
+import type { ConditionOutcome } from "./condition-types.ts";
+import type { ZonePair } from "../zone-names.ts";
+
+/** What became of writing a zone's delegation into its parent. */
+export type DelegationOutcome =
+  /** `isUnsettled`: another cluster may yet write over it. */
+  | { readonly kind: "delegated"; readonly message: string; readonly isUnsettled: boolean }
+  | { readonly kind: "ownAddressUnknown" | "withdrawing"; readonly message: string }
+  /** The provider could not; `message` says why. */
+  | { readonly kind: "failed"; readonly message: string }
+  /** Nobody writes it: it is kept by hand. `isDelegated`: the parent was seen to name the own server. */
+  | {
+      readonly kind: "noProvider";
+      readonly isDelegated: boolean;
+      readonly zone: ZonePair & { readonly ownNameServer: string };
+    };
+
+/** What the conditions of an accepted ZoneDelegation are told from. */
+export interface ZoneFacts {
+  readonly delegation: DelegationOutcome;
+  /** Names of peers' servers that have no known address. */
+  readonly unknown: readonly string[];
+  /** Geo tags of peers that have an address and gave no answer there. */
+  readonly silent: readonly string[];
+  /** Peers whose zone transfers fail, each as `geotag (reason)`. */
+  readonly failedTransfers?: readonly string[];
+  /** How many peers there are. */
+  readonly peerCount: number;
+  /** What works but probably not as meant. */
+  readonly warning?: string | undefined;
+}
+
+/** The condition of a ZoneDelegation that cannot be served. Nothing else is said of one. */
+export function refusedZone(message: string): readonly ConditionOutcome[] {
+  return [
+    { type: "Accepted", status: "False", reason: "InvalidZone", message },
+    {
+      type: "Programmed",
+      status: "False",
+      reason: "NotAccepted",
+      message: "the zone is not served; see the Accepted condition",
+    },
+  ];
+}
+
+/** The conditions of a ZoneDelegation that is served. */
+export function zoneConditions(facts: ZoneFacts): readonly ConditionOutcome[] {
+  return [
+    {
+      ...{ type: "Accepted", status: "True" },
+      reason: facts.warning === undefined ? "Accepted" : "AcceptedWithWarnings",
+      message: facts.warning ?? "the zone is served",
+    },
+    programmed(facts.delegation),
+    peersReachable(facts),
+  ];
+}
+
+function programmed(delegation: DelegationOutcome): ConditionOutcome {
+  const type = "Programmed";
+  switch (delegation.kind) {
+    case "delegated":
+      return { type, status: "True", reason: "Programmed", message: delegation.message };
+    case "noProvider":
+      return byHand(delegation);
+    case "ownAddressUnknown":
+      return { type, status: "False", reason: "OwnAddressUnknown", message: delegation.message };
+    case "withdrawing":
+      return { type, status: "False", reason: "Withdrawing", message: delegation.message };
+    case "failed":
+      return { type, status: "False", reason: "ProviderFailed", message: delegation.message };
+  }
+}
+
+function peersReachable({ unknown, silent, failedTransfers = [], peerCount }: ZoneFacts): ConditionOutcome {
+  const type = "PeersReachable";
+  if (unknown.length + silent.length === 0) {
+    if (failedTransfers.length > 0) {
+      const message = `zone transfers fail from ${failedTransfers.join(", ")}; failover still works over UDP, but hosts without a Gslb in this cluster are not discovered; expose the peer's DNS port over TCP`;
+      return { type, status: "False", reason: "TransferFailed", message };
+    }
+    const [reason, message] =
+      peerCount === 0 ? ["NoPeers", "this zone has no peers"] : ["PeersReachable", "all peers are reachable"];
+    return { type, status: "True", reason, message };
+  }
+  const parts = [
+    ...(unknown.length === 0
+      ? []
+      : [
+          `no address found for ${unknown.join(", ")}; check the glue records in the parent zone and EDGE_DNS_SERVERS`,
+        ]),
+    ...(silent.length === 0
+      ? []
+      : [
+          `DNS queries to ${silent.join(", ")} are failing; check that the operator there serves this zone and that its DNS server is reachable`,
+        ]),
+  ];
+  return {
+    type,
+    status: "False",
+    reason: unknown.length > 0 ? "ServersUnknown" : "PeerUnreachable",
+    message: parts.join("; "),
+  };
+}
+
+function byHand({
+  isDelegated,
+  zone: { loadBalancedZone, parentZone, ownNameServer },
+}: Extract<DelegationOutcome, { kind: "noProvider" }>): ConditionOutcome {
+  const type = "Programmed";
+  return isDelegated
+    ? {
+        type,
+        status: "True",
+        reason: "DelegatedByHand",
+        message: `${parentZone} delegates to ${ownNameServer}`,
+      }
+    : {
+        type,
+        status: "Unknown",
+        reason: "NoProvider",
+        message: `no DNS provider is configured and no delegation to this cluster was found in ${parentZone}; add the record ${loadBalancedZone} NS ${ownNameServer} and its glue address records, or configure a provider`,
+      };
+}

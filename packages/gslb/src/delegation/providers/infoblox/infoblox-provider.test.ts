@@ -1,0 +1,365 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Simulation } from "@meridian/runtime/sim";
+import { parseOperatorConfig } from "../../../config/operator-config.ts";
+import { FakeGrid, type GridZone } from "../../../testdata/fake-grid.ts";
+import { zoneDelegation } from "../../../testdata/zone-samples.ts";
+import { openZoneWorld } from "../../../testdata/zone-world.ts";
+import type { DelegatedZone } from "../delegation-provider.ts";
+import { InfobloxProvider } from "./infoblox-provider.ts";
+import { WapiClient } from "./wapi-client.ts";
+
+const signal = new AbortController().signal;
+const zone: DelegatedZone = {
+  loadBalancedZone: "cloud.example.com",
+  parentZone: "example.com",
+  ttlSeconds: 45,
+  ownNameServer: "gslb-ns-eu-cloud.example.com",
+  ownAddresses: { A: ["192.0.2.1", "192.0.2.2"], AAAA: [] },
+  nameServers: ["gslb-ns-eu-cloud.example.com"],
+  isLast: true,
+};
+const entry = (tag: string, address: string): { readonly name: string; readonly address: string } => ({
+  name: `gslb-ns-${tag}-cloud.example.com`,
+  address,
+});
+const stored = (...delegateTo: GridZone["delegate_to"]): GridZone => ({
+  ...{ fqdn: "cloud.example.com", view: "default", delegate_to: delegateTo },
+});
+
+/** A provider and its grid. */
+function provided(settings: Readonly<Record<string, string>> = {}): {
+  readonly grid: FakeGrid;
+  readonly provider: InfobloxProvider;
+  readonly warnings: readonly unknown[];
+  readonly entries: () => readonly string[] | undefined;
+} {
+  const { config, problems } = parseOperatorConfig({
+    CLUSTER_GEO_TAG: "eu",
+    EDGE_DNS_SERVERS: "192.0.2.53",
+    INFOBLOX_GRID_HOST: "grid.example.net",
+    INFOBLOX_WAPI_USERNAME: "admin",
+    INFOBLOX_WAPI_PASSWORD: "secret",
+    INFOBLOX_WAPI_VERSION: "2.3.1",
+    ...settings,
+  });
+  assert.ok(config?.provider.kind === "infoblox", problems?.map(({ message }) => message).join());
+  const { infoblox } = config.provider;
+  const { runtime } = new Simulation({ seed: 1 }).node({ name: "eu", addresses: ["10.0.0.1"] });
+  const grid = new FakeGrid();
+  const client = new WapiClient({
+    clock: runtime.clock,
+    network: { httpClient: () => grid.client },
+    config: infoblox,
+    readCa: async () => undefined,
+  });
+  const warnings: unknown[] = [];
+  const log = { warn: (_: string, fields?: object) => void warnings.push(fields) };
+  return {
+    grid,
+    warnings,
+    provider: new InfobloxProvider({ ...infoblox, client, log }),
+    entries: () =>
+      [...grid.zones.values()][0]?.delegate_to.map(({ name, address }) => `${name.slice(8, 10)} ${address}`),
+  };
+}
+
+test("Infoblox: an absent zone is created", async () => {
+  const { grid, provider } = provided();
+  await provider.ensure(zone, signal);
+  assert.deepEqual(
+    [...grid.zones.values()],
+    [
+      {
+        fqdn: "cloud.example.com",
+        delegate_to: [entry("eu", "192.0.2.1"), entry("eu", "192.0.2.2")],
+        comment: "created by k8gb",
+        disable: false,
+        locked: false,
+        delegated_ttl: 45,
+        use_delegated_ttl: true,
+        view: "default",
+        zone_format: "FORWARD",
+      },
+    ],
+  );
+  assert.equal(grid.openSessions, 0, "the session was closed");
+  assert.equal(grid.logins, 1);
+});
+
+test("Infoblox: the own entries are replaced, those of others stay", async () => {
+  const { grid, provider, entries } = provided();
+  grid.add(stored(entry("eu", "192.0.2.1"), entry("us", "192.0.2.2")));
+  await provider.ensure(zone, signal);
+  assert.deepEqual(entries(), ["eu 192.0.2.1", "eu 192.0.2.2", "us 192.0.2.2"]);
+  assert.equal([...grid.zones.values()][0]?.comment, "updated by k8gb");
+  await provider.ensure({ ...zone, ownAddresses: { A: ["192.0.2.9"], AAAA: ["2001:db8::9"] } }, signal);
+  assert.deepEqual(entries(), ["us 192.0.2.2", "eu 192.0.2.9", "eu 2001:db8::9"]);
+});
+
+test("Infoblox: own entries of a family that nobody could tell of stay", async () => {
+  const { grid, provider, entries } = provided();
+  grid.add(stored(entry("eu", "192.0.2.9"), entry("eu", "2001:db8::9"), entry("us", "192.0.2.2")));
+  await provider.ensure({ ...zone, unknownFamily: "AAAA" }, signal);
+  const wanted = ["eu 192.0.2.1", "eu 192.0.2.2", "us 192.0.2.2", "eu 2001:db8::9"];
+  assert.deepEqual(entries(), wanted);
+  const AAAA = ["2001:db8::9"];
+  await provider.ensure(
+    { ...zone, ownAddresses: { ...zone.ownAddresses, AAAA }, unknownFamily: "AAAA" },
+    signal,
+  );
+  assert.deepEqual(entries(), wanted);
+});
+
+test("P-08: nothing is written where the grid is right", async () => {
+  const { grid, provider } = provided();
+  await provider.ensure(zone, signal);
+  grid.requests.length = 0;
+  await provider.ensure(zone, signal);
+  assert.deepEqual(grid.requests, ["GET zone_delegated", "POST logout"]);
+});
+
+test("Infoblox: what another cluster writes at the same time is not lost, nor the own entries", async () => {
+  const { grid, provider, entries } = provided();
+  grid.add(stored());
+  let writes = 0;
+  grid.onWrite = () => {
+    writes += 1;
+    // The other read before our write, and wrote after it.
+    if (writes === 1)
+      for (const [ref, each] of grid.zones)
+        grid.zones.set(ref, { ...each, ...stored(entry("us", "198.51.100.1")) });
+  };
+  await provider.ensure(zone, signal);
+  assert.deepEqual(entries(), ["eu 192.0.2.1", "eu 192.0.2.2", "us 198.51.100.1"]);
+});
+
+test("Infoblox: leaving takes the own entries only, and the last one takes the zone", async () => {
+  const { grid, provider, entries } = provided();
+  grid.add(stored(entry("eu", "192.0.2.1"), entry("us", "198.51.100.1")));
+  // What the grid has counts, not what this cluster believes.
+  assert.equal(await provider.withdraw(zone, signal), "withdrawn");
+  assert.deepEqual(entries(), ["us 198.51.100.1"]);
+  const us = { ...zone, ownNameServer: "gslb-ns-us-cloud.example.com" };
+  assert.equal(await provider.withdraw(us, signal), "withdrawn");
+  assert.equal(grid.zones.size, 0);
+});
+
+test("D33: withdrawing a zone that is not there, or goes meanwhile, is a success", async () => {
+  const { grid, provider } = provided();
+  assert.equal(await provider.withdraw(zone, signal), "withdrawn");
+  grid.add(stored(entry("eu", "192.0.2.1")));
+  grid.override = ({ method }) => {
+    if (method === "DELETE") grid.zones.clear();
+    return undefined;
+  };
+  assert.equal(await provider.withdraw(zone, signal), "withdrawn");
+});
+
+test("D32: a delegation is created in an explicitly chosen view, with a warning about the other view's", async () => {
+  const { grid, provider, warnings } = provided({ INFOBLOX_DNS_VIEW: "internal" });
+  grid.views.add("internal");
+  grid.add(stored(entry("us", "198.51.100.1")));
+  await provider.ensure(zone, signal);
+  assert.deepEqual(
+    [...grid.zones.values()].map(({ view, delegate_to }) => `${view} ${delegate_to.length}`),
+    ["default 1", "internal 2"],
+  );
+  assert.deepEqual(warnings, [{ zone: "cloud.example.com", view: "internal", otherViews: ["default"] }]);
+});
+
+const external = (...delegateTo: GridZone["delegate_to"]): GridZone => ({
+  ...stored(...delegateTo),
+  view: "external",
+});
+const wrongView = /delegated in view "external", but only view "\w+" is updated; correct INFOBLOX_DNS_VIEW/;
+
+for (const [name, view, other, isCreated] of [
+  ["lists this cluster", "default", external(entry("EU", "192.0.2.9")), false],
+  ["lists this cluster", "internal", external(entry("eu", "192.0.2.9")), false],
+  ["lists only a peer", "default", external(entry("us", "198.51.100.1")), false],
+  ["lists unrelated servers", "default", external({ name: "ns.example.net", address: "192.0.2.9" }), true],
+  ["is disabled", "default", { ...external(entry("eu", "192.0.2.9")), disable: true }, true],
+] as const)
+  test(`Infoblox: ${isCreated ? "a" : "no"} delegation is created in view ${view} if another view's ${name}`, async () => {
+    const { grid, provider } = provided({ INFOBLOX_DNS_VIEW: view });
+    grid.views.add(view);
+    const ref = grid.add(structuredClone(other));
+    if (isCreated) await provider.ensure(zone, signal);
+    else await assert.rejects(provider.ensure(zone, signal), wrongView);
+    assert.deepEqual([grid.zones.size, grid.zones.get(ref)], [isCreated ? 2 : 1, other]);
+  });
+
+test("Infoblox: this cluster's entries in another view are reported once they are stale", async () => {
+  const { grid, provider, entries } = provided();
+  grid.add(stored());
+  grid.add(external(entry("eu", "192.0.2.1"), entry("eu", "192.0.2.2")));
+  await provider.ensure(zone, signal);
+  const moved = { ...zone, ownAddresses: { A: ["192.0.2.9"], AAAA: [] } };
+  await assert.rejects(provider.ensure(moved, signal), wrongView);
+  assert.deepEqual(entries(), ["eu 192.0.2.9"]);
+  await assert.rejects(provider.withdraw(moved, signal), wrongView);
+  assert.deepEqual([...grid.zones.values()], [external(entry("eu", "192.0.2.1"), entry("eu", "192.0.2.2"))]);
+});
+
+test("Infoblox: MERIDIAN_INFOBLOX_IGNORE_OTHER_VIEWS allows split-horizon delegations", async () => {
+  const { grid, provider, warnings } = provided({ MERIDIAN_INFOBLOX_IGNORE_OTHER_VIEWS: "true" });
+  grid.add(external(entry("eu", "192.0.2.9")));
+  await provider.ensure(zone, signal);
+  assert.equal(grid.zones.size, 2);
+  await provider.withdraw(zone, signal);
+  assert.deepEqual([[...grid.zones.values()], warnings], [[external(entry("eu", "192.0.2.9"))], []]);
+});
+
+test("Infoblox: a disabled delegation is updated and reported, and stays disabled", async () => {
+  const { grid, provider, entries } = provided();
+  const ref = grid.add({ ...stored(entry("us", "198.51.100.1")), disable: true });
+  for (let reconciles = 0; reconciles < 2; reconciles += 1)
+    await assert.rejects(provider.ensure(zone, signal), /in view "default" is disabled; enable it/);
+  assert.deepEqual(entries(), ["eu 192.0.2.1", "eu 192.0.2.2", "us 198.51.100.1"]);
+  assert.equal(await provider.withdraw(zone, signal), "withdrawn");
+  assert.deepEqual([entries(), grid.zones.get(ref)?.["disable"]], [["us 198.51.100.1"], true]);
+  grid.zones.set(ref, { ...stored(), disable: false });
+  await provider.ensure(zone, signal);
+});
+
+const text = (status: number, body: string): ReturnType<NonNullable<FakeGrid["override"]>> => ({
+  ...{ status, headers: {}, body: new TextEncoder().encode(body) },
+});
+
+const outages: readonly {
+  readonly name: string;
+  readonly answer: ReturnType<typeof text>;
+  readonly says: RegExp;
+}[] = [
+  { name: "a grid that is down", answer: text(503, "<html>sorry</html>"), says: /failed with HTTP 503/ },
+  {
+    name: "a refusal",
+    answer: text(400, '{"Error":"AdmConProtoError: no","code":"x","text":"no such field"}'),
+    says: /GET zone_delegated at grid.example.net failed with HTTP 400 \(no such field\)/,
+  },
+  {
+    name: "an answer that ends in the middle",
+    answer: text(200, '[{"_ref":"zone_dele'),
+    says: /returned invalid JSON/,
+  },
+  {
+    name: "an answer that is no list",
+    answer: text(200, '{"result":[]}'),
+    says: /expected a list of delegated zones/,
+  },
+  {
+    name: "an object without its reference",
+    answer: text(200, '[{"delegate_to":[]}]'),
+    says: /no valid _ref/,
+  },
+  {
+    name: "an object without its servers",
+    answer: text(200, '[{"_ref":"zone_delegated/x"}]'),
+    says: /no valid _ref or delegate_to/,
+  },
+];
+
+for (const { name, answer, says } of outages)
+  test(`D32, D-10: ${name} is not an absent zone, and nothing is written`, async () => {
+    const { grid, provider, entries } = provided();
+    grid.add(stored(entry("us", "198.51.100.1")));
+    grid.override = ({ method }) => (method === "GET" ? answer : undefined);
+    for (const attempt of [provider.ensure(zone, signal), provider.withdraw(zone, signal)])
+      await assert.rejects(attempt, says);
+    assert.deepEqual(entries(), ["us 198.51.100.1"]);
+    assert.ok(
+      grid.requests.every((request) => request === "GET zone_delegated" || request === "POST logout"),
+    );
+  });
+
+test("D34: a wrong password is told without it, and a logout that fails hides nothing", async () => {
+  const wrong = provided({ INFOBLOX_WAPI_PASSWORD: "guess" });
+  await assert.rejects(wrong.provider.ensure(zone, signal), (error: Error) => {
+    assert.match(
+      error.message,
+      /failed with HTTP 401; check INFOBLOX_WAPI_USERNAME and INFOBLOX_WAPI_PASSWORD/,
+    );
+    assert.ok(!error.message.includes("guess"));
+    return true;
+  });
+  const { grid, provider, entries } = provided();
+  grid.override = ({ target }) => (target.endsWith("/logout") ? text(500, "") : undefined);
+  await provider.ensure(zone, signal);
+  assert.equal(entries()?.length, 2);
+});
+
+test("Infoblox: the grid tells which clusters there are", async () => {
+  const { grid, provider } = provided();
+  assert.deepEqual(await provider.members(zone, signal), []);
+  grid.add(stored(entry("US", "198.51.100.1"), entry("eu", "192.0.2.1"), entry("eu", "192.0.2.2")));
+  assert.deepEqual(await provider.members(zone, signal), [
+    "gslb-ns-eu-cloud.example.com",
+    "gslb-ns-us-cloud.example.com",
+  ]);
+});
+
+test("Infoblox: the version may be written with or without its v", async () => {
+  for (const version of ["v2", "2.3.1", ""]) {
+    const { provider, entries } = provided({ INFOBLOX_WAPI_VERSION: version });
+    await provider.ensure(zone, signal);
+    assert.equal(entries()?.length, 2);
+  }
+});
+
+for (const raced of ["POST", "PUT"])
+  test(`Infoblox: a ${raced} that is refused since another cluster made the zone anew is done again`, async () => {
+    const { grid, provider, entries } = provided();
+    if (raced === "PUT") grid.add(stored());
+    grid.override = ({ method }) => {
+      if (method !== raced) return undefined;
+      grid.override = undefined;
+      grid.zones.clear();
+      grid.add(stored(entry("us", "198.51.100.1")));
+      return undefined;
+    };
+    await provider.ensure(zone, signal);
+    assert.deepEqual(entries(), ["eu 192.0.2.1", "eu 192.0.2.2", "us 198.51.100.1"]);
+  });
+
+test("Infoblox: a refusal that no other cluster caused is told as it is", async () => {
+  await assert.rejects(
+    provided({ INFOBLOX_DNS_VIEW: "none" }).provider.ensure(zone, signal),
+    /View none not found/,
+  );
+});
+
+test("Infoblox: the last write counts where it stands, and only there", async () => {
+  const { grid, provider } = provided();
+  const ref = grid.add(stored());
+  let losses = 7;
+  grid.onWrite = () => {
+    if (losses-- > 0) grid.zones.set(ref, stored());
+  };
+  await assert.rejects(provider.ensure(zone, signal), /concurrent updates keep overwriting/);
+  await provider.ensure(zone, signal);
+});
+
+test("Infoblox: entries that are written over after they were read again are back in seconds, and then all rests", async () => {
+  const { grid, provider, entries } = provided();
+  const { controller, settle } = openZoneWorld({ zones: [zoneDelegation("a-x", "a.x")], provider });
+  await settle();
+  controller.enqueueAll();
+  await settle();
+  for (const each of grid.zones.values()) each.delegate_to = [entry("us", "198.51.100.1")];
+  await settle(20_000);
+  assert.deepEqual(entries(), ["eu 192.0.2.1", "us 198.51.100.1"]);
+  const { logins } = grid;
+  await settle(200_000);
+  assert.equal(grid.logins, logins);
+});
+
+test("Infoblox: another TTL reaches a zone that is there, once, so that clusters do not fight", async () => {
+  const { grid, provider } = provided();
+  const ref = grid.add(stored());
+  for (const expected of [45, 30]) {
+    grid.zones.set(ref, { ...stored(), delegated_ttl: 30, use_delegated_ttl: true });
+    await provider.ensure(zone, signal);
+    assert.equal(grid.zones.get(ref)?.["delegated_ttl"], expected);
+  }
+});

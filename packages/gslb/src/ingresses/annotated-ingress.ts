@@ -1,0 +1,131 @@
+import {
+  apiVersionOf,
+  controllerOf,
+  deepEqual,
+  ingressType,
+  ownerReferenceTo,
+  type Ingress,
+} from "@meridian/kube";
+import {
+  copiedAnnotations,
+  primaryAnnotation,
+  strategyAnnotation,
+  ttlAnnotation,
+} from "../resources/gslb-annotations.ts";
+import type { Gslb } from "../resources/gslb.ts";
+import { referenceTarget } from "../references/reference-target.ts";
+import { isGslbReference } from "../resources/owner.ts";
+import { gslbType } from "../resources/resource-types.ts";
+
+/** As k8gb has it. */
+const defaultTtlSeconds = 30;
+
+/** What an Ingress' annotations ask for. */
+export type AnnotatedIngress =
+  | { readonly asks: "nothing" }
+  /** Exactly the fields that the annotations stand for; everything else of the Gslb is its user's. */
+  | { readonly asks: "gslb"; readonly gslb: Gslb }
+  | { readonly asks: "refused"; readonly problem: string };
+
+/** Reads the annotations from which a Gslb is made. An Ingress that is itself made from a Gslb asks for nothing. */
+export function annotatedIngress(ingress: Ingress): AnnotatedIngress {
+  const { name = "", namespace = "", annotations = {}, ownerReferences = [] } = ingress.metadata;
+  const type = annotations[strategyAnnotation]?.trim();
+  if (type === undefined || ownerReferences.some(isGslbReference)) return { asks: "nothing" };
+  const primaryGeoTag = annotations[primaryAnnotation]?.trim() ?? "";
+  const problems: string[] = [];
+  if (type === "failover" && primaryGeoTag === "")
+    problems.push(
+      `annotation ${strategyAnnotation} is failover, which requires ${primaryAnnotation}; set it to the primary cluster's geo tag, for example eu`,
+    );
+  const ttl = annotations[ttlAnnotation] ?? String(defaultTtlSeconds);
+  if (!/^\d{1,10}$/.test(ttl.trim()))
+    problems.push(
+      `annotation ${ttlAnnotation} is ${JSON.stringify(ttl)}; it must be a whole number of seconds, for example 30`,
+    );
+  if (problems.length > 0) return { asks: "refused", problem: problems.join("; ") };
+  const copied = Object.entries(annotations).filter(([key]) => copiedAnnotations.includes(key));
+  return {
+    asks: "gslb",
+    gslb: {
+      apiVersion: apiVersionOf(gslbType),
+      kind: gslbType.kind,
+      metadata: {
+        ...{ name, namespace },
+        ...(copied.length === 0 ? {} : { annotations: Object.fromEntries(copied) }),
+        ownerReferences: [ownerReferenceTo(ingress, ingressType)],
+      },
+      spec: {
+        resourceRef: { apiVersion: apiVersionOf(ingressType), kind: ingressType.kind, name },
+        strategy: {
+          type,
+          dnsTtlSeconds: Number(ttl),
+          ...(primaryGeoTag === "" ? {} : { primaryGeoTag }),
+        },
+      },
+    },
+  };
+}
+
+/** Whether a Gslb is controlled by the Ingress and has every field that its annotations ask for. */
+export function matchesDesired(gslb: Gslb, desired: Gslb): boolean {
+  return (
+    controllerOf(gslb)?.uid === controllerOf(desired)?.uid &&
+    deepEqual(gslb.spec?.resourceRef, desired.spec?.resourceRef) &&
+    hasDesiredSettings(gslb, desired)
+  );
+}
+
+/**
+ * Whether a Gslb was generated from the Ingress and has lost its owner reference, as in a restore from backup: it refers to
+ * the Ingress by name and agrees with the annotations. One that a deployment tool manages never was.
+ */
+export function isAdoptable(gslb: Gslb, desired: Gslb): boolean {
+  const [target, wanted] = [referenceTarget(gslb), referenceTarget(desired)];
+  const isSameIngress =
+    target.by === "name" && wanted.by === "name" && target.kind === wanted.kind && target.key === wanted.key;
+  return (
+    controllerOf(gslb) === undefined &&
+    !isDeployed(gslb) &&
+    isSameIngress &&
+    hasDesiredSettings(gslb, desired)
+  );
+}
+
+/** Whether Helm, Argo CD or Flux has marked an object as its own. */
+function isDeployed({ metadata: { labels, annotations } }: Gslb): boolean {
+  const markers = /^app\.kubernetes\.io\/(managed-by|instance)$|(^|\.)(helm\.sh|argoproj\.io|fluxcd\.io)\//;
+  return Object.keys({ ...labels, ...annotations }).some((key) => markers.test(key));
+}
+
+function hasDesiredSettings({ metadata, spec }: Gslb, desired: Gslb): boolean {
+  const { type, dnsTtlSeconds, primaryGeoTag } = desired.spec?.strategy ?? {};
+  return (
+    spec?.strategy?.type === type &&
+    (spec?.strategy?.dnsTtlSeconds ?? defaultTtlSeconds) === dnsTtlSeconds &&
+    (primaryGeoTag === undefined || spec?.strategy?.primaryGeoTag === primaryGeoTag) &&
+    Object.entries(desired.metadata.annotations ?? {}).every(
+      ([key, value]) => metadata.annotations?.[key] === value,
+    )
+  );
+}
+
+/** The optional fields that a Gslb has and the annotations do not ask for: `primaryGeoTag`, or annotation names. */
+export function extraFields(gslb: Gslb, desired: Gslb): readonly string[] {
+  const fieldsOf = ({ metadata, spec }: Gslb): readonly string[] => [
+    ...(spec?.strategy?.primaryGeoTag === undefined ? [] : ["primaryGeoTag"]),
+    ...copiedAnnotations.filter((key) => metadata.annotations?.[key] !== undefined),
+  ];
+  return fieldsOf(gslb).filter((field) => !fieldsOf(desired).includes(field));
+}
+
+/** The merge patch that removes such fields from a Gslb. */
+export function removalPatch(fields: readonly string[]): object {
+  const annotations = copiedAnnotations
+    .filter((key) => fields.includes(key))
+    .map((key) => [key, null] as const);
+  return {
+    metadata: { annotations: Object.fromEntries(annotations) },
+    ...(fields.includes("primaryGeoTag") && { spec: { strategy: { primaryGeoTag: null } } }),
+  };
+}

@@ -1,0 +1,71 @@
+import type { Controller, ReconcileResult } from "@meridian/controller";
+import type { Runtime } from "@meridian/runtime";
+import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
+import { writeEmbeddedIngress, type IngressCopy } from "./embedded-ingress-writer.ts";
+import type { GslbWriterOptions } from "../status/gslb-writer.ts";
+import { refusedMs } from "../status/write-rejection.ts";
+import { writingController } from "../status/writing-controller.ts";
+
+/** What embedded Ingresses are written with. */
+export interface EmbeddedIngressesOptions extends Omit<GslbWriterOptions, "events"> {
+  readonly copies: GslbWriterOptions["copies"] & IngressCopy;
+}
+
+interface Refusal {
+  /** Which spec of which Gslb it was. */
+  readonly spec: string;
+  readonly outcome: ReferenceOutcome;
+  readonly retryAtMs: number;
+}
+
+const concurrency = 4;
+
+/** Keeps the Ingresses that Gslbs embed as their specs say, and remembers those that the API server refuses. */
+export class EmbeddedIngresses {
+  readonly controller: Controller;
+  readonly #runtime: Pick<Runtime, "clock" | "log">;
+  readonly #options: EmbeddedIngressesOptions;
+  readonly #refusals = new Map<string, Refusal>();
+
+  constructor(runtime: Pick<Runtime, "clock" | "log">, options: EmbeddedIngressesOptions) {
+    this.#runtime = runtime;
+    this.#options = options;
+    this.controller = writingController(runtime, options, {
+      name: "embedded-ingress",
+      concurrency,
+      reconcile: (key, signal) => this.#reconcile(key, signal),
+    });
+  }
+
+  /** Why the API server did not take the Ingress of a Gslb's present spec. */
+  refusal(key: string): ReferenceOutcome | undefined {
+    const refusal = this.#refusals.get(key);
+    return refusal !== undefined && refusal.spec === this.#specOf(key) ? refusal.outcome : undefined;
+  }
+
+  async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
+    const { clock, log } = this.#runtime;
+    const { client, copies, isWriting, onRefusal } = this.#options;
+    const gslb = copies.gslbs.lister.get(key);
+    const spec = this.#specOf(key);
+    const before = this.#refusals.get(key);
+    const restMs = before?.spec === spec ? before.retryAtMs - clock.monotonicMs() : 0;
+    if (restMs > 0) return { requeueAfterMs: restMs };
+    const outcome =
+      gslb === undefined || isWriting?.() === false
+        ? undefined
+        : await writeEmbeddedIngress(gslb, { client, copies, log, signal });
+    if (outcome === undefined) {
+      if (this.#refusals.delete(key)) onRefusal(key);
+      return undefined;
+    }
+    this.#refusals.set(key, { spec, outcome, retryAtMs: clock.monotonicMs() + refusedMs });
+    onRefusal(key);
+    return { requeueAfterMs: refusedMs };
+  }
+
+  #specOf(key: string): string {
+    const { uid, generation } = this.#options.copies.gslbs.lister.get(key)?.metadata ?? {};
+    return `${uid} ${generation}`;
+  }
+}

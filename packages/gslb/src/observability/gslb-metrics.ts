@@ -1,0 +1,104 @@
+import { Counter, Gauge, Histogram, type Registry } from "prom-client";
+import type { BalancerReadings } from "./balancer-readings.ts";
+import { registerFleetMetrics } from "./fleet-metrics.ts";
+import { registerGslbFamilies } from "./per-gslb-metrics.ts";
+
+/** The program, for `k8gb_runtime_info`. */
+export interface ProgramVersion {
+  readonly version: string;
+  /** Of the commit; cut to seven characters. */
+  readonly commit: string;
+  /** What it runs on: `v20.20.0`. */
+  readonly runtime: string;
+  readonly arch: string;
+  readonly os: string;
+}
+
+const wapiBuckets = [0.2, 0.8, 3.2, 12.8, 51.2];
+const gslbLabels = ["namespace", "name"];
+
+/**
+ * Registers the metrics of the balancer: those of k8gb under their names, labels and meaning, and better ones beside them, all
+ * named `meridian_*`. They are read when they are scraped, so a Gslb that is gone has no series any more.
+ *
+ * As in k8gb most have a series of zero with the name `init` from the start on, so that a query finds something.
+ */
+export function registerGslbMetrics(
+  registry: Registry,
+  readings: BalancerReadings,
+  program: ProgramVersion,
+): void {
+  const registers = [registry];
+  const init = { namespace: readings.namespace, name: "init" };
+  registerGslbFamilies(registry, readings);
+  new Gauge({
+    name: "k8gb_runtime_info",
+    help: "Build information; always 1. The go_version label holds the Node.js version.",
+    labelNames: ["namespace", "k8gb_version", "go_version", "arch", "os", "git_sha"],
+    registers,
+  }).set(
+    {
+      namespace: readings.namespace,
+      k8gb_version: program.version,
+      go_version: program.runtime,
+      arch: program.arch,
+      os: program.os,
+      git_sha: program.commit.slice(0, 7),
+    },
+    1,
+  );
+  const calls = new Histogram({
+    name: "k8gb_infoblox_request_duration",
+    help: "Duration of Infoblox WAPI requests, in seconds.",
+    labelNames: ["request", "success"],
+    buckets: wapiBuckets,
+    registers,
+  });
+  readings.onWapiCall(({ request, success, seconds }) =>
+    calls.observe({ request, success: String(success) }, seconds),
+  );
+  registerInfobloxCounters({ registry, readings, init });
+  registerFleetMetrics(registry, readings);
+}
+
+interface Registered {
+  readonly registry: Registry;
+  readonly readings: BalancerReadings;
+  readonly init: { readonly namespace: string; readonly name: string };
+}
+
+/** k8gb has these, and never counts them; here they count. */
+function registerInfobloxCounters({ registry, readings, init }: Registered): void {
+  const rows = [
+    [
+      "zone_updates_total",
+      "Successful reconciles of a delegation in Infoblox. The name label holds the zone.",
+      "ensured",
+    ],
+    [
+      "zone_update_errors_total",
+      "Failed reconciles of a delegation in Infoblox. The name label holds the zone.",
+      "failed",
+    ],
+    [
+      "heartbeats_total",
+      "Same as k8gb_infoblox_zone_updates_total; no heartbeat record is written.",
+      "ensured",
+    ],
+    ["heartbeat_errors_total", "Same as k8gb_infoblox_zone_update_errors_total.", "failed"],
+  ] as const;
+  for (const [name, help, count] of rows)
+    new Counter({
+      name: `k8gb_infoblox_${name}`,
+      help,
+      labelNames: gslbLabels,
+      registers: [registry],
+      collect() {
+        this.reset();
+        this.inc(init, 0);
+        for (const counts of readings.delegations)
+          if (counts.provider === "Infoblox")
+            this.inc({ namespace: readings.namespace, name: counts.zone }, counts[count]);
+      },
+    });
+}

@@ -1,0 +1,55 @@
+import type { Lister } from "@meridian/controller";
+import { controllerOf, objectKey } from "@meridian/kube";
+import { parseGslbPolicy } from "../decide/gslb-policy.ts";
+import { publishedPolicyText } from "../decide/published-host.ts";
+import { isLocalDnsEndpoint, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import type { Gslb } from "../resources/gslb.ts";
+import { isGslbReference, isPredecessor } from "../resources/owner.ts";
+import { gslbType } from "../resources/resource-types.ts";
+import type { BookedObject } from "./record-index.ts";
+
+/** Records as they count, and the object on which to tell what is wrong with them. */
+export interface BookedEndpoint {
+  readonly booked: BookedObject;
+  readonly object: DnsEndpoint;
+}
+
+/** The copies that say whether a DNSEndpoint counts. */
+export interface EndpointCopies {
+  readonly endpoints: { readonly lister: Pick<Lister<DnsEndpoint>, "get"> };
+  readonly gslbs: {
+    readonly lister: Pick<Lister<Gslb>, "get">;
+    /** It cannot be told whether a legacy Gslb is there. */
+    readonly isLegacyUnknown?: boolean;
+  };
+}
+
+/**
+ * A DNSEndpoint as its records count now, `undefined` where they do not: it is gone, it is for another DNS server, or the
+ * Gslb that controls it is gone and it only waits to be collected.
+ *
+ * It is the operator's own when the Gslb of its name controls it; it then has the age of that Gslb, so that a DNSEndpoint
+ * that was deleted and written anew keeps its names.
+ */
+export function readBooked(key: string, copies: EndpointCopies): BookedEndpoint | undefined {
+  const object = copies.endpoints.lister.get(key);
+  if (object === undefined || !isLocalDnsEndpoint(object)) return undefined;
+  const records = object.spec?.endpoints ?? [];
+  const controller = controllerOf(object);
+  const gslb = copies.gslbs.lister.get(key);
+  const isLegacy = isGslbReference(controller) && !controller.apiVersion.startsWith(`${gslbType.group}/`);
+  if (!isGslbReference(controller) || (isLegacy && gslb === undefined && copies.gslbs.isLegacyUnknown)) {
+    const since = object.metadata.creationTimestamp ?? "";
+    return { booked: { key, since, isOwn: false, records }, object };
+  }
+  if (gslb === undefined) return undefined;
+  if (gslb.metadata.uid !== controller.uid && !isPredecessor(controller, gslb)) return undefined;
+  return { booked: ownBooked(gslb, records), object };
+}
+
+/** Records as those of a Gslb. */
+export function ownBooked(gslb: Gslb, records: readonly DnsEndpointRecord[]): BookedObject {
+  const policyText = publishedPolicyText(parseGslbPolicy(gslb).policy);
+  const since = gslb.metadata.creationTimestamp ?? "";
+  return { key: objectKey(gslb.metadata), since, isOwn: true, records, policyText };
+}

@@ -1,0 +1,179 @@
+import { splitList } from "@meridian/runtime";
+import {
+  familyOf,
+  hasTargets,
+  isUnconnectable,
+  noTargets,
+  splitFamilies,
+  type AddressFamily,
+  type FamilyTargets,
+} from "../../decide/address-family.ts";
+import { hostNameProblem } from "../../decide/dns-name.ts";
+import type { ExposedOutcome } from "../../decide/gslb-snapshot.ts";
+import { exposedAddressesAnnotation, exposedHostnamesAnnotation } from "../../resources/gslb-annotations.ts";
+import type { Gslb } from "../../resources/gslb.ts";
+import type { ReachedAt } from "../kinds/reference-kind.ts";
+
+/** What is known of a host name's addresses. */
+export type LookedUp =
+  | { readonly state: "pending" }
+  /** The last good answer of each family, also where later lookups failed. */
+  | {
+      readonly state: "known";
+      readonly targets: FamilyTargets;
+      /** A family of which there was no answer ever: that `targets` has none of it means nothing. */
+      readonly unknownFamily?: AddressFamily;
+    }
+  | { readonly state: "failed"; readonly verdict: string };
+
+/** All addresses of a name, those of IPv4 first, with the family that nobody could tell of. */
+export function knownAddresses({ targets, unknownFamily }: Extract<LookedUp, { readonly state: "known" }>): {
+  readonly addresses: readonly string[];
+  readonly unknownFamily?: AddressFamily;
+} {
+  return {
+    addresses: [...targets.A, ...targets.AAAA],
+    ...(unknownFamily === undefined ? {} : { unknownFamily }),
+  };
+}
+
+/** Where a Gslb's addresses can come from, beside its annotations. */
+export interface ExposedSources {
+  /** What the referenced object says; asked last. */
+  readonly reachedAt: () => ReachedAt;
+  /** `CLUSTER_EXPOSED_IPS` */
+  readonly override: readonly string[];
+  /** Never waits: a name not looked up yet is pending. */
+  readonly lookUp: (hostname: string) => LookedUp;
+  /** Whether a Gslb of this cluster balances it: what such a name stands for are other clusters' addresses, too. */
+  readonly isBalanced: (hostname: string) => boolean;
+}
+
+/**
+ * Where this cluster serves a Gslb's hosts: the hostnames annotation before the addresses annotation before the
+ * configuration before the referenced object. Addresses that nobody can connect to are left out, and told.
+ */
+export function exposedAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
+  const given = givenAddresses(gslb, sources);
+  const all = [...(given.targets?.A ?? []), ...(given.targets?.AAAA ?? [])];
+  const refused = all.filter(isUnconnectable);
+  if (refused.length === 0) return given;
+  const problem = `${given.source} contains ${refused.join(", ")}, which clients cannot connect to (unspecified, multicast or broadcast); use this cluster's external addresses`;
+  return {
+    ...given,
+    targets: splitFamilies(all.filter((address) => !isUnconnectable(address))).targets,
+    problem: given.problem === undefined ? problem : `${given.problem}; ${problem}`,
+  };
+}
+
+/** Whether an annotation or `CLUSTER_EXPOSED_IPS` replaces the referenced object's addresses. */
+export function hasConfiguredAddresses(
+  { metadata: { annotations = {} } }: Gslb,
+  override: readonly string[],
+): boolean {
+  return (
+    exposedHostnamesAnnotation in annotations ||
+    exposedAddressesAnnotation in annotations ||
+    override.length > 0
+  );
+}
+
+function givenAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
+  const annotations = gslb.metadata.annotations ?? {};
+  const hostnames = annotations[exposedHostnamesAnnotation];
+  if (hostnames !== undefined) {
+    const source = `annotation ${exposedHostnamesAnnotation}`;
+    const names = splitList(hostnames);
+    if (names.length === 0)
+      return {
+        source,
+        problem: `${source} is empty; list at least one host name, for example lb.example.net`,
+      };
+    return withNames(noTargets, names, { ...sources, source, mustResolve: true });
+  }
+
+  const addresses = annotations[exposedAddressesAnnotation];
+  if (addresses !== undefined) {
+    const source = `annotation ${exposedAddressesAnnotation}`;
+    const items = splitList(addresses);
+    const { targets, refused } = splitFamilies(items.length === 0 ? [""] : items);
+    if (refused.length === 0) return { targets, source };
+    const wrong = refused.map((each) => JSON.stringify(each)).join(", ");
+    return {
+      source,
+      problem: `${source} is ${JSON.stringify(addresses)}, and ${wrong} ${refused.length === 1 ? "is not an IP address" : "are not IP addresses"}; use a comma-separated list, for example 192.0.2.1,192.0.2.2`,
+    };
+  }
+
+  if (sources.override.length > 0)
+    return { targets: splitFamilies(sources.override).targets, source: "CLUSTER_EXPOSED_IPS" };
+  return fromObject(sources);
+}
+
+/** Where addresses come from that the referenced object gives. */
+export const objectSource = "the referenced object";
+
+function fromObject(sources: ExposedSources): ExposedOutcome {
+  const source = objectSource;
+  const { entries, isUnknown, problems, lacking } = sources.reachedAt();
+  const reported = {
+    ...(problems.length === 0 ? {} : { problem: problems.join("; ") }),
+    ...(lacking === undefined || entries.length > 0 ? {} : { lacking }),
+  };
+  if (isUnknown) return { source, ...reported };
+  const hostnames = entries.flatMap(({ hostname }) => hostname || []);
+  // Some controllers write an address into the hostname field.
+  const plain = splitFamilies([...entries.flatMap(({ ip }) => ip ?? []), ...hostnames]).targets;
+  const names = hostnames.filter(
+    (name) => familyOf(name) === undefined && !(hasTargets(plain) && sources.isBalanced(name)),
+  );
+  return { ...reported, ...withNames(plain, names, { ...sources, source, mustResolve: false }) };
+}
+
+interface NameSource extends Pick<ExposedSources, "lookUp" | "isBalanced"> {
+  readonly source: string;
+  /** Whether a name without addresses is an error. */
+  readonly mustResolve: boolean;
+}
+
+/** Adds the addresses of names. A name that fails takes no other address away; if none is left, the last known ones stay. */
+function withNames(plain: FamilyTargets, names: readonly string[], from: NameSource): ExposedOutcome {
+  const { source } = from;
+  const addresses = [...plain.A, ...plain.AAAA];
+  const problems: string[] = [];
+  let unknown: Pick<ExposedOutcome, "unknownFamily"> = {};
+  let isPending = false;
+  for (const name of names) {
+    const found = lookUpName(name, from);
+    if (typeof found === "string") problems.push(`${name} (${source}) ${found}`);
+    else if (found.state === "pending") isPending = true;
+    else {
+      addresses.push(...found.targets.A, ...found.targets.AAAA);
+      if (found.unknownFamily !== undefined) unknown = { unknownFamily: found.unknownFamily };
+    }
+  }
+  const reported = problems.length === 0 ? { source } : { source, problem: problems.join("; ") };
+  if (!isPending && addresses.length + problems.length === 0 && names.length > 0)
+    return {
+      source,
+      targets: noTargets,
+      lacking: `${names.join(", ")} (${source}) has no A or AAAA records according to EDGE_DNS_SERVERS`,
+    };
+  if (isPending || (addresses.length === 0 && problems.length > 0)) return reported;
+  return { targets: splitFamilies(addresses).targets, ...unknown, ...reported };
+}
+
+/** @returns the lookup, or what is wrong with the name */
+function lookUpName(name: string, from: NameSource): Exclude<LookedUp, { state: "failed" }> | string {
+  const invalid = hostNameProblem(name);
+  if (invalid !== undefined) return `is not a valid host name: ${invalid}`;
+  if (familyOf(name) !== undefined)
+    return `is an IP address, not a host name; move it to annotation ${exposedAddressesAnnotation}`;
+  if (from.isBalanced(name))
+    return "is itself a Gslb host and can resolve to other clusters; use the host name of this cluster's load balancer";
+  const found = from.lookUp(name);
+  if (found.state === "failed")
+    return `cannot be resolved: ${found.verdict}; check EDGE_DNS_SERVERS, or annotate the Gslb with ${exposedAddressesAnnotation}`;
+  const isEmpty = found.state === "known" && !hasTargets(found.targets);
+  return from.mustResolve && isEmpty ? "has no A or AAAA records; add one, or use another host name" : found;
+}

@@ -1,0 +1,52 @@
+import { noTargets } from "../../decide/address-family.ts";
+import type { ExposedOutcome, Server } from "../../decide/gslb-snapshot.ts";
+import type { Gslb } from "../../resources/gslb.ts";
+import { keepAddresses, type AddressGrace } from "./address-grace.ts";
+import { exposedAddresses, hasConfiguredAddresses, type ExposedSources } from "./exposed-addresses.ts";
+import type { ResolvedReference } from "../resolve-reference.ts";
+
+/** What the addresses of a Gslb's hosts depend on, besides its reference. */
+export interface HostAddressSources
+  extends Omit<ExposedSources, "reachedAt">, Pick<AddressGrace, "before" | "graceMs" | "clock"> {
+  /** The local targets that were last published for a host. */
+  readonly published: (host: string) => readonly string[];
+}
+
+/** The addresses of a Gslb's hosts. Usually all share them; hosts behind different Gateways get their own. */
+export function hostAddresses(
+  gslb: Gslb,
+  resolved: ResolvedReference,
+  sources: HostAddressSources,
+): ExposedOutcome {
+  const { outcome, reachedAt } = resolved;
+  if (outcome.kind !== "resolved") return exposedAddresses(gslb, { ...sources, reachedAt });
+  const isConfigured = hasConfiguredAddresses(gslb, sources.override);
+
+  const addressesOf = (server: Server | undefined, last?: readonly string[]): ExposedOutcome => {
+    const { host = "", gateways, outage, unready } = server ?? {};
+    const found = exposedAddresses(gslb, { ...sources, reachedAt: () => reachedAt(gateways) });
+    // No grace period: the host is down for a known reason, which a condition reports.
+    if (outage !== undefined) return found;
+    const current =
+      unready === undefined ? found : { source: found.source, targets: noTargets, lacking: unready };
+    const before = sources.before?.hosts?.get(host) ?? sources.before;
+    const exposed = isConfigured || gateways === undefined ? current : { ...current, gateways };
+    return keepAddresses(exposed, { ...sources, before, last, status: gslb.status });
+  };
+
+  const groups = new Map<string, Server[]>();
+  for (const server of outcome.servers) {
+    const key = JSON.stringify([isConfigured || server.gateways, server.outage, server.unready]);
+    const group = groups.get(key) ?? [];
+    group.push(server);
+    groups.set(key, group);
+  }
+  if (groups.size <= 1) return addressesOf(outcome.servers[0]);
+
+  const hosts = new Map<string, ExposedOutcome>();
+  for (const group of groups.values()) {
+    const exposed = addressesOf(group[0], [...new Set(group.flatMap(({ host }) => sources.published(host)))]);
+    for (const { host } of group) hosts.set(host, exposed);
+  }
+  return { source: [...hosts.values()][0]!.source, hosts };
+}

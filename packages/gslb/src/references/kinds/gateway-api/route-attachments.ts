@@ -1,0 +1,108 @@
+import type { Listener, ListenerOwner, ParentReference, Route } from "../../../resources/gateway-api.ts";
+import type { Gslb } from "../../../resources/gslb.ts";
+import type { NotFound } from "../../find-object.ts";
+import { conditionText, failedCondition, listenerFailure } from "./gateway-status.ts";
+import { gatewayState } from "./gateways.ts";
+import { absenceOf, type Frontend } from "../reference-kind.ts";
+import type { RecordedReads } from "../../reference-source.ts";
+import { acceptanceOf, gatewayOf, listenerOwnerOf, parentName, refusalOf } from "./route-parents.ts";
+
+/** How a route attaches to one of its parents. */
+export interface Attachment {
+  readonly name: string;
+  /** Why the parent does not serve the route at all. */
+  readonly refusal: string | undefined;
+  /** The listeners that the route attaches to. A parent whose listeners are unknown has one for every host. */
+  readonly listeners: readonly { readonly hostname?: string | undefined; readonly frontend: Frontend }[];
+  /** Why the parent cannot be read. */
+  readonly notFound?: NotFound;
+}
+
+/** What a route is resolved for, and with. */
+export interface RouteContext {
+  readonly gslb: Gslb;
+  readonly reads: RecordedReads;
+}
+
+/** The standard listener protocols that each kind cannot use. Other protocols are implementation-specific. */
+const foreignProtocols: Readonly<Record<string, readonly string[]>> = {
+  HTTPRoute: ["TLS", "TCP", "UDP"],
+  GRPCRoute: ["TLS", "TCP", "UDP"],
+  TLSRoute: ["HTTP", "HTTPS", "TCP", "UDP"],
+  TCPRoute: ["HTTP", "HTTPS", "UDP"],
+  UDPRoute: ["HTTP", "HTTPS", "TLS", "TCP"],
+};
+
+/** Follows one parent reference of a route. */
+export function attachmentOf(
+  parent: ParentReference,
+  route: Route,
+  { gslb, reads }: RouteContext,
+): Attachment {
+  const name = parentName(parent, route);
+  const refusal = refusalOf(parent, route);
+  const found = listenerOwnerOf(parent, route, reads);
+  if (found.is !== "found")
+    return {
+      name,
+      refusal,
+      notFound: found,
+      listeners: [{ frontend: { gateway: name, outage: absenceOf(found) } }],
+    };
+
+  const owner = found.object;
+  const gateway = gatewayOf(parent, route, reads);
+  const state =
+    gateway.is === "found"
+      ? gatewayState(gateway.object, { name, gslb, reads })
+      : { outage: absenceOf(gateway) };
+  const set = parent.kind === "ListenerSet" ? owner : undefined;
+  const unattached = set && failedCondition(set, "Accepted");
+  const unprogrammed = set && failedCondition(set, "Programmed");
+  const outage =
+    state.outage ?? (unprogrammed && `${name} is not programmed: ${conditionText(unprogrammed)}`);
+  const frontend = { ...state, gateway: name, outage };
+
+  const selected = selectedListeners(owner, parent, route);
+  // A controller that accepts the route knows better than this check.
+  const isAccepted = acceptanceOf(parent, route)?.status === "True";
+  const allowed = selected.filter((listener) => allowsRoute(listener, owner, route));
+  const listeners = (allowed.length > 0 ? allowed : selected).map(({ name: listener, hostname }) => {
+    const failure = listenerFailure(owner, listener);
+    const failed = failure && `listener ${listener} of ${name} is not ready: ${conditionText(failure)}`;
+    return { hostname, frontend: { ...frontend, outage: outage ?? failed } };
+  });
+  const isDisallowed = selected.length > 0 && allowed.length === 0 && !isAccepted;
+  return {
+    name,
+    refusal:
+      refusal ??
+      (unattached && `${name} is not attached to its Gateway: ${conditionText(unattached)}`) ??
+      (isDisallowed
+        ? `the listeners of ${name} do not allow its namespace or kind (allowedRoutes)`
+        : undefined),
+    listeners: (owner.spec?.listeners ?? []).length === 0 ? [{ frontend }] : listeners,
+    ...(gateway.is === "pending" ? { notFound: gateway } : {}),
+  };
+}
+
+/** The listeners that `sectionName`, `port` and the route's kind select. */
+function selectedListeners(
+  { spec }: ListenerOwner,
+  { sectionName, port }: ParentReference,
+  { kind }: Route,
+): readonly Listener[] {
+  const named = (spec?.listeners ?? [])
+    .filter(({ name }) => sectionName === undefined || name === sectionName)
+    .filter((listener) => port === undefined || listener.port === port);
+  const usable = named.filter(({ protocol = "" }) => foreignProtocols[kind]?.includes(protocol) !== true);
+  // Implementations may support more combinations, so the route's status decides if no protocol fits.
+  return usable.length > 0 ? usable : named;
+}
+
+/** A namespace selector counts as matching, because Namespaces are not read. The route's status covers that case. */
+function allowsRoute({ allowedRoutes }: Listener, owner: ListenerOwner, route: Route): boolean {
+  const { namespaces, kinds = [] } = allowedRoutes ?? {};
+  if (namespaces?.from === "Same" && owner.metadata.namespace !== route.metadata.namespace) return false;
+  return kinds.length === 0 || kinds.some(({ kind }) => kind === route.kind);
+}

@@ -1,0 +1,106 @@
+import { labelSelectorFromSpec, objectKey } from "@meridian/kube";
+import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
+import {
+  gatewayGroup,
+  referenceGrantObjects,
+  type BackendReference,
+  type Route,
+  type RouteRule,
+} from "../../../resources/gateway-api.ts";
+import { failure, isAcmeChallenge, redirect, type Backend } from "../../backend.ts";
+import { unreadKind, type Found } from "../../find-object.ts";
+import type { RecordedReads } from "../../reference-source.ts";
+
+/** Where a route sends requests, and which references it may not use. */
+export interface RouteBackends {
+  readonly backends: readonly Backend[];
+  readonly problems: readonly ReferenceProblem[];
+}
+
+/** A backend reference with its defaults filled in. */
+type Target = BackendReference & Required<Pick<BackendReference, "group" | "kind" | "namespace">>;
+
+/**
+ * The backends of a route. One in another namespace needs a ReferenceGrant there. If grants cannot be read, or the cluster
+ * has no such kind, every backend counts, as in k8gb.
+ */
+export function routeBackends(route: Route, reads: RecordedReads): Found<RouteBackends> {
+  const { namespace = "" } = route.metadata;
+  const rules = applicationRules(route);
+  const targets: readonly Target[] = rules
+    .flatMap(({ backendRefs = [] }) => backendRefs)
+    .filter(({ name, weight }) => weight !== 0 && name !== "")
+    .map((reference) => ({ group: "", kind: "Service", namespace, ...reference }));
+  const foreign = targets.filter((target) => target.namespace !== namespace);
+  const unread = foreign.length === 0 ? undefined : unreadKind(reads, referenceGrantObjects);
+  if (unread?.is === "pending") return unread;
+
+  const refused = unread === undefined ? foreign.filter((target) => !isGranted(target, route, reads)) : [];
+  const problems: ReferenceProblem[] = [...new Set(refused.map(objectKey))].map((key) => ({
+    reason: "RefNotPermitted",
+    message: `no ReferenceGrant in the namespace of ${key} allows ${route.kind} ${objectKey(route.metadata)} to reference it; create one, or remove the backend`,
+  }));
+  if (unread?.why.reason === "KindUnreadable")
+    problems.push({
+      reason: "KindUnreadable",
+      message: `${unread.why.message}; assuming that backends in other namespaces are permitted`,
+    });
+  const backends = [
+    ...targets.map((target) => backendOf(target, { isRefused: refused.includes(target) })),
+    ...rules.flatMap(proxyResponses),
+  ];
+  return { is: "found", object: { backends, problems } };
+}
+
+/** Without ACME challenges, and without HTTP and gRPC rules that only repeat earlier matches: the first rule wins. */
+function applicationRules({ kind, spec }: Route): readonly RouteRule[] {
+  const rules = spec?.rules ?? [];
+  if (kind !== "HTTPRoute" && kind !== "GRPCRoute") return rules;
+  const seen = new Set<string>();
+  return rules.filter(({ matches = [] }) => {
+    const texts = matches
+      .filter(({ path }) => !isAcmeChallenge(path?.value))
+      .map((match) => JSON.stringify(match));
+    const isReachable = matches.length === 0 || texts.some((text) => !seen.has(text));
+    for (const text of texts) seen.add(text);
+    return isReachable;
+  });
+}
+
+function backendOf(target: Target, { isRefused }: { readonly isRefused: boolean }): Backend {
+  const { group, kind, namespace, name, port } = target;
+  if (isRefused) return { is: "service", namespace, name, isRefused };
+  if (group === "" && kind === "Service") return { is: "service", namespace, name, port };
+  const description = `${kind} ${namespace}/${name}`;
+  // A ServiceImport has the name of the Service that this cluster exports, if it exports one.
+  return kind === "ServiceImport"
+    ? { is: "service", namespace, name, otherwise: description }
+    : { is: "unverifiable", description };
+}
+
+/** How the proxy answers a rule that forwards nothing. Without a filter that answers, it returns an error. */
+function proxyResponses({ backendRefs = [], filters = [] }: RouteRule): readonly Backend[] {
+  if (backendRefs.some(({ weight }) => weight !== 0)) return [];
+  if (filters.some(({ type }) => type === "RequestRedirect")) return redirect;
+  const extension = filters.find(({ extensionRef }) => extensionRef !== undefined)?.extensionRef;
+  if (extension === undefined || backendRefs.length > 0) return failure;
+  return [{ is: "unverifiable", description: `filter ${extension.kind} ${extension.name}` }];
+}
+
+const everyGrant = labelSelectorFromSpec({});
+
+function isGranted(target: Target, route: Route, reads: RecordedReads): boolean {
+  return reads
+    .select(referenceGrantObjects, everyGrant, target.namespace)
+    .some(
+      ({ spec }) =>
+        (spec?.from ?? []).some(
+          ({ group, kind, namespace }) =>
+            group === gatewayGroup && kind === route.kind && namespace === route.metadata.namespace,
+        ) &&
+        (spec?.to ?? []).some(
+          ({ group, kind, name = "" }) =>
+            group === target.group && kind === target.kind && (name === "" || name === target.name),
+        ),
+    );
+}

@@ -1,0 +1,31 @@
+import { objectKey, type Ingress } from "@meridian/kube";
+import { canonicalName } from "../../../decide/dns-name.ts";
+import type { Gslb } from "../../../resources/gslb.ts";
+import { embeddedIngress, hasEmbeddedSpec, isEmbeddedBy } from "../../../ingresses/embedded-ingress.ts";
+import { ingressRouting } from "./ingress-kind.ts";
+import { routed, type Routing } from "../reference-kind.ts";
+import type { RecordedReads } from "../../reference-source.ts";
+
+/**
+ * The hosts of a Gslb with `spec.ingress`. They come from the stored Ingress, because admission rules for Ingresses often
+ * decide who may use a host, and embedding one must not bypass them. Hosts that were admitted before stay claimed.
+ */
+export function embeddedRouting(gslb: Gslb, stored: Ingress | undefined, reads: RecordedReads): Routing {
+  if (stored !== undefined && isEmbeddedBy(stored, gslb)) return ingressRouting(stored, gslb, reads);
+  const desired = embeddedIngress(gslb);
+  const wanted = ingressRouting(desired, gslb, reads).hosts;
+  const admitted = new Set(gslb.status?.servers?.map(({ host = "" }) => canonicalName(host)));
+  const kept = wanted.filter(({ host }) => admitted.has(canonicalName(host)));
+  if (stored === undefined) return admitted.size === 0 ? { is: "pending" } : routed(kept);
+
+  // Somebody else owns the Ingress. It is what the data plane serves, so it decides for the hosts that both name.
+  const wantedNames = new Set(wanted.map(({ host }) => canonicalName(host)));
+  const actual = ingressRouting(stored, gslb, reads);
+  const hosts = [
+    ...actual.hosts.filter(({ host }) => wantedNames.has(canonicalName(host))),
+    ...kept.map(({ host }) => ({ host, backends: [] })),
+  ];
+  if (hasEmbeddedSpec(stored, desired)) return { ...actual, hosts };
+  const message = `Ingress ${objectKey(stored.metadata)} already exists and is not owned by this Gslb, so spec.ingress is not applied and only hosts listed in both are served; reference the Ingress in spec.resourceRef, or delete or rename one of the two`;
+  return { ...actual, hosts, problems: [{ reason: "NotOwned", message }, ...actual.problems] };
+}

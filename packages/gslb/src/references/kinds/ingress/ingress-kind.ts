@@ -1,0 +1,83 @@
+import type { Ingress, IngressBackend } from "@meridian/kube";
+import { canonicalName } from "../../../decide/dns-name.ts";
+import type { ReferenceProblem } from "../../../decide/gslb-snapshot.ts";
+import { ingressObjects } from "../../../resources/core-kinds.ts";
+import type { Gslb } from "../../../resources/gslb.ts";
+import { failure, isAcmeChallenge, redirect, type Backend } from "../../backend.ts";
+import { proxyState } from "../../exposed-services.ts";
+import {
+  albActionBackends,
+  albActionPort,
+  isCanary,
+  isIdleCanary,
+  redirectsEverything,
+} from "./ingress-annotations.ts";
+import {
+  reachedBy,
+  teardownOf,
+  type Frontend,
+  type ReferenceKind,
+  type RoutedHosts,
+} from "../reference-kind.ts";
+import type { RecordedReads } from "../../reference-source.ts";
+
+/** An Ingress: its rules name the hosts and their backends. */
+export const ingressKind: ReferenceKind = {
+  objects: ingressObjects,
+  routing: ingressRouting,
+  reachedAt: (object) => reachedBy((object as Ingress).status?.loadBalancer?.ingress),
+};
+
+/** The hosts of an Ingress, in the order of its rules. */
+export function ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedReads): RoutedHosts {
+  const problems = new Map<string, ReferenceProblem>();
+  const resolve = (backend: IngressBackend): readonly Backend[] => {
+    const found = backendsOf(backend, ingress);
+    if (!("reason" in found)) return found;
+    problems.set(found.message, found);
+    return failure;
+  };
+  const rules = (ingress.spec?.rules ?? []).map(({ host = "", http }) => ({
+    host,
+    backends: (http?.paths ?? [])
+      .filter(({ path }) => !isAcmeChallenge(path))
+      .flatMap(({ backend }) => resolve(backend)),
+  }));
+  // Beside a path to an application, the default backend is usually an error page, which must not hide an outage.
+  const hostsWithApplication = new Set(
+    rules
+      .filter(({ backends }) => backends.some(({ is }) => is !== "response"))
+      .map(({ host }) => canonicalName(host)),
+  );
+  const { defaultBackend } = ingress.spec ?? {};
+  const forAnyHost = rules.flatMap(({ host, backends }) => (host === "" ? backends : []));
+  const fallback = (): readonly Backend[] =>
+    defaultBackend === undefined ? forAnyHost : resolve(defaultBackend);
+  const frontend = frontendOf(ingress, gslb, reads);
+  const hosts = rules.map(({ host, backends }) => {
+    if (isIdleCanary(ingress)) return { host, frontend, backends: [] };
+    if (redirectsEverything(ingress)) return { host, frontend, backends: redirect };
+    const hasApplication = hostsWithApplication.has(canonicalName(host));
+    return { host, frontend, backends: hasApplication ? backends : [...backends, ...fallback()] };
+  });
+  return { is: "routed", hosts, problems: [...problems.values()], isCanary: isCanary(ingress) };
+}
+
+function backendsOf(
+  { service, resource }: IngressBackend,
+  ingress: Ingress,
+): readonly Backend[] | ReferenceProblem {
+  const { namespace = "" } = ingress.metadata;
+  if (resource !== undefined)
+    return [{ is: "unverifiable", description: `${resource.kind} ${namespace}/${resource.name}` }];
+  const { name = "", port } = service ?? {};
+  if (name === "") return [];
+  if (port?.name === albActionPort) return albActionBackends(ingress, name);
+  return [{ is: "service", namespace, name, port: port?.name || port?.number, acceptsTargetPort: true }];
+}
+
+function frontendOf(ingress: Ingress, gslb: Gslb, reads: RecordedReads): Frontend {
+  const addresses = ingress.status?.loadBalancer?.ingress ?? [];
+  const proxy = proxyState({ addresses, ports: [80, 443] }, gslb, reads);
+  return { ...proxy, outage: teardownOf(ingress, addresses) ?? proxy.outage };
+}

@@ -1,0 +1,153 @@
+import { canonicalName } from "../../../decide/dns-name.ts";
+import type { IstioMatch, IstioRoute, IstioServer, VirtualService } from "../../../resources/istio.ts";
+import {
+  backendOfHost,
+  failure,
+  fixedResponse,
+  isAcmeChallenge,
+  redirect,
+  type Backend,
+} from "../../backend.ts";
+import { containsLabels, gatewayKeys } from "./istio-gateways.ts";
+import { commonIstioHost } from "../listener-hosts.ts";
+
+/** The requests for one host that arrive at one server of a Gateway. */
+export interface Traffic {
+  readonly host: string;
+  /** `namespace/name`, or `mesh`. */
+  readonly gateway: string;
+  readonly server: IstioServer;
+  /** What is known of the Gateway's Pods. */
+  readonly workload: {
+    readonly namespace?: string | undefined;
+    readonly labels: Readonly<Record<string, string>>;
+  };
+}
+
+/** Finds the VirtualService that a route delegates to. */
+export type FindDelegate = (delegate: NonNullable<IstioRoute["delegate"]>) => VirtualService | undefined;
+
+/** Finds the backends that a VirtualService sends traffic to. */
+export class IstioRoutes {
+  readonly #virtualService: VirtualService;
+  readonly #findDelegate: FindDelegate;
+  /** Shared by all hosts, so that each backend is checked once. */
+  readonly #backends = new Map<IstioRoute, readonly Backend[]>();
+
+  constructor(virtualService: VirtualService, findDelegate: FindDelegate) {
+    this.#virtualService = virtualService;
+    this.#findDelegate = findDelegate;
+  }
+
+  /** The backends of the routes that can match this traffic. */
+  backends(traffic: Traffic): readonly Backend[] {
+    const { metadata, spec } = this.#virtualService;
+    return routeListsOf(traffic.server).flatMap(
+      (list) =>
+        this.#follow(spec?.[list] ?? [], traffic, { namespace: metadata.namespace ?? "", isRoot: true })
+          .backends,
+    );
+  }
+
+  /** The first match wins, so nothing is reached after a route that matches every request. */
+  #follow(
+    routes: readonly IstioRoute[],
+    traffic: Traffic,
+    { namespace, isRoot }: { readonly namespace: string; readonly isRoot: boolean },
+  ): Followed {
+    const backends: Backend[] = [];
+    for (const route of routes) {
+      const { match = [], delegate } = route;
+      const matches = match.length === 0 ? [{}] : match.filter((each) => applies(each, namespace, traffic));
+      // Istio follows one level of delegation.
+      if (matches.length === 0 || (delegate !== undefined && !isRoot)) continue;
+      const target =
+        delegate === undefined ? this.#own(route, namespace) : this.#delegated(delegate, traffic);
+      backends.push(...target.backends);
+      if (target.isExhaustive && matches.some((each) => matchesEverything(each, traffic)))
+        return { backends, isExhaustive: true };
+    }
+    return { backends, isExhaustive: false };
+  }
+
+  #own(route: IstioRoute, namespace: string): Followed {
+    const backends = this.#backends.get(route) ?? backendsOf(route, namespace);
+    this.#backends.set(route, backends);
+    return { backends, isExhaustive: true };
+  }
+
+  #delegated(reference: NonNullable<IstioRoute["delegate"]>, traffic: Traffic): Followed {
+    const delegate = this.#findDelegate(reference);
+    if (delegate === undefined) return { backends: failure, isExhaustive: false };
+    return this.#follow(delegate.spec?.http ?? [], traffic, {
+      namespace: delegate.metadata.namespace ?? "",
+      isRoot: false,
+    });
+  }
+}
+
+interface Followed {
+  readonly backends: readonly Backend[];
+  /** Whether every request is handled, so that none is left for later routes. */
+  readonly isExhaustive: boolean;
+}
+
+function routeListsOf({ port, tls }: IstioServer): readonly ("http" | "tls" | "tcp")[] {
+  const protocol = port?.protocol?.toUpperCase() ?? "";
+  // PASSTHROUGH is the default mode.
+  const isPassthrough = tls !== undefined && (tls.mode ?? "PASSTHROUGH").endsWith("PASSTHROUGH");
+  if (protocol === "HTTPS") return isPassthrough ? ["tls"] : ["http"];
+  if (["HTTP", "HTTP2", "GRPC", "GRPC-WEB"].includes(protocol)) return ["http"];
+  return protocol === "" ? ["http", "tls", "tcp"] : ["tls", "tcp"];
+}
+
+function applies(
+  match: IstioMatch,
+  namespace: string,
+  { host, gateway, server, workload }: Traffic,
+): boolean {
+  const { gateways = [], sourceLabels = {}, sourceNamespace = "", port = 0, sniHosts = [], uri = {} } = match;
+  const isForProxy =
+    gateways.length > 0
+      ? gatewayKeys(gateways, namespace).includes(gateway)
+      : containsLabels(workload.labels, sourceLabels) && [workload.namespace, ""].includes(sourceNamespace);
+  return (
+    isForProxy &&
+    (port === 0 || port === (server.port?.number ?? port)) &&
+    (sniHosts.length === 0 || sniHosts.some((name) => commonIstioHost(name, host) !== undefined)) &&
+    mayMatchAuthority(match, host) &&
+    !isAcmeChallenge(uri.exact ?? uri.prefix ?? uri.regex)
+  );
+}
+
+/** A regular expression, or any condition on a wildcard host, counts as matching. */
+function mayMatchAuthority({ authority = {} }: IstioMatch, host: string): boolean {
+  if (authority.exact === undefined && authority.prefix === undefined) return true;
+  const withoutPort = (text: string): string => text.replace(/:\d*$/, "").toLowerCase();
+  if (host.startsWith("*")) return true;
+  if (authority.exact !== undefined) return withoutPort(authority.exact) === canonicalName(host);
+  return canonicalName(host).startsWith(withoutPort(authority.prefix ?? ""));
+}
+
+/** Whether a match that applies has no further condition on the request. */
+function matchesEverything(match: IstioMatch, { host, server }: Traffic): boolean {
+  return Object.keys(match).every((field) => {
+    if (field === "uri") return match.uri?.prefix === "/";
+    if (field === "port") return server.port !== undefined;
+    if (field === "authority") return match.authority?.exact === host;
+    return field === "name" || field === "gateways";
+  });
+}
+
+function backendsOf(route: IstioRoute, namespace: string): readonly Backend[] {
+  if (route.fault?.abort?.percentage?.value === 100) return failure;
+  if (route.redirect !== undefined) return redirect;
+  if (route.directResponse !== undefined) return fixedResponse(route.directResponse.status);
+  const destinations = route.route ?? [];
+  // An absent weight is 0, and only a single destination gets traffic without one.
+  return destinations
+    .filter(({ weight = 0 }) => weight > 0 || destinations.length === 1)
+    .flatMap(({ destination: { host = "", port, subset } = {} }) =>
+      host === "" ? [] : [{ ...backendOfHost(host, namespace), port: port?.number, subset }],
+    );
+}

@@ -1,0 +1,25 @@
+import { canonicalName } from "../../decide/dns-name.ts";
+
+/**
+ * Intersects the host names of a listener and a route, as the Gateway API does: of two names that match, the
+ * narrower counts, in its own spelling. A wildcard stands for one label or more.
+ *
+ * @returns `undefined` if no request matches both
+ */
+export function commonHost(listenerHost: string | undefined, routeHost: string): string | undefined {
+  if (listenerHost === undefined || listenerHost === "") return routeHost;
+  if (covers(listenerHost, routeHost)) return routeHost;
+  return covers(routeHost, listenerHost) ? listenerHost : undefined;
+}
+
+/** The same for Istio, where either name may also be `*`. */
+export function commonIstioHost(serverHost: string, routeHost: string): string | undefined {
+  if (serverHost === "*") return routeHost;
+  return routeHost === "*" ? serverHost : commonHost(serverHost, routeHost);
+}
+
+function covers(wide: string, narrow: string): boolean {
+  const [wideName, narrowName] = [canonicalName(wide), canonicalName(narrow)];
+  if (wideName === narrowName) return true;
+  return wideName.startsWith("*.") && narrowName.endsWith(wideName.slice(1));
+}

@@ -1,0 +1,129 @@
+import { objectKey, type KubeObject, type LoadBalancerIngress } from "@meridian/kube";
+import type { ReferenceProblem } from "../../decide/gslb-snapshot.ts";
+import { hostnameAnnotation } from "../../resources/gslb-annotations.ts";
+import type { Gslb } from "../../resources/gslb.ts";
+import type { ObjectKind } from "../../resources/object-kind.ts";
+import type { Backend } from "../backend.ts";
+import type { Found, NotFound } from "../find-object.ts";
+import type { RecordedReads } from "../reference-source.ts";
+
+/** A load balancer or proxy through which a host's requests enter the cluster. */
+export interface Frontend {
+  /** Identifies the Gateway, for kinds whose addresses come from one. */
+  readonly gateway?: string | undefined;
+  /** Why it is known not to serve. */
+  readonly outage?: string | undefined;
+  /** Why it may not serve. Its addresses are withdrawn after the grace period. */
+  readonly unready?: string | undefined;
+  /** The keys of its Services, if they were found by address. */
+  readonly proxies?: readonly string[];
+}
+
+/** One way in which an object routes a host. A host can have several. */
+export interface HostRouting {
+  readonly host: string;
+  readonly backends: readonly Backend[];
+  readonly frontend?: Frontend;
+}
+
+/** The hosts that an object routes. */
+export interface RoutedHosts {
+  readonly is: "routed";
+  readonly hosts: readonly HostRouting[];
+  /** Why a part of the object serves nothing. */
+  readonly problems: readonly ReferenceProblem[];
+  readonly isCanary?: boolean;
+}
+
+/** The hosts that an object routes, or why they are unknown. */
+export type Routing = RoutedHosts | NotFound;
+
+/** At which addresses an object is reached from outside. */
+export interface ReachedAt {
+  readonly entries: readonly LoadBalancerIngress[];
+  /** Somebody who gives addresses cannot be read now, so that the last known ones stand in. */
+  readonly isUnknown: boolean;
+  /** What is wrong and what to do about it; what else gives addresses counts nevertheless. */
+  readonly problems: readonly string[];
+  /** Why somebody gives no address, where that may be for a moment only. */
+  readonly lacking?: string;
+}
+
+/** Which of an object's addresses are wanted. */
+export interface AddressQuery {
+  readonly reads: RecordedReads;
+  /** Values of `Frontend.gateway`. Default: all Gateways. */
+  readonly gateways?: readonly string[] | undefined;
+  /** Whether a Gateway that is not programmed gives its addresses too. */
+  readonly ignoresStatus: boolean;
+}
+
+/** A kind that a Gslb may refer to. */
+export interface ReferenceKind {
+  readonly objects: ObjectKind;
+  /** Other objects must be read through `reads`, so that their changes trigger a reconcile. */
+  routing(object: KubeObject, gslb: Gslb, reads: RecordedReads): Routing;
+  /** Called only if neither the Gslb nor the configuration lists the addresses. */
+  reachedAt(object: KubeObject, query: AddressQuery): ReachedAt;
+}
+
+/** All that an object routes. */
+export function routed(
+  hosts: readonly HostRouting[],
+  problems: readonly ReferenceProblem[] = [],
+): RoutedHosts {
+  return { is: "routed", hosts, problems };
+}
+
+/** A reference that cannot be used until it is corrected. */
+export function unusable(message: string): NotFound {
+  return { is: "missing", why: { reason: "InvalidReference", message, gone: false } };
+}
+
+/** The host for a kind that has no host names. */
+export function annotatedHost(gslb: Gslb, kind: string): Found<string> {
+  const host = gslb.metadata.annotations?.[hostnameAnnotation]?.trim() ?? "";
+  if (host !== "") return { is: "found", object: host };
+  return unusable(`a ${kind} has no host names; set the host in the Gslb's annotation ${hostnameAnnotation}`);
+}
+
+/** The outage of an object whose load balancer is gone, and which only a finalizer keeps. */
+export function teardownOf(
+  { kind, metadata }: KubeObject,
+  addresses: readonly LoadBalancerIngress[],
+): string | undefined {
+  const isTornDown = metadata.deletionTimestamp !== undefined && addresses.length === 0;
+  return isTornDown ? `${kind} ${objectKey(metadata)} is being deleted and has no address` : undefined;
+}
+
+/** The outage of a Gateway that does not exist. One that cannot be read may be serving. */
+export function absenceOf(found: NotFound): string | undefined {
+  return found.is === "missing" && found.why.reason === "NotFound" ? found.why.message : undefined;
+}
+
+/** Addresses that an object has in its status. */
+export function reachedBy(entries: readonly LoadBalancerIngress[] | undefined): ReachedAt {
+  return { entries: entries ?? [], isUnknown: false, problems: [] };
+}
+
+/** No address at all, and why. */
+export function reachedNowhere(problem: string): ReachedAt {
+  return { entries: [], isUnknown: false, problems: [problem] };
+}
+
+/** Who would give addresses was not found: where it is gone there are none, else they are not known. */
+export function unread(found: NotFound): ReachedAt {
+  if (found.is === "pending") return { entries: [], isUnknown: true, problems: [] };
+  return { entries: [], isUnknown: !found.why.gone, problems: [found.why.message] };
+}
+
+/** What several that serve the same give together. */
+export function reachedByAll(parts: readonly ReachedAt[]): ReachedAt {
+  const lacking = parts.flatMap((part) => part.lacking ?? []);
+  return {
+    ...(lacking.length === 0 ? {} : { lacking: lacking.join("; ") }),
+    entries: parts.flatMap(({ entries }) => entries),
+    isUnknown: parts.some(({ isUnknown }) => isUnknown),
+    problems: parts.flatMap(({ problems }) => problems),
+  };
+}

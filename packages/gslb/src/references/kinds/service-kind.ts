@@ -1,0 +1,38 @@
+import { objectKey, type Service } from "@meridian/kube";
+import { serviceObjects } from "../../resources/core-kinds.ts";
+import { exposedAddressesAnnotation } from "../../resources/gslb-annotations.ts";
+import { externalAddresses } from "../exposed-services.ts";
+import { reachedAtNodes } from "../addresses/node-addresses.ts";
+import {
+  annotatedHost,
+  reachedBy,
+  reachedNowhere,
+  routed,
+  teardownOf,
+  type ReachedAt,
+  type ReferenceKind,
+} from "./reference-kind.ts";
+import type { RecordedReads } from "../reference-source.ts";
+
+/** A Service: an annotation of the Gslb names the host. */
+export const serviceKind: ReferenceKind = {
+  objects: serviceObjects,
+  routing(service: Service, gslb) {
+    const host = annotatedHost(gslb, "Service");
+    if (host.is !== "found") return host;
+    const { name = "", namespace = "" } = service.metadata;
+    const frontend = { outage: teardownOf(service, externalAddresses(service)) };
+    return routed([{ host: host.object, frontend, backends: [{ is: "service", namespace, name }] }]);
+  },
+  reachedAt: (object, { reads }) => reachedAtService(object, reads),
+};
+
+function reachedAtService(service: Service, reads: RecordedReads): ReachedAt {
+  const { type = "ClusterIP" } = service.spec ?? {};
+  const addresses = externalAddresses(service);
+  if (addresses.length > 0 || type === "LoadBalancer") return reachedBy(addresses);
+  if (type === "NodePort") return reachedAtNodes(service, reads);
+  return reachedNowhere(
+    `Service ${objectKey(service.metadata)} is of type ${type}; it must be LoadBalancer or NodePort, or the annotation ${exposedAddressesAnnotation} or spec.externalIPs must list its addresses`,
+  );
+}
