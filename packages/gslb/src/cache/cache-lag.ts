@@ -5,7 +5,7 @@ const lagMsMax = 15_000;
  * How soon to look again at an object whose copy lags behind a write: in a moment at first, since that is all it mostly takes,
  * then later each time, since a watch may be dead for minutes before anybody notices.
  */
-export class CopyLag {
+export class CacheLag {
   readonly #rounds = new Map<string, number>();
 
   /** The copy did not show the newest. */

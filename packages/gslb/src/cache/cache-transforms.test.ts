@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EndpointSlice, Service } from "@meridian/kube";
-import { keptService, keptSlice } from "./cache-transforms.ts";
+import { trimService, trimEndpointSlice } from "./cache-transforms.ts";
 
 test("D51: of a Service what addresses and health depend on is kept, and little else", () => {
   const service = {
@@ -17,7 +17,7 @@ test("D51: of a Service what addresses and health depend on is kept, and little 
     },
     status: { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] }, conditions: [] },
   } as unknown as Service;
-  assert.deepEqual(keptService(service), {
+  assert.deepEqual(trimService(service), {
     ...{ apiVersion: "v1", kind: "Service" },
     metadata: { name: "s", namespace: "demo", uid: "1", resourceVersion: "7", labels: { app: "a" } },
     spec: {
@@ -59,7 +59,7 @@ test("D51: of a slice its Service, and which endpoints are ready, is kept", () =
     },
     endpoints,
   } as unknown as EndpointSlice;
-  assert.deepEqual(keptSlice(slice), {
+  assert.deepEqual(trimEndpointSlice(slice), {
     ...{ apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", addressType: "IPv4" },
     metadata: {
       ...{ name: "s-1", namespace: "demo", uid: "2", resourceVersion: "8", generation: 3 },

@@ -7,7 +7,7 @@ export const serviceNameLabel = "kubernetes.io/service-name";
 /**
  * What is kept of a Service in the copy: there are many, and few fields of them are read. None is ever written from it.
  */
-export function keptService({ apiVersion, kind, metadata, spec, status }: Service): Service {
+export function trimService({ apiVersion, kind, metadata, spec, status }: Service): Service {
   const { type, clusterIP, clusterIPs, ipFamilies, externalTrafficPolicy, externalIPs, externalName } =
     spec ?? {};
   const { labels, deletionTimestamp } = metadata;
@@ -34,7 +34,7 @@ export function keptService({ apiVersion, kind, metadata, spec, status }: Servic
 }
 
 /** What is kept of an EndpointSlice: which of its endpoints are ready, on which node and at which port. */
-export function keptSlice({
+export function trimEndpointSlice({
   apiVersion,
   kind,
   metadata,

@@ -12,7 +12,7 @@ import type { Runtime } from "@meridian/runtime";
 import { readyEndpoints } from "../decide/health.ts";
 import type { BackendState, ServiceRef } from "../decide/gslb-snapshot.ts";
 import { exposedServiceKeys } from "../references/exposed-services.ts";
-import type { CopyState, ReferenceSource } from "../references/reference-source.ts";
+import type { CacheState, ReferenceSource } from "../references/reference-source.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { legacyGslbs } from "../resources/legacy-gslb.ts";
@@ -21,32 +21,32 @@ import { dnsEndpointType, gslbType, zoneDelegationType } from "../resources/reso
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { EffectiveGslbs } from "./effective-gslbs.ts";
-import { keptService, keptSlice, serviceNameLabel } from "./cache-transforms.ts";
-import { OptionalCopies } from "./optional-informers.ts";
-import type { OptionalCopy } from "./optional-informer.ts";
+import { trimService, trimEndpointSlice, serviceNameLabel } from "./cache-transforms.ts";
+import { OptionalInformers } from "./optional-informers.ts";
+import type { OptionalInformer } from "./optional-informer.ts";
 
 const byService = "service";
 const byExposure = "exposure";
 
 /** The copies of everything in the own cluster that the balancer reads. */
-export class ClusterCopies implements ReferenceSource {
+export class ClusterCache implements ReferenceSource {
   /** Those that are in effect, of both groups. */
   readonly gslbs: EffectiveGslbs;
   readonly canonicalGslbs: Informer<Gslb>;
-  readonly legacyGslbs: OptionalCopy<Gslb>;
+  readonly legacyGslbs: OptionalInformer<Gslb>;
   readonly zones: Informer<ZoneDelegation>;
   readonly endpoints: Informer<DnsEndpoint>;
   readonly ingresses: Informer<Ingress>;
   readonly services: Informer<Service>;
   readonly slices: Informer<EndpointSlice>;
   /** Those of kinds that the cluster may not have. */
-  readonly optional: OptionalCopies;
+  readonly optional: OptionalInformers;
 
   constructor(
     runtime: Pick<Runtime, "clock" | "random" | "log">,
     { client, tasks }: { readonly client: KubeClient; readonly tasks: TaskScope },
   ) {
-    this.optional = new OptionalCopies(runtime, { client, tasks });
+    this.optional = new OptionalInformers(runtime, { client, tasks });
     this.canonicalGslbs = new Informer<Gslb>(runtime, {
       client,
       type: gslbType,
@@ -68,12 +68,12 @@ export class ClusterCopies implements ReferenceSource {
     this.services = new Informer<Service>(runtime, {
       client,
       type: serviceType,
-      transform: keptService,
+      transform: trimService,
     });
     this.slices = new Informer<EndpointSlice>(runtime, {
       client,
       type: endpointSliceType,
-      transform: keptSlice,
+      transform: trimEndpointSlice,
     });
     this.services.addIndex(byExposure, exposedServiceKeys);
     this.slices.addIndex(byService, (slice) => serviceKeyOf(slice) ?? []);
@@ -111,7 +111,7 @@ export class ClusterCopies implements ReferenceSource {
     return this.services.lister.byIndex(byExposure, indexKey);
   }
 
-  state(kind: ObjectKind): CopyState {
+  state(kind: ObjectKind): CacheState {
     return this.#core(kind) === undefined ? this.optional.of(kind).state : { is: "complete" };
   }
 
@@ -125,8 +125,8 @@ export class ClusterCopies implements ReferenceSource {
 
   /** The copy of a kind that every cluster has. */
   #core<T extends KubeObject>(kind: ObjectKind<T>): Informer<T> | undefined {
-    const copies: readonly Informer[] = [this.ingresses, this.services];
-    return copies.find(({ type }) => kindName(type) === kindName(kind)) as Informer<T> | undefined;
+    const cache: readonly Informer[] = [this.ingresses, this.services];
+    return cache.find(({ type }) => kindName(type) === kindName(kind)) as Informer<T> | undefined;
   }
 }
 

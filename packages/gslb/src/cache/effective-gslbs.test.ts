@@ -21,7 +21,7 @@ async function open(): Promise<{ world: GslbWorld; told: () => Promise<readonly 
   const group = (gslb: Gslb): string =>
     gslb.apiVersion?.startsWith("k8gb.io") === true ? "present" : "legacy";
   await world.start();
-  world.copies.gslbs.addHandler({
+  world.cache.gslbs.addHandler({
     onAdd: (gslb, { initial }) => void said.push(`${initial ? "there" : "add"} ${group(gslb)}`),
     // Writes of the status are not of interest here.
     onUpdate: (old, gslb) =>
@@ -41,14 +41,14 @@ test("a successor takes over in one step, and what was there before does when it
   assert.deepEqual(await told(), ["add legacy"]);
   world.truth.put(canonical);
   assert.deepEqual(await told(), ["legacy to present"]);
-  assert.equal(world.copies.gslbs.lister.size, 1);
+  assert.equal(world.cache.gslbs.lister.size, 1);
   world.truth.put(legacy({ some: "label" }));
   assert.deepEqual(await told(), []);
   world.truth.remove(gslbType, metadata);
   assert.deepEqual(await told(), ["present to legacy"]);
   world.truth.put(legacy(migrated));
   assert.deepEqual(await told(), ["delete legacy"]);
-  assert.deepEqual([...world.copies.gslbs.lister.keys()], []);
+  assert.deepEqual([...world.cache.gslbs.lister.keys()], []);
   await world.close();
 });
 
@@ -58,10 +58,10 @@ test("whoever comes later is told of what there is, of both groups", async () =>
   world.truth.put({ ...canonical, metadata: { ...metadata, name: "other" } });
   assert.deepEqual((await told()).toSorted(), ["add legacy", "add present"]);
   const there: string[] = [];
-  world.copies.gslbs.addHandler({ onAdd: ({ metadata: { name = "" } }) => void there.push(name) });
+  world.cache.gslbs.addHandler({ onAdd: ({ metadata: { name = "" } }) => void there.push(name) });
   await told();
   assert.deepEqual(there.toSorted(), ["app", "other"]);
-  assert.deepEqual([...world.copies.gslbs.lister.keys()].toSorted(), ["demo/app", "demo/other"]);
+  assert.deepEqual([...world.cache.gslbs.lister.keys()].toSorted(), ["demo/app", "demo/other"]);
   await world.close();
 });
 
@@ -71,7 +71,7 @@ test("without the definition there are no legacy Gslbs, and it may come and go",
   await told();
   world.undefine(legacyGslbs);
   assert.deepEqual(await told(), ["delete legacy"]);
-  assert.equal(world.copies.gslbs.isLegacyUnknown, false);
+  assert.equal(world.cache.gslbs.isLegacyUnknown, false);
   world.define(legacyGslbs, "v1beta1");
   world.truth.put(legacy());
   assert.deepEqual(await told(), ["add legacy"]);

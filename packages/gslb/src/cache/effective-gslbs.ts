@@ -2,12 +2,12 @@ import type { Informer, InformerHandler, Lister } from "@meridian/controller";
 import { objectKey } from "@meridian/kube";
 import type { Gslb } from "../resources/gslb.ts";
 import { isMigrated } from "../resources/legacy-gslb.ts";
-import type { OptionalCopy } from "./optional-informer.ts";
+import type { OptionalInformer } from "./optional-informer.ts";
 
 /** The copies of both groups. */
 export interface GslbGroups {
   readonly canonical: Pick<Informer<Gslb>, "lister" | "addHandler">;
-  readonly legacy: Pick<OptionalCopy<Gslb>, "get" | "list" | "addHandler" | "state">;
+  readonly legacy: Pick<OptionalInformer<Gslb>, "get" | "list" | "addHandler" | "state">;
 }
 
 /**

@@ -14,12 +14,12 @@ import {
   type KubeObject,
   type ResourceType,
 } from "@meridian/kube";
-import type { CopyState } from "../references/reference-source.ts";
+import type { CacheState } from "../references/reference-source.ts";
 import type { ObjectKind } from "../resources/object-kind.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 
 /** What copies are made with. */
-export interface OptionalCopyParts {
+export interface OptionalInformerOptions {
   readonly client: CollectionClient;
   readonly tasks: TaskScope;
   /** The state is another now. */
@@ -37,23 +37,23 @@ interface Run<T extends KubeObject> {
  * told of each object as deleted (`missed`); when the kind moves to another version, the old copy is read until the new one
  * is complete, and handlers hear no more than what differs in time: each object as updated.
  */
-export class OptionalCopy<T extends KubeObject = KubeObject> {
+export class OptionalInformer<T extends KubeObject = KubeObject> {
   readonly kind: ObjectKind<T>;
   readonly #runtime: InformerRuntime;
-  readonly #parts: OptionalCopyParts;
+  readonly #parts: OptionalInformerOptions;
   readonly #handlers: InformerHandler<T>[] = [];
-  #state: CopyState = { is: "waiting" };
+  #state: CacheState = { is: "waiting" };
   /** What is read, and what shall be read once it is complete. */
   #current: Run<T> | undefined;
   #next: Run<T> | undefined;
 
-  constructor(runtime: InformerRuntime, kind: ObjectKind<T>, parts: OptionalCopyParts) {
+  constructor(runtime: InformerRuntime, kind: ObjectKind<T>, parts: OptionalInformerOptions) {
     this.#runtime = runtime;
     this.kind = kind;
     this.#parts = parts;
   }
 
-  get state(): CopyState {
+  get state(): CacheState {
     return this.#state;
   }
 
@@ -166,7 +166,7 @@ export class OptionalCopy<T extends KubeObject = KubeObject> {
     });
   }
 
-  #become(state: CopyState): void {
+  #become(state: CacheState): void {
     if (deepEqual(state, this.#state)) return;
     this.#state = state;
     this.#parts.onState();

@@ -9,8 +9,8 @@ import {
 } from "@meridian/kube";
 import type { ObjectKind } from "../resources/object-kind.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
-import { OptionalCopies } from "./optional-informers.ts";
-import type { OptionalCopy } from "./optional-informer.ts";
+import { OptionalInformers } from "./optional-informers.ts";
+import type { OptionalInformer } from "./optional-informer.ts";
 
 const kind: ObjectKind = {
   group: "routes.example",
@@ -53,8 +53,8 @@ function route(name: string, version: string, labels: Readonly<Record<string, st
 }
 
 interface World extends TestApi {
-  readonly copies: OptionalCopies;
-  readonly routes: OptionalCopy;
+  readonly cache: OptionalInformers;
+  readonly routes: OptionalInformer;
   readonly told: string[];
   readonly close: () => Promise<void>;
   /** What `kubectl apply` and `delete` of the definition do to what the API server serves. */
@@ -66,21 +66,21 @@ function openWorld(): World {
   const types: ResourceType[] = [customResourceDefinitionType];
   const api = testApi({ types, unserved: "answer" });
   const tasks = new TaskScope(api.runtime.log);
-  const copies = new OptionalCopies(api.runtime, { client: api.client, tasks });
+  const cache = new OptionalInformers(api.runtime, { client: api.client, tasks });
   const told: string[] = [];
-  const routes = copies.of(kind);
+  const routes = cache.of(kind);
   const name = ({ metadata }: KubeObject): string => metadata.name ?? "";
   routes.addHandler({
     onAdd: (object) => void told.push(`+${name(object)}`),
     onUpdate: (_old, object) => void told.push(`~${name(object)}`),
     onDelete: (object) => void told.push(`-${name(object)}`),
   });
-  copies.onState(() => told.push(routes.state.is));
-  copies.start();
+  cache.onState(() => told.push(routes.state.is));
+  cache.start();
   const isServed = (version: string): boolean =>
     types.some((type) => type.kind === kind.kind && type.version === version);
   return {
-    ...{ ...api, copies, routes, told },
+    ...{ ...api, cache, routes, told },
     close: () => tasks.close(),
     serve(...versions) {
       for (const version of versions) if (!isServed(version)) types.push(typeIn(version));
@@ -96,8 +96,8 @@ function openWorld(): World {
 
 test("a kind is absent, complete while its definition is there, and gone with it; again and again", async () => {
   const world = openWorld();
-  const { clock, truth, routes, told, copies } = world;
-  await clock.outcome(copies.settled());
+  const { clock, truth, routes, told, cache } = world;
+  await clock.outcome(cache.settled());
   assert.deepEqual([routes.state.is, routes.list()], ["absent", []]);
   for (let round = 0; round < 2; round += 1) {
     told.length = 0;
@@ -143,7 +143,7 @@ test("a kind that moves to another version is read without a gap", async () => {
 
 test("what may not be read is said to be so, and read once it may be", async () => {
   const world = openWorld();
-  const { clock, truth, box, routes, copies } = world;
+  const { clock, truth, box, routes, cache } = world;
   world.serve("v1");
   truth.put(route("a", "v1"));
   const forbidden = { code: 403, reason: "Forbidden" } as const;
@@ -151,7 +151,7 @@ test("what may not be read is said to be so, and read once it may be", async () 
     { do: "refuse", with: forbidden },
     { times: 3, only: ({ target }) => target.includes("/routes.example/") },
   );
-  await clock.outcome(copies.settled());
+  await clock.outcome(cache.settled());
   assert.deepEqual([routes.state.is, routes.list()], ["unreadable", []]);
   await clock.until(() => routes.state.is === "complete");
   assert.equal(routes.list().length, 1);
@@ -164,24 +164,24 @@ test("a kind that nobody asks for is not followed", async () => {
     unserved: "answer",
   });
   const tasks = new TaskScope(runtime.log);
-  const copies = new OptionalCopies(runtime, { client, tasks });
+  const cache = new OptionalInformers(runtime, { client, tasks });
   truth.put(definition("v1"));
-  copies.start();
-  await clock.outcome(copies.settled());
+  cache.start();
+  await clock.outcome(cache.settled());
   await clock.advance(60_000);
-  assert.deepEqual([truth.openWatches, copies.all.length], [1, 1]);
+  assert.deepEqual([truth.openWatches, cache.all.length], [1, 1]);
   await clock.outcome(tasks.close());
 });
 
 test("without permission to list CRDs, the served version is found by listing the kind", async () => {
   const world = openWorld();
-  const { clock, truth, box, routes, copies } = world;
+  const { clock, truth, box, routes, cache } = world;
   box.befallRequest(
     { do: "refuse", with: { code: 403, reason: "Forbidden" } },
     { times: 1_000, only: ({ target }) => target.includes("/customresourcedefinitions") },
   );
-  await clock.outcome(copies.settled());
-  assert.deepEqual([routes.state.is, copies.all[0]?.hasSynced], ["absent", false]);
+  await clock.outcome(cache.settled());
+  assert.deepEqual([routes.state.is, cache.all[0]?.hasSynced], ["absent", false]);
   world.serve("v1beta1");
   truth.put(route("a", "v1beta1"));
   await clock.until(() => routes.state.is === "complete");

@@ -13,10 +13,10 @@ import {
 } from "@meridian/kube";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { OptionalCopy } from "./optional-informer.ts";
+import { OptionalInformer } from "./optional-informer.ts";
 
 /** What the copies are made with. */
-export interface OptionalCopiesOptions {
+export interface OptionalInformersOptions {
   readonly client: CollectionClient;
   readonly tasks: TaskScope;
 }
@@ -39,18 +39,18 @@ export interface ObjectPair {
  *     await copies.settled();
  *     routes.state; // { is: "absent" } until somebody installs the Gateway API
  */
-export class OptionalCopies {
+export class OptionalInformers {
   readonly #runtime: InformerRuntime;
-  readonly #options: OptionalCopiesOptions;
+  readonly #options: OptionalInformersOptions;
   readonly #definitions: Informer<CustomResourceDefinition>;
-  readonly #copies = new Map<string, OptionalCopy>();
+  readonly #cache = new Map<string, OptionalInformer>();
   readonly #listeners: ((kind: ObjectKind) => void)[] = [];
   readonly #watchers: ((kind: ObjectKind, change: ObjectPair) => void)[] = [];
   /** True once the API server has denied a request for the CRDs. */
   #isDenied = false;
   #waiting: (() => void)[] = [];
 
-  constructor(runtime: InformerRuntime, options: OptionalCopiesOptions) {
+  constructor(runtime: InformerRuntime, options: OptionalInformersOptions) {
     this.#runtime = runtime;
     this.#options = options;
     this.#definitions = new Informer<CustomResourceDefinition>(runtime, {
@@ -61,11 +61,11 @@ export class OptionalCopies {
         if (!isStatusError(error) || (error.code !== 401 && error.code !== 403)) return;
         this.#isDenied = true;
         // The informer keeps retrying, so CRDs that are installed later are found too.
-        for (const copy of this.#copies.values()) this.#tell(copy);
+        for (const copy of this.#cache.values()) this.#tell(copy);
       },
     });
     const changed = ({ metadata: { name = "" } }: CustomResourceDefinition): void => {
-      const copy = this.#copies.get(name);
+      const copy = this.#cache.get(name);
       if (copy !== undefined) this.#tell(copy);
     };
     this.#definitions.addHandler({
@@ -77,20 +77,20 @@ export class OptionalCopies {
 
   /** The copies that there are now, for metrics. */
   get all(): readonly SourceInformer[] {
-    return [this.#definitions, ...[...this.#copies.values()].flatMap(({ informer }) => informer ?? [])];
+    return [this.#definitions, ...[...this.#cache.values()].flatMap(({ informer }) => informer ?? [])];
   }
 
   /** How many kinds were asked for. */
   get kindCount(): number {
-    return this.#copies.size;
+    return this.#cache.size;
   }
 
   /** The copy of a kind, which is followed from now on. Handlers are added in the same turn. */
-  of<T extends KubeObject>(kind: ObjectKind<T>): OptionalCopy<T> {
+  of<T extends KubeObject>(kind: ObjectKind<T>): OptionalInformer<T> {
     const name = kindName(kind);
-    const present = this.#copies.get(name);
-    if (present !== undefined) return present as OptionalCopy<T>;
-    const copy = new OptionalCopy<T>(this.#runtime, kind, {
+    const present = this.#cache.get(name);
+    if (present !== undefined) return present as OptionalInformer<T>;
+    const copy = new OptionalInformer<T>(this.#runtime, kind, {
       ...this.#options,
       onState: () => {
         for (const listener of this.#listeners) listener(kind);
@@ -105,7 +105,7 @@ export class OptionalCopies {
       onUpdate: (old, now) => changed({ old, now }),
       onDelete: (old) => changed({ old }),
     });
-    this.#copies.set(name, copy);
+    this.#cache.set(name, copy);
     queueMicrotask(() => this.#tell(copy));
     return copy;
   }
@@ -126,7 +126,7 @@ export class OptionalCopies {
       this.#definitions.run(signal),
     );
     void this.#definitions.synced.then(() => {
-      for (const copy of this.#copies.values()) this.#tell(copy);
+      for (const copy of this.#cache.values()) this.#tell(copy);
     });
   }
 
@@ -134,11 +134,11 @@ export class OptionalCopies {
   async settled(): Promise<void> {
     // A copy that was asked for in this turn has not begun yet.
     await Promise.resolve();
-    while ([...this.#copies.values()].some(({ state }) => state.is === "waiting"))
+    while ([...this.#cache.values()].some(({ state }) => state.is === "waiting"))
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }
 
-  #tell(copy: OptionalCopy): void {
+  #tell(copy: OptionalInformer): void {
     const [firstVersion] = copy.kind.versions;
     // The core group has no definitions.
     if (copy.kind.group === "") return copy.serve(firstVersion);
@@ -163,7 +163,7 @@ export class OptionalCopies {
   }
 
   /** Finds the served version by listing the kind, for roles that may not read CRDs, such as k8gb's. */
-  async #probe(copy: OptionalCopy, signal: AbortSignal): Promise<void> {
+  async #probe(copy: OptionalInformer, signal: AbortSignal): Promise<void> {
     for (const version of copy.kind.versions) {
       try {
         await this.#options.client.listRaw({ ...copy.kind, version }, { limit: 1, signal }, () => {});

@@ -1,5 +1,5 @@
 /** What the DNS server knows of where addresses are. */
-export interface GeoKnowledge {
+export interface GeoAvailability {
   /** There is neither a database nor a map that says anything. */
   readonly isEmpty: boolean;
   /** Whether an address has a location. Default: every address has. */

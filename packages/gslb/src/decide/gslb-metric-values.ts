@@ -6,7 +6,7 @@ import type { Strategy } from "./strategy.ts";
 export const hostHealths: readonly HostHealth[] = ["Healthy", "Unhealthy", "NotFound"];
 
 /** What k8gb counts of one Gslb. */
-export interface GslbFigures {
+export interface GslbMetricValues {
   /** Hosts by verdict, each there. */
   readonly hosts: ReadonlyMap<HostHealth, number>;
   /** Addresses over all answered hosts. */
@@ -25,10 +25,10 @@ export interface GslbFigures {
 }
 
 /** Counts a Gslb by what was last decided for it. Pure. */
-export function gslbFigures(
+export function gslbMetricValues(
   plan: Pick<GslbPlan, "status" | "hosts" | "policy" | "records">,
   self: string,
-): GslbFigures {
+): GslbMetricValues {
   const { status, hosts } = plan;
   const endpoints = new Map<string, number>();
   for (const { dnsName = "", targets = [] } of plan.records ?? [])
@@ -50,7 +50,7 @@ export function gslbFigures(
 function answeredByStatus(
   { hosts, policy }: Pick<GslbPlan, "hosts" | "policy">,
   { self, endpoints }: { readonly self: string; readonly endpoints: ReadonlyMap<string, number> },
-): GslbFigures["answered"] {
+): GslbMetricValues["answered"] {
   const strategy = policy.policy?.strategy;
   if (strategy === undefined) return undefined;
   const suffix =

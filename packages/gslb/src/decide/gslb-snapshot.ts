@@ -1,7 +1,7 @@
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
 import type { AddressFamily, FamilyTargets } from "./address-family.ts";
-import type { GeoKnowledge } from "./geo-availability.ts";
+import type { GeoAvailability } from "./geo-availability.ts";
 import type { BackendHealth } from "./health.ts";
 import type { PeerView } from "./peer-view.ts";
 
@@ -155,7 +155,7 @@ export interface GslbSnapshot {
   readonly endpointRefusal?: string | undefined;
   readonly recordRefusals?: readonly RecordRefusal[] | undefined;
   /** Absent where nobody can tell. */
-  readonly geo?: GeoKnowledge;
+  readonly geo?: GeoAvailability;
   /** Wall-clock milliseconds. */
   readonly now: number;
 }

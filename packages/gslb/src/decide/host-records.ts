@@ -110,7 +110,7 @@ export function heldRecords(stored: StoredHost, alive: FamilyTargets): readonly 
  * Records of a host without targets that nobody stands for any more: neither this cluster nor a peer named them last. They
  * stay while it is not known what some peer named.
  */
-export function vouchedRecords(
+export function withoutWithdrawnTargets(
   records: readonly DnsEndpointRecord[],
   by: { readonly published: FamilyTargets; readonly views: readonly PeerView[] },
 ): readonly DnsEndpointRecord[] {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { planFleetHost, type FleetHostSnapshot } from "./peer-only-host.ts";
+import { planPeerOnlyHost, type PeerOnlyHostSnapshot } from "./peer-only-host.ts";
 import type { PeerView } from "./peer-view.ts";
 import { parsePublishedPolicy } from "./published-host.ts";
 
@@ -14,10 +14,10 @@ function view(geoTag: string, state: PeerView["state"], ...targets: readonly str
   return { geoTag, family, state, targets, verdict: "", ...since };
 }
 
-const policy = (...parts: readonly string[]): FleetHostSnapshot["policy"] =>
+const policy = (...parts: readonly string[]): PeerOnlyHostSnapshot["policy"] =>
   parsePublishedPolicy(['"v=1"', ...parts.map((part) => `"${part}"`)].join(" "), 5);
-const plan = (more: Partial<FleetHostSnapshot>): ReturnType<typeof planFleetHost> =>
-  planFleetHost({
+const plan = (more: Partial<PeerOnlyHostSnapshot>): ReturnType<typeof planPeerOnlyHost> =>
+  planPeerOnlyHost({
     host,
     policy: policy("strategy=roundRobin"),
     geoTag: "za",
@@ -32,7 +32,7 @@ const targets = (records: readonly DnsEndpointRecord[]): readonly string[] =>
 const both = [view("eu", "fresh", "192.0.2.1"), view("us", "fresh", "198.51.100.1")];
 const cases: readonly {
   readonly what: string;
-  readonly more: Partial<FleetHostSnapshot>;
+  readonly more: Partial<PeerOnlyHostSnapshot>;
   readonly expect: readonly string[];
 }[] = [
   { what: "all that serve it, by round robin", more: { views: both }, expect: ["A 192.0.2.1 198.51.100.1"] },

@@ -6,7 +6,7 @@ import type { PublishedPolicy } from "./published-host.ts";
 import { decide } from "./strategy.ts";
 
 /** A host that peers carry and this cluster does not, as it stands now. */
-export interface FleetHostSnapshot {
+export interface PeerOnlyHostSnapshot {
   readonly host: string;
   /** How it is balanced; absent where no peer tells. */
   readonly policy: PublishedPolicy | undefined;
@@ -21,7 +21,7 @@ export interface FleetHostSnapshot {
 }
 
 /** How such a host is answered, and when that ends by itself, in milliseconds from now. */
-export interface FleetHostPlan {
+export interface PeerOnlyHostPlan {
   readonly records: readonly DnsEndpointRecord[];
   readonly afterMs?: number;
 }
@@ -38,7 +38,7 @@ const defaultPolicy: PublishedPolicy = {
  * Decides how a host without a Gslb here is answered: as the clusters that carry it answer, from what each says of itself. A
  * host that nobody serves now keeps an empty record: it exists (NODATA). Pure.
  */
-export function planFleetHost(snapshot: FleetHostSnapshot): FleetHostPlan {
+export function planPeerOnlyHost(snapshot: PeerOnlyHostSnapshot): PeerOnlyHostPlan {
   const { host, policy = defaultPolicy, geoTag, stored, now } = snapshot;
   const threshold = policy.splitBrainThresholdSeconds;
   const views = snapshot.views.map((view) => viewAt(view, threshold, now));

@@ -16,7 +16,7 @@ import {
   inWrittenOrder,
   localTargetsRecords,
   storedHosts,
-  vouchedRecords,
+  withoutWithdrawnTargets,
   type StoredHost,
 } from "./host-records.ts";
 import { balancedHostProblem, isLocalTargetsName } from "./local-targets-name.ts";
@@ -263,7 +263,7 @@ function planHost(
     // With no strategy to decide by, what was answered before goes on, without what is dead.
     const ttlSeconds = stored.answers[0]?.recordTTL ?? 0;
     const own = stored.answers.length > 0 ? localTargetsRecords({ host, zone }, ttlSeconds, published) : [];
-    const alive = vouchedRecords(held, { published, views });
+    const alive = withoutWithdrawnTargets(held, { published, views });
     return { plan: { held: true, ...base }, records: inWrittenOrder([...own, ...alive]) };
   }
 

@@ -5,7 +5,7 @@ import type { ConfiguredZone } from "../config/dns-zones.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
 import { zoneObjectName } from "../decide/zone-names.ts";
-import { apartZoneObjectName } from "./hashed-zone-object-name.ts";
+import { hashedZoneObjectName } from "./hashed-zone-object-name.ts";
 import { zoneDelegationType } from "../resources/resource-types.ts";
 import type { ZoneDelegation, ZoneDelegationSpec } from "../resources/zone-delegation.ts";
 
@@ -85,7 +85,7 @@ async function create(
     apiVersion: `${zoneDelegationType.group}/${zoneDelegationType.version}`,
     kind: zoneDelegationType.kind,
     metadata: {
-      name: isTaken ? apartZoneObjectName(zone.loadBalancedZone) : plain,
+      name: isTaken ? hashedZoneObjectName(zone.loadBalancedZone) : plain,
       annotations: { [configuredZoneAnnotation]: entryOf(spec) },
     },
     spec: { ...spec, doFinalize: false },

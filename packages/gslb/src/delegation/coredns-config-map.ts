@@ -3,12 +3,12 @@ import { configMapType, deepEqual, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
 import { zoneObjectName } from "../decide/zone-names.ts";
-import { apartZoneObjectName } from "./hashed-zone-object-name.ts";
+import { hashedZoneObjectName } from "./hashed-zone-object-name.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { Wakeup } from "../tasks/wakeup.ts";
 
 /** Where the ConfigMap is, and what it is made from. */
-export interface ZoneConfigMapOptions {
+export interface CoreDnsConfigMapOptions {
   readonly client: CollectionClient & Pick<KubeClient, "get" | "create" | "update">;
   readonly namespace: string;
   /** The zones that are answered now. */
@@ -20,13 +20,13 @@ const configMapName = "k8gb-zone-delegation";
 const retryMsMax = 30_000;
 
 /** Keeps the server blocks of all zones in a ConfigMap, for clusters where CoreDNS answers. It has nothing else in it. */
-export class ZoneConfigMap {
+export class CoreDnsConfigMap {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #options: ZoneConfigMapOptions;
+  readonly #options: CoreDnsConfigMapOptions;
   readonly #copy: Informer<ConfigMap>;
   readonly #changed = new Wakeup();
 
-  constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: ZoneConfigMapOptions) {
+  constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: CoreDnsConfigMapOptions) {
     this.#runtime = runtime;
     this.#options = options;
     this.#copy = new Informer<ConfigMap>(runtime, {
@@ -91,7 +91,7 @@ export function zoneBlocks(zones: Iterable<string>): Readonly<Record<string, str
   names.sort((a, b) => labels(a) - labels(b) || (a < b ? -1 : 1));
   for (const zone of names) {
     const plain = `${zoneObjectName(zone)}.conf`;
-    const key = plain in blocks ? `${apartZoneObjectName(zone)}.conf` : plain;
+    const key = plain in blocks ? `${hashedZoneObjectName(zone)}.conf` : plain;
     blocks[key] = `${zone}:5353 {\n  import k8gbplugins\n}\n`;
   }
   return Object.fromEntries(Object.entries(blocks).sort(([a], [b]) => (a < b ? -1 : 1)));

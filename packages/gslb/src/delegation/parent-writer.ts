@@ -145,7 +145,7 @@ export class ParentWriter {
     if (spec !== undefined && samePair(pair, spec)) return this.#delegated(pair, found);
     const { fleet, members } = this.#options;
     const peers = await fleet.peers(pair, signal);
-    const lookups = new Map([...peers].filter(([tag]) => members.isVouched(pair.loadBalancedZone, tag)));
+    const lookups = new Map([...peers].filter(([tag]) => members.isConfirmed(pair.loadBalancedZone, tag)));
     const entries = dnsServerEntries([...lookups.values()], found.entries);
     return this.#delegated(pair, { ...found, lookups, entries });
   }

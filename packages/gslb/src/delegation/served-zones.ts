@@ -5,11 +5,11 @@ import { samePair } from "./delegated-pairs.ts";
 import type { ZoneMembers } from "./discovery/zone-members.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { DnsServerEntry, ZoneDelegationSpec } from "../resources/zone-delegation.ts";
-import type { ZoneFeeder } from "../publish/zone-publisher.ts";
+import type { ZonePublisher } from "../publish/zone-publisher.ts";
 
 /** Who serves zones and asks peers about them. */
 export interface ServedZonesOptions {
-  readonly feeder: Pick<ZoneFeeder, "setZone" | "removeZone" | "setNameServers">;
+  readonly publisher: Pick<ZonePublisher, "setZone" | "removeZone" | "setNameServers">;
   readonly peers: Pick<Peers, "addZone" | "removeZone" | "setPeers">;
   readonly members: ZoneMembers;
   readonly config: Pick<OperatorConfig, "geoTag" | "nameServerPrefix">;
@@ -100,18 +100,18 @@ export class ServedZones {
 
   /** Asks the members of a zone and answers their names as its NS set; `withOwn` false while the own server leaves. */
   setMembers(loadBalancedZone: string, { withOwn }: { readonly withOwn: boolean }): void {
-    const { peers, feeder, members, config } = this.#options;
+    const { peers, publisher, members, config } = this.#options;
     const pair = this.pair(loadBalancedZone);
     if (pair === undefined) return;
     const tags = members.of(loadBalancedZone);
     peers.setPeers(loadBalancedZone, tags);
     const all = withOwn || tags.length === 0 ? [config.geoTag, ...tags].sort() : tags;
     const names = all.map((tag) => nameServerName(pair, tag, config.nameServerPrefix));
-    feeder.setNameServers(loadBalancedZone, names);
+    publisher.setNameServers(loadBalancedZone, names);
   }
 
   #serve(pair: ZonePair, negativeTtlSeconds: number, entries: readonly DnsServerEntry[]): void {
-    const { feeder, peers, members, config } = this.#options;
+    const { publisher, peers, members, config } = this.#options;
     const { loadBalancedZone, parentZone } = pair;
     // Who took part before the start does until something else is found.
     if (entries.length > 0)
@@ -123,12 +123,12 @@ export class ServedZones {
           config.nameServerPrefix,
         ).filter((tag) => tag !== canonicalName(config.geoTag)),
       );
-    feeder.setZone({ loadBalancedZone, parentZone, negativeTtlSeconds });
+    publisher.setZone({ loadBalancedZone, parentZone, negativeTtlSeconds });
     peers.addZone(pair, members.of(loadBalancedZone));
   }
 
   #stop({ loadBalancedZone }: ZonePair): void {
-    this.#options.feeder.removeZone(loadBalancedZone);
+    this.#options.publisher.removeZone(loadBalancedZone);
     this.#options.peers.removeZone(loadBalancedZone);
     this.#options.members.forget(loadBalancedZone);
   }

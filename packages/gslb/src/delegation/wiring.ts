@@ -3,9 +3,9 @@ import type { Authority, DnsClient, TsigKey, WatchedFile } from "@meridian/dns";
 import { deepEqual } from "@meridian/kube";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import type { OperatorConfig } from "../config/operator-config.ts";
-import type { ClusterCopies } from "../cache/cluster-cache.ts";
+import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { ServedZones } from "./served-zones.ts";
-import { ZoneConfigMap } from "./coredns-config-map.ts";
+import { CoreDnsConfigMap } from "./coredns-config-map.ts";
 import { ZoneDelegationController } from "./zone-delegation-controller.ts";
 import { localTargetsZone, nameServerName, type ZonePair } from "../decide/zone-names.ts";
 import { canonicalName } from "../decide/dns-name.ts";
@@ -13,33 +13,33 @@ import { chooseProvider } from "./providers/choose-provider.ts";
 import { delegationLabels } from "./providers/external-dns/delegation-endpoint.ts";
 import type { EdgeServers } from "./discovery/edge-servers.ts";
 import { FleetLookup } from "./discovery/fleet-lookup.ts";
-import { MetClusters } from "./discovery/unknown-peers.ts";
+import { UnknownPeers } from "./discovery/unknown-peers.ts";
 import { LeftDelegations } from "./providers/external-dns/left-delegations.ts";
 import { ownDnsAddresses, type OwnAddresses } from "./discovery/own-dns-addresses.ts";
 import { UpdateKeys } from "./providers/rfc2136/update-keys.ts";
 import type { ZoneMembers } from "./discovery/zone-members.ts";
-import type { Observing } from "../observability/instrumentation.ts";
+import type { Instrumentation } from "../observability/instrumentation.ts";
 import type { Peers } from "../peers/peers.ts";
-import { lookUpAddresses, type AddressBook } from "../references/addresses/address-cache.ts";
+import { lookUpAddresses, type AddressCache } from "../references/addresses/address-cache.ts";
 import { dnsTypeLabel, type DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import type { ZoneFeeder } from "../publish/zone-publisher.ts";
+import type { ZonePublisher } from "../publish/zone-publisher.ts";
 
 /** What zones are delegated and served with. */
-export interface DelegatingOptions {
+export interface DelegationOptions {
   readonly config: OperatorConfig;
   readonly client: KubeClient;
   readonly dnsClient: DnsClient;
   readonly authority: Pick<Authority, "zone">;
-  readonly copies: ClusterCopies;
+  readonly cache: ClusterCache;
   readonly peers: Peers;
-  readonly feeder: ZoneFeeder;
+  readonly publisher: ZonePublisher;
   readonly members: ZoneMembers;
   readonly edgeServers: EdgeServers;
-  readonly addresses: AddressBook;
+  readonly addresses: AddressCache;
   readonly events: EventRecorder;
   readonly meter?: ControllerMeter;
-  readonly observing: Pick<Observing, "delegations" | "onWapiCall">;
+  readonly instrumentation: Pick<Instrumentation, "delegations" | "onWapiCall">;
   readonly tasks: TaskScope;
   /** Opens the file of keys that sign updates of parent zones. */
   readonly openFile?: (path: string) => WatchedFile;
@@ -49,7 +49,7 @@ export interface DelegatingOptions {
 }
 
 /** The parts of an operator that have to do with zones and their parents. */
-export interface Delegating {
+export interface Delegation {
   readonly zones: ZoneDelegationController;
   /** A server that may be a cluster's told that it is there. In a dynamic fleet it is looked for. */
   readonly meet: (zone: string, nameServer: string) => void;
@@ -66,14 +66,14 @@ const periodSecondsDefault = 300;
 const noUpdates = { keyFile: undefined, keyNames: new Map<string, string>(), unsigned: false };
 
 /** Assembles what serves zones and delegates them. */
-export function assembleDelegating(runtime: Runtime, options: DelegatingOptions): Delegating {
-  const { config, client, dnsClient, copies, peers, feeder, members, edgeServers, events, tasks } = options;
-  const configMap = new ZoneConfigMap(runtime, {
+export function assembleDelegation(runtime: Runtime, options: DelegationOptions): Delegation {
+  const { config, client, dnsClient, cache, peers, publisher, members, edgeServers, events, tasks } = options;
+  const configMap = new CoreDnsConfigMap(runtime, {
     ...{ client, namespace: config.podNamespace },
     zones: () => zones.zones,
   });
   const served = new ServedZones({
-    ...{ feeder, peers, members, config },
+    ...{ publisher, peers, members, config },
     onChange: () => {
       configMap.touch();
       options.onZonesChanged();
@@ -84,34 +84,34 @@ export function assembleDelegating(runtime: Runtime, options: DelegatingOptions)
     ...(options.openFile === undefined ? {} : { openFile: options.openFile }),
   });
   const chosen = chooseProvider({
-    onWapiCall: options.observing.onWapiCall,
+    onWapiCall: options.instrumentation.onWapiCall,
     proxyFor: options.proxyFor,
-    ...{ runtime, config, client, dnsClient, updateKeys, endpoints: copies.endpoints.lister },
+    ...{ runtime, config, client, dnsClient, updateKeys, endpoints: cache.endpoints.lister },
     ...(options.openFile === undefined ? {} : { openFile: options.openFile }),
     edgeServers: () => edgeServers.endpoints,
   });
-  const provider = chosen && options.observing.delegations.over(chosen);
+  const provider = chosen && options.instrumentation.delegations.over(chosen);
   const fleet = new FleetLookup({
     ...{ dnsClient, config, members, provider },
     edgeServers: () => edgeServers.endpoints,
   });
   const zones = new ZoneDelegationController(runtime, {
-    ...{ client, dnsClient, copies, peers, served, events, config, members, fleet, provider },
+    ...{ client, dnsClient, cache, peers, served, events, config, members, fleet, provider },
     ...(options.meter === undefined ? {} : { meter: options.meter }),
     ownAddresses: told(runtime.log, () =>
       options.addresses.reading(ownAddressKey, (lookUp) =>
         ownDnsAddresses(config, {
-          services: (namespace) => copies.services.lister.list(namespace),
-          ingresses: () => copies.ingresses.lister.list(),
+          services: (namespace) => cache.services.lister.list(namespace),
+          ingresses: () => cache.ingresses.lister.list(),
           lookUp,
         }),
       ),
     ),
     isAnswering: () => isAnswering,
-    greet: (zone, servers) => greet(options, zone, servers),
+    announce: (zone, servers) => announce(options, zone, servers),
   });
   let isAnswering = false;
-  const met = new MetClusters(runtime.clock, {
+  const met = new UnknownPeers(runtime.clock, {
     members,
     pair: (zone) => served.pair(zone),
     look(zone) {
@@ -121,7 +121,7 @@ export function assembleDelegating(runtime: Runtime, options: DelegatingOptions)
   });
   tasks.signal.addEventListener("abort", () => met.close(), { once: true });
   const left = new LeftDelegations(runtime, {
-    ...{ client, endpoints: () => copies.endpoints.lister.list(config.podNamespace) },
+    ...{ client, endpoints: () => cache.endpoints.lister.list(config.podNamespace) },
     isServed: (zone) => zones.zones.some((each) => canonicalName(each) === zone),
     lookUp: (name, signal) =>
       lookUpAddresses(name, {
@@ -140,7 +140,7 @@ export function assembleDelegating(runtime: Runtime, options: DelegatingOptions)
     start() {
       isAnswering = true;
       zones.enqueueAll();
-      watchDelegations(copies, zones, config.podNamespace);
+      watchDelegations(cache, zones, config.podNamespace);
       tasks.start("resolve edge DNS servers", (signal) => edgeServers.run(signal));
       tasks.start("write the CoreDNS zone ConfigMap", (signal) => configMap.run(signal, tasks));
       if (config.provider.kind === "externalDns")
@@ -164,13 +164,13 @@ function told(log: Runtime["log"], look: () => OwnAddresses): () => OwnAddresses
 }
 
 /** A delegation that somebody changed or deleted is put right at once. */
-function watchDelegations(copies: ClusterCopies, zones: ZoneDelegationController, namespace: string): void {
+function watchDelegations(cache: ClusterCache, zones: ZoneDelegationController, namespace: string): void {
   const wake = ({ metadata }: DnsEndpoint): void => {
     const isOurs =
       metadata.namespace === namespace && metadata.labels?.[dnsTypeLabel] === delegationLabels[dnsTypeLabel];
     if (isOurs) zones.enqueueAll();
   };
-  copies.endpoints.addHandler({
+  cache.endpoints.addHandler({
     onUpdate: (old, now) => {
       if (old.metadata.generation !== now.metadata.generation) wake(now);
     },
@@ -179,8 +179,8 @@ function watchDelegations(copies: ClusterCopies, zones: ZoneDelegationController
 }
 
 /** Tells a peer that does not know this cluster that there is one: by a NOTIFY about its own view, which names its server. */
-function greet(
-  { authority, dnsClient, config, tasks }: DelegatingOptions,
+function announce(
+  { authority, dnsClient, config, tasks }: DelegationOptions,
   zone: ZonePair,
   servers: readonly Endpoint[],
 ): void {

@@ -18,23 +18,23 @@ import {
   type ZoneDelegation,
   type ZoneDelegationSpec,
 } from "../resources/zone-delegation.ts";
-import { CopyLag } from "../cache/cache-lag.ts";
+import { CacheLag } from "../cache/cache-lag.ts";
 import type { FoundFleet } from "./delegated-zone.ts";
 import { ParentWriter, settleMs } from "./parent-writer.ts";
 import type { ServedZones } from "./served-zones.ts";
 import { zoneWarning } from "./configured-zones.ts";
-import { ZoneFleet, type ZoneFleetOptions } from "./discovery/peer-discovery.ts";
-import { ZoneObjects } from "./zone-delegation-writer.ts";
+import { PeerDiscovery, type PeerDiscoveryOptions } from "./discovery/peer-discovery.ts";
+import { ZoneDelegationWriter } from "./zone-delegation-writer.ts";
 
 /** What zones are served by, and how clusters are found. */
-export interface ZoneDelegationControllerOptions extends ZoneFleetOptions {
+export interface ZoneDelegationControllerOptions extends PeerDiscoveryOptions {
   readonly client: Pick<KubeClient, "update" | "updateStatus">;
-  readonly copies: { readonly zones: { readonly lister: Pick<Lister<ZoneDelegation>, "get" | "list"> } };
+  readonly cache: { readonly zones: { readonly lister: Pick<Lister<ZoneDelegation>, "get" | "list"> } };
   readonly served: ServedZones;
   readonly events: Pick<EventRecorder, "record">;
   readonly meter?: ControllerMeter;
   readonly config: OperatorConfig;
-  readonly fleet: ZoneFleetOptions["fleet"] & Pick<FleetLookup, "delegation">;
+  readonly fleet: PeerDiscoveryOptions["fleet"] & Pick<FleetLookup, "delegation">;
   /** Absent: the delegation is kept by hand. */
   readonly provider: DelegationProvider | undefined;
   /** Whether the own DNS server answers for its zones already; `enqueueAll` is called when it does. */
@@ -59,16 +59,16 @@ const newsMs = 50;
 export class ZoneDelegationController {
   readonly controller: Controller;
   readonly #options: ZoneDelegationControllerOptions;
-  readonly #objects: ZoneObjects;
+  readonly #objects: ZoneDelegationWriter;
   readonly #parent: ParentWriter;
-  readonly #fleet: ZoneFleet;
-  readonly #lag = new CopyLag();
+  readonly #fleet: PeerDiscovery;
+  readonly #lag = new CacheLag();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: ZoneDelegationControllerOptions) {
     this.#options = options;
-    this.#objects = new ZoneObjects(runtime.clock, options);
+    this.#objects = new ZoneDelegationWriter(runtime.clock, options);
     this.#parent = new ParentWriter(runtime.clock, options);
-    this.#fleet = new ZoneFleet(options);
+    this.#fleet = new PeerDiscovery(options);
     this.controller = new Controller(runtime, {
       name: "zone-delegation",
       concurrency: 4,
@@ -92,7 +92,7 @@ export class ZoneDelegationController {
 
   /** Asks for a reconcile of every ZoneDelegation that there is. */
   enqueueAll(): void {
-    for (const zone of this.#options.copies.zones.lister.list())
+    for (const zone of this.#options.cache.zones.lister.list())
       this.controller.enqueue(objectKey(zone.metadata));
   }
 
@@ -133,7 +133,7 @@ export class ZoneDelegationController {
   }
 
   async #reconcile(name: string, signal: AbortSignal): Promise<Again | undefined> {
-    const zone = this.#options.copies.zones.lister.get(name);
+    const zone = this.#options.cache.zones.lister.get(name);
     if (zone === undefined) {
       // One that the settings name is made again, and its delegation stands unless it was withdrawn.
       if (!this.#isConfigured(name)) this.#stopServing(name);
@@ -275,7 +275,7 @@ export class ZoneDelegationController {
     const problem = this.#namesProblem(zone.spec);
     if (problem !== undefined) return problem;
     const holder = served.holder(zone.spec.loadBalancedZone);
-    const isHolderGone = holder !== undefined && this.#options.copies.zones.lister.get(holder) === undefined;
+    const isHolderGone = holder !== undefined && this.#options.cache.zones.lister.get(holder) === undefined;
     if (isHolderGone) this.#stopServing(holder);
     const other = isHolderGone ? undefined : holder;
     if (other !== undefined && other !== zone.metadata.name)
@@ -299,7 +299,7 @@ export class ZoneDelegationController {
 
   /** One that was refused for another's sake may be served now. */
   #enqueueUnserved(): void {
-    for (const { metadata } of this.#options.copies.zones.lister.list())
+    for (const { metadata } of this.#options.cache.zones.lister.list())
       if (metadata.name !== undefined && !this.#options.served.has(metadata.name))
         this.controller.enqueue(metadata.name);
   }

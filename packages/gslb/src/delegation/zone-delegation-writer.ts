@@ -11,10 +11,10 @@ import {
   type ZoneDelegationStatus,
 } from "../resources/zone-delegation.ts";
 import { conditionNotes } from "../status/gslb-events.ts";
-import { KeptStatuses } from "../status/written-statuses.ts";
+import { WrittenStatuses } from "../status/written-statuses.ts";
 
 /** What ZoneDelegations are written with. */
-export interface ZoneObjectsOptions {
+export interface ZoneDelegationWriterOptions {
   readonly client: Pick<KubeClient, "update" | "updateStatus">;
   readonly events: Pick<EventRecorder, "record">;
 }
@@ -23,12 +23,12 @@ export interface ZoneObjectsOptions {
  * Writes ZoneDelegations: their finalizer and annotations, and their status, only where something differs. A change of
  * conditions is an event, also where k8gb's own CRD prunes them.
  */
-export class ZoneObjects {
+export class ZoneDelegationWriter {
   readonly #clock: Pick<Clock, "now">;
-  readonly #options: ZoneObjectsOptions;
-  readonly #kept = new KeptStatuses<ZoneDelegationStatus>();
+  readonly #options: ZoneDelegationWriterOptions;
+  readonly #kept = new WrittenStatuses<ZoneDelegationStatus>();
 
-  constructor(clock: Pick<Clock, "now">, options: ZoneObjectsOptions) {
+  constructor(clock: Pick<Clock, "now">, options: ZoneDelegationWriterOptions) {
     this.#clock = clock;
     this.#options = options;
   }

@@ -12,11 +12,11 @@ import {
 import { configMapType, deepEqual, isForbidden, type ConfigMap } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { GeoConfig } from "../config/geo-config.ts";
-import type { GeoKnowledge } from "../decide/geo-availability.ts";
+import type { GeoAvailability } from "../decide/geo-availability.ts";
 import { Wakeup } from "../tasks/wakeup.ts";
 
 /** What geography is fed from, and who is told. */
-export interface GeoFeederOptions {
+export interface GeoLoaderOptions {
   readonly config: GeoConfig;
   readonly client: CollectionClient;
   /** Where the ConfigMap is. */
@@ -38,21 +38,21 @@ const copyWaitMs = 5000;
  * Tells the DNS server where clients and targets are: from a database, and a map in a file or a ConfigMap. Whatever is
  * missing or broken is told, and costs only what it would have told.
  */
-export class GeoFeeder {
+export class GeoLoader {
   /** Resolves when everything was looked at once. */
   readonly opened: Promise<void>;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #options: GeoFeederOptions;
+  readonly #options: GeoLoaderOptions;
   readonly #source: GeoSource;
   readonly #configMaps: Informer<ConfigMap> | undefined;
   readonly #forbidden = new Wakeup();
   readonly #selector = new GeoSelector();
-  #knowledge: GeoKnowledge | undefined;
+  #knowledge: GeoAvailability | undefined;
   #open = (): void => {};
 
   constructor(
     runtime: Pick<Runtime, "clock" | "log" | "random">,
-    { lastGood, ...options }: GeoFeederOptions,
+    { lastGood, ...options }: GeoLoaderOptions,
   ) {
     this.#runtime = runtime;
     this.#options = options;
@@ -96,7 +96,7 @@ export class GeoFeeder {
   }
 
   /** Absent until everything was looked at once. */
-  get knowledge(): GeoKnowledge | undefined {
+  get knowledge(): GeoAvailability | undefined {
     return this.#knowledge;
   }
 
@@ -132,7 +132,7 @@ export class GeoFeeder {
     const { databaseType, mapEntries, problems } = this.#source.status;
     const [first] = problems;
     const message = problems.map((problem) => problem.message).join("; ");
-    const knowledge: GeoKnowledge = {
+    const knowledge: GeoAvailability = {
       isEmpty: databaseType === undefined && mapEntries === 0,
       ...(first === undefined ? {} : { problem: { reason: first.reason, message } }),
     };

@@ -31,7 +31,7 @@ test("a Gslb that the API server refuses is made when it takes it, also where no
       patch: () => assert.fail("no field is removed"),
       delete: async (_type, { name }) => ({ apiVersion: "v1", kind: "Status", metadata: { name } }),
     },
-    copies: world.copies,
+    cache: world.cache,
     events: { record: (_about, { reason, message }) => void told.push(`${reason}: ${message}`) },
   });
   const stop = new AbortController();

@@ -17,13 +17,13 @@ import {
 import { adoptedAnnotation, ingressAnnotations, strategyAnnotation } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { gslbType } from "../resources/resource-types.ts";
-import type { ClusterCopies } from "../cache/cluster-cache.ts";
-import { isRefusal, refusedMs } from "../status/write-rejection.ts";
+import type { ClusterCache } from "../cache/cluster-cache.ts";
+import { isWriteRejected, rejectedRetryMs } from "../status/write-rejection.ts";
 
 /** What Gslbs are made of and with. */
 export interface AnnotatedIngressOptions {
   readonly client: Pick<KubeClient, "get" | "apply" | "patch" | "delete">;
-  readonly copies: Pick<ClusterCopies, "ingresses" | "canonicalGslbs">;
+  readonly cache: Pick<ClusterCache, "ingresses" | "canonicalGslbs">;
   readonly events: Pick<EventRecorder, "record">;
   readonly meter?: ControllerMeter;
 }
@@ -44,7 +44,7 @@ export class AnnotatedIngressController {
   readonly #log: Runtime["log"];
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: AnnotatedIngressOptions) {
-    const { copies, meter } = options;
+    const { cache, meter } = options;
     this.#options = options;
     this.#log = runtime.log;
     const isAnnotated = (ingress: Ingress | undefined): boolean =>
@@ -54,15 +54,15 @@ export class AnnotatedIngressController {
       retryMsMax: 30_000,
       ...(meter === undefined ? {} : { meter }),
       sources: [
-        watchMapped(copies.ingresses, {
+        watchMapped(cache.ingresses, {
           keysOf: (ingress) => (isAnnotated(ingress) ? [objectKey(ingress.metadata)] : []),
           predicate: { onUpdate: (old, ingress) => !sameWish(old, ingress) },
         }),
-        watchMapped(copies.canonicalGslbs, {
+        watchMapped(cache.canonicalGslbs, {
           keysOf: (gslb) => {
             const key = objectKey(gslb.metadata);
             const isMade = controllerOf(gslb)?.kind === "Ingress";
-            return isMade || isAnnotated(copies.ingresses.lister.get(key)) ? [key] : [];
+            return isMade || isAnnotated(cache.ingresses.lister.get(key)) ? [key] : [];
           },
           predicate: { onUpdate: (old, gslb) => old.metadata.generation !== gslb.metadata.generation },
         }),
@@ -72,9 +72,9 @@ export class AnnotatedIngressController {
   }
 
   async #reconcile(key: string, signal: AbortSignal): Promise<Again> {
-    const { copies, events } = this.#options;
-    const ingress = copies.ingresses.lister.get(key);
-    const gslb = copies.canonicalGslbs.lister.get(key);
+    const { cache, events } = this.#options;
+    const ingress = cache.ingresses.lister.get(key);
+    const gslb = cache.canonicalGslbs.lister.get(key);
     // What the collector takes from an Ingress that is gone or going must not be made anew.
     if (ingress === undefined || ingress.metadata.deletionTimestamp !== undefined) return undefined;
     const wish = annotatedIngress(ingress);
@@ -123,10 +123,10 @@ export class AnnotatedIngressController {
       if (withdrawn.length > 0) await this.#patch(ingress, removalPatch(withdrawn), signal);
       await client.apply(gslbType, desired, { fieldManager, force: true, signal });
     } catch (error) {
-      if (!isRefusal(error)) throw error;
+      if (!isWriteRejected(error)) throw error;
       const message = `the API server rejected the Gslb generated from annotation ${strategyAnnotation}: ${error.status.message ?? error.message}`;
       events.record(ingress, { type: "Warning", reason: "AnnotationRefused", message });
-      return { requeueAfterMs: refusedMs };
+      return { requeueAfterMs: rejectedRetryMs };
     }
     if (current === undefined)
       this.#log.info("created a Gslb from Ingress annotations; write a Gslb manifest to use all options", {

@@ -1,14 +1,14 @@
 import type { Controller, ReconcileResult } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
 import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
-import { writeEmbeddedIngress, type IngressCopy } from "./embedded-ingress-writer.ts";
+import { writeEmbeddedIngress, type IngressCache } from "./embedded-ingress-writer.ts";
 import type { GslbWriterOptions } from "../status/gslb-writer.ts";
-import { refusedMs } from "../status/write-rejection.ts";
+import { rejectedRetryMs } from "../status/write-rejection.ts";
 import { writingController } from "../status/writing-controller.ts";
 
 /** What embedded Ingresses are written with. */
-export interface EmbeddedIngressesOptions extends Omit<GslbWriterOptions, "events"> {
-  readonly copies: GslbWriterOptions["copies"] & IngressCopy;
+export interface EmbeddedIngressOptions extends Omit<GslbWriterOptions, "events"> {
+  readonly cache: GslbWriterOptions["cache"] & IngressCache;
 }
 
 interface Refusal {
@@ -21,13 +21,13 @@ interface Refusal {
 const concurrency = 4;
 
 /** Keeps the Ingresses that Gslbs embed as their specs say, and remembers those that the API server refuses. */
-export class EmbeddedIngresses {
+export class EmbeddedIngressController {
   readonly controller: Controller;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #options: EmbeddedIngressesOptions;
+  readonly #options: EmbeddedIngressOptions;
   readonly #refusals = new Map<string, Refusal>();
 
-  constructor(runtime: Pick<Runtime, "clock" | "log">, options: EmbeddedIngressesOptions) {
+  constructor(runtime: Pick<Runtime, "clock" | "log">, options: EmbeddedIngressOptions) {
     this.#runtime = runtime;
     this.#options = options;
     this.controller = writingController(runtime, options, {
@@ -45,8 +45,8 @@ export class EmbeddedIngresses {
 
   async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
     const { clock, log } = this.#runtime;
-    const { client, copies, isWriting, onRefusal } = this.#options;
-    const gslb = copies.gslbs.lister.get(key);
+    const { client, cache, isWriting, onRefusal } = this.#options;
+    const gslb = cache.gslbs.lister.get(key);
     const spec = this.#specOf(key);
     const before = this.#refusals.get(key);
     const restMs = before?.spec === spec ? before.retryAtMs - clock.monotonicMs() : 0;
@@ -54,18 +54,18 @@ export class EmbeddedIngresses {
     const outcome =
       gslb === undefined || isWriting?.() === false
         ? undefined
-        : await writeEmbeddedIngress(gslb, { client, copies, log, signal });
+        : await writeEmbeddedIngress(gslb, { client, cache, log, signal });
     if (outcome === undefined) {
       if (this.#refusals.delete(key)) onRefusal(key);
       return undefined;
     }
-    this.#refusals.set(key, { spec, outcome, retryAtMs: clock.monotonicMs() + refusedMs });
+    this.#refusals.set(key, { spec, outcome, retryAtMs: clock.monotonicMs() + rejectedRetryMs });
     onRefusal(key);
-    return { requeueAfterMs: refusedMs };
+    return { requeueAfterMs: rejectedRetryMs };
   }
 
   #specOf(key: string): string {
-    const { uid, generation } = this.#options.copies.gslbs.lister.get(key)?.metadata ?? {};
+    const { uid, generation } = this.#options.cache.gslbs.lister.get(key)?.metadata ?? {};
     return `${uid} ${generation}`;
   }
 }

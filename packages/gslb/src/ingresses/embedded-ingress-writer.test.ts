@@ -22,11 +22,11 @@ const gslb: Gslb = {
 };
 
 async function write(server: FakeObjects, given: Gslb = gslb): Promise<string | undefined> {
-  const copies = { ingresses: { lister: { get: () => stored(server) } } };
+  const cache = { ingresses: { lister: { get: () => stored(server) } } };
   const { signal } = new AbortController();
   const refused = await writeEmbeddedIngress(given, {
     client: server.client,
-    copies,
+    cache,
     log: silentLogger,
     signal,
   });

@@ -6,10 +6,10 @@ import { embeddedIngress, isEmbeddedBy, withEmbeddedSpec } from "./embedded-ingr
 import { referenceTarget } from "../references/reference-target.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { isEnding } from "../resources/legacy-gslb.ts";
-import { isRefusal } from "../status/write-rejection.ts";
+import { isWriteRejected } from "../status/write-rejection.ts";
 
 /** The copy of the Ingresses. */
-export interface IngressCopy {
+export interface IngressCache {
   readonly ingresses: { readonly lister: Pick<Lister<Ingress>, "get"> };
 }
 
@@ -25,7 +25,7 @@ export async function writeEmbeddedIngress(
   gslb: Gslb,
   options: {
     readonly client: IngressClient;
-    readonly copies: IngressCopy;
+    readonly cache: IngressCache;
     readonly log: Logger;
     readonly signal: AbortSignal;
   },
@@ -34,7 +34,7 @@ export async function writeEmbeddedIngress(
   // What the collector takes from a Gslb that is being deleted must not be made anew.
   if (target.by !== "embedded" || gslb.metadata.deletionTimestamp !== undefined) return undefined;
   const { key } = target;
-  const stored = options.copies.ingresses.lister.get(key);
+  const stored = options.cache.ingresses.lister.get(key);
   if (stored === undefined ? isEnding(gslb) : !isEmbeddedBy(stored, gslb)) return undefined;
   const desired = embeddedIngress(gslb);
   try {
@@ -47,7 +47,7 @@ export async function writeEmbeddedIngress(
     });
     return undefined;
   } catch (error) {
-    if (!isRefusal(error)) throw error;
+    if (!isWriteRejected(error)) throw error;
     const message = `the API server rejected the Ingress generated from spec.ingress: ${error.status.message ?? error.message}`;
     return { kind: "failed", reason: "InvalidReference", message, gone: false };
   }

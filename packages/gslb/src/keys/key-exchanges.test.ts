@@ -16,7 +16,7 @@ import type { Endpoint } from "@meridian/runtime";
 import { Simulation, type SimNode } from "@meridian/runtime/sim";
 import { FakeObjects } from "../testdata/fake-objects.ts";
 import { KeyExchanges } from "./key-exchanges.ts";
-import { KeyMemory } from "./known-keys-store.ts";
+import { KnownKeysStore } from "./known-keys-store.ts";
 import { SignedZones } from "./signed-zones.ts";
 
 const origin = "cloud.example.com";
@@ -51,7 +51,7 @@ class World {
     this.#stop = new AbortController();
     const { signal } = this.#stop;
     const { runtime } = this.node;
-    const memory = new KeyMemory(runtime.log, { client: this.objects.client, namespace: "k8gb" });
+    const memory = new KnownKeysStore(runtime.log, { client: this.objects.client, namespace: "k8gb" });
     await memory.load(signal);
     this.signed = new SignedZones(runtime, { answers: new AnswerSigner(runtime), memory });
     this.exchanges = new KeyExchanges(runtime, {

@@ -1,14 +1,14 @@
 import { KeyExchange, type DnsClient, type RolloverDelays, type TsigKey, type ZoneKeys } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { peerKey } from "./peer-key.ts";
-import type { KeyMemory } from "./known-keys-store.ts";
+import type { KnownKeysStore } from "./known-keys-store.ts";
 import { keyTtlSeconds, ownKeysLabel, type SignedZones } from "./signed-zones.ts";
 
 /** Who is asked for keys, and who takes and keeps them. */
 export interface KeyExchangesOptions {
   readonly dnsClient: Pick<DnsClient, "query">;
   readonly signed: Pick<SignedZones, "signed" | "given">;
-  readonly memory: Pick<KeyMemory, "store">;
+  readonly memory: Pick<KnownKeysStore, "store">;
   /** All other clusters that answer a zone by geo tag, and where each is asked; nowhere while that is not known. */
   readonly peers: (zone: string) => ReadonlyMap<string, readonly Endpoint[]>;
   /** Who knows the DS records in the parents. */

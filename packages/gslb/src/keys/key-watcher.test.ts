@@ -5,7 +5,7 @@ import type { Secret } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
 import { FakeServer } from "../testdata/fake-server.ts";
 import { dnsKeysLabel, type DnsKeys } from "./dns-secrets.ts";
-import { KeyFeeder } from "./key-watcher.ts";
+import { KeyWatcher } from "./key-watcher.ts";
 
 function cookies(name: string, version: number, active: string): Secret {
   return {
@@ -25,7 +25,7 @@ test("keys are handed on whenever they change; a Secret that cannot be used leav
   const server = new FakeServer(cookies("one", 1, "0".repeat(32)));
   const handed: DnsKeys[] = [];
   const notes: string[] = [];
-  const feeder = new KeyFeeder(runtime, {
+  const publisher = new KeyWatcher(runtime, {
     client: server.client,
     namespace: "k8gb",
     events: {
@@ -34,9 +34,9 @@ test("keys are handed on whenever they change; a Secret that cannot be used leav
     onKeys: (keys) => handed.push(keys),
   });
   const stop = new AbortController();
-  void feeder.run(stop.signal);
+  void publisher.run(stop.signal);
   const first = (): number | undefined => handed.at(-1)?.cookies?.active[0];
-  await simulation.complete(feeder.synced);
+  await simulation.complete(publisher.synced);
   assert.equal(first(), 0);
 
   server.tell(cookies("one", 2, "1".repeat(32)));
@@ -76,7 +76,7 @@ test("a zone whose keys are gone stays signed with the last ones, until it is na
   const server = new FakeServer(secret(1, "dnssec", pair));
   const handed: DnsKeys[] = [];
   const notes: string[] = [];
-  const feeder = new KeyFeeder(runtime, {
+  const publisher = new KeyWatcher(runtime, {
     client: server.client,
     namespace: "k8gb",
     events: { record: (about, { reason }) => notes.push(`${about.metadata.name} ${reason}`) },
@@ -84,8 +84,8 @@ test("a zone whose keys are gone stays signed with the last ones, until it is na
   });
   const signed = (): number => handed.at(-1)!.signing.get("cloud.example.com")?.length ?? 0;
   const stop = new AbortController();
-  void feeder.run(stop.signal);
-  await simulation.complete(feeder.synced);
+  void publisher.run(stop.signal);
+  await simulation.complete(publisher.synced);
   assert.equal(signed(), 1);
 
   server.tell(secret(2, "dnssec", {}));

@@ -5,7 +5,7 @@ import type { Runtime } from "@meridian/runtime";
 import { dnsKeysLabel, joinDnsKeys, readDnsSecret, type DnsKeys } from "./dns-secrets.ts";
 
 /** Where keys come from and who takes them. */
-export interface KeyFeederOptions {
+export interface KeyWatcherOptions {
   readonly client: CollectionClient;
   readonly namespace: string;
   readonly events: Pick<EventRecorder, "record">;
@@ -20,12 +20,12 @@ export interface KeyFeederOptions {
  * Without its keys a zone would be bogus for as long as its parent has a DS record. So the signing keys that a zone had last
  * stay while there are no others, told by an event, until a Secret of the kind `unsigned` names the zone.
  */
-export class KeyFeeder {
+export class KeyWatcher {
   /** Resolves when the Secrets that there are at the start were handed on. */
   readonly synced: Promise<void>;
   /** Resolves if the API server denies a request for the Secrets. */
   readonly forbidden: Promise<void>;
-  readonly #options: KeyFeederOptions;
+  readonly #options: KeyWatcherOptions;
   readonly #secrets: Informer<Secret>;
   readonly #log: Runtime["log"];
   readonly #good = new Map<string, DnsKeys>();
@@ -34,7 +34,7 @@ export class KeyFeeder {
   /** Zones whose keys are no more there. */
   readonly #kept = new Set<string>();
 
-  constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: KeyFeederOptions) {
+  constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: KeyWatcherOptions) {
     this.#options = options;
     this.#log = runtime.log;
     const { client, namespace } = options;

@@ -17,7 +17,7 @@ const secretName = "meridian-known-keys";
  * Keeps, in one Secret, what clusters learned of each other's signing keys: a cluster that starts while a peer is silent
  * publishes that peer's keys all the same (RFC 8901 model 2), and a takeover of keys that was decided on stays decided.
  */
-export class KeyMemory {
+export class KnownKeysStore {
   readonly #client: Pick<KubeClient, "get" | "create" | "update">;
   readonly #namespace: string;
   readonly #log: Pick<Logger, "error">;

@@ -1,6 +1,6 @@
 import { ZoneKeys, type AnswerSigner, type SigningKey, type Zone, type ZoneSigning } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
-import type { KeyMemory } from "./known-keys-store.ts";
+import type { KnownKeysStore } from "./known-keys-store.ts";
 
 /** What signs, and who else must know. */
 export interface SignedZonesOptions {
@@ -19,7 +19,7 @@ export const keyTtlSeconds = 3_600;
 /** Signs the zones that there are with the keys that there are, whichever came first. */
 export class SignedZones {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #options: SignedZonesOptions & { readonly memory: Pick<KeyMemory, "restore"> };
+  readonly #options: SignedZonesOptions & { readonly memory: Pick<KnownKeysStore, "restore"> };
   readonly #zones = new Map<string, Zone>();
   readonly #signed = new Map<string, ZoneKeys>();
   #keys: ReadonlyMap<string, readonly SigningKey[]> = new Map();
@@ -27,7 +27,7 @@ export class SignedZones {
   /** `memory` has the keys of other clusters, and what was decided on own ones. */
   constructor(
     runtime: Pick<Runtime, "clock" | "log">,
-    options: SignedZonesOptions & { readonly memory: Pick<KeyMemory, "restore"> },
+    options: SignedZonesOptions & { readonly memory: Pick<KnownKeysStore, "restore"> },
   ) {
     this.#runtime = runtime;
     this.#options = options;

@@ -32,14 +32,14 @@ import {
 } from "../resources/legacy-gslb.ts";
 import { kindName } from "../resources/object-kind.ts";
 import { gslbType, legacyGslbType } from "../resources/resource-types.ts";
-import type { ClusterCopies } from "../cache/cluster-cache.ts";
-import { isRefusal, refusedMs } from "../status/write-rejection.ts";
+import type { ClusterCache } from "../cache/cluster-cache.ts";
+import { isWriteRejected, rejectedRetryMs } from "../status/write-rejection.ts";
 
 /** What legacy Gslbs are migrated with. */
 export interface LegacyMigrationOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "patch" | "updateStatus">;
-  readonly copies: Pick<
-    ClusterCopies,
+  readonly cache: Pick<
+    ClusterCache,
     "canonicalGslbs" | "legacyGslbs" | "endpoints" | "ingresses" | "optional"
   >;
   readonly events: Pick<EventRecorder, "record">;
@@ -76,14 +76,14 @@ export class LegacyMigrationController {
 
   /** Looks at every legacy Gslb, and from now on at each that something changes about. */
   start(): void {
-    const { canonicalGslbs, legacyGslbs: legacy, endpoints, ingresses, optional } = this.#options.copies;
+    const { canonicalGslbs, legacyGslbs: legacy, endpoints, ingresses, optional } = this.#options.cache;
     // That one was migrated was told when it was, and is no news at every start.
     for (const gslb of legacy.list())
       if (isMigrated(gslb) && canonicalGslbs.lister.has(objectKey(gslb.metadata)))
         this.#told.set(objectKey(gslb.metadata), sayingOf("replaced", gslb));
     this.enqueueAll();
     optional.onChange((kind, { old, now }) => {
-      if (kindName(kind) === kindName(legacyGslbs) && !saySame(old, now))
+      if (kindName(kind) === kindName(legacyGslbs) && !sameRelevantFields(old, now))
         this.controller.enqueue(objectKey((now ?? old)?.metadata ?? {}));
     });
     for (const copy of [canonicalGslbs, endpoints, ingresses])
@@ -96,7 +96,7 @@ export class LegacyMigrationController {
 
   /** Looks at every legacy Gslb again. */
   enqueueAll(): void {
-    for (const { metadata } of this.#options.copies.legacyGslbs.list())
+    for (const { metadata } of this.#options.cache.legacyGslbs.list())
       this.controller.enqueue(objectKey(metadata));
   }
 
@@ -104,14 +104,14 @@ export class LegacyMigrationController {
     key: string,
     signal: AbortSignal,
   ): Promise<{ readonly requeueAfterMs?: number } | undefined> {
-    const { client, copies, isWriting } = this.#options;
-    const legacy = copies.legacyGslbs.get(key);
+    const { client, cache, isWriting } = this.#options;
+    const legacy = cache.legacyGslbs.get(key);
     if (legacy === undefined) {
       this.#told.delete(key);
       return undefined;
     }
     if (isWriting?.() === false) return undefined;
-    const successor = copies.canonicalGslbs.lister.get(key);
+    const successor = cache.canonicalGslbs.lister.get(key);
     const step = decideMigration({
       key,
       isDeleting: legacy.metadata.deletionTimestamp !== undefined,
@@ -128,7 +128,7 @@ export class LegacyMigrationController {
     if (step.creates) return this.#create(legacy, signal);
     if (step.handsOver) {
       await this.#detachIngress(legacy, signal);
-      const endpoint = copies.endpoints.lister.get(key);
+      const endpoint = cache.endpoints.lister.get(key);
       const isWaiting = successor !== undefined && endpoint !== undefined && isOwnedBy(endpoint, legacy);
       if (isWaiting) return undefined;
     }
@@ -179,11 +179,11 @@ export class LegacyMigrationController {
     } catch (error) {
       // The copy will show it.
       if (isAlreadyExists(error)) return undefined;
-      if (!isRefusal(error)) throw error;
+      if (!isWriteRejected(error)) throw error;
       const message = `the API server rejected the migration to k8gb.io: ${error.status.message ?? error.message}; this Gslb stays in effect with its existing DNSEndpoint`;
       const note: EventNote = { type: "Warning", reason: "LegacyMigrationRefused", message };
       this.#tell(legacy, { once: message, note });
-      return { requeueAfterMs: refusedMs };
+      return { requeueAfterMs: rejectedRetryMs };
     }
     return undefined;
   }
@@ -211,7 +211,7 @@ export class LegacyMigrationController {
   /** The Ingress of its name; one that was made a moment ago is not in the copy yet. */
   async #ingress(legacy: Gslb, signal: AbortSignal): Promise<Ingress | undefined> {
     const key = objectKey(legacy.metadata);
-    const copied = this.#options.copies.ingresses.lister.get(key);
+    const copied = this.#options.cache.ingresses.lister.get(key);
     if (copied !== undefined) return copied;
     try {
       return await this.#options.client.get<Ingress>(ingressType, parseObjectKey(key), { signal });
@@ -266,7 +266,7 @@ function isOwnedBy(object: KubeObject, { metadata }: Gslb): boolean {
 }
 
 /** Whether a change of a legacy Gslb is none that its migration goes by, as with each write of its status. */
-function saySame(old: Gslb | undefined, now: Gslb | undefined): boolean {
+function sameRelevantFields(old: Gslb | undefined, now: Gslb | undefined): boolean {
   if (old === undefined || now === undefined) return false;
   return saidBy(old) === saidBy(now);
 }

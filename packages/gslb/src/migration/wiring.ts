@@ -1,6 +1,6 @@
 import { EventRecorder, type ControllerMeter, type KubeClient } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
-import type { ClusterCopies } from "../cache/cluster-cache.ts";
+import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { LegacyMigrationController } from "./migration-controller.ts";
 import { isLegacy } from "../resources/legacy-gslb.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -8,7 +8,7 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 /** What the part of an operator is made of that looks after the legacy group. */
 export interface LegacyOptions {
   readonly client: KubeClient;
-  readonly copies: ClusterCopies;
+  readonly cache: ClusterCache;
   readonly tasks: TaskScope;
   readonly meter?: ControllerMeter;
   /** Who tells of Gslbs of the present group. */
@@ -26,13 +26,13 @@ export interface Legacy {
 
 /** Puts it together; nothing runs before `start`. */
 export function assembleLegacy(runtime: Runtime, options: LegacyOptions): Legacy {
-  const { client, copies, tasks, meter, events, isWriting } = options;
+  const { client, cache, tasks, meter, events, isWriting } = options;
   const recorders = ["legacy-gslb-controller", "legacy-gslb-migrator"].map(
     (component) => new EventRecorder(runtime, { client, component }),
   );
   const [ofRuntime, ofMigration] = recorders as [EventRecorder, EventRecorder];
   const migration = new LegacyMigrationController(runtime, {
-    ...{ client, copies, events: ofMigration, isWriting },
+    ...{ client, cache, events: ofMigration, isWriting },
     ...(meter === undefined ? {} : { meter }),
   });
   return {

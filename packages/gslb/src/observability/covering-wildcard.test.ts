@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { wildcardOver } from "./covering-wildcard.ts";
+import { coveringWildcard } from "./covering-wildcard.ts";
 
 const holders = new Map([
   ["*.cloud.example.com", "demo/all"],
@@ -8,7 +8,7 @@ const holders = new Map([
   ["*.com", "demo/outside"],
 ]);
 const over = (host: string): string | undefined =>
-  wildcardOver(host, "cloud.example.com", { holder: (name) => holders.get(name) })?.holder;
+  coveringWildcard(host, "cloud.example.com", { holder: (name) => holders.get(name) })?.holder;
 
 test("the wildcard next above a name covers it, and none from outside the zone does", () => {
   assert.equal(over("x.cloud.example.com"), "demo/all");

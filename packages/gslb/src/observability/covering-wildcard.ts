@@ -2,7 +2,7 @@ import type { HostClaims } from "../reconcile/host-claims.ts";
 import { canonicalName, isInZone } from "../decide/dns-name.ts";
 
 /** The wildcard host next above a name within its zone, and the Gslb that holds it, if there is one. */
-export function wildcardOver(
+export function coveringWildcard(
   host: string,
   zone: string,
   claims: Pick<HostClaims, "holder">,

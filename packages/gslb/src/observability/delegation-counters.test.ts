@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { silentLogger, type Logger } from "@meridian/runtime";
 import type { DelegatedZone } from "../delegation/providers/delegation-provider.ts";
 import { FakeProvider } from "../testdata/zone-world.ts";
-import { DelegationTally } from "./delegation-counters.ts";
+import { DelegationCounters } from "./delegation-counters.ts";
 
 const { signal } = new AbortController();
 const zone: DelegatedZone = {
@@ -21,7 +21,7 @@ test("what a provider is asked for is logged in k8gb's words, and counted", asyn
     ...{ error: take("error"), warn: take("warn"), info: take("info"), debug: take("debug") },
     child: () => log,
   };
-  const tally = new DelegationTally(log);
+  const tally = new DelegationCounters(log);
   const provider = new FakeProvider();
   const counted = tally.over(provider);
   await counted.ensure(zone, signal);
@@ -41,7 +41,7 @@ test("what a provider is asked for is logged in k8gb's words, and counted", asyn
 });
 
 test("the counts of a zone that is done with are forgotten, and those of the others stay", async () => {
-  const tally = new DelegationTally(silentLogger);
+  const tally = new DelegationCounters(silentLogger);
   const counted = tally.over(new FakeProvider());
   await counted.ensure(zone, signal);
   await counted.ensure({ ...zone, loadBalancedZone: "b.x" }, signal);
@@ -52,7 +52,7 @@ test("the counts of a zone that is done with are forgotten, and those of the oth
 });
 
 test("a pass that was broken off did not fail", async () => {
-  const tally = new DelegationTally(silentLogger);
+  const tally = new DelegationCounters(silentLogger);
   const provider = new FakeProvider();
   const counted = tally.over(provider);
   await counted.ensure(zone, signal);

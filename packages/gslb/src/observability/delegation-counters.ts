@@ -13,7 +13,7 @@ export interface DelegationCounts {
 }
 
 /** Counts and logs what a provider does, by zone. */
-export class DelegationTally {
+export class DelegationCounters {
   readonly #log: Logger;
   readonly #counts = new Map<string, DelegationCounts>();
 

@@ -18,7 +18,7 @@ test("peers are told as they stand now: when they last answered, and whether the
     geoTag: "eu",
     holder: undefined,
     wildcard: undefined,
-    isOfFleet: false,
+    isPeerOnly: false,
     hosts: [],
     latest: undefined,
   };
@@ -48,7 +48,7 @@ test("own addresses are told as published only where the DNSEndpoint holds them:
       backend: () => ({ state: "healthy", readyEndpoints: 1 }),
     });
     return explain({
-      ...{ host, geoTag: "eu", holder: "b/a", isOfFleet: false, wildcard: undefined, hosts: [host] },
+      ...{ host, geoTag: "eu", holder: "b/a", isPeerOnly: false, wildcard: undefined, hosts: [host] },
       ...{ latest: { plan, exposed, at: 0 }, views: [], sessions: [], zone: undefined, now: 0 },
     }).local?.published;
   };
@@ -68,8 +68,8 @@ test("of a host that nobody answers for the hosts that there are are told, and e
   };
   const hosts = Array.from({ length: 60 }, (_, index) => `h${index}.x`);
   const told = (more: { holder?: string; wildcard?: { host: string; holder: string } }): number | undefined =>
-    explain({ ...about, hosts, holder: undefined, isOfFleet: false, wildcard: undefined, ...more }).knownHosts
-      ?.length;
+    explain({ ...about, hosts, holder: undefined, isPeerOnly: false, wildcard: undefined, ...more })
+      .knownHosts?.length;
   assert.equal(told({}), 50);
   assert.equal(told({ holder: "a/b" }), undefined);
   assert.equal(told({ wildcard: { host: "*.x", holder: "a/b" } }), undefined);
@@ -87,7 +87,7 @@ test("records that an older DNSEndpoint hides are reported as not served", () =>
   const explained = (...names: readonly string[]): readonly unknown[] => {
     const plan = planOf({ recordRefusals: names.map((name) => ({ name, message: `${name} is hidden` })) });
     const { problem, local } = explain({
-      ...{ host: appHost, geoTag: "eu", holder: "demo/app", isOfFleet: false, wildcard: undefined },
+      ...{ host: appHost, geoTag: "eu", holder: "demo/app", isPeerOnly: false, wildcard: undefined },
       latest: { plan, exposed: { source: "test" }, at: 0 },
       ...{ hosts: [appHost], views: [], sessions: [], zone, now: 0 },
     });

@@ -18,7 +18,7 @@ export interface ExplainFacts {
   /** `namespace/name` of the Gslb that holds the host. */
   readonly holder: string | undefined;
   /** No Gslb here holds it, and it is answered from what peers say. */
-  readonly isOfFleet: boolean;
+  readonly isPeerOnly: boolean;
   /** The wildcard host next above it, and the Gslb that holds that one. */
   readonly wildcard: { readonly host: string; readonly holder: string } | undefined;
   /** All hosts that Gslbs of this cluster name. */
@@ -73,7 +73,7 @@ function problem(facts: ExplainFacts, plan: HostPlan | undefined): Pick<Explanat
     const { wildcard } = facts;
     const isCovered = wildcard !== undefined && facts.zone.recordSetsOf(facts.host).length === 0;
     const cover = isCovered ? `; it matches the wildcard ${wildcard.host} of Gslb ${wildcard.holder}` : "";
-    const fleet = facts.isOfFleet ? "; it answers with the targets and strategy that its peers publish" : "";
+    const fleet = facts.isPeerOnly ? "; it answers with the targets and strategy that its peers publish" : "";
     return { problem: `this cluster has no Gslb for ${facts.host}${cover}${fleet}` };
   }
   if (facts.latest === undefined) return { problem: `Gslb ${facts.holder} has not been reconciled yet` };

@@ -37,8 +37,8 @@ const about = { gslb: "demo/a", host: "a.z" };
 test("a Gslb that is new is told with its strategy and targets, and nothing while nothing changes", () => {
   const { log, lines } = logged();
   const gslbs = new GslbLog(log, "eu");
-  gslbs.onPass("demo/a", undefined, plan(["eu"]));
-  gslbs.onPass("demo/a", plan(["eu"]), plan(["eu"]));
+  gslbs.onReconciled("demo/a", undefined, plan(["eu"]));
+  gslbs.onReconciled("demo/a", plan(["eu"]), plan(["eu"]));
   assert.deepEqual(lines, [
     ["debug", "Resolved strategy", { gslb: "demo/a", strategy: "failover" }],
     ["info", "Final target list", { ...about, targets: ["192.0.2.1"] }],
@@ -51,7 +51,7 @@ for (const [geoTag, role] of [
 ] as const)
   test(`a failover is told in k8gb's words where this cluster is the ${role}`, () => {
     const { log, lines } = logged();
-    new GslbLog(log, geoTag).onPass("demo/a", plan(["eu"]), plan(["us"]));
+    new GslbLog(log, geoTag).onReconciled("demo/a", plan(["eu"]), plan(["us"]));
     const targets = ["198.51.100.1"];
     assert.deepEqual(lines, [
       [
@@ -67,8 +67,8 @@ test("a Gslb that has no host in any zone is told once", () => {
   const { log, lines } = logged();
   const gslbs = new GslbLog(log, "eu");
   const homeless = plan(undefined, "HostOutsideZones");
-  gslbs.onPass("demo/a", plan(["eu"]), homeless);
-  gslbs.onPass("demo/a", homeless, homeless);
+  gslbs.onReconciled("demo/a", plan(["eu"]), homeless);
+  gslbs.onReconciled("demo/a", homeless, homeless);
   assert.deepEqual(
     lines.map(([, message]) => message),
     ["Skipping reconciliation: ZoneDelegation is not present or Status is empty"],
@@ -77,6 +77,6 @@ test("a Gslb that has no host in any zone is told once", () => {
 
 test("a Gslb that has no host for another reason is not said to lack a zone", () => {
   const { log, lines } = logged();
-  new GslbLog(log, "eu").onPass("demo/a", plan(["eu"]), plan(undefined, "HostConflict"));
+  new GslbLog(log, "eu").onReconciled("demo/a", plan(["eu"]), plan(undefined, "HostConflict"));
   assert.deepEqual(lines, []);
 });

@@ -17,7 +17,7 @@ export class GslbLog {
     this.#geoTag = geoTag;
   }
 
-  onPass(key: string, before: GslbPlan | undefined, after: GslbPlan): void {
+  onReconciled(key: string, before: GslbPlan | undefined, after: GslbPlan): void {
     const changed = new Map(clusterChanges(before, after).map((change) => [change.host, change]));
     const olds = new Map(before?.hosts.map((host) => [host.host, host]));
     if (before?.policy.policy?.strategyName !== after.policy.policy?.strategyName)

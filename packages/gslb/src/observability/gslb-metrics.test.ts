@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Registry } from "prom-client";
-import { GslbTally } from "./gslb-observer.ts";
+import { GslbCounters } from "./gslb-observer.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { HostPlan } from "../decide/host-plan.ts";
 import type { HostHealth } from "../decide/health.ts";
@@ -54,7 +54,7 @@ function plan(given: Given = {}): GslbPlan {
 
 interface World {
   readonly plans: Map<string, { plan: GslbPlan }>;
-  readonly tally: GslbTally;
+  readonly tally: GslbCounters;
   readonly text: () => Promise<string>;
   readonly converge: (cause: ConvergenceCause, seconds: number) => void;
   readonly call: (call: WapiCall) => void;
@@ -63,7 +63,7 @@ interface World {
 function world(commit = "0123456789abcdef", onPause = (): void => {}): World {
   const registry = new Registry();
   const plans: World["plans"] = new Map();
-  const tally = new GslbTally();
+  const tally = new GslbCounters();
   let converge: World["converge"] = () => {};
   let call: World["call"] = () => {};
   const readings: BalancerReadings = {
@@ -137,11 +137,11 @@ for (const [name, type, zero] of names)
 
 test("Metrics: a pass and an error count one each, one that finds something wrong is an error", async () => {
   const counted = world();
-  counted.tally.onPass("demo/app", undefined, plan());
+  counted.tally.onReconciled("demo/app", undefined, plan());
   counted.tally.onFailure("demo/app");
   assert.equal(await value(counted, `k8gb_gslb_reconciliation_loops_total{${demo}}`), 1);
   assert.equal(await value(counted, `k8gb_gslb_errors_total{${demo}}`), 1);
-  counted.tally.onPass("demo/app", undefined, plan({ accepted: false }));
+  counted.tally.onReconciled("demo/app", undefined, plan({ accepted: false }));
   assert.equal(await value(counted, `k8gb_gslb_errors_total{${demo}}`), 2);
 });
 
@@ -262,12 +262,12 @@ test("Metrics: calls of the Infoblox grid are timed in k8gb's buckets, and passe
 test("D53: a Gslb that is gone has no series any more, and one of its name starts anew", async () => {
   const counted = world();
   counted.plans.set("demo/app", { plan: plan({ health: { a: "Healthy" }, endpoints: { a: ["1"] } }) });
-  counted.tally.onPass("demo/app", undefined, plan());
+  counted.tally.onReconciled("demo/app", undefined, plan());
   assert.ok((await counted.text()).includes(demo));
   counted.plans.delete("demo/app");
-  counted.tally.onGone("demo/app");
+  counted.tally.onDeleted("demo/app");
   assert.ok(!(await counted.text()).includes(demo));
-  counted.tally.onPass("demo/app", undefined, plan());
+  counted.tally.onReconciled("demo/app", undefined, plan());
   assert.equal(await value(counted, `k8gb_gslb_reconciliation_loops_total{${demo}}`), 1);
 });
 
@@ -299,9 +299,9 @@ test("Metrics: a Gslb that is made anew during a scrape has each series once", a
   const counted = world(undefined, () => makeAnew("demo/app-0"));
   function makeAnew(key: string): void {
     counted.plans.delete(key);
-    counted.tally.onGone(key);
+    counted.tally.onDeleted(key);
     counted.plans.set(key, { plan: plan() });
-    counted.tally.onPass(key, undefined, plan());
+    counted.tally.onReconciled(key, undefined, plan());
   }
   for (let index = 0; index < 150; index += 1) makeAnew(`demo/app-${index}`);
   const lines = (await counted.text()).split("\n").filter((line) => line.includes('name="app-0"'));

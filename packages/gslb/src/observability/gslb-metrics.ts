@@ -1,7 +1,7 @@
 import { Counter, Gauge, Histogram, type Registry } from "prom-client";
 import type { BalancerReadings } from "./balancer-readings.ts";
 import { registerFleetMetrics } from "./fleet-metrics.ts";
-import { registerGslbFamilies } from "./per-gslb-metrics.ts";
+import { registerPerGslbMetrics } from "./per-gslb-metrics.ts";
 
 /** The program, for `k8gb_runtime_info`. */
 export interface ProgramVersion {
@@ -30,7 +30,7 @@ export function registerGslbMetrics(
 ): void {
   const registers = [registry];
   const init = { namespace: readings.namespace, name: "init" };
-  registerGslbFamilies(registry, readings);
+  registerPerGslbMetrics(registry, readings);
   new Gauge({
     name: "k8gb_runtime_info",
     help: "Build information; always 1. The go_version label holds the Node.js version.",

@@ -5,11 +5,11 @@ import type { GslbPlan } from "../decide/plan-gslb.ts";
 /** Told of what becomes of Gslbs, by `namespace/name`: for metrics and logs. It must not throw. */
 export interface GslbObserver {
   /** One was looked at; what was decided may not be written yet. */
-  onPass(key: string, before: GslbPlan | undefined, after: GslbPlan): void;
+  onReconciled(key: string, before: GslbPlan | undefined, after: GslbPlan): void;
   /** A pass ended with an error, and is tried again. */
   onFailure(key: string): void;
   /** It is gone. */
-  onGone(key: string): void;
+  onDeleted(key: string): void;
 }
 
 /** What was counted of one Gslb since it is there, or since the start. */
@@ -24,14 +24,14 @@ export interface GslbCounts {
 }
 
 /** Counts passes, errors and changes of each Gslb for as long as it is there. */
-export class GslbTally implements GslbObserver {
+export class GslbCounters implements GslbObserver {
   readonly #counts = new Map<string, GslbCounts>();
 
   get counts(): Iterable<GslbCounts> {
     return this.#counts.values();
   }
 
-  onPass(key: string, before: GslbPlan | undefined, after: GslbPlan): void {
+  onReconciled(key: string, before: GslbPlan | undefined, after: GslbPlan): void {
     const counts = this.#of(key);
     if (isBroken(after)) counts.errors += 1;
     else counts.passes += 1;
@@ -43,7 +43,7 @@ export class GslbTally implements GslbObserver {
     this.#of(key).errors += 1;
   }
 
-  onGone(key: string): void {
+  onDeleted(key: string): void {
     this.#counts.delete(key);
   }
 

@@ -1,16 +1,16 @@
 import type { Runtime } from "@meridian/runtime";
 import { deepEqual } from "@meridian/kube";
 import type { OperatorConfig } from "../config/operator-config.ts";
-import { serviceKeyOf, type ClusterCopies } from "../cache/cluster-cache.ts";
+import { serviceKeyOf, type ClusterCache } from "../cache/cluster-cache.ts";
 import type { GslbController } from "../reconcile/gslb-controller.ts";
 import { GslbLog } from "./gslb-log.ts";
-import { GslbTally, type GslbObserver } from "./gslb-observer.ts";
+import { GslbCounters, type GslbObserver } from "./gslb-observer.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { readyEndpoints } from "../decide/health.ts";
 import type { WapiCall } from "../delegation/providers/infoblox/wapi-client.ts";
 import type { BalancerReadings, PeerReading } from "./balancer-readings.ts";
 import { ConvergenceTimer } from "./convergence-timer.ts";
-import { DelegationTally } from "./delegation-counters.ts";
+import { DelegationCounters } from "./delegation-counters.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { Replica } from "../operator/replica-wiring.ts";
 
@@ -24,24 +24,24 @@ export interface ObservedParts {
 }
 
 /** The parts of an operator that watch the others, for metrics and logs. */
-export class Observing implements GslbObserver {
-  readonly delegations: DelegationTally;
+export class Instrumentation implements GslbObserver {
+  readonly delegations: DelegationCounters;
   readonly convergence: ConvergenceTimer;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #tally = new GslbTally();
+  readonly #tally = new GslbCounters();
   readonly #log: GslbLog;
   #onWapiCall: (call: WapiCall) => void = () => {};
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, { geoTag }: Pick<OperatorConfig, "geoTag">) {
     this.#runtime = runtime;
-    this.delegations = new DelegationTally(runtime.log);
+    this.delegations = new DelegationCounters(runtime.log);
     this.convergence = new ConvergenceTimer(runtime.clock);
     this.#log = new GslbLog(runtime.log, geoTag);
   }
 
-  onPass(key: string, before: GslbPlan | undefined, after: GslbPlan): void {
-    this.#tally.onPass(key, before, after);
-    this.#log.onPass(key, before, after);
+  onReconciled(key: string, before: GslbPlan | undefined, after: GslbPlan): void {
+    this.#tally.onReconciled(key, before, after);
+    this.#log.onReconciled(key, before, after);
     this.convergence.decided(key, !deepEqual(before?.records, after.records));
   }
 
@@ -49,16 +49,16 @@ export class Observing implements GslbObserver {
     this.#tally.onFailure(key);
   }
 
-  onGone(key: string): void {
-    this.#tally.onGone(key);
+  onDeleted(key: string): void {
+    this.#tally.onDeleted(key);
     this.convergence.forget(key);
   }
 
   readonly onWapiCall = (call: WapiCall): void => this.#onWapiCall(call);
 
   /** Times changes of endpoints from now on, for the Gslbs that depend on them. */
-  watch(copies: Pick<ClusterCopies, "slices">, gslbs: Pick<GslbController, "index">): void {
-    copies.slices.addHandler({
+  watch(cache: Pick<ClusterCache, "slices">, gslbs: Pick<GslbController, "index">): void {
+    cache.slices.addHandler({
       onUpdate: (old, slice) => {
         const service = serviceKeyOf(slice)?.[0];
         if (service === undefined || readyEndpoints(old) === readyEndpoints(slice)) return;

@@ -1,5 +1,5 @@
 import type { Gauge, Registry } from "prom-client";
-import { gslbFigures, hostHealths } from "../decide/gslb-metric-values.ts";
+import { gslbMetricValues, hostHealths } from "../decide/gslb-metric-values.ts";
 import type { ChangeCause } from "../decide/cluster-change.ts";
 import { targetStatesOf } from "../decide/target-states.ts";
 import type { LatestPlan } from "../reconcile/gslb-controller.ts";
@@ -79,7 +79,7 @@ const families: Readonly<Record<string, Family>> = {
  * Registers the metrics that have series for each Gslb. There may be ten thousand, and a scrape runs on the thread that
  * answers: so one pass over the Gslbs, with pauses, makes all lines of all families.
  */
-export function registerGslbFamilies(registry: Registry, readings: BalancerReadings): void {
+export function registerPerGslbMetrics(registry: Registry, readings: BalancerReadings): void {
   let passing: Promise<Lines> | undefined;
   // Who asks for several families asks for them at once.
   const lines = (): Promise<Lines> => (passing ??= pass(readings).finally(() => (passing = undefined)));
@@ -164,7 +164,7 @@ function addGslb(
     ["namespace", key.slice(0, slash)],
     ["name", key.slice(slash + 1)],
   ] as const;
-  const figures = gslbFigures(plan, geoTag);
+  const figures = gslbMetricValues(plan, geoTag);
   for (const [status, count] of figures.hosts)
     lines.add("k8gb_gslb_service_status_num", [...about, ["status", status]], count);
   lines.add("k8gb_gslb_healthy_records", about, figures.healthyRecords);

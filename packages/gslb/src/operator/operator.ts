@@ -3,12 +3,12 @@ import type { GeoStatus, LastGoodGeo } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { Explanation } from "../decide/explanation.ts";
 import { explain, type ExplainFacts } from "../observability/explain.ts";
-import { wildcardOver } from "../observability/covering-wildcard.ts";
+import { coveringWildcard } from "../observability/covering-wildcard.ts";
 import type { BalancerReadings } from "../observability/balancer-readings.ts";
-import { atMost } from "../tasks/wait-at-most.ts";
+import { waitAtMost } from "../tasks/wait-at-most.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
 import { assembleOperator, type OperatorOptions, type OperatorParts } from "./wiring.ts";
-import { bringUp } from "./startup.ts";
+import { startUp } from "./startup.ts";
 
 /** How long a stop waits for what was decided to be written. */
 const drainMs = 2_000;
@@ -54,18 +54,22 @@ export interface OperatorReplica extends Operator {
 export function startOperator(runtime: Runtime, options: OperatorOptions): OperatorReplica {
   const tasks = new TaskScope(runtime.log);
   const parts = assembleOperator(runtime, options, tasks);
-  const ready = bringUp(runtime, parts, options);
+  const ready = startUp(runtime, parts, options);
   ready.catch((error: unknown) => {
     if (!tasks.signal.aborted) runtime.log.error("failed to start the operator", { error });
   });
   // The next start answers what is stored until it has heard the peers. Rejects only where it is stopped already.
   const flushWrites = (): Promise<void> =>
-    atMost(runtime, { ms: drainMs, signal: tasks.signal }, parts.gslbs.drain()).catch(() => {});
+    waitAtMost(runtime, { ms: drainMs, signal: tasks.signal }, parts.gslbs.drain()).catch(() => {});
   return {
     ready,
     explain: (host) => explainHost(parts, { host, geoTag: options.config.geoTag, now: runtime.clock.now() }),
-    copies: parts.copies.all,
-    readings: parts.observing.readings({ ...parts, config: options.config, zones: () => parts.zones.zones }),
+    copies: parts.cache.all,
+    readings: parts.instrumentation.readings({
+      ...parts,
+      config: options.config,
+      zones: () => parts.zones.zones,
+    }),
     geo: () => parts.geo.status,
     lastGoodGeo: () => parts.geo.lastGood,
     get problem() {
@@ -85,17 +89,17 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
 }
 
 function explainHost(
-  { gslbs, views, peers, feeder, replica }: OperatorParts,
+  { gslbs, views, peers, publisher, replica }: OperatorParts,
   asked: Pick<ExplainFacts, "host" | "geoTag" | "now">,
 ): Explanation {
   const { host } = asked;
   const holder = gslbs.claims.holder(host);
-  const zone = feeder.zoneOf(host);
+  const zone = publisher.zoneOf(host);
   return explain({
     ...asked,
     holder,
-    isOfFleet: replica.fleetHosts.has(host),
-    wildcard: zone === undefined ? undefined : wildcardOver(host, zone.origin, gslbs.claims),
+    isPeerOnly: replica.peerOnlyHosts.has(host),
+    wildcard: zone === undefined ? undefined : coveringWildcard(host, zone.origin, gslbs.claims),
     hosts: gslbs.claims.hosts,
     latest: holder === undefined ? undefined : gslbs.latest(holder),
     views: views.of(host),

@@ -4,12 +4,12 @@ import type { Runtime } from "@meridian/runtime";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { AnnotatedIngressController } from "../ingresses/annotated-ingress-controller.ts";
 import { watchCluster } from "../reconcile/triggers.ts";
-import { observeAll } from "../reconcile/initial-claims.ts";
+import { registerInitialClaims } from "../reconcile/initial-claims.ts";
 import { ensureNamespace } from "./own-namespace.ts";
 import { withStoredSpelling } from "../config/dns-zones.ts";
 import { applyConfiguredZones } from "../delegation/configured-zones.ts";
 import { canonicalName } from "../decide/dns-name.ts";
-import { atMost } from "../tasks/wait-at-most.ts";
+import { waitAtMost } from "../tasks/wait-at-most.ts";
 import { enqueueGslbs, type OperatorOptions, type OperatorParts } from "./wiring.ts";
 
 /** How long the zones wait for what the first round of reconciles needs from elsewhere. */
@@ -25,13 +25,13 @@ const restoreAfterMs = 1_000;
  * Starts an operator's parts in the order in which they need each other, and resolves when its zones answer. Rejects with the
  * signal's reason when the operator is stopped before that.
  */
-export async function bringUp(
+export async function startUp(
   runtime: Runtime,
   parts: OperatorParts,
   options: OperatorOptions,
 ): Promise<void> {
   const { config } = options;
-  const { tasks, copies, feeder, keyExchanges, zones } = parts;
+  const { tasks, cache, publisher, keyExchanges, zones } = parts;
   for (const message of config.deprecations)
     runtime.log.warn("a deprecated setting is in use", { setting: message });
   await readCluster(runtime, parts, options);
@@ -43,15 +43,15 @@ export async function bringUp(
   await observeCluster(runtime, parts, options);
   startReconciling(runtime, parts, options);
   await untilDecided(runtime, parts, config);
-  for (const key of copies.endpoints.lister.keys()) if (!parts.gslbs.plans.has(key)) feeder.touch(key);
-  feeder.flush();
-  feeder.open();
+  for (const key of cache.endpoints.lister.keys()) if (!parts.gslbs.plans.has(key)) publisher.touch(key);
+  publisher.flush();
+  publisher.open();
   tasks.start("lease", (signal) => parts.replica.lease.run(signal));
-  parts.delegating.start();
+  parts.delegation.start();
   if (keyExchanges !== undefined) tasks.start("DNSSEC key exchange", (signal) => keyExchanges.run(signal));
   runtime.log.info("the operator is ready", {
     geoTag: config.geoTag,
-    gslbs: copies.gslbs.lister.size,
+    gslbs: cache.gslbs.lister.size,
     zones: zones.zones,
   });
 }
@@ -59,13 +59,13 @@ export async function bringUp(
 /** Copies the cluster, and reads what was kept over the restart. */
 async function readCluster(
   runtime: Runtime,
-  { tasks, copies, events, geo, memory }: OperatorParts,
+  { tasks, cache, events, geo, memory }: OperatorParts,
   { client, config }: OperatorOptions,
 ): Promise<void> {
   const { signal } = tasks;
   tasks.start("events", (ending) => events.run(ending));
   tasks.start("geo sources", (ending) => geo.run(ending));
-  await whileWaiting(copies.start(tasks), signal);
+  await whileWaiting(cache.start(tasks), signal);
   await retrying(runtime, signal, () => ensureNamespace(client, config.podNamespace, signal));
   await retrying(runtime, signal, () => memory.load(signal).catch(ignoreForbidden));
   tasks.start("persist peer state", (ending) => memory.run(ending));
@@ -77,7 +77,7 @@ async function readCluster(
  */
 async function readKeys(
   runtime: Runtime,
-  { tasks, keys, keyMemory }: OperatorParts,
+  { tasks, keys, knownKeys }: OperatorParts,
   { peerProof }: OperatorConfig,
 ): Promise<void> {
   const { signal } = tasks;
@@ -85,7 +85,7 @@ async function readKeys(
     tasks.start("watch key Secrets", async () => {
       // Loaded first, so that a zone is never signed without the known keys of its peers.
       await retrying(runtime, signal, () =>
-        keyMemory.load(signal).catch((error: unknown) => {
+        knownKeys.load(signal).catch((error: unknown) => {
           if (isForbidden(error)) resolve("forbidden");
           throw error;
         }),
@@ -97,8 +97,8 @@ async function readKeys(
   // Starting without the peer key would trust peers that do not authenticate.
   if (peerProof === "required") return whileWaiting(keys.synced, signal);
   if ((await whileWaiting(loading, signal)) === "loaded")
-    await atMost(runtime, { ms: firstRoundMs, signal }, Promise.race([keys.synced, keys.forbidden]));
-  await atMost(runtime, { ms: forbiddenGraceMs, signal }, keys.synced);
+    await waitAtMost(runtime, { ms: firstRoundMs, signal }, Promise.race([keys.synced, keys.forbidden]));
+  await waitAtMost(runtime, { ms: forbiddenGraceMs, signal }, keys.synced);
 }
 
 /** Takes note of every zone and every claim before the first reconcile: what is decided must not depend on the order. */
@@ -107,37 +107,37 @@ async function observeCluster(
   parts: OperatorParts,
   { client, config, authority }: OperatorOptions,
 ): Promise<void> {
-  const { tasks, copies, memory, zones, gslbs } = parts;
-  const { fleetHosts, hints } = parts.replica;
+  const { tasks, cache, memory, zones, gslbs } = parts;
+  const { peerOnlyHosts, hints } = parts.replica;
   const { signal } = tasks;
   await parts.edgeServers.open(signal);
   await createZones(runtime, parts, { client, config });
   await untilZonesAreThere(runtime, parts, config);
   // Before any peer is asked: what changes after its answer is told only once.
   if (config.notify) authority.onNotify = (hint) => hints.take(hint);
-  for (const zone of copies.zones.lister.list()) zones.observe(zone);
+  for (const zone of cache.zones.lister.list()) zones.observe(zone);
   memory.retainPeers((zone) => parts.members.of(zone));
-  const observed = observeAll(copies, gslbs);
-  await atMost(runtime, { ms: firstRoundMs, signal }, observed);
-  fleetHosts.load();
+  const observed = registerInitialClaims(cache, gslbs);
+  await waitAtMost(runtime, { ms: firstRoundMs, signal }, observed);
+  peerOnlyHosts.load();
   // However long that takes: until all claims are known, any host may be a Gslb's.
   tasks.start("prune persisted peer state", async () => {
     await whileWaiting(observed, signal);
-    memory.retain((host) => gslbs.claims.holder(host) !== undefined || fleetHosts.has(host));
+    memory.retain((host) => gslbs.claims.holder(host) !== undefined || peerOnlyHosts.has(host));
   });
 }
 
 function startReconciling(runtime: Runtime, parts: OperatorParts, options: OperatorOptions): void {
   const { client, meter } = options;
-  const { tasks, copies, events, zones, gslbs } = parts;
-  parts.observing.watch(copies, gslbs);
+  const { tasks, cache, events, zones, gslbs } = parts;
+  parts.instrumentation.watch(cache, gslbs);
   watchCluster(parts, async () => {
     // Not at once: kubectl waits for ever for an object to be gone that is there again before it looks.
     await runtime.clock.sleep(restoreAfterMs, tasks.signal);
     await createZones(runtime, parts, options);
   });
   zones.enqueueAll();
-  enqueueGslbs(copies, gslbs);
+  enqueueGslbs(cache, gslbs);
   tasks.start("zone delegations", (signal) => zones.controller.run(signal));
   parts.replica.start();
   parts.legacy.start();
@@ -146,7 +146,7 @@ function startReconciling(runtime: Runtime, parts: OperatorParts, options: Opera
     parts.replica.lease.vital("the Gslb controller", (signal) => gslbs.run(signal)),
   );
   const annotated = new AnnotatedIngressController(runtime, {
-    ...{ client, copies, events },
+    ...{ client, cache, events },
     ...(meter === undefined ? {} : { meter }),
   });
   tasks.start("annotated ingresses", (signal) => annotated.controller.run(signal));
@@ -156,18 +156,18 @@ function startReconciling(runtime: Runtime, parts: OperatorParts, options: Opera
 async function untilDecided(runtime: Runtime, parts: OperatorParts, config: OperatorConfig): Promise<void> {
   const known = Promise.all([parts.geo.opened, firstKeys(runtime, parts, config)]);
   const decided = known.then(() => parts.gslbs.controller.idle());
-  await atMost(runtime, { ms: firstRoundMs, signal: parts.tasks.signal }, decided);
+  await waitAtMost(runtime, { ms: firstRoundMs, signal: parts.tasks.signal }, decided);
   // However long it takes, since it waits for nobody: the hosts of a Gslb without plan and DNSEndpoint would be denied.
-  for (const key of [...parts.copies.gslbs.lister.keys()])
+  for (const key of [...parts.cache.gslbs.lister.keys()])
     while (parts.gslbs.isUnseen(key)) await runtime.clock.sleep(20, parts.tasks.signal);
 }
 
 function createZones(
   runtime: Runtime,
-  { copies, tasks: { signal } }: OperatorParts,
+  { cache, tasks: { signal } }: OperatorParts,
   { client, config }: Pick<OperatorOptions, "client" | "config">,
 ): Promise<void> {
-  const present = () => copies.zones.lister.list();
+  const present = () => cache.zones.lister.list();
   const zones = () =>
     withStoredSpelling(
       config.zones,
@@ -177,7 +177,7 @@ function createZones(
     applyConfiguredZones({ client, zones: zones(), present, log: runtime.log, signal }).catch(
       (error: unknown) => {
         // A ZoneDelegation that may not be updated is served as it is.
-        if (!isForbidden(error) || !configuredZonesExist(copies, config)) throw error;
+        if (!isForbidden(error) || !configuredZonesExist(cache, config)) throw error;
       },
     ),
   );
@@ -199,17 +199,17 @@ async function firstKeys(
 /** Waits until the copy shows the ZoneDelegations that were just created, so that no host looks homeless meanwhile. */
 async function untilZonesAreThere(
   runtime: Runtime,
-  { copies, tasks }: OperatorParts,
+  { cache, tasks }: OperatorParts,
   config: OperatorConfig,
 ): Promise<void> {
-  for (let waitedMs = 0; waitedMs < firstRoundMs && !configuredZonesExist(copies, config); waitedMs += 20) {
+  for (let waitedMs = 0; waitedMs < firstRoundMs && !configuredZonesExist(cache, config); waitedMs += 20) {
     await runtime.clock.sleep(20, tasks.signal);
   }
 }
 
-function configuredZonesExist(copies: OperatorParts["copies"], config: OperatorConfig): boolean {
+function configuredZonesExist(cache: OperatorParts["cache"], config: OperatorConfig): boolean {
   const names = new Set(
-    copies.zones.lister.list().map((zone) => canonicalName(zone.spec?.loadBalancedZone ?? "")),
+    cache.zones.lister.list().map((zone) => canonicalName(zone.spec?.loadBalancedZone ?? "")),
   );
   return config.zones.every(({ loadBalancedZone }) => names.has(canonicalName(loadBalancedZone)));
 }

@@ -3,29 +3,29 @@ import type { Authority, DnsClient, LastGoodGeo, WatchedFile, ZoneTransferClient
 import { objectKey } from "@meridian/kube";
 import type { Runtime, Tracer } from "@meridian/runtime";
 import type { OperatorConfig } from "../config/operator-config.ts";
-import { ClusterCopies } from "../cache/cluster-cache.ts";
+import { ClusterCache } from "../cache/cluster-cache.ts";
 import { GslbController } from "../reconcile/gslb-controller.ts";
-import { assembleDelegating, ownAddressKey, type Delegating } from "../delegation/wiring.ts";
+import { assembleDelegation, ownAddressKey, type Delegation } from "../delegation/wiring.ts";
 import { EdgeServers, type ResolveHost } from "../delegation/discovery/edge-servers.ts";
 import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import { assembleLegacy, type Legacy } from "../migration/wiring.ts";
-import { StoredPeerMemory } from "../peers/peer-view-store.ts";
+import { ConfigMapPeerViewStore } from "../peers/peer-view-store.ts";
 import { PeerViews } from "../peers/peer-views.ts";
 import { Peers } from "../peers/peers.ts";
-import { AddressBook } from "../references/addresses/address-cache.ts";
-import { Observing } from "../observability/instrumentation.ts";
+import { AddressCache } from "../references/addresses/address-cache.ts";
+import { Instrumentation } from "../observability/instrumentation.ts";
 import { assembleReplica, type Replica } from "./replica-wiring.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
-import { readBooked } from "../publish/indexed-endpoint.ts";
+import { readIndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import type { DnsKeys } from "../keys/dns-secrets.ts";
-import { GeoFeeder } from "../geoip/geo-loader.ts";
+import { GeoLoader } from "../geoip/geo-loader.ts";
 import { KeyExchanges } from "../keys/key-exchanges.ts";
-import { KeyFeeder } from "../keys/key-watcher.ts";
-import { KeyMemory } from "../keys/known-keys-store.ts";
+import { KeyWatcher } from "../keys/key-watcher.ts";
+import { KnownKeysStore } from "../keys/known-keys-store.ts";
 import { SerialStore } from "../publish/serial-store.ts";
 import { SignedZones, type SignedZonesOptions } from "../keys/signed-zones.ts";
-import { ZoneFeeder } from "../publish/zone-publisher.ts";
+import { ZonePublisher } from "../publish/zone-publisher.ts";
 
 /** What an operator is made with. */
 export interface OperatorOptions {
@@ -59,23 +59,23 @@ export interface OperatorOptions {
 /** The parts of an operator, as they are put together before anything runs. */
 export interface OperatorParts {
   readonly tasks: TaskScope;
-  readonly copies: ClusterCopies;
-  readonly memory: StoredPeerMemory;
+  readonly cache: ClusterCache;
+  readonly memory: ConfigMapPeerViewStore;
   readonly members: ZoneMembers;
   readonly views: PeerViews;
   readonly peers: Peers;
   readonly events: EventRecorder;
-  readonly feeder: ZoneFeeder;
-  readonly geo: GeoFeeder;
-  readonly keys: KeyFeeder;
-  readonly keyMemory: KeyMemory;
+  readonly publisher: ZonePublisher;
+  readonly geo: GeoLoader;
+  readonly keys: KeyWatcher;
+  readonly knownKeys: KnownKeysStore;
   readonly keyExchanges: KeyExchanges | undefined;
-  readonly delegating: Delegating;
-  readonly zones: Delegating["zones"];
+  readonly delegation: Delegation;
+  readonly zones: Delegation["zones"];
   readonly edgeServers: EdgeServers;
   readonly gslbs: GslbController;
   readonly replica: Replica;
-  readonly observing: Observing;
+  readonly instrumentation: Instrumentation;
   readonly legacy: Legacy;
 }
 
@@ -94,19 +94,19 @@ export function assembleOperator(
   const deadlineMs = config.peerDeadlineMs;
   const { resolveHost } = options;
   const edgeServers = new EdgeServers(runtime, { servers: config.edgeDnsServers, resolveHost, periodMs });
-  const copies = new ClusterCopies(runtime, { client, tasks });
+  const cache = new ClusterCache(runtime, { client, tasks });
   const events = new EventRecorder(runtime, { client, component: "gslb-controller" });
-  const observing = new Observing(runtime, config);
-  const memory = new StoredPeerMemory(runtime, { client, namespace: config.podNamespace });
+  const instrumentation = new Instrumentation(runtime, config);
+  const memory = new ConfigMapPeerViewStore(runtime, { client, namespace: config.podNamespace });
   const views = new PeerViews(runtime.clock, memory, (host) => {
     const key = gslbs.enqueueHost(host);
-    if (key !== undefined) observing.convergence.begin(key, "peer");
-    fleetHosts.touchHost(host);
+    if (key !== undefined) instrumentation.convergence.begin(key, "peer");
+    peerOnlyHosts.touchHost(host);
   });
   const { geoTag, peerGeoTags, nameServerPrefix, nameServerTtlSeconds, notify } = config;
   const members = new ZoneMembers({
     ...{ geoTag, peerGeoTags, nameServerPrefix, areDynamic: config.areGeoTagsDynamic },
-    onChange: () => enqueueGslbs(copies, gslbs),
+    onChange: () => enqueueGslbs(cache, gslbs),
   });
   const { geoTags } = members;
   const peers = new Peers(runtime, {
@@ -118,14 +118,14 @@ export function assembleOperator(
     nameServerPrefix,
     deadlineMs,
     periodMs,
-    onStranger: (zone, nameServer) => delegating.meet(zone, nameServer),
-    onCarriage: (zone) => fleetHosts.touchZone(zone),
-    onProved: (session) => feeder.tellPeer(session),
+    onStranger: (zone, nameServer) => delegation.meet(zone, nameServer),
+    onDeclaredHostsChange: (zone) => peerOnlyHosts.touchZone(zone),
+    onAuthenticated: (session) => publisher.notifyPeer(session),
     onTransferChange: () => zones.enqueueAll(),
-    requiresProof: config.peerProof === "required",
+    requiresAuthentication: config.peerProof === "required",
     ...(options.transfers === undefined ? {} : { transfers: options.transfers }),
   });
-  const addresses = new AddressBook(runtime, {
+  const addresses = new AddressCache(runtime, {
     dnsClient,
     servers: () => edgeServers.endpoints,
     deadlineMs,
@@ -134,82 +134,82 @@ export function assembleOperator(
     onChange: (key) => (key === ownAddressKey ? zones.enqueueAll() : gslbs.controller.enqueue(key)),
   });
   const store = new SerialStore(client, config.podNamespace);
-  const read = (key: string): ReturnType<typeof readBooked> => {
-    const ofFleet = fleetHosts.read(key);
-    return ofFleet === "none" ? undefined : (ofFleet ?? gslbs.read(key) ?? readBooked(key, copies));
+  const read = (key: string): ReturnType<typeof readIndexedEndpoint> => {
+    const ofFleet = peerOnlyHosts.read(key);
+    return ofFleet === "none" ? undefined : (ofFleet ?? gslbs.read(key) ?? readIndexedEndpoint(key, cache));
   };
-  const keyMemory = new KeyMemory(runtime.log, { client, namespace: config.podNamespace });
-  const signed = options.signing && new SignedZones(runtime, { ...options.signing, memory: keyMemory });
-  const feeder = new ZoneFeeder(runtime, {
+  const knownKeys = new KnownKeysStore(runtime.log, { client, namespace: config.podNamespace });
+  const signed = options.signing && new SignedZones(runtime, { ...options.signing, memory: knownKeys });
+  const publisher = new ZonePublisher(runtime, {
     ...(signed === undefined ? {} : { signed }),
     ...{ authority, dnsClient, store, peers, events, tasks, geoTag, geoTags },
     ...{ nameServerPrefix, nameServerTtlSeconds, notify, read, answerModes: config.answerModes },
-    onServed: (key) => observing.convergence.served(key),
+    onServed: (key) => instrumentation.convergence.served(key),
     onRefusals: (key) => {
       if (gslbs.latest(key) !== undefined) gslbs.controller.enqueue(key);
     },
   });
-  const geo = new GeoFeeder(runtime, {
+  const geo = new GeoLoader(runtime, {
     ...{ config: config.geo, client, namespace: config.podNamespace, authority },
     lastGood: options.lastGoodGeo,
     ...(options.openFile === undefined ? {} : { openFile: options.openFile }),
-    onChange: () => enqueueGslbs(copies, gslbs, (gslb) => gslb.spec?.strategy?.type === "geoip"),
+    onChange: () => enqueueGslbs(cache, gslbs, (gslb) => gslb.spec?.strategy?.type === "geoip"),
   });
-  const keys = new KeyFeeder(runtime, {
+  const keys = new KeyWatcher(runtime, {
     ...{ client, namespace: config.podNamespace, events },
     onKeys: (found) => {
       options.onKeys?.(found);
       signed?.setKeys(found.signing);
       peers.setKeys(found.tsig);
       keyExchanges?.setKeys(found.tsig);
-      delegating.setParentKeys(found.parent);
+      delegation.setParentKeys(found.parent);
     },
   });
   const keyExchanges =
     signed &&
     new KeyExchanges(runtime, {
-      ...{ dnsClient, signed, memory: keyMemory, deadlineMs, periodMs },
+      ...{ dnsClient, signed, memory: knownKeys, deadlineMs, periodMs },
       edgeServers: () => edgeServers.endpoints,
       peers: (zone) => {
         const servers = new Map(peers.sessions(zone).map((session) => [session.geoTag, session.servers]));
         return new Map(members.of(zone).map((tag) => [tag, servers.get(tag) ?? []]));
       },
     });
-  const delegating = assembleDelegating(runtime, {
-    ...{ config, client, dnsClient, authority, copies, peers, feeder, members, edgeServers },
-    ...{ addresses, events, tasks, observing, ...metered },
+  const delegation = assembleDelegation(runtime, {
+    ...{ config, client, dnsClient, authority, cache, peers, publisher, members, edgeServers },
+    ...{ addresses, events, tasks, instrumentation, ...metered },
     ...(options.openFile === undefined ? {} : { openFile: options.openFile }),
     ...(options.proxyFor === undefined ? {} : { proxyFor: options.proxyFor }),
     onZonesChanged: () => {
-      enqueueGslbs(copies, gslbs);
-      fleetHosts.touchAll();
+      enqueueGslbs(cache, gslbs);
+      peerOnlyHosts.touchAll();
     },
   });
-  const { zones } = delegating;
+  const { zones } = delegation;
   const replica = assembleReplica(runtime, {
-    ...{ config, client, authority, dnsClient, copies, peers, views, events, tasks, ...metered },
-    feeder: () => feeder,
+    ...{ config, client, authority, dnsClient, cache, peers, views, events, tasks, ...metered },
+    publisher: () => publisher,
     zones: () => zones.zones,
     gslbs: () => gslbs,
     onLead: () => {
-      enqueueGslbs(copies, gslbs);
+      enqueueGslbs(cache, gslbs);
       legacy.migration.enqueueAll();
     },
   });
   const isWriting = (): boolean => replica.leading.isLeading;
-  const legacy = assembleLegacy(runtime, { client, copies, tasks, events, isWriting, ...metered });
-  const { fleetHosts } = replica;
+  const legacy = assembleLegacy(runtime, { client, cache, tasks, events, isWriting, ...metered });
+  const { peerOnlyHosts } = replica;
   const gslbs = new GslbController(runtime, {
     ...{
       client,
-      copies,
-      peers: fleetHosts,
+      cache,
+      peers: peerOnlyHosts,
       views,
       addresses,
       events: legacy.events,
       geoTag,
       isWriting,
-      observer: observing,
+      observer: instrumentation,
       ...(options.tracer === undefined ? {} : { tracer: options.tracer }),
       ...metered,
     },
@@ -221,36 +221,36 @@ export function assembleOperator(
     addressGraceSeconds: config.addressGraceSeconds,
     zones: () => zones.zones,
     geo: () => geo.knowledge && { ...geo.knowledge, isLocated: (address) => geo.isLocated(address) },
-    recordRefusals: (key) => feeder.refusals(key),
+    recordRefusals: (key) => publisher.refusals(key),
     onRecords(key) {
-      fleetHosts.handOver(gslbs.latest(key)?.plan.records ?? []);
-      feeder.touch(key);
+      peerOnlyHosts.handOver(gslbs.latest(key)?.plan.records ?? []);
+      publisher.touch(key);
     },
   });
   return {
     tasks,
-    copies,
+    cache,
     memory,
     members,
     views,
     peers,
     events,
-    feeder,
+    publisher,
     geo,
     keys,
-    keyMemory,
+    knownKeys,
     keyExchanges,
-    ...{ delegating, zones, edgeServers, gslbs, replica, observing, legacy },
+    ...{ delegation, zones, edgeServers, gslbs, replica, instrumentation, legacy },
   };
 }
 
 /** Asks for a reconcile of every Gslb, or of those that are meant. */
 export function enqueueGslbs(
-  copies: ClusterCopies,
+  cache: ClusterCache,
   gslbs: GslbController,
   isMeant?: (gslb: Gslb) => boolean,
 ): void {
-  const { lister } = copies.gslbs;
+  const { lister } = cache.gslbs;
   // Unlike `list`, `keys` decodes no object.
   const keys =
     isMeant === undefined

@@ -4,7 +4,7 @@ import { addressFamilies, type AddressFamily } from "../decide/address-family.ts
 import { localTargetsName } from "../decide/local-targets-name.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
-import { Ending } from "../tasks/child-abort.ts";
+import { ChildAbort } from "../tasks/child-abort.ts";
 import { forEachParallel } from "../tasks/parallel.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { peerAnswer } from "./peer-answer.ts";
@@ -29,7 +29,7 @@ interface Round {
   readonly startMs: number;
   readonly windowMs: number;
   readonly key: TsigKey | undefined;
-  readonly ending: Ending;
+  readonly ending: ChildAbort;
 }
 
 /** The A and AAAA queries for one host. */
@@ -39,7 +39,7 @@ interface HostQuery extends Record<"isThere" | "isWhole", Promise<boolean>> {
 }
 
 /** Whom to ask, and who takes the answers. */
-export interface HostQuestionsOptions {
+export interface HostPollerOptions {
   readonly zone: string;
   readonly dnsClient: Pick<DnsClient, "query">;
   readonly clock: Clock;
@@ -70,8 +70,8 @@ export interface OrderedAnswer {
  * Asks a peer that tells no more than `localtargets-<host>`, host by host: a k8gb, or one that does not share the key. Spread
  * over the period, so that it sees a steady trickle; all at once where something is new.
  */
-export class HostQuestions {
-  readonly #options: HostQuestionsOptions;
+export class HostPoller {
+  readonly #options: HostPollerOptions;
   #failuresInARow = 0;
   /** Of the questions that were answered, the one asked last. */
   #newestAnswered = { order: 0, askedAtMs: Number.NEGATIVE_INFINITY };
@@ -87,7 +87,7 @@ export class HostQuestions {
   readonly #latest = new Map<string, HostQuery>();
   #runningCalls = 0;
 
-  constructor(options: HostQuestionsOptions) {
+  constructor(options: HostPollerOptions) {
     this.#options = options;
   }
 
@@ -156,7 +156,7 @@ export class HostQuestions {
   async askSpread(hosts: readonly string[], startMs: number, key: TsigKey | undefined): Promise<void> {
     const { clock, tasks, periodMs } = this.#options;
     this.#round?.ending.end();
-    const ending = new Ending(tasks.signal);
+    const ending = new ChildAbort(tasks.signal);
     const { signal } = ending;
     const round: Round = { startMs, windowMs: periodMs * spreadPart, key, ending };
     this.#round = round;

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
-import { HintGate } from "./notify-throttle.ts";
+import { NotifyThrottle } from "./notify-throttle.ts";
 
 test("the first hint acts at once, then at most one a second, and the last is never lost", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { clock } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
   const acted: number[] = [];
-  const gate = new HintGate(clock, () => acted.push(Math.round(simulation.nowMs)));
+  const gate = new NotifyThrottle(clock, () => acted.push(Math.round(simulation.nowMs)));
   for (const at of [0, 10, 20, 990, 1500, 1700, 5000]) simulation.schedule(at, () => gate.open());
   await simulation.run({ untilMs: 10_000 });
   assert.deepEqual(acted, [0, 1000, 2000, 5000]);
@@ -22,9 +22,9 @@ test("hints with proof act ten times a second, and one that waits for its second
   const simulation = new Simulation({ seed: 1 });
   const { clock } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
   const acted: number[] = [];
-  const gate = new HintGate(clock, () => acted.push(Math.round(simulation.nowMs)));
+  const gate = new NotifyThrottle(clock, () => acted.push(Math.round(simulation.nowMs)));
   for (const at of [0, 10, 350]) simulation.schedule(at, () => gate.open());
-  for (const at of [320, 330, 340, 360]) simulation.schedule(at, () => gate.open({ isProved: true }));
+  for (const at of [320, 330, 340, 360]) simulation.schedule(at, () => gate.open({ isAuthenticated: true }));
   await simulation.run({ untilMs: 10_000 });
   assert.deepEqual(acted, [0, 320, 420]);
 });

@@ -8,7 +8,7 @@ const provedIntervalMs = 100;
  * Lets the first of a burst of hints through at once, and then one per second, or ten where they are proved to be meant, for
  * all that came since: whatever is hinted is looked at, and a flood costs one check a second.
  */
-export class HintGate {
+export class NotifyThrottle {
   readonly #clock: Clock;
   readonly #act: () => void;
   #lastMs = Number.NEGATIVE_INFINITY;
@@ -20,8 +20,8 @@ export class HintGate {
     this.#act = act;
   }
 
-  open({ isProved = false }: { readonly isProved?: boolean } = {}): void {
-    const atMs = this.#lastMs + (isProved ? provedIntervalMs : intervalMs);
+  open({ isAuthenticated = false }: { readonly isAuthenticated?: boolean } = {}): void {
+    const atMs = this.#lastMs + (isAuthenticated ? provedIntervalMs : intervalMs);
     if (this.#isClosed || (this.#due !== undefined && this.#due.atMs <= atMs)) return;
     this.#due?.cancel();
     const wait = atMs - this.#clock.monotonicMs();

@@ -64,11 +64,11 @@ test("a peer that gets the key later is copied from its first proved hint on, an
   assert.deepEqual([world.session.contact.mode, world.proofs.count], ["questions", 0]);
 
   peer.keyring.replace([fleetKey()]);
-  world.session.hint({ isProved: true });
+  world.session.hint({ isAuthenticated: true });
   await world.pass(50);
   assert.deepEqual([world.session.contact.mode, world.proofs.count], ["copy", 1]);
   assert.equal(world.session.notifyKey?.name, "meridian-peers");
-  world.session.hint({ isProved: true });
+  world.session.hint({ isAuthenticated: true });
   await world.pass(2 * periodMs);
   assert.equal(world.proofs.count, 1);
 });
@@ -361,7 +361,7 @@ test("D47: replies without proof that come before the peer's own change nothing"
 
 test("D47: where proof is required, who cannot prove itself counts as silent", async () => {
   for (const key of [undefined, fleetKey("B")]) {
-    const world = openPeerWorld([app], { key: fleetKey(), requiresProof: true });
+    const world = openPeerWorld([app], { key: fleetKey(), requiresAuthentication: true });
     const peer = await startPeer(world, { key });
     peer.publish(new Map([[app, ["203.0.113.66"]]]));
     world.session.setServers([peerServer]);

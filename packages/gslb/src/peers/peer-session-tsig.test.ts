@@ -20,7 +20,7 @@ const all = (address: string): ReadonlyMap<string, readonly string[]> =>
 async function openImpostor(
   key: ReturnType<typeof fleetKey> | undefined,
 ): Promise<PeerWorld & { readonly impersonate: () => void; readonly seenOfAll: () => readonly string[] }> {
-  const world = openPeerWorld(hosts, { key, requiresProof: true });
+  const world = openPeerWorld(hosts, { key, requiresAuthentication: true });
   const peer: PeerReplica = await startPeer(world, { key });
   peer.publish(all("192.0.2.1"));
   peer.transfers.setPolicy({ allows: () => false });

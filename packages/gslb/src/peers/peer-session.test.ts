@@ -4,12 +4,12 @@ import type { DnsClient, Verdict } from "@meridian/dns";
 import { silentLogger, type Endpoint } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { TaskScope } from "../tasks/task-scope.ts";
-import type { PeerMemory } from "./peer-view-store.ts";
+import type { PeerViewStore } from "./peer-view-store.ts";
 import { PeerSession } from "./peer-session.ts";
 import { PeerViews } from "./peer-views.ts";
 
 const server: Endpoint = { address: "10.0.0.2", port: 53 };
-const noMemory: PeerMemory = { get: () => undefined, set() {}, retain() {} };
+const noMemory: PeerViewStore = { get: () => undefined, set() {}, retain() {} };
 
 /** A peer's DNS server: its targets by host, the serial of its view, and whether it answers at all. */
 class FakePeer {

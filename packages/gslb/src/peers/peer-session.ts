@@ -2,15 +2,15 @@ import type { DnsClient, TsigKey, ZoneTransferClient } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { addressFamilies, type AddressFamily } from "../decide/address-family.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
-import { Ending } from "../tasks/child-abort.ts";
+import { ChildAbort } from "../tasks/child-abort.ts";
 import { oneAtATime } from "../tasks/one-at-a-time.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { Wakeup } from "../tasks/wakeup.ts";
-import { HintGate } from "./notify-throttle.ts";
+import { NotifyThrottle } from "./notify-throttle.ts";
 import { recordCountText } from "./peer-answer.ts";
-import { HostQuestions } from "./host-poller.ts";
+import { HostPoller } from "./host-poller.ts";
 import type { PeerViews } from "./peer-views.ts";
-import type { ViewCopy } from "./transferred-view.ts";
+import type { TransferredView } from "./transferred-view.ts";
 import { ViewTransfer, type ViewCheck } from "./view-transfer.ts";
 
 /** Which peer to talk with about which zone, and how often. */
@@ -21,15 +21,15 @@ export interface PeerSessionOptions {
   /** Fetches the views of peers that share the key. Absent: every peer is asked host by host. */
   readonly transfers?: Pick<ZoneTransferClient, "fetchZone">;
   /** Where there is a key, who cannot prove itself by it counts as silent. Default: it is asked host by host. */
-  readonly requiresProof?: boolean;
+  readonly requiresAuthentication?: boolean;
   readonly deadlineMs: number;
   readonly periodMs: number;
   readonly views: PeerViews;
   readonly tasks: TaskScope;
   /** The peer carries other hosts, or balances one otherwise; or it is known only now, or only now that it cannot tell. */
-  readonly onCarriage?: () => void;
+  readonly onDeclaredHostsChange?: () => void;
   /** The peer has proved to have the fleet's key, as it had not before; it may not know yet that we have it, too. */
-  readonly onProved?: () => void;
+  readonly onAuthenticated?: () => void;
   /** Called when zone transfers from the peer start to fail or work again. */
   readonly onTransferChange?: (() => void) | undefined;
 }
@@ -59,10 +59,10 @@ export class PeerSession {
   readonly heard: Promise<void>;
   readonly #runtime: Pick<Runtime, "clock" | "random" | "log">;
   readonly #options: PeerSessionOptions;
-  readonly #hints: HintGate;
+  readonly #hints: NotifyThrottle;
   readonly #tasks: TaskScope;
   readonly #transfer: ViewTransfer;
-  readonly #questions: HostQuestions;
+  readonly #questions: HostPoller;
   readonly #news = new Wakeup();
   /** `undefined` until the addresses were looked for; empty where none is known. */
   #servers: readonly Endpoint[] | undefined;
@@ -100,7 +100,7 @@ export class PeerSession {
       tasks: this.#tasks,
       onFailureChange: (failure) => this.#onTransferChange(failure),
     });
-    this.#questions = new HostQuestions({
+    this.#questions = new HostPoller({
       ...{ zone, dnsClient, clock, tasks: this.#tasks, deadlineMs, periodMs },
       servers: () => this.#orderedServers(),
       onServer: (server) => (this.#goodServer = server),
@@ -117,7 +117,7 @@ export class PeerSession {
       },
       onRecovered: () => this.#tasks.start("peer queries", () => this.#catchUp()),
     });
-    this.#hints = new HintGate(clock, () => this.#tasks.start("peer check", () => this.#takeHint()));
+    this.#hints = new NotifyThrottle(clock, () => this.#tasks.start("peer check", () => this.#takeHint()));
     this.heard = new Promise((resolve) => (this.#setHeard = resolve));
     this.#tasks.start("peer polling", (signal) => this.#pollForEver(signal));
   }
@@ -134,7 +134,7 @@ export class PeerSession {
   }
 
   /** The peer's own view as last transferred; its serial is `undefined` where it never was. */
-  get copy(): ViewCopy {
+  get copy(): TransferredView {
     return this.#transfer.copy;
   }
 
@@ -149,7 +149,7 @@ export class PeerSession {
   }
 
   /** Whether it is known which hosts the peer carries, or that it cannot tell. */
-  get isCarriageKnown(): boolean {
+  get areDeclaredHostsKnown(): boolean {
     return this.copy.serial !== undefined || this.#mode === "questions";
   }
 
@@ -187,8 +187,8 @@ export class PeerSession {
    * The peer may have changed: someone said so, with the fleet's key or without. Costs at most one serial check a second, or
    * ten that are proved.
    */
-  hint(by: { readonly isProved?: boolean } = {}): void {
-    this.#isHintProved ||= by.isProved === true;
+  hint(by: { readonly isAuthenticated?: boolean } = {}): void {
+    this.#isHintProved ||= by.isAuthenticated === true;
     this.#hints.open(by);
   }
 
@@ -222,7 +222,7 @@ export class PeerSession {
   }
 
   async #newsWithin(ms: number, signal: AbortSignal): Promise<void> {
-    using ending = new Ending(signal);
+    using ending = new ChildAbort(signal);
     const slept = this.#runtime.clock.sleep(ms, ending.signal).catch(() => {});
     await Promise.race([slept, this.#news.wait(ending.signal)]);
   }
@@ -238,7 +238,7 @@ export class PeerSession {
     if (!isAsked) return;
     const isOtherMode = this.#mode !== "questions";
     this.#mode = "questions";
-    if (isOtherMode) this.#options.onCarriage?.();
+    if (isOtherMode) this.#options.onDeclaredHostsChange?.();
     const hosts = this.#options.views.hosts(this.zone);
     // With no host to ask for, nothing else would tell whether it is there.
     if (!isNew && !this.#canCopy && hosts.length === 0) this.#checkBeside();
@@ -251,7 +251,7 @@ export class PeerSession {
 
   /** The peer answers again. One with the key was starting or overloaded, and a transfer spares it two questions a host. */
   async #catchUp(): Promise<void> {
-    if (this.#transfer.isProved && (await this.#check()).kind !== "foreign") return;
+    if (this.#transfer.isAuthenticated && (await this.#check()).kind !== "foreign") return;
     await this.#askEach();
   }
 
@@ -260,7 +260,7 @@ export class PeerSession {
   }
 
   get #needsProof(): boolean {
-    return this.#options.requiresProof === true && this.#canCopy;
+    return this.#options.requiresAuthentication === true && this.#canCopy;
   }
 
   /** Nothing is to be asked before the peer has proved itself, as while it is asked the second time. */
@@ -276,7 +276,7 @@ export class PeerSession {
   }
 
   get #provingKey(): TsigKey | undefined {
-    return this.#transfer.isProved ? this.#transfer.key : undefined;
+    return this.#transfer.isAuthenticated ? this.#transfer.key : undefined;
   }
 
   async #askWanted(): Promise<void> {
@@ -299,7 +299,7 @@ export class PeerSession {
   async #takeHint(): Promise<void> {
     if (this.servers.length === 0) return;
     const wasReachable = this.#isReachable === true;
-    const isSigned = this.#transfer.isProved || this.#isHintProved || this.#isProofDue;
+    const isSigned = this.#transfer.isAuthenticated || this.#isHintProved || this.#isProofDue;
     this.#isHintProved = false;
     // Who does not have the key leaves a signed question unanswered, and the change would wait for its deadline.
     const check =
@@ -336,7 +336,7 @@ export class PeerSession {
   async #checkNow(): Promise<ViewCheck> {
     const order = this.#nextOrder();
     const before = this.copy;
-    const wasProved = this.#transfer.isProved;
+    const wasProved = this.#transfer.isAuthenticated;
     const look = (): Promise<ViewCheck> =>
       this.#transfer.check({ servers: this.#orderedServers(), signal: this.#tasks.signal });
     const first = await look();
@@ -356,15 +356,15 @@ export class PeerSession {
         this.#setReachable(true);
         this.#goodServer = check.server ?? this.#goodServer;
         if (this.#mode === "copy") this.#mode = "nothing";
-        if (this.copy !== before) this.#options.onCarriage?.();
+        if (this.copy !== before) this.#options.onDeclaredHostsChange?.();
     }
-    if (this.#transfer.isProved && !wasProved) this.#options.onProved?.();
+    if (this.#transfer.isAuthenticated && !wasProved) this.#options.onAuthenticated?.();
     return check;
   }
 
   /** What a check means where proof is required. */
   #judged(check: ViewCheck): ViewCheck {
-    const isStrange = check.kind === "foreign" && !check.isProved && this.#needsProof;
+    const isStrange = check.kind === "foreign" && !check.isAuthenticated && this.#needsProof;
     return isStrange
       ? {
           kind: "silent",
@@ -374,7 +374,7 @@ export class PeerSession {
   }
 
   #takeCopy(check: Extract<ViewCheck, { readonly kind: "copied" }>): void {
-    const { views, onCarriage } = this.#options;
+    const { views, onDeclaredHostsChange } = this.#options;
     const isFirst = this.#mode !== "copy";
     const hosts = isFirst ? views.hosts(this.zone) : (check.change?.hosts ?? []);
     this.#questions.stop();
@@ -384,7 +384,7 @@ export class PeerSession {
     this.#copiedFrom = check.verdict;
     for (const host of hosts) this.#recordCopied(host);
     views.confirm(this.zone, this.geoTag);
-    if (isFirst || check.change?.isCarriageChanged === true) onCarriage?.();
+    if (isFirst || check.change?.isCarriageChanged === true) onDeclaredHostsChange?.();
     // The replica that was reached lags behind the one that was told of: look again soon.
     if (check.isBehind) this.#hints.open();
   }

@@ -2,16 +2,16 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
 import { FakeObjects } from "../testdata/fake-objects.ts";
-import { StoredPeerMemory, type MemoryKey } from "./peer-view-store.ts";
+import { ConfigMapPeerViewStore, type MemoryKey } from "./peer-view-store.ts";
 
 const key = (host: string): MemoryKey => ({ zone: "cloud.example.com", geoTag: "us", host, family: "A" });
 
 function open(
   simulation: Simulation,
   server: FakeObjects,
-): { readonly memory: StoredPeerMemory; readonly stop: () => void } {
+): { readonly memory: ConfigMapPeerViewStore; readonly stop: () => void } {
   const { runtime } = simulation.node({ name: `n${simulation.steps}-${server.writes}`, addresses: [] });
-  const memory = new StoredPeerMemory(runtime, { client: server.client, namespace: "k8gb" });
+  const memory = new ConfigMapPeerViewStore(runtime, { client: server.client, namespace: "k8gb" });
   const stopping = new AbortController();
   void memory.run(stopping.signal);
   return { memory, stop: () => stopping.abort() };

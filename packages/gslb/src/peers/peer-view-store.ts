@@ -8,7 +8,7 @@ import { zoneObjectName } from "../decide/zone-names.ts";
 import { Wakeup } from "../tasks/wakeup.ts";
 
 /** Keeps what was last believed of peers over restarts of the operator. */
-export interface PeerMemory {
+export interface PeerViewStore {
   get(key: MemoryKey): PeerMemoryEntry | undefined;
   /** Forgets every host that is not kept any more. */
   retain(isKept: (host: string) => boolean): void;
@@ -42,7 +42,7 @@ interface Shard {
  * Peer memory in ConfigMaps: one per zone, peer and sixteenth of the hosts, so that 10,000 hosts fit and a change writes
  * little. Only hosts with a threshold are in it, and it is written when something changes, never by the clock.
  */
-export class StoredPeerMemory implements PeerMemory {
+export class ConfigMapPeerViewStore implements PeerViewStore {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #client: ObjectClient;
   readonly #namespace: string;

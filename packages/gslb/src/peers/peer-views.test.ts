@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PeerMemoryEntry } from "../decide/peer-view.ts";
-import type { MemoryKey, PeerMemory } from "./peer-view-store.ts";
+import type { MemoryKey, PeerViewStore } from "./peer-view-store.ts";
 import { PeerViews, type ViewKey } from "./peer-views.ts";
 
 /** Peer memory in a map. */
-class MapMemory implements PeerMemory {
+class MapMemory implements PeerViewStore {
   readonly entries = new Map<string, PeerMemoryEntry>();
   get(key: MemoryKey): PeerMemoryEntry | undefined {
     return this.entries.get(text(key));

@@ -9,7 +9,7 @@ import {
   type PeerAnswer,
   type PeerView,
 } from "../decide/peer-view.ts";
-import type { PeerMemory } from "./peer-view-store.ts";
+import type { PeerViewStore } from "./peer-view-store.ts";
 
 /** Which view: a peer's of one host and family. The host alone names the zone. */
 export interface ViewKey {
@@ -50,11 +50,11 @@ export class PeerViews {
   /** When a peer last said that all it had said of a zone still holds, by zone and geo tag. */
   readonly #confirmedAt = new Map<string, number>();
   readonly #clock: ViewsClock;
-  readonly #memory: PeerMemory;
+  readonly #memory: PeerViewStore;
   readonly #onChange: (host: string) => void;
 
   /** `onChange` gets the host, in canonical form, of each view that now decides or reads otherwise. */
-  constructor(clock: ViewsClock, memory: PeerMemory, onChange: (host: string) => void) {
+  constructor(clock: ViewsClock, memory: PeerViewStore, onChange: (host: string) => void) {
     this.#clock = clock;
     this.#memory = memory;
     this.#onChange = onChange;

@@ -16,7 +16,7 @@ test("who follows what peers carry is told when a peer leaves the fleet, and not
     ...{ views, geoTag: "eu", peerGeoTags: ["us", "za"], nameServerPrefix: "gslb-ns-" },
     ...{ deadlineMs: 2_000, periodMs: 30_000, tasks: new TaskScope(silentLogger) },
     dnsClient: { query: () => Promise.resolve({ state: "unreachable", reason: "nobody" }) },
-    onCarriage: (of) =>
+    onDeclaredHostsChange: (of) =>
       told.push(
         `${of} ${peers
           .sessions(of)

@@ -19,7 +19,7 @@ export interface PeersOptions {
   /** Fetches the views of peers that share the fleet's key. Absent: every peer is asked host by host. */
   readonly transfers?: Pick<ZoneTransferClient, "fetchZone">;
   /** Where there is a key, who cannot prove itself by it counts as silent. */
-  readonly requiresProof?: boolean;
+  readonly requiresAuthentication?: boolean;
   readonly views: PeerViews;
   readonly tasks: TaskScope;
   /** The own geo tag, and those of all peers. */
@@ -31,9 +31,9 @@ export interface PeersOptions {
   /** A NOTIFY about a zone names a server that is no peer's: a cluster that joins, or anybody. */
   readonly onStranger?: (zone: string, nameServer: string) => void;
   /** A peer carries other hosts of a zone than before, or balances one otherwise, or does not count any more. */
-  readonly onCarriage?: (zone: string) => void;
+  readonly onDeclaredHostsChange?: (zone: string) => void;
   /** A peer has proved to have the fleet's key, as it had not before; it may not know yet that we have it, too. */
-  readonly onProved?: (session: PeerSession) => void;
+  readonly onAuthenticated?: (session: PeerSession) => void;
   /** Called when zone transfers from a peer start to fail or work again. */
   readonly onTransferChange?: () => void;
 }
@@ -77,17 +77,23 @@ export class Peers {
     }
     this.#options.views.setPeers(name, peerGeoTags);
     for (const geoTag of joining) sessions.set(geoTag, this.#open(name, geoTag));
-    if (leaving.length > 0) this.#options.onCarriage?.(name);
+    if (leaving.length > 0) this.#options.onDeclaredHostsChange?.(name);
   }
 
   #open(zone: string, geoTag: string): PeerSession {
-    const { dnsClient, transfers, requiresProof = false, onCarriage, onProved } = this.#options;
+    const {
+      dnsClient,
+      transfers,
+      requiresAuthentication = false,
+      onDeclaredHostsChange,
+      onAuthenticated,
+    } = this.#options;
     const { views, tasks, deadlineMs, periodMs } = this.#options;
     const session = new PeerSession(this.#runtime, {
-      ...{ zone, geoTag, dnsClient, requiresProof, views, tasks, deadlineMs, periodMs },
+      ...{ zone, geoTag, dnsClient, requiresAuthentication, views, tasks, deadlineMs, periodMs },
       ...(transfers === undefined ? {} : { transfers }),
-      onCarriage: () => onCarriage?.(zone),
-      onProved: () => onProved?.(session),
+      onDeclaredHostsChange: () => onDeclaredHostsChange?.(zone),
+      onAuthenticated: () => onAuthenticated?.(session),
       onTransferChange: this.#options.onTransferChange,
     });
     session.setKey(this.#key);
@@ -158,7 +164,7 @@ export class Peers {
     if (tag === canonicalName(this.#options.geoTag)) return undefined;
     const sender = [...known.sessions.values()].find((session) => canonicalName(session.geoTag) === tag);
     if (sender !== undefined) {
-      sender.hint({ isProved: hint.key !== undefined && hint.key === foldNameText(peerKeyName) });
+      sender.hint({ isAuthenticated: hint.key !== undefined && hint.key === foldNameText(peerKeyName) });
       return sender.geoTag;
     }
     if (hint.mname !== undefined) this.#options.onStranger?.(known.pair.loadBalancedZone, hint.mname);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RecordSet, ZoneSoa } from "@meridian/dns";
 import { publishedName, publishedText } from "../decide/published-host.ts";
-import { ViewCopy, type ViewTransferContent } from "./transferred-view.ts";
+import { TransferredView, type ViewTransferContent } from "./transferred-view.ts";
 
 const zone = "cloud.example.com";
 const server = { address: "10.0.0.2", port: 53 };
@@ -33,7 +33,7 @@ const failover = '"v=1"_"strategy=failover"_"primary=eu"';
 const app = `app.${zone}`;
 
 test("a whole view says which hosts a peer carries, how it balances them and where it serves them", () => {
-  const copy = new ViewCopy(zone);
+  const copy = new TransferredView(zone);
   assert.deepEqual([copy.serial, copy.carries(app)], [undefined, false]);
   const change = copy.apply(
     whole(
@@ -63,7 +63,7 @@ test("a whole view says which hosts a peer carries, how it balances them and whe
 });
 
 test("differences change only the hosts that they name, and say whether what is carried changed", () => {
-  const copy = new ViewCopy(zone);
+  const copy = new TransferredView(zone);
   copy.apply(whole(7, `app TXT 5 ${failover}`, "app A 5 192.0.2.1", `b TXT 5 ${failover}`));
   const moved = copy.apply(changes(8, ["app A 5 192.0.2.1"], ["app A 5 192.0.2.9"]));
   assert.deepEqual([[...moved!.hosts], moved!.isCarriageChanged, copy.serial], [[app], false, 8]);
@@ -80,7 +80,7 @@ test("differences change only the hosts that they name, and say whether what is 
 });
 
 test("a whole view in place of another names the hosts that differ", () => {
-  const copy = new ViewCopy(zone);
+  const copy = new TransferredView(zone);
   copy.apply(whole(7, `app TXT 5 ${failover}`, "app A 5 192.0.2.1", "b A 5 192.0.2.2", "c A 5 192.0.2.3"));
   const change = copy.apply(whole(9, `app TXT 5 ${failover}`, "app A 5 192.0.2.1", "b A 5 192.0.2.7"));
   assert.deepEqual([...change!.hosts].sort(), [`b.${zone}`, `c.${zone}`]);
@@ -92,7 +92,7 @@ for (const [what, removed, added] of [
   ["a host that is not there loses one", ["z A 5 192.0.2.1"], []],
 ] as const)
   test(`differences in which ${what} change nothing: the whole is to be fetched`, () => {
-    const copy = new ViewCopy(zone);
+    const copy = new TransferredView(zone);
     copy.apply(whole(7, "app A 5 192.0.2.1"));
     assert.equal(copy.apply(changes(8, removed, added)), undefined);
     assert.deepEqual([copy.serial, copy.targets(app, "A")], [7, ["192.0.2.1"]]);
@@ -103,7 +103,7 @@ test("what a name stands for that is too short for its host is forgotten with th
   const host = `${[label, label, label, label].join(".")}.${zone}`;
   const name = publishedName(host, zone).split(".")[0]!;
   const text = publishedText(host, zone, failover.replaceAll("_", " ")).replaceAll(" ", "_");
-  const copy = new ViewCopy(zone);
+  const copy = new TransferredView(zone);
   const isKnownAfter = (serial: number): boolean => {
     copy.apply(changes(serial, [], [`${name} A 5 192.0.2.1`]));
     return copy.carries(host);
@@ -118,7 +118,7 @@ test("what a name stands for that is too short for its host is forgotten with th
 });
 
 test("records of types that are not known here say nothing", () => {
-  const copy = new ViewCopy(zone);
+  const copy = new TransferredView(zone);
   copy.apply(whole(7, "app HTTPS 5 1_."));
   assert.equal(copy.carries(app), false);
 });

@@ -18,7 +18,7 @@ interface CopiedHost {
 }
 
 /** What a transfer changed in a copy. */
-export interface CopyChange {
+export interface ViewChange {
   /** The hosts of which the peer says something else now. */
   readonly hosts: ReadonlySet<string>;
   /** Whether it carries other hosts now, or balances one otherwise. */
@@ -31,7 +31,7 @@ export type ViewTransferContent = Extract<ZoneTransfer, { readonly kind: "whole"
 const nothing: CopiedHost = { A: [], AAAA: [] };
 
 /** One peer's view of one zone as it was last transferred, with its serial. */
-export class ViewCopy {
+export class TransferredView {
   readonly #zone: string;
   #hosts = new Map<string, CopiedHost>();
   /** Those of them whose names are too long to stand in the view, by those that do. */
@@ -77,7 +77,7 @@ export class ViewCopy {
    * @returns what it changed, or `undefined` where its differences are not from what is here; then nothing is changed, and
    *   the whole is to be fetched
    */
-  apply(transfer: ViewTransferContent): CopyChange | undefined {
+  apply(transfer: ViewTransferContent): ViewChange | undefined {
     const added = transfer.kind === "whole" ? transfer.sets : transfer.added;
     const spelled = this.#spelledIn(added);
     // Most hosts of a fleet are balanced in a few ways: each text of a transfer is kept once.

@@ -9,9 +9,9 @@ import {
 } from "@meridian/dns";
 import { formatEndpoint, type Clock, type Endpoint } from "@meridian/runtime";
 import { localTargetsZone } from "../decide/zone-names.ts";
-import { Ending } from "../tasks/child-abort.ts";
+import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { ViewCopy, type CopyChange } from "./transferred-view.ts";
+import { TransferredView, type ViewChange } from "./transferred-view.ts";
 
 /** Whose view is transferred, and by what means. */
 export interface ViewTransferOptions {
@@ -34,7 +34,7 @@ export type ViewCheck =
   /** The copy is as the peer says, proved by the fleet's key. */
   | {
       readonly kind: "copied";
-      readonly change: CopyChange | undefined;
+      readonly change: ViewChange | undefined;
       readonly verdict: string;
       readonly server: Endpoint;
       /** A replica of the peer has more to tell than the one that was reached. */
@@ -43,10 +43,10 @@ export type ViewCheck =
   /** The peer is there and cannot be copied from: it is to be asked for each host. */
   | {
       readonly kind: "foreign";
-      /** The serial of its view, where it told one: with proof if `isProved`. */
+      /** The serial of its view, where it told one: with proof if `isAuthenticated`. */
       readonly serial: number | undefined;
       /** It proved who it is, so it can prove its answers. */
-      readonly isProved: boolean;
+      readonly isAuthenticated: boolean;
       readonly server: Endpoint | undefined;
     }
   /** Nobody is there. */
@@ -73,11 +73,11 @@ const olderChecksMax = 3;
  */
 export class ViewTransfer {
   /** Empty, and without a serial, where nothing is known of what the peer carries. */
-  copy: ViewCopy;
+  copy: TransferredView;
   readonly #options: ViewTransferOptions;
   readonly #name: string;
   #key: TsigKey | undefined;
-  #isProved = false;
+  #isAuthenticated = false;
   #older: { readonly sinceMs: number; checks: number } | undefined;
   #failure: string | undefined;
   #isRetrying = false;
@@ -85,7 +85,7 @@ export class ViewTransfer {
   constructor(options: ViewTransferOptions) {
     this.#options = options;
     this.#name = localTargetsZone(options.zone);
-    this.copy = new ViewCopy(options.zone);
+    this.copy = new TransferredView(options.zone);
   }
 
   /** The key that proves questions and answers; `undefined`: nothing is transferred. */
@@ -94,40 +94,41 @@ export class ViewTransfer {
   }
 
   setKey(key: TsigKey | undefined): void {
-    if (key === undefined || this.#key === undefined || !isSameKey(key, this.#key)) this.#isProved = false;
+    if (key === undefined || this.#key === undefined || !isSameKey(key, this.#key))
+      this.#isAuthenticated = false;
     // Nothing would keep it up to date.
-    if (key === undefined) this.copy = new ViewCopy(this.#options.zone);
+    if (key === undefined) this.copy = new TransferredView(this.#options.zone);
     this.#key = key;
   }
 
   /** Whether the peer's answers are proved by the key, so that those without proof do not count. */
-  get isProved(): boolean {
-    return this.#isProved;
+  get isAuthenticated(): boolean {
+    return this.#isAuthenticated;
   }
 
   /** Why the view of an authenticated peer cannot be transferred; `undefined` unless the last transfer failed. */
   get failure(): string | undefined {
-    return this.#isProved ? this.#failure : undefined;
+    return this.#isAuthenticated ? this.#failure : undefined;
   }
 
   /** Asks for the serial and fetches what is newer. Rejects only with the signal's reason. */
   async check(question: ViewQuestion): Promise<ViewCheck> {
     if (this.#key === undefined || this.#options.transfers === undefined)
       return foreign(await this.#ask(question, undefined));
-    const verdict = this.#isProved
+    const verdict = this.#isAuthenticated
       ? await this.#ask(question, this.#key)
       : await this.#introduce(question, this.#key);
     const serial = serialIn(verdict.signed);
     if (serial !== undefined && verdict.signed?.state === "answered") {
-      this.#isProved = true;
+      this.#isAuthenticated = true;
       return this.#follow(serial, verdict.signed.server, question);
     }
     // What is signed proves who is there, whatever it says. Who comes after a silence proves itself anew.
-    this.#isProved = isSigned(verdict);
+    this.#isAuthenticated = isSigned(verdict);
     const check = foreign(verdict);
     // Somebody else is there now, who does not tell what it carries.
-    if (check.kind === "foreign" && !check.isProved && this.copy.serial !== undefined)
-      this.copy = new ViewCopy(this.#options.zone);
+    if (check.kind === "foreign" && !check.isAuthenticated && this.copy.serial !== undefined)
+      this.copy = new TransferredView(this.#options.zone);
     return check;
   }
 
@@ -147,7 +148,7 @@ export class ViewTransfer {
 
   /** Both questions at once; the first answer that settles it counts. */
   async #introduce({ servers, signal }: ViewQuestion, key: TsigKey): Promise<Told> {
-    using ending = new Ending(signal);
+    using ending = new ChildAbort(signal);
     const both = { servers, signal: ending.signal };
     const orNothing = (told: Promise<Told>): Promise<Told> =>
       told.catch(() => {
@@ -192,7 +193,7 @@ export class ViewTransfer {
     { serial, server, have, verdict }: SerialToFetch,
     { signal }: ViewQuestion,
   ): Promise<ViewCheck> {
-    if (this.#failure !== undefined) return { kind: "foreign", serial, isProved: true, server };
+    if (this.#failure !== undefined) return { kind: "foreign", serial, isAuthenticated: true, server };
     const primaries = this.#primaries(server);
     for (const haveSerial of have === undefined ? [undefined] : [have, undefined]) {
       const transfer = await this.#fetchInTime({
@@ -205,7 +206,7 @@ export class ViewTransfer {
           this.#setFailure(
             `TCP ${formatEndpoint(server)}: ${transfer.kind === "refused" ? transfer.rcode : transfer.reason}`,
           );
-          return { kind: "foreign", serial, isProved: true, server };
+          return { kind: "foreign", serial, isAuthenticated: true, server };
         case "current":
           return { kind: "copied", change: undefined, verdict, server, isBehind: true };
         case "whole":
@@ -218,7 +219,7 @@ export class ViewTransfer {
         }
       }
     }
-    return { kind: "foreign", serial, isProved: true, server };
+    return { kind: "foreign", serial, isAuthenticated: true, server };
   }
 
   /**
@@ -254,7 +255,7 @@ export class ViewTransfer {
   /** A view that comes in drops would be believed as it was for as long as they fall. */
   async #fetchInTime(asked: ZoneTransferQuestion & { readonly signal: AbortSignal }): Promise<ZoneTransfer> {
     const { clock, periodMs, transfers } = this.#options;
-    using ending = new Ending(asked.signal);
+    using ending = new ChildAbort(asked.signal);
     const cancel = clock.after(periodMs, () => ending.end());
     try {
       return await transfers!.fetchZone({ ...asked, signal: ending.signal });
@@ -291,7 +292,7 @@ function foreign(told: Told): ViewCheck {
   const isUnproved = signed?.state === "unreachable" && signed.unproved === true;
   if (isThere || isProvedThere || isUnproved) {
     const server = plain?.state === "answered" ? plain.server : undefined;
-    return { kind: "foreign", serial: serialIn(plain), isProved: isProvedThere, server };
+    return { kind: "foreign", serial: serialIn(plain), isAuthenticated: isProvedThere, server };
   }
   const silent = signed ?? plain;
   return { kind: "silent", verdict: silent?.state === "unreachable" ? silent.reason : "query timed out" };

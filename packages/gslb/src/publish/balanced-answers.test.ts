@@ -13,12 +13,12 @@ const edns = { payloadSize: 1232, version: 0, dnssecOk: false, options: [] };
 
 function open(): FeederWorld {
   const world = openFeederWorld();
-  world.feeder.setZone({
+  world.publisher.setZone({
     loadBalancedZone: "cloud.example.com",
     parentZone: "example.com",
     negativeTtlSeconds: 20,
   });
-  world.feeder.open();
+  world.publisher.open();
   return world;
 }
 
@@ -77,7 +77,7 @@ test("a host that is deleted is NXDOMAIN after one event, and back after one", a
 
 test("before all objects are known every answer is SERVFAIL, not ready", () => {
   const world = openFeederWorld();
-  world.feeder.setZone({
+  world.publisher.setZone({
     loadBalancedZone: "cloud.example.com",
     parentZone: "example.com",
     negativeTtlSeconds: 20,

@@ -24,10 +24,10 @@ async function serve(
   modes?: AnswerModes,
 ): Promise<FeederWorld> {
   const world = openFeederWorld(modes);
-  world.feeder.setZone({ loadBalancedZone: zone, parentZone: "example.com", negativeTtlSeconds: 20 });
+  world.publisher.setZone({ loadBalancedZone: zone, parentZone: "example.com", negativeTtlSeconds: 20 });
   for (const [key, records] of Object.entries(objects)) world.put(key, records);
   await world.simulation.run({ untilMs: 1 });
-  world.feeder.open();
+  world.publisher.open();
   return world;
 }
 

@@ -18,11 +18,11 @@ export interface LocalViewOptions {
   readonly store: SerialStore;
   readonly tasks: TaskScope;
   /** Empty where nobody is to be told. */
-  readonly peers: () => readonly ToldPeer[];
+  readonly peers: () => readonly NotifiedPeer[];
 }
 
 /** A peer's servers, and the key that it is known to share. */
-export interface ToldPeer {
+export interface NotifiedPeer {
   readonly servers: readonly Endpoint[];
   readonly key: TsigKey | undefined;
 }
@@ -77,7 +77,7 @@ export class LocalView {
   }
 
   /** Tells a peer of the serial that is served; of a first one all are told when it comes. */
-  tellPeer({ servers, key }: ToldPeer): void {
+  notifyPeer({ servers, key }: NotifiedPeer): void {
     const soa = this.#zone?.soa;
     if (soa === undefined || servers.length === 0) return;
     this.#notifying?.start("notify", async (signal) => {
@@ -174,6 +174,6 @@ export class LocalView {
   #tellPeers(): void {
     this.#notifying?.abort(new Error("superseded by a newer serial"));
     this.#notifying = this.#tasks.child();
-    for (const peer of this.#options.peers()) this.tellPeer(peer);
+    for (const peer of this.#options.peers()) this.notifyPeer(peer);
   }
 }

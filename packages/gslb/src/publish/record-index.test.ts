@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defaultAnswerModes } from "../decide/answer-modes.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { EndpointBook, type BookedObject } from "./record-index.ts";
+import { RecordIndex, type RecordSource } from "./record-index.ts";
 
 function object(
   key: string,
   records: readonly DnsEndpointRecord[],
-  more: Partial<BookedObject> = {},
-): BookedObject {
+  more: Partial<RecordSource> = {},
+): RecordSource {
   return { key, since: "2026-01-01T00:00:00Z", isOwn: false, records, ...more };
 }
 
@@ -18,13 +18,13 @@ const a = (
   more: Partial<DnsEndpointRecord> = {},
 ): DnsEndpointRecord => ({ dnsName, recordType: "A", recordTTL: 5, targets, ...more });
 
-function book(...objects: readonly BookedObject[]): EndpointBook {
-  const made = new EndpointBook();
+function book(...objects: readonly RecordSource[]): RecordIndex {
+  const made = new RecordIndex();
   for (const each of objects) made.set(each);
   return made;
 }
 
-const dataOf = (made: EndpointBook, name: string): Readonly<Record<string, readonly string[]>> =>
+const dataOf = (made: RecordIndex, name: string): Readonly<Record<string, readonly string[]>> =>
   Object.fromEntries(made.resolve(name, "x").sets.map((set) => [set.type, set.data]));
 
 test("only the names that an object gives otherwise than before are dirty", () => {
@@ -207,7 +207,7 @@ test("labels say how answers are chosen", () => {
 });
 
 test("an operator may choose k8gb's ways: weights as an order, TXT targets as strings of one record", () => {
-  const made = new EndpointBook({ ...defaultAnswerModes, weights: "order", txtTargets: "strings" });
+  const made = new RecordIndex({ ...defaultAnswerModes, weights: "order", txtTargets: "strings" });
   const labels = { "weight-us-east-1-0-7": "192.0.2.1", "WEIGHT-eu-0-0": "192.0.2.2" };
   made.set(
     object("d/one", [
@@ -273,7 +273,7 @@ test("a host that an older cover above hid, or did not hide, is looked at anew w
     isOwn: true,
     ...later,
   });
-  const host = (made: EndpointBook): readonly string[] | undefined => dataOf(made, "app.team.x")["A"];
+  const host = (made: RecordIndex): readonly string[] | undefined => dataOf(made, "app.team.x")["A"];
   for (const type of ["NS", "DNAME"]) {
     const cover = object("d/admin", [{ dnsName: "team.x", recordType: type, targets: ["n.example"] }]);
     const made = book(cover, own);

@@ -8,7 +8,7 @@ import { canonicalOwner, canonicalType } from "./canonical-text.ts";
 import { toRecordSet, type GivenRecords } from "./record-data.ts";
 
 /** A DNSEndpoint as far as zones care. */
-export interface BookedObject {
+export interface RecordSource {
   /** `namespace/name` */
   readonly key: string;
   /** Since when its names are claimed: the age that decides between objects. RFC 3339 in UTC, so text order is time order. */
@@ -49,7 +49,7 @@ interface Cover {
  * every server alike; a CNAME shares with nothing (RFC 1034 §3.6.2), and nobody adds addresses of one family to a balanced
  * host that has only the other. What hides all names below it (NS, DNAME) must be older than the balanced hosts there.
  */
-export class EndpointBook {
+export class RecordIndex {
   readonly #objects = new Map<string, readonly Claim[]>();
   readonly #names = new Map<string, Claim[]>();
   /** Names to which any object gives what hides the names below them. */
@@ -63,7 +63,7 @@ export class EndpointBook {
   }
 
   /** Takes an object in place of its former self. @returns the names that may now answer otherwise */
-  set(object: BookedObject): ReadonlySet<string> {
+  set(object: RecordSource): ReadonlySet<string> {
     return this.#replace(object.key, claimsOf(object, this.#modes));
   }
 
@@ -291,7 +291,7 @@ function otherAddresses(claim: Claim, winners: ReadonlyMap<string, Claim>): Clai
 }
 
 /** An object's entries by name and type; entries of the same are merged, each target once. */
-function claimsOf(object: BookedObject, { recordTtl }: AnswerModes): readonly Claim[] {
+function claimsOf(object: RecordSource, { recordTtl }: AnswerModes): readonly Claim[] {
   const claims = new Map<
     string,
     Omit<GivenRecords, "targets" | "labels"> & { targets: Set<string>; labels: Record<string, string> }

@@ -20,20 +20,20 @@ const dataOf = ({ authority }: FeederWorld, zone: string, name: string): readonl
 
 test("a zone names every configured cluster's server, and answers only once it is opened", () => {
   const world = openFeederWorld();
-  world.feeder.setZone(cloud);
+  world.publisher.setZone(cloud);
   const zone = world.authority.zone("cloud.example.com")!;
   assert.deepEqual(zone.nameServers, ["gslb-ns-eu-cloud.example.com", "gslb-ns-us-cloud.example.com"]);
   assert.deepEqual(
     [zone.soa.mname, zone.soa.minimum, zone.ready],
     ["gslb-ns-eu-cloud.example.com", 20, false],
   );
-  world.feeder.open();
+  world.publisher.open();
   assert.equal(zone.ready, true);
 });
 
 test("a burst of changes is one step of the serial, and no change is none", async () => {
   const world = openFeederWorld();
-  world.feeder.setZone(cloud);
+  world.publisher.setZone(cloud);
   const zone = world.authority.zone("cloud.example.com")!;
   const { serial } = zone;
   world.put("own-a", [a("a.cloud.example.com", "192.0.2.1")]);
@@ -43,7 +43,7 @@ test("a burst of changes is one step of the serial, and no change is none", asyn
     [zone.serial, dataOf(world, "cloud.example.com", "b.cloud.example.com")],
     [serial + 1, ["192.0.2.2"]],
   );
-  world.feeder.touch("own-a");
+  world.publisher.touch("own-a");
   await world.simulation.run({ untilMs: 2 });
   assert.equal(zone.serial, serial + 1);
   world.put("own-a", undefined);
@@ -53,25 +53,25 @@ test("a burst of changes is one step of the serial, and no change is none", asyn
 
 test("a name belongs to the longest zone, moves when one comes or goes, and outside all zones to none", async () => {
   const world = openFeederWorld();
-  world.feeder.setZone(cloud);
+  world.publisher.setZone(cloud);
   world.put("own-a", [a("a.deep.cloud.example.com", "192.0.2.1"), a("a.example.org", "192.0.2.1")]);
   await world.simulation.run({ untilMs: 1 });
   assert.deepEqual(dataOf(world, "cloud.example.com", "a.deep.cloud.example.com"), ["192.0.2.1"]);
-  world.feeder.setZone({
+  world.publisher.setZone({
     loadBalancedZone: "deep.cloud.example.com",
     parentZone: "cloud.example.com",
     negativeTtlSeconds: 20,
   });
   assert.deepEqual(dataOf(world, "deep.cloud.example.com", "a.deep.cloud.example.com"), ["192.0.2.1"]);
   assert.equal(dataOf(world, "cloud.example.com", "a.deep.cloud.example.com"), undefined);
-  world.feeder.removeZone("deep.cloud.example.com");
+  world.publisher.removeZone("deep.cloud.example.com");
   assert.equal(world.authority.zone("deep.cloud.example.com"), undefined);
   assert.deepEqual(dataOf(world, "cloud.example.com", "a.deep.cloud.example.com"), ["192.0.2.1"]);
 });
 
 test("one tenant's bad records cost only themselves, and are told once", async () => {
   const world = openFeederWorld();
-  world.feeder.setZone(cloud);
+  world.publisher.setZone(cloud);
   const bad: readonly DnsEndpointRecord[] = [
     a("bad.cloud.example.com", "1.2.3.4.5"),
     a("localtargets-app.cloud.example.com", "203.0.113.66"),
@@ -92,7 +92,7 @@ test("one tenant's bad records cost only themselves, and are told once", async (
   assert.deepEqual(world.authority.zone("cloud.example.com")!.nameServers.length, 2);
   const told = world.notes.length;
   assert.ok(told >= 3 && world.notes.every((note) => note.startsWith("tenant ")), world.notes.join("\n"));
-  world.feeder.touch("tenant");
+  world.publisher.touch("tenant");
   await world.simulation.run({ untilMs: 2 });
   assert.equal(world.notes.length, told);
 });
@@ -101,7 +101,7 @@ test("records of types that stand for others freeze no host: it follows its Gslb
   const types = ["TYPE1", "TYPE5", "TYPE6", "TYPE46", "TYPE2", "TYPE39", "TYPE255", "TYPE70000", ""];
   for (const type of types) {
     const world = openFeederWorld();
-    world.feeder.setZone(cloud);
+    world.publisher.setZone(cloud);
     world.put("own-app", [a("app.cloud.example.com", "192.0.2.1")]);
     world.put("tenant", [
       { dnsName: "\\097pp.cloud.example.com", recordType: type, targets: ["203.0.113.66"] },
@@ -133,7 +133,7 @@ test("names under which clusters tell each other their keys and hosts are nobody
     "app._localtargets.cloud.example.com",
   ];
   const world = openFeederWorld();
-  world.feeder.setZone(cloud);
+  world.publisher.setZone(cloud);
   const zone = world.authority.zone("cloud.example.com")!;
   const own = "_meridian-keys.cloud.example.com";
   const published = { name: own, type: "TXT", ttl: 5, data: ['"ours"'] };
@@ -154,7 +154,7 @@ test("names under which clusters tell each other their keys and hosts are nobody
 
 test("a balanced host is answered once the delegation above it is gone", async () => {
   const world = openFeederWorld();
-  world.feeder.setZone(cloud);
+  world.publisher.setZone(cloud);
   world.put("an-admin", [
     { dnsName: "team.cloud.example.com", recordType: "NS", targets: ["ns.example.net"] },
   ]);
@@ -168,7 +168,7 @@ test("a balanced host is answered once the delegation above it is gone", async (
 
 test("the own view tells which hosts are carried, how they are balanced and where they are served, and of no others", async () => {
   const world = openFeederWorld();
-  world.feeder.setZone(cloud);
+  world.publisher.setZone(cloud);
   const view = (): Readonly<Record<string, readonly string[]>> => {
     const sets = [...(world.authority.zone("_localtargets.cloud.example.com")?.recordSets() ?? [])];
     const own = sets.filter(({ type }) => type !== "SOA" && type !== "NS");
@@ -189,9 +189,9 @@ test("the own view tells which hosts are carried, how they are balanced and wher
   ]);
   world.put("own-b", [a("*.b.cloud.example.com")]);
   world.put("foreign", [a("c.cloud.example.com", "192.0.2.9")]);
-  world.feeder.flush();
+  world.publisher.flush();
   assert.deepEqual(view(), {}, "not before it is opened");
-  world.feeder.open();
+  world.publisher.open();
   await world.simulation.run({ untilMs: 10 });
   assert.deepEqual(view(), {
     "a A 5": ["192.0.2.1", "192.0.2.2"],
@@ -216,8 +216,8 @@ test("a host for whose name the view has no room is told by its hashes, spelled 
   const label = "x".repeat(50);
   const host = `${"y".repeat(30)}.${"z".repeat(38)}.${label}.${label}.${label}.cloud.example.com`;
   const world = openFeederWorld();
-  world.feeder.setZone(cloud);
-  world.feeder.open();
+  world.publisher.setZone(cloud);
+  world.publisher.open();
   world.put("own-a", [a(host, "192.0.2.1", "192.0.2.2"), a(`localtargets-${host}`, "192.0.2.1")]);
   await world.simulation.run({ untilMs: 10 });
   const name = publishedName(host, "cloud.example.com");

@@ -20,15 +20,15 @@ import { localTargetsZone, nameServerName, type ZonePair } from "../decide/zone-
 import type { PeerSession } from "../peers/peer-session.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import type { BookedEndpoint } from "./indexed-endpoint.ts";
-import { EndpointBook, type EndpointProblem } from "./record-index.ts";
+import type { IndexedEndpoint } from "./indexed-endpoint.ts";
+import { RecordIndex, type EndpointProblem } from "./record-index.ts";
 import { LocalView } from "./local-view.ts";
 import { RecordProblems } from "./record-problems.ts";
 import type { SerialStore } from "./serial-store.ts";
 import { ownKeysLabel, type SignedZones } from "../keys/signed-zones.ts";
 
 /** What zones are made from, and who is told of them. */
-export interface ZoneFeederOptions {
+export interface ZonePublisherOptions {
   readonly authority: Authority;
   readonly dnsClient: Pick<DnsClient, "notify">;
   readonly store: SerialStore;
@@ -48,7 +48,7 @@ export interface ZoneFeederOptions {
   /** Called when the result of `refusals` changes for an object. */
   readonly onRefusals?: (key: string) => void;
   /** A DNSEndpoint as its records count now; `undefined` where it is gone or not for this DNS server. */
-  readonly read: (key: string) => BookedEndpoint | undefined;
+  readonly read: (key: string) => IndexedEndpoint | undefined;
 }
 
 /** Messages remembered of one object, so that it is told each once; beyond them it may be told one again. */
@@ -76,10 +76,10 @@ export interface ServedZone extends ZonePair {
  * Feeds the DNS server's zones from DNSEndpoints, planned or stored. Only the names that differ are built anew, and a burst
  * of changes is one step of the serial. A zone answers once `open` was called; until then SERVFAIL.
  */
-export class ZoneFeeder {
+export class ZonePublisher {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #options: ZoneFeederOptions;
-  readonly #book: EndpointBook;
+  readonly #options: ZonePublisherOptions;
+  readonly #book: RecordIndex;
   readonly #zones = new Map<string, FedZone>();
   readonly #dirtyObjects = new Set<string>();
   readonly #problems = new RecordProblems();
@@ -88,10 +88,10 @@ export class ZoneFeeder {
   #isOpen = false;
   #isWithheld = false;
 
-  constructor(runtime: Pick<Runtime, "clock" | "log">, options: ZoneFeederOptions) {
+  constructor(runtime: Pick<Runtime, "clock" | "log">, options: ZonePublisherOptions) {
     this.#runtime = runtime;
     this.#options = options;
-    this.#book = new EndpointBook(options.answerModes);
+    this.#book = new RecordIndex(options.answerModes);
   }
 
   /** Serves a zone, or follows a change of its settings. */
@@ -149,7 +149,7 @@ export class ZoneFeeder {
     const names = new Set<string>();
     for (const key of this.#dirtyObjects) {
       const found = this.#options.read(key);
-      const changed = found === undefined ? this.#book.remove(key) : this.#book.set(found.booked);
+      const changed = found === undefined ? this.#book.remove(key) : this.#book.set(found.source);
       for (const name of changed) names.add(name);
       if (found === undefined) this.#told.delete(key);
     }
@@ -172,8 +172,8 @@ export class ZoneFeeder {
   }
 
   /** Tells one peer of the own view. */
-  tellPeer({ zone, notifyServers: servers, notifyKey: key }: PeerSession): void {
-    if (this.#options.notify) this.#zones.get(zone)?.view.tellPeer({ servers, key });
+  notifyPeer({ zone, notifyServers: servers, notifyKey: key }: PeerSession): void {
+    if (this.#options.notify) this.#zones.get(zone)?.view.notifyPeer({ servers, key });
   }
 
   /** The records of an object that are not served, and why. */

@@ -240,14 +240,14 @@ test("F-04: nodes are followed only where a Service needs them, and little is ke
   for (const name of ["wide", "local"]) world.truth.remove(gslbType, { name, namespace: "demo" });
   await world.start();
   const follows = (): boolean =>
-    world.copies.optional.all.some(({ type }) => kindName(type) === kindName(nodeObjects));
+    world.cache.optional.all.some(({ type }) => kindName(type) === kindName(nodeObjects));
   assert.equal(follows(), false);
   const long = node("d", { InternalIP: ["10.0.0.4"] }) as Node;
   world.truth.put({ ...long, status: { ...long.status, images: [{ names: ["x"] }] } } as KubeObject);
   world.truth.put(gslb("wide", nodePort("wide"), { "k8gb.io/hostname": host("wide") }));
   await world.clock.advance(5000);
   assert.equal(follows(), true);
-  assert.deepEqual(world.copies.optional.of(nodeObjects).get("d")?.status, long.status);
+  assert.deepEqual(world.cache.optional.of(nodeObjects).get("d")?.status, long.status);
   assert.deepEqual(world.gslbs.latest("demo/wide")?.exposed.targets?.A.toSorted(), [
     "10.0.0.1",
     "10.0.0.2",

@@ -28,7 +28,7 @@ function controllerOver(
         throw notFound(type, name);
       },
     },
-    copies: {
+    cache: {
       gslbs: { lister: { get: parts.copy } },
       endpoints: { lister: { get: () => undefined } },
       ingresses: { lister: { get: () => undefined } },

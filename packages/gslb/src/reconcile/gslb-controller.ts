@@ -2,7 +2,7 @@ import { Controller } from "@meridian/controller";
 import { objectKey } from "@meridian/kube";
 import { silentTracer, tracedNow, type Runtime, type Span, type Tracer } from "@meridian/runtime";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
-import type { GeoKnowledge } from "../decide/geo-availability.ts";
+import type { GeoAvailability } from "../decide/geo-availability.ts";
 import { parseGslbPolicy } from "../decide/gslb-policy.ts";
 import type { ExposedOutcome, GslbSnapshot, RecordRefusal } from "../decide/gslb-snapshot.ts";
 import { storedHosts, type StoredHost } from "../decide/host-records.ts";
@@ -10,19 +10,19 @@ import { balancedHostProblem } from "../decide/local-targets-name.ts";
 import { planGslb, type GslbPlan } from "../decide/plan-gslb.ts";
 import type { PeerViews } from "../peers/peer-views.ts";
 import type { Peers } from "../peers/peers.ts";
-import type { AddressBook } from "../references/addresses/address-cache.ts";
+import type { AddressCache } from "../references/addresses/address-cache.ts";
 import { exposedAddresses, type LookedUp } from "../references/addresses/exposed-addresses.ts";
 import { hostAddresses } from "../references/addresses/host-addresses.ts";
 import type { ReferenceSource } from "../references/reference-source.ts";
 import { resolveReference, type ResolvedReference } from "../references/resolve-reference.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbServer } from "../resources/gslb.ts";
-import { ownBooked, type BookedEndpoint } from "../publish/indexed-endpoint.ts";
-import { AskedHosts } from "./tracked-hosts.ts";
-import type { ClusterCopies } from "../cache/cluster-cache.ts";
+import { gslbRecordSource, type IndexedEndpoint } from "../publish/indexed-endpoint.ts";
+import { TrackedHosts } from "./tracked-hosts.ts";
+import type { ClusterCache } from "../cache/cluster-cache.ts";
 import {
-  EmbeddedIngresses,
-  type EmbeddedIngressesOptions,
+  EmbeddedIngressController,
+  type EmbeddedIngressOptions,
 } from "../ingresses/embedded-ingress-controller.ts";
 import { desiredEndpoint, endpointProblem } from "../status/endpoint-object.ts";
 import type { GslbObserver } from "../observability/gslb-observer.ts";
@@ -32,10 +32,10 @@ import { ReferenceIndex } from "./reference-index.ts";
 
 /** What a Gslb is decided from, and what is written with. */
 export interface GslbControllerOptions extends Omit<GslbWriterOptions, "onRefusal" | "onFailure"> {
-  readonly copies: EmbeddedIngressesOptions["copies"] & ReferenceSource & Pick<ClusterCopies, "backend">;
+  readonly cache: EmbeddedIngressOptions["cache"] & ReferenceSource & Pick<ClusterCache, "backend">;
   readonly peers: Pick<Peers, "addHost" | "removeHost">;
   readonly views: Pick<PeerViews, "of">;
-  readonly addresses: Pick<AddressBook, "reading" | "forget">;
+  readonly addresses: Pick<AddressCache, "reading" | "forget">;
   readonly observer?: GslbObserver;
   /** Where passes are traced to. Default: nowhere. */
   readonly tracer?: Tracer;
@@ -54,7 +54,7 @@ export interface GslbControllerOptions extends Omit<GslbWriterOptions, "onRefusa
   /** The records of a Gslb that the DNS server does not serve. */
   readonly recordRefusals?: (key: string) => readonly RecordRefusal[];
   /** What the DNS server knows of places. */
-  readonly geo?: () => GeoKnowledge | undefined;
+  readonly geo?: () => GeoAvailability | undefined;
 }
 
 /** What was last decided for a Gslb. */
@@ -100,8 +100,8 @@ export class GslbController {
   readonly #options: GslbControllerOptions;
   readonly #tracer: Tracer;
   readonly #writer: GslbWriter;
-  readonly #ingresses: EmbeddedIngresses;
-  readonly #asked: AskedHosts;
+  readonly #ingresses: EmbeddedIngressController;
+  readonly #asked: TrackedHosts;
   readonly #plans = new Map<string, LatestPlan & { readonly gslb: Gslb }>();
   /** Gslbs that were planned in this turn, and are not answered so yet. */
   readonly #turn = new Set<string>();
@@ -120,12 +120,12 @@ export class GslbController {
       ...options,
       onRefusal: (key: string) => this.controller.enqueue(key),
       onFailure: (key: string) => {
-        if (options.copies.gslbs.lister.get(key) !== undefined) options.observer?.onFailure(key);
+        if (options.cache.gslbs.lister.get(key) !== undefined) options.observer?.onFailure(key);
       },
     };
     this.#writer = new GslbWriter(runtime, writing, () => this.controller.counts.queued > 0);
-    this.#ingresses = new EmbeddedIngresses(runtime, writing);
-    this.#asked = new AskedHosts(options.peers, this.claims);
+    this.#ingresses = new EmbeddedIngressController(runtime, writing);
+    this.#asked = new TrackedHosts(options.peers, this.claims);
     this.controller = new Controller(runtime, {
       name: "gslb",
       retryMsMax: 30_000,
@@ -172,21 +172,24 @@ export class GslbController {
   }
 
   /** What is to be answered for a Gslb; `undefined` where nothing is planned, so that what is stored counts. */
-  read(key: string): BookedEndpoint | undefined {
+  read(key: string): IndexedEndpoint | undefined {
     const latest = this.#plans.get(key);
     if (latest === undefined) return undefined;
     const { gslb, plan } = latest;
-    const stored = this.#options.copies.endpoints.lister.get(key);
+    const stored = this.#options.cache.endpoints.lister.get(key);
     if (plan.records === undefined) return undefined;
-    return { booked: ownBooked(gslb, plan.records), object: stored ?? desiredEndpoint(gslb, plan.records) };
+    return {
+      source: gslbRecordSource(gslb, plan.records),
+      object: stored ?? desiredEndpoint(gslb, plan.records),
+    };
   }
 
   /**
    * Takes note of what a Gslb claims, has its peers asked and everything followed that its reconcile will read. At a start it
    * runs over all Gslbs before the first is reconciled, so that who holds a host does not depend on the order.
    */
-  anticipate(gslb: Gslb): void {
-    const resolved = resolveReference(gslb, this.#options.copies);
+  register(gslb: Gslb): void {
+    const resolved = resolveReference(gslb, this.#options.cache);
     for (const rival of this.#claim({ gslb, resolved })) this.controller.enqueue(rival);
     this.#askPeers({ gslb, resolved });
     const { reachedAt } = resolved;
@@ -217,7 +220,7 @@ export class GslbController {
   #balanced(key: string): Gslb | undefined {
     const gslb = this.#writer.get(key);
     const isDeleted = gslb?.metadata.deletionTimestamp !== undefined;
-    return isDeleted && this.#options.copies.endpoints.lister.get(key) === undefined ? undefined : gslb;
+    return isDeleted && this.#options.cache.endpoints.lister.get(key) === undefined ? undefined : gslb;
   }
 
   #restMs(key: string): number {
@@ -236,7 +239,7 @@ export class GslbController {
     const present: ResolvedGslb[] = [];
     for (const key of keys) {
       const gslb = this.#balanced(key);
-      const found = gslb && { gslb, resolved: resolveReference(gslb, this.#options.copies) };
+      const found = gslb && { gslb, resolved: resolveReference(gslb, this.#options.cache) };
       for (const rival of found === undefined ? this.#forget(key) : this.#claim(found)) {
         if (keys.size < togetherMax && this.#restMs(rival) <= 0) keys.add(rival);
         else this.controller.enqueue(rival);
@@ -275,7 +278,7 @@ export class GslbController {
     const plan = tracedNow(span.child("gslbDNSEndpoint"), () => planGslb(snapshot));
     const before = this.#plans.get(key)?.plan;
     this.#plans.set(key, { gslb, plan, exposed: snapshot.exposed, at: snapshot.now });
-    this.#options.observer?.onPass(key, before, plan);
+    this.#options.observer?.onReconciled(key, before, plan);
     this.#writer.write({ gslb, plan, span }, before);
     if (plan.afterMs !== undefined) this.controller.enqueueAfter(key, plan.afterMs);
   }
@@ -290,14 +293,14 @@ export class GslbController {
     const key = objectKey(gslb.metadata);
     const planned = this.#lastPlan(gslb)?.records;
     if (planned !== undefined && planned.length > 0) return planned;
-    const stored = this.#options.copies.endpoints.lister.get(key);
+    const stored = this.#options.cache.endpoints.lister.get(key);
     return stored && (planned ?? stored.spec?.endpoints ?? []);
   }
 
   /** Everything that is known of a Gslb now. */
   #snapshot(gslb: Gslb, resolved: ResolvedReference, reference: GslbSnapshot["reference"]): GslbSnapshot {
     const key = objectKey(gslb.metadata);
-    const problem = endpointProblem(this.#options.copies.endpoints.lister.get(key), gslb);
+    const problem = endpointProblem(this.#options.cache.endpoints.lister.get(key), gslb);
     const geo = this.#options.geo?.();
     return {
       gslb,
@@ -308,7 +311,7 @@ export class GslbController {
       exposed: this.#exposed(gslb, resolved),
       zones: this.#options.zones(),
       otherHolder: (host) => (this.claims.holder(host) === key ? undefined : this.claims.holder(host)),
-      backend: (service) => this.#options.copies.backend(service),
+      backend: (service) => this.#options.cache.backend(service),
       views: (host) => this.#options.views.of(host),
       stored: this.#recordsOf(gslb),
       ...(problem === undefined
@@ -372,7 +375,7 @@ export class GslbController {
 
   /** @returns the Gslbs that have won a host by it */
   #forget(key: string): ReadonlySet<string> {
-    this.#options.observer?.onGone(key);
+    this.#options.observer?.onDeleted(key);
     const heirs = this.claims.remove(key);
     this.#asked.remove(key);
     this.index.remove(key);

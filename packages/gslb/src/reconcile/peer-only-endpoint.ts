@@ -11,13 +11,13 @@ const zoneAnnotation = "meridian/zone";
 const policyProperty = "meridian/policy";
 
 /** What is stored of one host. */
-export interface StoredFleetHost {
+export interface StoredPeerOnlyHost {
   readonly policy: PublishedPolicy | undefined;
   readonly records: readonly DnsEndpointRecord[];
 }
 
 /** A DNSEndpoint of such hosts, all of one zone. */
-export function fleetEndpoint(
+export function peerOnlyEndpoint(
   ref: { readonly namespace?: string; readonly name: string },
   zone: string,
   records: readonly DnsEndpointRecord[],
@@ -35,14 +35,14 @@ export function fleetEndpoint(
 }
 
 /** Whether a DNSEndpoint is such a one. */
-export function isFleetEndpoint(object: DnsEndpoint | undefined): boolean {
+export function isPeerOnlyEndpoint(object: DnsEndpoint | undefined): boolean {
   return object?.metadata.labels?.[fleetHostsLabel] !== undefined;
 }
 
 /** The hosts in such a DNSEndpoint, canonical, and the zone that they were in. */
-export function storedFleetHosts({ metadata, spec }: DnsEndpoint): {
+export function storedPeerOnlyHosts({ metadata, spec }: DnsEndpoint): {
   readonly zone: string | undefined;
-  readonly hosts: ReadonlyMap<string, StoredFleetHost>;
+  readonly hosts: ReadonlyMap<string, StoredPeerOnlyHost>;
 } {
   const hosts = new Map<string, { policy: PublishedPolicy | undefined; records: DnsEndpointRecord[] }>();
   for (const record of spec?.endpoints ?? []) {

@@ -4,11 +4,11 @@ import type { KubeObject } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { PeerViews } from "../peers/peer-views.ts";
-import { ViewCopy } from "../peers/transferred-view.ts";
+import { TransferredView } from "../peers/transferred-view.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
 import { FakeObjects } from "../testdata/fake-objects.ts";
-import { FleetHosts } from "./peer-only-hosts.ts";
+import { PeerOnlyHosts } from "./peer-only-hosts.ts";
 
 const zone = "cloud.example.com";
 const app = `app.${zone}`;
@@ -17,8 +17,8 @@ const failover = '"v=1" "strategy=failover" "primary=us" "threshold=60"';
 /** A peer as far as its copied view goes. */
 class FakeSession {
   readonly geoTag: string;
-  copy = new ViewCopy(zone);
-  isCarriageKnown = false;
+  copy = new TransferredView(zone);
+  areDeclaredHostsKnown = false;
   #serial = 0;
 
   constructor(geoTag: string) {
@@ -27,7 +27,7 @@ class FakeSession {
 
   /** Carries these hosts with these policies from now on. */
   tell(hosts: Readonly<Record<string, string>>): void {
-    this.isCarriageKnown = true;
+    this.areDeclaredHostsKnown = true;
     this.copy.apply({
       kind: "whole",
       server: { address: "10.0.0.2", port: 53 },
@@ -50,7 +50,7 @@ class FakeSession {
 
 interface World {
   readonly zones: string[];
-  readonly hosts: FleetHosts;
+  readonly hosts: PeerOnlyHosts;
   readonly sessions: readonly [FakeSession, FakeSession];
   readonly views: PeerViews;
   readonly asked: Set<string>;
@@ -79,7 +79,7 @@ function open(server = new FakeObjects(), spelled = zone): World {
     [...server.objects].flatMap(([key, object]) => (key.startsWith("dnsendpoints ") ? [object] : []));
   const zones = [spelled];
   const tasks = new TaskScope(silentLogger);
-  const hosts: FleetHosts = new FleetHosts(runtime, {
+  const hosts: PeerOnlyHosts = new PeerOnlyHosts(runtime, {
     ...{ client: server.client, namespace: "k8gb", geoTag: "za", views, tasks },
     isWriting: () => true,
     peers: {
@@ -108,7 +108,7 @@ function open(server = new FakeObjects(), spelled = zone): World {
     const keys = new Set([...touched, ...stored().map(({ metadata }) => `k8gb/${metadata.name}`)]);
     const records = [...keys].flatMap((key) => {
       const found = hosts.read(key);
-      return found === undefined || found === "none" ? [] : found.booked.records;
+      return found === undefined || found === "none" ? [] : found.source.records;
     });
     const own = records.filter(({ dnsName }) => dnsName === host);
     return own.length === 0 ? "denied" : own.flatMap(({ targets }) => targets ?? []).join(" ") || "nothing";

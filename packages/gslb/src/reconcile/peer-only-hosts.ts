@@ -9,7 +9,7 @@ import {
 import { deepEqual, isNotFound, objectKey, parseObjectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
-import { planFleetHost } from "../decide/peer-only-host.ts";
+import { planPeerOnlyHost } from "../decide/peer-only-host.ts";
 import { balancedHostProblem } from "../decide/local-targets-name.ts";
 import type { PublishedPolicy } from "../decide/published-host.ts";
 import { textHash } from "../decide/text-hash.ts";
@@ -19,17 +19,17 @@ import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.t
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import type { BookedEndpoint } from "../publish/indexed-endpoint.ts";
+import type { IndexedEndpoint } from "../publish/indexed-endpoint.ts";
 import {
-  fleetEndpoint,
-  isFleetEndpoint,
-  storedFleetHosts,
+  peerOnlyEndpoint,
+  isPeerOnlyEndpoint,
+  storedPeerOnlyHosts,
   withPolicy,
-  type StoredFleetHost,
+  type StoredPeerOnlyHost,
 } from "./peer-only-endpoint.ts";
 
 /** Who is asked about hosts that others carry, and who answers them. */
-export interface FleetHostsOptions {
+export interface PeerOnlyHostsOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update" | "delete">;
   readonly namespace: string;
   readonly geoTag: string;
@@ -49,7 +49,7 @@ export interface FleetHostsOptions {
   readonly onRecords: (key: string) => void;
 }
 
-interface FleetHost {
+interface PeerOnlyHost {
   readonly zone: string;
   readonly policy: PublishedPolicy | undefined;
   records: readonly DnsEndpointRecord[];
@@ -72,21 +72,21 @@ const handOverMsMax = 30_000;
  * As soon as a Gslb of this cluster holds such a host, the host is that one's; it is answered on until that one gives
  * its records.
  */
-export class FleetHosts {
+export class PeerOnlyHosts {
   readonly controller: Controller;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #options: FleetHostsOptions;
+  readonly #options: PeerOnlyHostsOptions;
   /** Hosts that Gslbs of this cluster hold. */
   readonly #own = new Set<string>();
   /** Those of them that are still answered here, and until when, by the clock that only rises. */
   readonly #handingOver = new Map<string, number>();
-  readonly #hosts = new Map<string, FleetHost>();
+  readonly #hosts = new Map<string, PeerOnlyHost>();
   readonly #shards = new Map<string, Set<string>>();
   readonly #dirty = new Set<string>();
   readonly #touched = new Set<string>();
   readonly #told = new Map<string, string>();
 
-  constructor(runtime: Pick<Runtime, "clock" | "log">, options: FleetHostsOptions) {
+  constructor(runtime: Pick<Runtime, "clock" | "log">, options: PeerOnlyHostsOptions) {
     this.#runtime = runtime;
     this.#options = options;
     this.controller = new Controller(runtime, {
@@ -105,8 +105,8 @@ export class FleetHosts {
   /** Takes over what an earlier run stored. Call it once the Gslbs of this cluster are known. */
   load(): void {
     for (const object of this.#options.endpoints.list(this.#options.namespace)) {
-      if (!isFleetEndpoint(object)) continue;
-      const { zone, hosts } = storedFleetHosts(object);
+      if (!isPeerOnlyEndpoint(object)) continue;
+      const { zone, hosts } = storedPeerOnlyHosts(object);
       for (const [host, stored] of hosts) {
         const isOfZone = canonicalName(zoneOf(host, this.#options.zones()) ?? "") === zone;
         if (isOfZone && !this.#own.has(host) && !this.#hosts.has(host))
@@ -183,8 +183,8 @@ export class FleetHosts {
   /** A DNSEndpoint is there, or was changed or deleted by somebody: ours is put right. */
   touchEndpoint(object: DnsEndpoint): void {
     const key = objectKey(object.metadata);
-    const isOurs = isFleetEndpoint(object) || this.#shards.has(key);
-    if (isOurs && !this.#isAsWanted(key)) this.controller.enqueue(key);
+    const isOurs = isPeerOnlyEndpoint(object) || this.#shards.has(key);
+    if (isOurs && !this.#isUpToDate(key)) this.controller.enqueue(key);
   }
 
   /** A Gslb of this cluster gives these records now: their hosts are answered from here no more. */
@@ -194,13 +194,13 @@ export class FleetHosts {
   }
 
   /** What a DNSEndpoint of ours says now, whether it is stored already or not; `undefined` for every other. */
-  read(key: string): BookedEndpoint | "none" | undefined {
+  read(key: string): IndexedEndpoint | "none" | undefined {
     const stored = this.#options.endpoints.get(key);
-    if (!isFleetEndpoint(stored) && !this.#shards.has(key)) return undefined;
+    if (!isPeerOnlyEndpoint(stored) && !this.#shards.has(key)) return undefined;
     const records = this.#recordsOf(key);
     if (records.length === 0) return "none";
     return {
-      booked: { key, since: youngest, isOwn: false, records },
+      source: { key, since: youngest, isOwn: false, records },
       object: stored ?? this.#desired(key, records),
     };
   }
@@ -246,12 +246,12 @@ export class FleetHosts {
 
   /** Whether every peer has told which hosts it carries, or cannot tell. */
   #isSettled(zone: string): boolean {
-    return this.#options.peers.sessions(zone).every((session) => session.isCarriageKnown);
+    return this.#options.peers.sessions(zone).every((session) => session.areDeclaredHostsKnown);
   }
 
   #adopt(
     host: string,
-    { zone, ...of }: { readonly zone: string } & Carried & Partial<StoredFleetHost>,
+    { zone, ...of }: { readonly zone: string } & Carried & Partial<StoredPeerOnlyHost>,
   ): void {
     const key = this.#keyOf(zone, host);
     const known = this.#hosts.get(host);
@@ -281,7 +281,7 @@ export class FleetHosts {
 
   #plan(host: string): void {
     const known = this.#hosts.get(host)!;
-    const { records: planned, afterMs } = planFleetHost({
+    const { records: planned, afterMs } = planPeerOnlyHost({
       ...{ host, policy: known.policy, geoTag: this.#options.geoTag, stored: known.records },
       ...{ views: this.#options.views.of(host), now: this.#runtime.clock.now() },
     });
@@ -307,7 +307,7 @@ export class FleetHosts {
       else this.#plan(host);
       if (leftMs > 0 && leftMs < Infinity) this.controller.enqueueAfter(key, leftMs);
     }
-    if (this.#isAsWanted(key) || !this.#options.isWriting()) return;
+    if (this.#isUpToDate(key) || !this.#options.isWriting()) return;
     const records = this.#recordsOf(key);
     if (records.length === 0) {
       this.#shards.delete(key);
@@ -325,7 +325,7 @@ export class FleetHosts {
     });
   }
 
-  #isAsWanted(key: string): boolean {
+  #isUpToDate(key: string): boolean {
     const stored = this.#options.endpoints.get(key);
     const records = this.#recordsOf(key);
     return stored === undefined ? records.length === 0 : deepEqual(stored.spec?.endpoints ?? [], records);
@@ -337,7 +337,7 @@ export class FleetHosts {
 
   #desired(key: string, records: readonly DnsEndpointRecord[]): DnsEndpoint {
     const [host = ""] = this.#shards.get(key) ?? [];
-    return fleetEndpoint(parseObjectKey(key), this.#hosts.get(host)?.zone ?? "", records);
+    return peerOnlyEndpoint(parseObjectKey(key), this.#hosts.get(host)?.zone ?? "", records);
   }
 
   #keyOf(zone: string, host: string): string {

@@ -23,7 +23,7 @@ import { kindName, type ObjectKind } from "../resources/object-kind.ts";
  * Whether two versions of an object mean the same to a Gslb that reads it. Fields that controllers rewrite all the time, such
  * as a listener's count of attached routes, are ignored.
  */
-export function saySame(kind: ObjectKind, old: KubeObject, now: KubeObject): boolean {
+export function sameRelevantFields(kind: ObjectKind, old: KubeObject, now: KubeObject): boolean {
   return (
     old.metadata.uid === now.metadata.uid && deepEqual(relevantParts(kind, old), relevantParts(kind, now))
   );

@@ -3,13 +3,13 @@ import { test } from "node:test";
 import type { Gslb } from "../resources/gslb.ts";
 import { gslbType } from "../resources/resource-types.ts";
 import { openGslbWorld } from "../testdata/gslb-world.ts";
-import { AskedHosts } from "./tracked-hosts.ts";
+import { TrackedHosts } from "./tracked-hosts.ts";
 
 test("a host that another Gslb takes over is asked for on, and one that nobody has any more is not", () => {
   const asked = new Map<string, number>();
   const removed: string[] = [];
   const holders = new Map<string, string>();
-  const hosts = new AskedHosts(
+  const hosts = new TrackedHosts(
     {
       addHost: (host, threshold) => void asked.set(host, threshold),
       removeHost: (host) => void (removed.push(host), asked.delete(host)),
@@ -44,7 +44,7 @@ test("a host that another Gslb takes over is asked for on, and one that nobody h
 test("an heir that does not take the host after all leaves nothing behind", () => {
   const asked = new Set<string>();
   const holders = new Map([["a", "demo/new"]]);
-  const hosts = new AskedHosts(
+  const hosts = new TrackedHosts(
     { addHost: (host) => void asked.add(host), removeHost: (host) => void asked.delete(host) },
     { holder: (host) => holders.get(host) },
   );

@@ -5,7 +5,7 @@ import type { HostClaims } from "./host-claims.ts";
  * For which hosts peers are asked, and which Gslb each is asked for. One that another Gslb takes over is asked for on: to forget
  * what peers said of it would make a backup answer itself until they are heard again.
  */
-export class AskedHosts {
+export class TrackedHosts {
   readonly #peers: Pick<Peers, "addHost" | "removeHost">;
   readonly #claims: Pick<HostClaims, "holder">;
   readonly #gslbOf = new Map<string, string>();

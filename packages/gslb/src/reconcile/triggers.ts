@@ -9,23 +9,23 @@ import { readAnnotations } from "../resources/gslb-annotations.ts";
 import type { ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import type { ZoneFeeder } from "../publish/zone-publisher.ts";
-import { serviceKeyOf, type ClusterCopies } from "../cache/cluster-cache.ts";
-import { isAsWanted } from "../status/endpoint-object.ts";
+import type { ZonePublisher } from "../publish/zone-publisher.ts";
+import { serviceKeyOf, type ClusterCache } from "../cache/cluster-cache.ts";
+import { isUpToDate } from "../status/endpoint-object.ts";
 import type { GslbController } from "./gslb-controller.ts";
 import type { ObjectPair } from "../cache/optional-informers.ts";
-import { saySame } from "./relevant-fields.ts";
+import { sameRelevantFields } from "./relevant-fields.ts";
 import type { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
 
 /** What changes in the cluster wake. */
 export interface TriggerTargets {
   readonly tasks: TaskScope;
-  readonly copies: ClusterCopies;
+  readonly cache: ClusterCache;
   readonly gslbs: GslbController;
   readonly zones: Pick<ZoneDelegationController, "enqueueAll"> & {
     readonly controller: Pick<ZoneDelegationController["controller"], "enqueue">;
   };
-  readonly feeder: Pick<ZoneFeeder, "touch">;
+  readonly publisher: Pick<ZonePublisher, "touch">;
 }
 
 /**
@@ -42,8 +42,8 @@ export function watchCluster(targets: TriggerTargets, restoreZones: () => Promis
   watchZones(targets, restoreZones);
 }
 
-function watchGslbs({ copies, gslbs }: TriggerTargets): void {
-  copies.gslbs.addHandler({
+function watchGslbs({ cache, gslbs }: TriggerTargets): void {
+  cache.gslbs.addHandler({
     onAdd(gslb, { initial }) {
       if (!initial) gslbs.controller.enqueue(objectKey(gslb.metadata));
     },
@@ -72,15 +72,15 @@ function tellSame(a: GslbStatus | undefined, b: GslbStatus | undefined): boolean
   return fields.every((field) => deepEqual(a?.[field], b?.[field]));
 }
 
-function watchEndpoints({ copies, gslbs, feeder }: TriggerTargets): void {
+function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
   const wake = (object: DnsEndpoint, isGone: boolean): void => {
     const key = objectKey(object.metadata);
-    feeder.touch(key);
-    const gslb = copies.gslbs.lister.get(key);
-    if (gslb !== undefined && (isGone || !isAsWanted(object, gslb, gslbs.latest(key)?.plan.records)))
+    publisher.touch(key);
+    const gslb = cache.gslbs.lister.get(key);
+    if (gslb !== undefined && (isGone || !isUpToDate(object, gslb, gslbs.latest(key)?.plan.records)))
       gslbs.controller.enqueue(key);
   };
-  copies.endpoints.addHandler({
+  cache.endpoints.addHandler({
     onAdd: (object) => wake(object, false),
     onUpdate: (_old, object) => wake(object, false),
     onDelete: (object) => wake(object, true),
@@ -88,7 +88,7 @@ function watchEndpoints({ copies, gslbs, feeder }: TriggerTargets): void {
 }
 
 /** EndpointSlices, where a change affects the readiness of their Service. */
-function watchBackends({ copies, gslbs }: TriggerTargets): void {
+function watchBackends({ cache, gslbs }: TriggerTargets): void {
   const wakeService = (key: string | undefined): void => {
     if (key !== undefined) for (const gslb of gslbs.index.ofService(key)) gslbs.controller.enqueue(gslb);
   };
@@ -100,7 +100,7 @@ function watchBackends({ copies, gslbs }: TriggerTargets): void {
     wakeService(serviceKeyOf(slice)?.[0]);
     wakeReaders(slice, "readiness");
   };
-  copies.slices.addHandler({
+  cache.slices.addHandler({
     onAdd: (slice, { initial }) => {
       if (!initial) wakeSlice(slice);
     },
@@ -124,18 +124,18 @@ function readinessOf(slice: EndpointSlice): "ready" | "unready" | "empty" {
 }
 
 function watchReferences(targets: TriggerTargets): void {
-  const { copies, gslbs, zones } = targets;
+  const { cache, gslbs, zones } = targets;
   const wake = (keys: Iterable<string>): void => {
     for (const key of keys) gslbs.controller.enqueue(key);
   };
   const changed = (kind: ObjectKind, { old, now }: ObjectPair): void => {
-    const isSame = old !== undefined && now !== undefined && saySame(kind, old, now);
+    const isSame = old !== undefined && now !== undefined && sameRelevantFields(kind, old, now);
     const keys = new Set(gslbs.index.ofChange(kind, { ...(old && { old }), ...(now && { now }), isSame }));
     if (!isSame) for (const object of [old, now]) for (const key of gslbOwners(object)) keys.add(key);
     wake(keys);
   };
-  copies.optional.onChange(changed);
-  copies.optional.onState((kind) => wake(gslbs.index.ofKind(kind)));
+  cache.optional.onChange(changed);
+  cache.optional.onState((kind) => wake(gslbs.index.ofKind(kind)));
 
   const handlerOf = (kind: ObjectKind): InformerHandler => ({
     onAdd: (now, { initial }) => {
@@ -153,8 +153,8 @@ function watchReferences(targets: TriggerTargets): void {
       if (isOwnAddressSource(old)) zones.enqueueAll();
     },
   });
-  copies.ingresses.addHandler(handlerOf(ingressObjects));
-  copies.services.addHandler(handlerOf(serviceObjects));
+  cache.ingresses.addHandler(handlerOf(ingressObjects));
+  cache.services.addHandler(handlerOf(serviceObjects));
 }
 
 function gslbOwners(object: KubeObject | undefined): readonly string[] {
@@ -179,8 +179,8 @@ function isOwnAddressSource(object: KubeObject): boolean {
   return labels["app.kubernetes.io/name"] === "coredns" || labels["k8gb.io/ip-source"] === "true";
 }
 
-function watchZones({ tasks, copies, zones }: TriggerTargets, restoreZones: () => Promise<void>): void {
-  copies.zones.addHandler({
+function watchZones({ tasks, cache, zones }: TriggerTargets, restoreZones: () => Promise<void>): void {
+  cache.zones.addHandler({
     onAdd: (zone) => zones.controller.enqueue(zone.metadata.name ?? ""),
     onUpdate(old, zone) {
       const isSame =

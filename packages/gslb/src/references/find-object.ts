@@ -1,7 +1,7 @@
 import type { KubeObject } from "@meridian/kube";
 import type { ReferenceFailure } from "../decide/gslb-snapshot.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
-import type { CopyState, RecordedReads } from "./reference-source.ts";
+import type { CacheState, RecordedReads } from "./reference-source.ts";
 
 /** What came of looking for something. */
 export type Found<T> = { readonly is: "found"; readonly object: T } | NotFound;
@@ -31,7 +31,7 @@ export function findObject<T extends KubeObject>(
 
 /** Why nothing can be told of a kind's objects, or `undefined` where its copy is complete. */
 export function unreadKind(reads: Pick<RecordedReads, "state">, kind: ObjectKind): NotFound | undefined {
-  const state: CopyState = reads.state(kind);
+  const state: CacheState = reads.state(kind);
   switch (state.is) {
     case "complete":
       return undefined;

@@ -9,7 +9,7 @@ import {
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 
 /** How the copy of a kind stands. Only a `complete` one shows what there is. */
-export type CopyState =
+export type CacheState =
   /** Not known yet. */
   | { readonly is: "waiting" }
   /** The cluster has no such kind, so there are no such objects. */
@@ -20,7 +20,7 @@ export type CopyState =
 
 /** Reads objects that references lead to or through; from copies, never from the server. */
 export interface ReferenceSource {
-  state(kind: ObjectKind): CopyState;
+  state(kind: ObjectKind): CacheState;
   /** By `namespace/name`, or by name where the kind is in no namespace. */
   get<T extends KubeObject>(kind: ObjectKind<T>, key: string): T | undefined;
   /** The EndpointSlices of a Service, by its `namespace/name`. */
@@ -88,7 +88,7 @@ export class RecordedReads {
     return this.#objects.size + this.#selections.length + this.#kinds.size;
   }
 
-  state(kind: ObjectKind): CopyState {
+  state(kind: ObjectKind): CacheState {
     this.#kinds.set(kindName(kind), kind);
     return this.#source.state(kind);
   }

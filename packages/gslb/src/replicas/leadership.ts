@@ -2,7 +2,7 @@ import { LeaderElector, type KubeClient, type LeaderTerm } from "@meridian/contr
 import type { Runtime } from "@meridian/runtime";
 
 /** Among which replicas one is to lead. */
-export interface LeadingOptions {
+export interface LeadershipOptions {
   /** Absent: there is one replica, and it leads. */
   readonly election?: {
     readonly client: Pick<KubeClient, "get" | "create" | "update">;
@@ -25,13 +25,13 @@ const againMs = 2_000;
  *
  * That nobody leads, since the API server is away, withdraws nothing: nothing could be written anyway.
  */
-export class Leading {
+export class Leadership {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #options: LeadingOptions;
+  readonly #options: LeadershipOptions;
   readonly #elector: LeaderElector | undefined;
   #term: LeaderTerm | undefined;
 
-  constructor(runtime: Pick<Runtime, "clock" | "random" | "log">, options: LeadingOptions) {
+  constructor(runtime: Pick<Runtime, "clock" | "random" | "log">, options: LeadershipOptions) {
     this.#runtime = runtime;
     this.#options = options;
     this.#elector = options.election && new LeaderElector(runtime, { ...options.election, name: leaseName });

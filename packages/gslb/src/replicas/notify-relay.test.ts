@@ -4,7 +4,7 @@ import { parseTsigKey, type NotifyOptions } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { TaskScope } from "../tasks/task-scope.ts";
-import { HintRelay } from "./notify-relay.ts";
+import { NotifyRelay } from "./notify-relay.ts";
 
 const zone = "_localtargets.cloud.example.com";
 const usName = "gslb-ns-us-cloud.example.com";
@@ -16,7 +16,7 @@ const both: readonly Endpoint[] = [
 ];
 
 function open(replicas: readonly Endpoint[] = both): {
-  readonly relay: HintRelay;
+  readonly relay: NotifyRelay;
   readonly pass: (ms: number) => Promise<void>;
   /** Who was hinted at, and what was told to the replicas. */
   readonly hinted: (string | undefined)[];
@@ -26,7 +26,7 @@ function open(replicas: readonly Endpoint[] = both): {
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const hinted: (string | undefined)[] = [];
   const told: NotifyOptions[] = [];
-  const relay = new HintRelay(runtime, {
+  const relay = new NotifyRelay(runtime, {
     peers: {
       key,
       hint({ mname }) {

@@ -1,11 +1,11 @@
 import type { DnsClient, NotifyHint, TsigKey } from "@meridian/dns";
 import type { Clock, Endpoint, Random } from "@meridian/runtime";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { HintGate } from "../peers/notify-throttle.ts";
+import { NotifyThrottle } from "../peers/notify-throttle.ts";
 import type { Peers } from "../peers/peers.ts";
 
 /** Who takes hints, and whom else they are for. */
-export interface HintRelayOptions {
+export interface NotifyRelayOptions {
   readonly peers: Pick<Peers, "hint" | "key">;
   readonly dnsClient: Pick<DnsClient, "notify">;
   readonly tasks: TaskScope;
@@ -25,15 +25,15 @@ const markMax = 0xf_ffff;
  *
  * Of each peer at most one hint a second is passed on, or ten that are proved.
  */
-export class HintRelay {
+export class NotifyRelay {
   readonly #clock: Clock;
-  readonly #options: HintRelayOptions;
+  readonly #options: NotifyRelayOptions;
   readonly #mark: number;
   readonly #relays = new Map<string, Relay>();
 
   constructor(
     { clock, random }: { readonly clock: Clock; readonly random: Random },
-    options: HintRelayOptions,
+    options: NotifyRelayOptions,
   ) {
     this.#clock = clock;
     this.#options = options;
@@ -53,18 +53,18 @@ export class HintRelay {
     if (sender === undefined || isRelayed) return;
     const about = `${zone} ${sender}`;
     const relay: Relay = this.#relays.get(about) ?? {
-      gate: new HintGate(this.#clock, () => this.#tell(relay)),
+      gate: new NotifyThrottle(this.#clock, () => this.#tell(relay)),
       zone,
       mname: rootName,
       signedBy: undefined,
       telling: undefined,
     };
     // What is proved is passed on with proof.
-    const isProved = key !== undefined && key === peers.key?.name;
+    const isAuthenticated = key !== undefined && key === peers.key?.name;
     relay.mname = isName(mname) ? mname : rootName;
-    relay.signedBy = isProved ? peers.key : undefined;
+    relay.signedBy = isAuthenticated ? peers.key : undefined;
     this.#relays.set(about, relay);
-    relay.gate.open({ isProved });
+    relay.gate.open({ isAuthenticated });
   }
 
   #tell(relay: Relay): void {
@@ -87,7 +87,7 @@ export class HintRelay {
 
 /** The latest hint of one sender about one zone, and its way to the other replicas. */
 interface Relay {
-  readonly gate: HintGate;
+  readonly gate: NotifyThrottle;
   readonly zone: string;
   mname: string;
   signedBy: TsigKey | undefined;

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { readBooked, type EndpointCopies } from "../publish/indexed-endpoint.ts";
-import { desiredEndpoint, endpointProblem, isAsWanted, withRecords } from "./endpoint-object.ts";
+import { readIndexedEndpoint, type EndpointCache } from "../publish/indexed-endpoint.ts";
+import { desiredEndpoint, endpointProblem, isUpToDate, withRecords } from "./endpoint-object.ts";
 
 const gslb: Gslb = {
   apiVersion: "k8gb.io/v1beta1",
@@ -56,30 +56,33 @@ test("one without a controller becomes the Gslb's; one with another stays its", 
   assert.equal(endpointProblem(undefined, gslb), undefined);
 });
 
-const booked = (object: DnsEndpoint | undefined, owner: Gslb | undefined): ReturnType<typeof readBooked> => {
-  const copies: EndpointCopies = {
+const source = (
+  object: DnsEndpoint | undefined,
+  owner: Gslb | undefined,
+): ReturnType<typeof readIndexedEndpoint> => {
+  const cache: EndpointCache = {
     endpoints: { lister: { get: () => object } },
     gslbs: { lister: { get: () => owner } },
   };
-  return readBooked("demo/app", copies);
+  return readIndexedEndpoint("demo/app", cache);
 };
 
 test("a DNSEndpoint counts as the operator's own while the Gslb that controls it lives, with that Gslb's age", () => {
   const object = desiredEndpoint(gslb, records);
-  const { isOwn, since } = booked(object, gslb)!.booked;
+  const { isOwn, since } = source(object, gslb)!.source;
   assert.deepEqual([isOwn, since], [true, "2026-01-01T00:00:00Z"]);
-  assert.equal(booked(object, undefined), undefined);
-  assert.equal(booked(object, { ...gslb, metadata: { ...gslb.metadata, uid: "u2" } }), undefined);
-  assert.equal(booked(undefined, gslb), undefined);
+  assert.equal(source(object, undefined), undefined);
+  assert.equal(source(object, { ...gslb, metadata: { ...gslb.metadata, uid: "u2" } }), undefined);
+  assert.equal(source(undefined, gslb), undefined);
 });
 
 test("one that only a person made counts as theirs, if it has either mark of this DNS server", () => {
-  const marked = (labels: Readonly<Record<string, string>>): ReturnType<typeof readBooked> => {
+  const marked = (labels: Readonly<Record<string, string>>): ReturnType<typeof readIndexedEndpoint> => {
     const metadata = { name: "app", namespace: "demo", labels };
-    return booked({ ...desiredEndpoint(gslb, records), metadata }, gslb);
+    return source({ ...desiredEndpoint(gslb, records), metadata }, gslb);
   };
   for (const label of ["k8gb.io/dnstype", "k8gb.absa.oss/dnstype"])
-    assert.equal(marked({ [label]: "local" })?.booked.isOwn, false, label);
+    assert.equal(marked({ [label]: "local" })?.source.isOwn, false, label);
   assert.equal(marked({ "k8gb.io/dnstype": "extdns" }), undefined);
   assert.equal(marked({}), undefined);
 });
@@ -87,7 +90,7 @@ test("one that only a person made counts as theirs, if it has either mark of thi
 test("an object that lacks any of what we write into it is not as wanted", () => {
   const desired = desiredEndpoint(gslb, records);
   const { metadata } = desired;
-  assert.ok(isAsWanted(desired, gslb, records));
+  assert.ok(isUpToDate(desired, gslb, records));
   const [owner] = metadata.ownerReferences!;
   const changed: readonly DnsEndpoint[] = [
     { ...desired, spec: { endpoints: [] } },
@@ -96,8 +99,8 @@ test("an object that lacks any of what we write into it is not as wanted", () =>
     { ...desired, metadata: { ...metadata, ownerReferences: [] } },
     { ...desired, metadata: { ...metadata, ownerReferences: [{ ...owner!, kind: "Tool", uid: "u9" }] } },
   ];
-  for (const object of changed) assert.ok(!isAsWanted(object, gslb, records));
-  assert.ok(!isAsWanted(desired, gslb, undefined));
+  for (const object of changed) assert.ok(!isUpToDate(object, gslb, records));
+  assert.ok(!isUpToDate(desired, gslb, undefined));
 });
 
 const predecessor: Gslb = {
@@ -113,7 +116,7 @@ test("a legacy Gslb hands its DNSEndpoint over to the one that follows it, in on
   const owners = [...made.metadata.ownerReferences, handedOver];
   const stored: DnsEndpoint = { ...made, metadata: { ...made.metadata, ownerReferences: owners } };
   assert.equal(endpointProblem(stored, gslb), undefined);
-  assert.ok(!isAsWanted(stored, gslb, records));
+  assert.ok(!isUpToDate(stored, gslb, records));
   const taken = withRecords(stored, gslb, records);
   assert.deepEqual(
     taken.metadata.ownerReferences?.map(({ uid, controller }) => [uid, controller]),
@@ -129,12 +132,12 @@ test("a legacy Gslb hands its DNSEndpoint over to the one that follows it, in on
 
 test("the DNSEndpoint of a legacy Gslb counts while it or the one that follows it lives, or nobody can tell", () => {
   const object = desiredEndpoint(predecessor, records);
-  assert.equal(booked(object, predecessor)?.booked.isOwn, true);
-  assert.equal(booked(object, gslb)?.booked.isOwn, true);
-  assert.equal(booked(object, undefined), undefined);
-  const unknown = readBooked("demo/app", {
+  assert.equal(source(object, predecessor)?.source.isOwn, true);
+  assert.equal(source(object, gslb)?.source.isOwn, true);
+  assert.equal(source(object, undefined), undefined);
+  const unknown = readIndexedEndpoint("demo/app", {
     endpoints: { lister: { get: () => object } },
     gslbs: { lister: { get: () => undefined }, isLegacyUnknown: true },
   });
-  assert.equal(unknown?.booked.isOwn, false);
+  assert.equal(unknown?.source.isOwn, false);
 });

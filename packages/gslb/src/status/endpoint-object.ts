@@ -48,7 +48,7 @@ export function withRecords(
 }
 
 /** Whether a stored DNSEndpoint is what was last wanted for its Gslb, in all that we write into it. */
-export function isAsWanted(
+export function isUpToDate(
   stored: DnsEndpoint,
   gslb: Gslb,
   records: readonly DnsEndpointRecord[] | undefined,

@@ -12,12 +12,12 @@ import { typeOfGslb } from "../resources/legacy-gslb.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import { desiredEndpoint, withRecords } from "./endpoint-object.ts";
 import { conditionNotes } from "./gslb-events.ts";
-import { KeptStatuses } from "./written-statuses.ts";
+import { WrittenStatuses } from "./written-statuses.ts";
 
 /** What Gslbs are read and written with. */
 export interface GslbObjectsOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update" | "updateStatus">;
-  readonly copies: { readonly gslbs: { readonly lister: Pick<Lister<Gslb>, "get"> } };
+  readonly cache: { readonly gslbs: { readonly lister: Pick<Lister<Gslb>, "get"> } };
   readonly events: Pick<EventRecorder, "record">;
 }
 
@@ -26,7 +26,7 @@ export class GslbObjects {
   readonly #options: GslbObjectsOptions;
   /** Gslbs as our own status write returned them, for as long as the copy stays the one that was there at the write. */
   readonly #written = new Map<string, { readonly gslb: Gslb; readonly copy: Gslb }>();
-  readonly #kept = new KeptStatuses<GslbStatus>();
+  readonly #kept = new WrittenStatuses<GslbStatus>();
 
   constructor(options: GslbObjectsOptions) {
     this.#options = options;
@@ -62,7 +62,7 @@ export class GslbObjects {
   async writeStatus(gslb: Gslb, wanted: GslbStatus, signal: AbortSignal): Promise<boolean> {
     const key = objectKey(gslb.metadata);
     if (deepEqual(gslb.status, wanted)) return true;
-    const copy = this.#options.copies.gslbs.lister.get(key);
+    const copy = this.#options.cache.gslbs.lister.get(key);
     try {
       const written = await this.#options.client.updateStatus<Gslb>(
         typeOfGslb(gslb),
@@ -92,7 +92,7 @@ export class GslbObjects {
    * conflicts and is tried again.
    */
   #newest(key: string): Gslb | undefined {
-    const copy = this.#options.copies.gslbs.lister.get(key);
+    const copy = this.#options.cache.gslbs.lister.get(key);
     const written = this.#written.get(key);
     if (copy === undefined || written === undefined) return copy;
     if (copy === written.copy) return written.gslb;

@@ -3,17 +3,17 @@ import { deepEqual, objectKey } from "@meridian/kube";
 import { traced, type Runtime, type Span } from "@meridian/runtime";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import type { EndpointCopies } from "../publish/indexed-endpoint.ts";
-import { CopyLag } from "../cache/cache-lag.ts";
+import type { EndpointCache } from "../publish/indexed-endpoint.ts";
+import { CacheLag } from "../cache/cache-lag.ts";
 import { hasEndpoint } from "./endpoint-object.ts";
 import { pickNotes } from "./gslb-events.ts";
 import { GslbObjects, type GslbObjectsOptions } from "./gslb-objects.ts";
-import { isRefusal } from "./write-rejection.ts";
+import { isWriteRejected } from "./write-rejection.ts";
 import { writingController, type WritingObservers } from "./writing-controller.ts";
 
 /** What plans are written with. */
 export interface GslbWriterOptions extends GslbObjectsOptions, WritingObservers {
-  readonly copies: EndpointCopies;
+  readonly cache: EndpointCache;
   /** Whether what is decided is written here: of several replicas only one does. Default: it is. */
   readonly isWriting?: () => boolean;
   /** The API server refuses what is written for a Gslb, or takes it after all: its status is to say so. */
@@ -58,7 +58,7 @@ export class GslbWriter {
   readonly #options: GslbWriterOptions;
   readonly #isDeciding: () => boolean;
   readonly #objects: GslbObjects;
-  readonly #lag = new CopyLag();
+  readonly #lag = new CacheLag();
   readonly #unwritten = new Map<string, Unwritten>();
   readonly #refusals = new Map<string, string>();
   #calmAtMs = 0;
@@ -181,7 +181,7 @@ export class GslbWriter {
     const key = objectKey(gslb.metadata);
     const { log } = this.#runtime;
     const { records } = plan;
-    const stored = this.#options.copies.endpoints.lister.get(key);
+    const stored = this.#options.cache.endpoints.lister.get(key);
     if (records === undefined || !hasEndpoint(gslb, stored)) return;
     try {
       if (stored === undefined) log.info("Creating a new DNSEndpoint", { gslb: key });
@@ -190,7 +190,7 @@ export class GslbWriter {
       );
     } catch (error) {
       if (!signal.aborted) log.warn("Failed to update DNSEndpoint", { gslb: key, error });
-      if (!isRefusal(error)) throw error;
+      if (!isWriteRejected(error)) throw error;
       // Trying again will hardly help, so the Gslb's user is told, by the next plan.
       if (this.#refusals.has(key)) await this.#writeStatus(gslb, plan, signal);
       else {

@@ -11,7 +11,7 @@ interface KeptStatus<S> {
  * What was last written as the status of objects, by key. Where k8gb's own CRD keeps only a part of it, conditions that it
  * prunes would else look new, and be told and dated anew, each time.
  */
-export class KeptStatuses<S> {
+export class WrittenStatuses<S> {
   readonly #kept = new Map<string, KeptStatus<S>>();
 
   /** An object's status as it was last wanted, as long as what the server kept of that is there; else as it stands. */

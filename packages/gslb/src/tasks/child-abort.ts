@@ -7,7 +7,7 @@ const over = new Error("the operation was cancelled");
  * A signal that aborts with another one, or before it by `end`. Dispose of it: unlike `AbortSignal.any` it leaves nothing
  * behind on a signal that lives as long as the process.
  */
-export class Ending implements Disposable {
+export class ChildAbort implements Disposable {
   readonly #abort = new AbortController();
   readonly #outer: AbortSignal;
   readonly #follow = (): void => this.#abort.abort(this.#outer.reason);

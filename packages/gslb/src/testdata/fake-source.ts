@@ -2,12 +2,12 @@ import { apiVersionOf, objectKey, type EndpointSlice, type KubeObject } from "@m
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import { serviceObjects } from "../resources/core-kinds.ts";
 import { exposedServiceKeys } from "../references/exposed-services.ts";
-import type { CopyState, ReferenceSource } from "../references/reference-source.ts";
+import type { CacheState, ReferenceSource } from "../references/reference-source.ts";
 
 /** Complete copies of some objects; kinds that `states` names stand otherwise. */
 export function fakeSource(
   objects: readonly KubeObject[],
-  states: Readonly<Record<string, CopyState>> = {},
+  states: Readonly<Record<string, CacheState>> = {},
 ): ReferenceSource {
   const ofKind = <T extends KubeObject>({ group, kind, versions }: ObjectKind<T>): readonly T[] =>
     objects.filter(

@@ -7,14 +7,14 @@ import { Peers } from "../peers/peers.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
 import { SerialStore } from "../publish/serial-store.ts";
-import { ZoneFeeder } from "../publish/zone-publisher.ts";
+import { ZonePublisher } from "../publish/zone-publisher.ts";
 import { FakeObjects } from "./fake-objects.ts";
 
 /** A feeder and the DNS server that it feeds; DNSEndpoints named `own…` count as those of Gslbs. */
 export interface FeederWorld {
   readonly simulation: Simulation;
   readonly authority: Authority;
-  readonly feeder: ZoneFeeder;
+  readonly publisher: ZonePublisher;
   readonly objects: Map<string, readonly DnsEndpointRecord[]>;
   readonly notes: string[];
   readonly put: (key: string, records: readonly DnsEndpointRecord[] | undefined) => void;
@@ -43,7 +43,7 @@ export function openFeederWorld(answerModes?: AnswerModes): FeederWorld {
   });
   const objects = new Map<string, readonly DnsEndpointRecord[]>();
   const notes: string[] = [];
-  const feeder = new ZoneFeeder(runtime, {
+  const publisher = new ZonePublisher(runtime, {
     authority,
     dnsClient: { notify: async () => [] },
     store: new SerialStore(new FakeObjects().client, "k8gb"),
@@ -65,7 +65,7 @@ export function openFeederWorld(answerModes?: AnswerModes): FeederWorld {
         metadata: { namespace: "demo", name: key },
       };
       return {
-        booked: {
+        source: {
           ...{ key, since: "2026-01-01T00:00:00Z", records },
           ...(key.startsWith("own")
             ? { isOwn: true, policyText: '"v=1" "strategy=roundRobin"' }
@@ -78,7 +78,7 @@ export function openFeederWorld(answerModes?: AnswerModes): FeederWorld {
   const put = (key: string, records: readonly DnsEndpointRecord[] | undefined): void => {
     if (records === undefined) objects.delete(key);
     else objects.set(key, records);
-    feeder.touch(key);
+    publisher.touch(key);
   };
-  return { simulation, authority, feeder, objects, notes, put };
+  return { simulation, authority, publisher, objects, notes, put };
 }

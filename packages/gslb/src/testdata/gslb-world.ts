@@ -8,10 +8,10 @@ import {
   type KubeObject,
   type ResourceType,
 } from "@meridian/kube";
-import { ClusterCopies } from "../cache/cluster-cache.ts";
+import { ClusterCache } from "../cache/cluster-cache.ts";
 import { watchCluster } from "../reconcile/triggers.ts";
 import { GslbController } from "../reconcile/gslb-controller.ts";
-import { observeAll } from "../reconcile/initial-claims.ts";
+import { registerInitialClaims } from "../reconcile/initial-claims.ts";
 import type { LookedUp } from "../references/addresses/exposed-addresses.ts";
 import { dnsEndpointType, gslbType, zoneDelegationType } from "../resources/resource-types.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
@@ -20,7 +20,7 @@ import { TaskScope } from "../tasks/task-scope.ts";
 /** The Gslbs of one cluster that is alone, over an API in memory. */
 export interface GslbWorld extends TestApi {
   readonly gslbs: GslbController;
-  readonly copies: ClusterCopies;
+  readonly cache: ClusterCache;
   /** The Gslb of each reconcile since they were last taken. */
   readonly takeReconciled: () => readonly string[];
   /** Hosts for which peers were begun to be asked (`+host`) and no longer asked (`-host`) since they were last taken. */
@@ -46,14 +46,14 @@ export function openGslbWorld(): GslbWorld {
   ];
   const api = testApi({ types });
   const tasks = new TaskScope(api.runtime.log);
-  const copies = new ClusterCopies(api.runtime, { client: api.client, tasks });
+  const cache = new ClusterCache(api.runtime, { client: api.client, tasks });
   const names = new Map<string, LookedUp>();
   const reasons: string[] = [];
   let reconciled: string[] = [];
   const hosts = new Set<string>();
   let asked: string[] = [];
   const gslbs = new GslbController(api.runtime, {
-    ...{ client: api.client, copies, geoTag: "eu", geoTags: ["eu"] },
+    ...{ client: api.client, cache, geoTag: "eu", geoTags: ["eu"] },
     peers: {
       addHost(host) {
         if (!hosts.has(host)) asked.push(`+${host}`);
@@ -83,7 +83,7 @@ export function openGslbWorld(): GslbWorld {
       status: { conditions: [{ type: "Established", status: "True" }] },
     }) as KubeObject;
   return {
-    ...{ ...api, gslbs, copies, reasons, names },
+    ...{ ...api, gslbs, cache, reasons, names },
     takeReconciled() {
       const taken = reconciled.toSorted();
       reconciled = [];
@@ -95,11 +95,11 @@ export function openGslbWorld(): GslbWorld {
       return taken;
     },
     async start() {
-      await api.clock.outcome(copies.start(tasks));
-      await api.clock.outcome(observeAll(copies, gslbs));
+      await api.clock.outcome(cache.start(tasks));
+      await api.clock.outcome(registerInitialClaims(cache, gslbs));
       const zones = { enqueueAll() {}, controller: { enqueue() {} } };
-      watchCluster({ tasks, copies, gslbs, zones, feeder: { touch() {} } }, async () => {});
-      for (const gslb of copies.gslbs.lister.keys()) gslbs.controller.enqueue(gslb);
+      watchCluster({ tasks, cache, gslbs, zones, publisher: { touch() {} } }, async () => {});
+      for (const gslb of cache.gslbs.lister.keys()) gslbs.controller.enqueue(gslb);
       tasks.start("gslbs", (signal) => gslbs.run(signal));
       await api.clock.advance(1000);
     },

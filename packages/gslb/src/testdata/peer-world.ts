@@ -132,7 +132,7 @@ export const peerAddress = "10.0.0.2";
 /** Opens a session that keeps views of these hosts. */
 export function openPeerWorld(
   hosts: readonly string[],
-  options: { readonly key?: TsigKey | undefined; readonly requiresProof?: boolean; readonly periodMs?: number } = {},
+  options: { readonly key?: TsigKey | undefined; readonly requiresAuthentication?: boolean; readonly periodMs?: number } = {},
 ): PeerWorld {
   const packets: string[] = [];
   const simulation = new Simulation({
@@ -157,9 +157,9 @@ export function openPeerWorld(
     dnsClient: new DnsClient(runtime, { from }),
     transfers: new ZoneTransferClient(runtime, { from, idleMs: deadlineMs }),
     tasks: new TaskScope(silentLogger),
-    requiresProof: options.requiresProof ?? false,
-    onCarriage: () => carriages.push(session.isCarriageKnown),
-    onProved: () => (proofs.count += 1),
+    requiresAuthentication: options.requiresAuthentication ?? false,
+    onDeclaredHostsChange: () => carriages.push(session.areDeclaredHostsKnown),
+    onAuthenticated: () => (proofs.count += 1),
   });
   session.setKey(options.key);
   const seen = (host: string): string => {

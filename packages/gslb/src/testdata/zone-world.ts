@@ -69,7 +69,7 @@ export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
   const { geoTag, peerGeoTags, nameServerPrefix, areGeoTagsDynamic: areDynamic } = config;
   const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic, onChange() {} });
   const served = new ServedZones({
-    feeder: {
+    publisher: {
       setZone: ({ loadBalancedZone }) => void answered.set(loadBalancedZone, answered.get(loadBalancedZone) ?? []),
       removeZone: (zone) => void answered.delete(zone),
       setNameServers: (zone, names) => void answered.set(zone, names),
@@ -110,13 +110,13 @@ export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
         return stored as T;
       },
     },
-    copies: { zones: { lister } },
+    cache: { zones: { lister } },
     peers: { setServers() {}, sessions: () => [] },
     events: { record: (_about, note) => void notes.push(note) },
     ...{ served, config, dnsClient, members, fleet, provider },
     ownAddresses: () => own.addresses,
     isAnswering: () => own.isAnswering,
-    greet: (_zone: ZonePair, servers) => void greeted.push(...servers.map(({ address }) => address)),
+    announce: (_zone: ZonePair, servers) => void greeted.push(...servers.map(({ address }) => address)),
   });
   void controller.controller.run(new AbortController().signal);
   for (const name of objects.keys()) controller.controller.enqueue(name);

@@ -7,7 +7,7 @@ import { peerServers } from "../../peers/peer-servers.ts";
 import { lookUpAddresses } from "../../references/addresses/address-cache.ts";
 import { knownAddresses } from "../../references/addresses/exposed-addresses.ts";
 import type { DnsServerEntry } from "../../resources/zone-delegation.ts";
-import { Ending } from "../../tasks/child-abort.ts";
+import { ChildAbort } from "../../tasks/child-abort.ts";
 import type { DelegationProvider } from "../providers/delegation-provider.ts";
 import { addressesOf, type ServerLookup } from "./dns-server-entries.ts";
 import { lookUpDelegation, type ParentDelegation } from "./parent-delegation.ts";
@@ -26,7 +26,7 @@ export interface FleetLookupOptions {
 }
 
 /** What a peer said of a zone itself. */
-export interface PeerWord {
+export interface PeerReport {
   readonly geoTag: string;
   readonly isReachable: boolean;
   /** The NS set of the zone as it answers it; empty where it did not answer. */
@@ -61,7 +61,7 @@ export class FleetLookup {
     const { members } = this.#options;
     const glue = members.areDynamic ? await this.#discover(zone, signal) : undefined;
     const tags = members.candidates(zone.loadBalancedZone);
-    using asking = new Ending(signal);
+    using asking = new ChildAbort(signal);
     const found = await Promise.all(tags.map((tag) => this.#peer(zone, tag, asking.signal)));
     return new Map(
       tags.map((tag, index) => {
@@ -78,14 +78,14 @@ export class FleetLookup {
     zone: ZonePair,
     entries: readonly DnsServerEntry[],
     signal: AbortSignal,
-  ): Promise<readonly PeerWord[]> {
+  ): Promise<readonly PeerReport[]> {
     const { members, dnsClient, config } = this.#options;
     const asked = members
       .of(zone.loadBalancedZone)
       .map((geoTag) => ({ geoTag, servers: this.servers(zone, geoTag, entries) }))
       .filter(({ servers }) => servers.length > 0);
     const name = canonicalName(zone.loadBalancedZone);
-    using asking = new Ending(signal);
+    using asking = new ChildAbort(signal);
     return await Promise.all(
       asked.map(async ({ geoTag, servers }) => {
         const question = {

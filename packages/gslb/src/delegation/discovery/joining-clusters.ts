@@ -1,7 +1,7 @@
 import type { DnsClient } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import { canonicalName } from "../../decide/dns-name.ts";
-import { Ending } from "../../tasks/child-abort.ts";
+import { ChildAbort } from "../../tasks/child-abort.ts";
 
 /** A cluster that may join. */
 export interface JoiningCluster {
@@ -26,7 +26,7 @@ export async function clustersThatAnswer(
   },
 ): Promise<readonly string[]> {
   const zone = canonicalName(loadBalancedZone);
-  using asking = new Ending(of.signal);
+  using asking = new ChildAbort(of.signal);
   const found = await Promise.all(
     clusters.map(async ({ geoTag, name, servers }) => {
       if (servers.length === 0) return [];

@@ -3,7 +3,7 @@ import type { Endpoint } from "@meridian/runtime";
 import type { OperatorConfig } from "../../config/operator-config.ts";
 import { geoTagsOfNameServers, type ZonePair } from "../../decide/zone-names.ts";
 import { addressesOf, dnsServerEntries, type ServerLookup } from "./dns-server-entries.ts";
-import type { FleetLookup, PeerWord } from "./fleet-lookup.ts";
+import type { FleetLookup, PeerReport } from "./fleet-lookup.ts";
 import { clustersThatAnswer } from "./joining-clusters.ts";
 import type { OwnAddresses } from "./own-dns-addresses.ts";
 import type { ZoneMembers } from "./zone-members.ts";
@@ -12,7 +12,7 @@ import type { DnsServerEntry } from "../../resources/zone-delegation.ts";
 import { geoTagsWithAddress, type FoundFleet } from "../delegated-zone.ts";
 
 /** How clusters are found, and who is told of them. */
-export interface ZoneFleetOptions {
+export interface PeerDiscoveryOptions {
   readonly config: Pick<OperatorConfig, "geoTag" | "nameServerPrefix" | "peerDeadlineMs">;
   readonly dnsClient: Pick<DnsClient, "query">;
   readonly members: ZoneMembers;
@@ -20,11 +20,11 @@ export interface ZoneFleetOptions {
   readonly peers: Pick<Peers, "setServers" | "sessions">;
   readonly ownAddresses: () => OwnAddresses;
   /** Tells a peer's servers that there is this cluster. */
-  readonly greet: (zone: ZonePair, servers: readonly Endpoint[]) => void;
+  readonly announce: (zone: ZonePair, servers: readonly Endpoint[]) => void;
 }
 
 /** What peers said of a zone. */
-export interface HeardFleet {
+export interface PeerReports {
   /** Names of peers' servers that have no known address. */
   readonly unknown: readonly string[];
   /** Geo tags of peers that have an address and gave no answer there. */
@@ -38,10 +38,10 @@ export interface HeardFleet {
 }
 
 /** Finds the clusters of a zone and has them asked where they are found; hears who they say takes part. */
-export class ZoneFleet {
-  readonly #options: ZoneFleetOptions;
+export class PeerDiscovery {
+  readonly #options: PeerDiscoveryOptions;
 
-  constructor(options: ZoneFleetOptions) {
+  constructor(options: PeerDiscoveryOptions) {
     this.#options = options;
   }
 
@@ -76,8 +76,8 @@ export class ZoneFleet {
     signal: AbortSignal,
   ): Promise<ReadonlyMap<string, ServerLookup>> {
     const { fleet, members, config, dnsClient } = this.#options;
-    const isVouched = (tag: string): boolean => members.isVouched(zone.loadBalancedZone, tag);
-    const talkedOf = [...lookups].filter(([tag]) => !isVouched(tag));
+    const isConfirmed = (tag: string): boolean => members.isConfirmed(zone.loadBalancedZone, tag);
+    const talkedOf = [...lookups].filter(([tag]) => !isConfirmed(tag));
     const entries = dnsServerEntries(
       talkedOf.map(([, lookup]) => lookup),
       [],
@@ -93,11 +93,11 @@ export class ZoneFleet {
   }
 
   /** Asks the clusters that were found for the zone; one that does not know this cluster is told that there is one. */
-  async hear(zone: ZonePair, entries: readonly DnsServerEntry[], signal: AbortSignal): Promise<HeardFleet> {
-    const { fleet, members, peers, greet } = this.#options;
+  async hear(zone: ZonePair, entries: readonly DnsServerEntry[], signal: AbortSignal): Promise<PeerReports> {
+    const { fleet, members, peers, announce } = this.#options;
     const words = await fleet.words(zone, entries, signal);
     const strangers = words.filter((word) => !this.#isKnownTo(word, zone));
-    for (const { geoTag } of strangers) greet(zone, fleet.servers(zone, geoTag, entries));
+    for (const { geoTag } of strangers) announce(zone, fleet.servers(zone, geoTag, entries));
     const hasNews = members.hear(
       zone,
       words.flatMap(({ nameServers }) => nameServers),
@@ -117,7 +117,7 @@ export class ZoneFleet {
   }
 
   /** Whether a peer lists this cluster. k8gb lists no cluster, only `ns1.dns.<zone>`, and is not told. */
-  #isKnownTo({ nameServers }: PeerWord, zone: ZonePair): boolean {
+  #isKnownTo({ nameServers }: PeerReport, zone: ZonePair): boolean {
     const { members, fleet, config } = this.#options;
     const listed = geoTagsOfNameServers(zone, nameServers, config.nameServerPrefix);
     if (!members.areDynamic || listed.length === 0) return true;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
-import { MetClusters } from "./unknown-peers.ts";
+import { UnknownPeers } from "./unknown-peers.ts";
 import { ZoneMembers } from "./zone-members.ts";
 
 const served = ["a.x", "b.x"];
@@ -14,7 +14,7 @@ function openMeeting(areDynamic = true) {
   const members = new ZoneMembers({
     ...{ geoTag: "eu", peerGeoTags: [], nameServerPrefix: "gslb-ns-", areDynamic, onChange() {} },
   });
-  const met = new MetClusters(clock, {
+  const met = new UnknownPeers(clock, {
     members,
     pair: (zone) => (served.includes(zone) ? { loadBalancedZone: zone, parentZone: "x" } : undefined),
     look: (zone) => looks.push(`${zone} at ${Math.round(simulation.nowMs)}`),

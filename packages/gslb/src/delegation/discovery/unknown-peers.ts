@@ -1,11 +1,11 @@
 import type { Clock } from "@meridian/runtime";
 import { canonicalName } from "../../decide/dns-name.ts";
 import type { ZonePair } from "../../decide/zone-names.ts";
-import { HintGate } from "../../peers/notify-throttle.ts";
+import { NotifyThrottle } from "../../peers/notify-throttle.ts";
 import type { ZoneMembers } from "./zone-members.ts";
 
 /** Who is looked for, and how. */
-export interface MetClustersOptions {
+export interface UnknownPeersOptions {
   readonly members: Pick<ZoneMembers, "hear" | "candidates" | "of">;
   /** The zone with its parent, where it is served. */
   readonly pair: (zone: string) => ZonePair | undefined;
@@ -17,14 +17,14 @@ export interface MetClustersOptions {
  * Has a zone's clusters looked for when a NOTIFY names a server that is no member's: at once, then once a second for all that
  * came since, since anybody may send one. A cluster that joins sends them until it is known; so it is looked for each time.
  */
-export class MetClusters {
-  readonly #options: MetClustersOptions;
-  readonly #gate: HintGate;
+export class UnknownPeers {
+  readonly #options: UnknownPeersOptions;
+  readonly #gate: NotifyThrottle;
   readonly #zones = new Set<string>();
 
-  constructor(clock: Clock, options: MetClustersOptions) {
+  constructor(clock: Clock, options: UnknownPeersOptions) {
     this.#options = options;
-    this.#gate = new HintGate(clock, () => {
+    this.#gate = new NotifyThrottle(clock, () => {
       const zones = [...this.#zones];
       this.#zones.clear();
       for (const zone of zones) options.look(zone);

@@ -65,7 +65,7 @@ export class ZoneMembers {
   }
 
   /** Whether a cluster takes part, or may because the parent names it; who is only talked of has to answer for itself. */
-  isVouched(zone: string, geoTag: string): boolean {
+  isConfirmed(zone: string, geoTag: string): boolean {
     return this.of(zone).includes(geoTag) || this.#named.get(canonicalName(zone))?.has(geoTag) === true;
   }
 

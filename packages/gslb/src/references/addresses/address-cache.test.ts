@@ -4,7 +4,7 @@ import type { DnsQuestion, Verdict } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { TaskScope } from "../../tasks/task-scope.ts";
-import { AddressBook } from "./address-cache.ts";
+import { AddressCache } from "./address-cache.ts";
 import type { LookedUp } from "./exposed-addresses.ts";
 
 /** Of both families; one that is not there is not answered for. A list is of IPv4 addresses, and of no others. */
@@ -19,7 +19,7 @@ const server = { address: "10.0.0.53", port: 53 };
 
 function open(): {
   readonly simulation: Simulation;
-  readonly book: AddressBook;
+  readonly book: AddressCache;
   readonly changed: string[];
   readonly answers: Map<string, Known>;
   readonly asked: string[];
@@ -45,7 +45,7 @@ function open(): {
       server,
     };
   };
-  const book = new AddressBook(simulation.node({ name: "eu", addresses: [] }).runtime, {
+  const book = new AddressCache(simulation.node({ name: "eu", addresses: [] }).runtime, {
     dnsClient: { query },
     servers: () => [server],
     deadlineMs: 2000,
@@ -56,7 +56,7 @@ function open(): {
   return { simulation, book, changed, answers, asked };
 }
 
-const read = (book: AddressBook, key: string, name: string): LookedUp =>
+const read = (book: AddressCache, key: string, name: string): LookedUp =>
   book.reading(key, (lookUp) => lookUp(name));
 
 test("D4: a name is looked up in the background, its readers are told, and the last good answer stands", async () => {

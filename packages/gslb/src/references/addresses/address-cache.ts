@@ -8,7 +8,7 @@ import { askAddresses, type AddressAnswers, type AddressQuestion } from "./addre
 import type { LookedUp } from "./exposed-addresses.ts";
 
 /** Whom to ask for addresses, how often, and whom to tell. */
-export interface AddressBookOptions {
+export interface AddressCacheOptions {
   readonly dnsClient: Pick<DnsClient, "query">;
   /** Asked in this order. */
   readonly servers: () => readonly Endpoint[];
@@ -34,13 +34,13 @@ const restMs = 5000;
  * Addresses of host names in the edge DNS: looked up in the background, again when their TTL or the period ends, and read
  * without waiting. The last good answer of each family stands while later lookups of it fail.
  */
-export class AddressBook {
+export class AddressCache {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #options: AddressBookOptions;
+  readonly #options: AddressCacheOptions;
   readonly #entries = new Map<string, Entry>();
   readonly #namesOf = new Map<string, ReadonlySet<string>>();
 
-  constructor(runtime: Pick<Runtime, "clock" | "log">, options: AddressBookOptions) {
+  constructor(runtime: Pick<Runtime, "clock" | "log">, options: AddressCacheOptions) {
     this.#runtime = runtime;
     this.#options = options;
   }

@@ -4,7 +4,7 @@ import { canonicalName } from "../../../decide/dns-name.ts";
 import { zoneObjectName } from "../../../decide/zone-names.ts";
 import type { DnsEndpoint } from "../../../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../../../resources/resource-types.ts";
-import { apartZoneObjectName } from "../../hashed-zone-object-name.ts";
+import { hashedZoneObjectName } from "../../hashed-zone-object-name.ts";
 import {
   delegatedZoneOf,
   delegationLabels,
@@ -86,7 +86,7 @@ export class ExternalDnsProvider implements DelegationProvider {
     const { endpoints, namespace } = this.#options;
     const read = (name: string): DnsEndpoint | undefined => endpoints.get(`${namespace}/${name}`);
     const plain = `k8gb-ns-extdns-${zoneObjectName(zone)}`;
-    const apart = `k8gb-ns-extdns-${apartZoneObjectName(zone)}`;
+    const apart = `k8gb-ns-extdns-${hashedZoneObjectName(zone)}`;
     const [atPlain, atApart] = [read(plain), read(apart)];
     const holder = this.#zones.get(plain) ?? (atPlain === undefined ? undefined : delegatedZoneOf(atPlain));
     const isTaken = holder !== undefined && holder !== canonicalName(zone);

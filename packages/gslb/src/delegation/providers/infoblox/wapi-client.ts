@@ -7,7 +7,7 @@ import {
   type Network,
 } from "@meridian/runtime";
 import type { InfobloxConfig } from "../../../config/infoblox-config.ts";
-import { Ending } from "../../../tasks/child-abort.ts";
+import { ChildAbort } from "../../../tasks/child-abort.ts";
 
 /** A call that has ended, in the words of k8gb's metrics. */
 export interface WapiCall {
@@ -124,7 +124,7 @@ export class WapiClient {
     { cookie, signal }: { readonly cookie: string | undefined; readonly signal: AbortSignal },
   ): Promise<{ readonly content: unknown; readonly cookie: string | undefined }> {
     const { config, clock } = this.#options;
-    using limit = new Ending(signal);
+    using limit = new ChildAbort(signal);
     const subject = `${request.method} ${request.path} at ${config.host}`;
     const cancel = clock.after(config.requestTimeoutSeconds * 1000, () =>
       limit.end(new WapiError(undefined, `${subject} timed out after ${config.requestTimeoutSeconds} s`)),
