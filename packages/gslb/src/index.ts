@@ -1,6 +1,6 @@
 export { startOperator } from "./operator/operator.ts";
 export type { Operator, OperatorReplica } from "./operator/operator.ts";
-export type { OperatorOptions } from "./operator/wiring.ts";
+export type { OperatorOptions } from "./operator/options.ts";
 export type { ResolveHost } from "./delegation/discovery/edge-servers.ts";
 export { parseOperatorConfig } from "./config/operator-config.ts";
 export type { OperatorConfig, ParsedOperatorConfig } from "./config/operator-config.ts";

@@ -317,3 +317,8 @@ function parseMetricsAddress(reader: EnvironmentReader): ServerAddress {
   if (server === undefined) reader.refuse("METRICS_ADDRESS", "be host:port, for example 0.0.0.0:8080");
   return server ?? { host: "0.0.0.0", port: 8080 };
 }
+
+/** How often peers are polled. Polling cannot be turned off, because nothing else detects a lost cluster. */
+export function pollingIntervalMs({ periodSeconds }: Pick<OperatorConfig, "periodSeconds">): number {
+  return (periodSeconds === 0 ? 30 : periodSeconds) * 1000;
+}

@@ -1,3 +1,4 @@
+import { EventEmitter } from "node:events";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import { geoTagsOfNameServers, nameServerName, type ZonePair } from "../decide/zone-names.ts";
@@ -5,16 +6,13 @@ import { samePair } from "./delegated-pairs.ts";
 import type { ZoneMembers } from "./discovery/zone-members.ts";
 import type { Peers } from "../peers/peers.ts";
 import type { DnsServerEntry, ZoneDelegationSpec } from "../resources/zone-delegation.ts";
-import type { ZonePublisher } from "../publish/zone-publisher.ts";
+import type { ServedZone } from "../publish/zone-publisher.ts";
 
 /** Who serves zones and asks peers about them. */
 export interface ServedZonesOptions {
-  readonly publisher: Pick<ZonePublisher, "setZone" | "removeZone" | "setNameServers">;
   readonly peers: Pick<Peers, "addZone" | "removeZone" | "setPeers">;
   readonly members: ZoneMembers;
   readonly config: Pick<OperatorConfig, "geoTag" | "nameServerPrefix">;
-  /** The set of zones is another now. */
-  readonly onChange: () => void;
 }
 
 interface Served {
@@ -23,12 +21,24 @@ interface Served {
   readonly leaving: readonly ZonePair[];
 }
 
+interface ServedZonesEvents {
+  /** A zone was added, or its settings may have changed. */
+  serve: [zone: ServedZone];
+  /** A zone is no longer served. */
+  remove: [zone: string];
+  /** A zone's NS set may have changed. */
+  nameServers: [zone: string, names: readonly string[]];
+  /** The set of zones has changed. Emitted after the `serve` and `remove` events. */
+  change: [];
+}
+
 /** The zones that are served, by the name of their ZoneDelegation. */
-export class ServedZones {
+export class ServedZones extends EventEmitter<ServedZonesEvents> {
   readonly #options: ServedZonesOptions;
   readonly #byName = new Map<string, Served>();
 
   constructor(options: ServedZonesOptions) {
+    super();
     this.#options = options;
   }
 
@@ -84,7 +94,7 @@ export class ServedZones {
     for (const pair of leaving) this.#serve(pair, negativeTtlSeconds, []);
     this.#serve(spec, negativeTtlSeconds, isKept ? [] : of.entries);
     const isNew = !isKept || gone.length > 0;
-    if (isNew) this.#options.onChange();
+    if (isNew) this.emit("change");
     return isNew;
   }
 
@@ -94,24 +104,24 @@ export class ServedZones {
     if (served === undefined) return false;
     this.#byName.delete(name);
     for (const pair of [served.spec, ...served.leaving]) this.#stop(pair);
-    this.#options.onChange();
+    this.emit("change");
     return true;
   }
 
   /** Asks the members of a zone and answers their names as its NS set; `withOwn` false while the own server leaves. */
   setMembers(loadBalancedZone: string, { withOwn }: { readonly withOwn: boolean }): void {
-    const { peers, publisher, members, config } = this.#options;
+    const { peers, members, config } = this.#options;
     const pair = this.pair(loadBalancedZone);
     if (pair === undefined) return;
     const tags = members.of(loadBalancedZone);
     peers.setPeers(loadBalancedZone, tags);
     const all = withOwn || tags.length === 0 ? [config.geoTag, ...tags].sort() : tags;
     const names = all.map((tag) => nameServerName(pair, tag, config.nameServerPrefix));
-    publisher.setNameServers(loadBalancedZone, names);
+    this.emit("nameServers", loadBalancedZone, names);
   }
 
   #serve(pair: ZonePair, negativeTtlSeconds: number, entries: readonly DnsServerEntry[]): void {
-    const { publisher, peers, members, config } = this.#options;
+    const { peers, members, config } = this.#options;
     const { loadBalancedZone, parentZone } = pair;
     // Who took part before the start does until something else is found.
     if (entries.length > 0)
@@ -123,12 +133,12 @@ export class ServedZones {
           config.nameServerPrefix,
         ).filter((tag) => tag !== canonicalName(config.geoTag)),
       );
-    publisher.setZone({ loadBalancedZone, parentZone, negativeTtlSeconds });
+    this.emit("serve", { loadBalancedZone, parentZone, negativeTtlSeconds });
     peers.addZone(pair, members.of(loadBalancedZone));
   }
 
   #stop({ loadBalancedZone }: ZonePair): void {
-    this.#options.publisher.removeZone(loadBalancedZone);
+    this.emit("remove", loadBalancedZone);
     this.#options.peers.removeZone(loadBalancedZone);
     this.#options.members.forget(loadBalancedZone);
   }

@@ -32,7 +32,7 @@ export interface ZoneDelegationControllerOptions extends PeerDiscoveryOptions {
   readonly cache: { readonly zones: { readonly lister: Pick<Lister<ZoneDelegation>, "get" | "list"> } };
   readonly served: ServedZones;
   readonly events: Pick<EventRecorder, "record">;
-  readonly meter?: ControllerMeter;
+  readonly meter?: ControllerMeter | undefined;
   readonly config: OperatorConfig;
   readonly fleet: PeerDiscoveryOptions["fleet"] & Pick<FleetLookup, "delegation">;
   /** Absent: the delegation is kept by hand. */

@@ -52,8 +52,8 @@ function open(
     namespace: "k8gb",
     authority: { setGeo: (state) => void (state !== undefined && states.push(state)) },
     ...(openFile === undefined ? {} : { openFile }),
-    onChange: () => changes++,
   });
+  publisher.on("change", () => changes++);
   const stop = new AbortController();
   void publisher.run(stop.signal);
   return { simulation, publisher, states, server, changes: () => changes, stop: () => stop.abort() };

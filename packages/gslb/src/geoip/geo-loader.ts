@@ -1,3 +1,4 @@
+import { EventEmitter } from "node:events";
 import { Informer, type CollectionClient } from "@meridian/controller";
 import {
   geoMapTags,
@@ -22,11 +23,9 @@ export interface GeoLoaderOptions {
   /** Where the ConfigMap is. */
   readonly namespace: string;
   readonly authority: Pick<Authority, "setGeo">;
-  readonly openFile?: (path: string) => WatchedFile;
+  readonly openFile?: ((path: string) => WatchedFile) | undefined;
   /** What the feeder before this one went by. */
   readonly lastGood?: LastGoodGeo | undefined;
-  /** `knowledge` is another. */
-  readonly onChange: () => void;
 }
 
 /** The key of the ConfigMap under which the map stands. */
@@ -34,11 +33,16 @@ const mapKey = "geo.yaml";
 /** How long the first look waits for the ConfigMap. */
 const copyWaitMs = 5000;
 
+interface GeoLoaderEvents {
+  /** The database or the map was loaded, replaced or lost. */
+  change: [];
+}
+
 /**
  * Tells the DNS server where clients and targets are: from a database, and a map in a file or a ConfigMap. Whatever is
  * missing or broken is told, and costs only what it would have told.
  */
-export class GeoLoader {
+export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
   /** Resolves when everything was looked at once. */
   readonly opened: Promise<void>;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
@@ -54,6 +58,7 @@ export class GeoLoader {
     runtime: Pick<Runtime, "clock" | "log" | "random">,
     { lastGood, ...options }: GeoLoaderOptions,
   ) {
+    super();
     this.#runtime = runtime;
     this.#options = options;
     this.opened = new Promise((resolve) => (this.#open = resolve));
@@ -138,7 +143,7 @@ export class GeoLoader {
     };
     if (!hasNewData && deepEqual(knowledge, this.#knowledge)) return;
     this.#knowledge = knowledge;
-    this.#options.onChange();
+    this.emit("change");
   }
 
   #configMapFile(): WatchedFile {

@@ -25,7 +25,7 @@ export interface AnnotatedIngressOptions {
   readonly client: Pick<KubeClient, "get" | "apply" | "patch" | "delete">;
   readonly cache: Pick<ClusterCache, "ingresses" | "canonicalGslbs">;
   readonly events: Pick<EventRecorder, "record">;
-  readonly meter?: ControllerMeter;
+  readonly meter?: ControllerMeter | undefined;
 }
 
 type Again = { readonly requeueAfterMs: number } | undefined;

@@ -31,8 +31,8 @@ test("keys are handed on whenever they change; a Secret that cannot be used leav
     events: {
       record: (about, { reason, message }) => notes.push(`${about.metadata.name} ${reason} ${message}`),
     },
-    onKeys: (keys) => handed.push(keys),
   });
+  publisher.on("change", (keys) => handed.push(keys));
   const stop = new AbortController();
   void publisher.run(stop.signal);
   const first = (): number | undefined => handed.at(-1)?.cookies?.active[0];
@@ -80,8 +80,8 @@ test("a zone whose keys are gone stays signed with the last ones, until it is na
     client: server.client,
     namespace: "k8gb",
     events: { record: (about, { reason }) => notes.push(`${about.metadata.name} ${reason}`) },
-    onKeys: (keys) => handed.push(keys),
   });
+  publisher.on("change", (keys) => handed.push(keys));
   const signed = (): number => handed.at(-1)!.signing.get("cloud.example.com")?.length ?? 0;
   const stop = new AbortController();
   void publisher.run(stop.signal);

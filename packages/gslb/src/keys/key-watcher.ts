@@ -1,3 +1,4 @@
+import { EventEmitter } from "node:events";
 import type { SigningKey } from "@meridian/dns";
 import { Informer, type CollectionClient, type EventRecorder } from "@meridian/controller";
 import { isForbidden, objectKey, secretType, type Secret } from "@meridian/kube";
@@ -9,8 +10,11 @@ export interface KeyWatcherOptions {
   readonly client: CollectionClient;
   readonly namespace: string;
   readonly events: Pick<EventRecorder, "record">;
-  /** Called with all keys whenever they changed. */
-  readonly onKeys: (keys: DnsKeys) => void;
+}
+
+interface KeyWatcherEvents {
+  /** A Secret has changed. Carries the keys of all Secrets. */
+  change: [keys: DnsKeys];
 }
 
 /**
@@ -20,7 +24,7 @@ export interface KeyWatcherOptions {
  * Without its keys a zone would be bogus for as long as its parent has a DS record. So the signing keys that a zone had last
  * stay while there are no others, told by an event, until a Secret of the kind `unsigned` names the zone.
  */
-export class KeyWatcher {
+export class KeyWatcher extends EventEmitter<KeyWatcherEvents> {
   /** Resolves when the Secrets that there are at the start were handed on. */
   readonly synced: Promise<void>;
   /** Resolves if the API server denies a request for the Secrets. */
@@ -35,6 +39,7 @@ export class KeyWatcher {
   readonly #kept = new Set<string>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: KeyWatcherOptions) {
+    super();
     this.#options = options;
     this.#log = runtime.log;
     const { client, namespace } = options;
@@ -97,7 +102,7 @@ export class KeyWatcher {
       this.#kept.add(zone);
     }
     for (const [zone, own] of signing) this.#signing.set(zone, own);
-    this.#options.onKeys({ ...keys, signing });
+    this.emit("change", { ...keys, signing });
   }
 
   #tellKept(secret: Secret, zone: string): void {

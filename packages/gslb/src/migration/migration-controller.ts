@@ -43,7 +43,7 @@ export interface LegacyMigrationOptions {
     "canonicalGslbs" | "legacyGslbs" | "endpoints" | "ingresses" | "optional"
   >;
   readonly events: Pick<EventRecorder, "record">;
-  readonly meter?: ControllerMeter;
+  readonly meter?: ControllerMeter | undefined;
   /** Whether this replica writes. Default: it does. */
   readonly isWriting?: () => boolean;
 }

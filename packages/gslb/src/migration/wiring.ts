@@ -1,45 +1,45 @@
 import { EventRecorder, type ControllerMeter, type KubeClient } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
-import { LegacyMigrationController } from "./migration-controller.ts";
+import type { Leadership } from "../replicas/leadership.ts";
 import { isLegacy } from "../resources/legacy-gslb.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import { LegacyMigrationController } from "./migration-controller.ts";
 
-/** What the part of an operator is made of that looks after the legacy group. */
-export interface LegacyOptions {
+interface MigrationOptions {
   readonly client: KubeClient;
   readonly cache: ClusterCache;
   readonly tasks: TaskScope;
-  readonly meter?: ControllerMeter;
-  /** Who tells of Gslbs of the present group. */
+  readonly leadership: Leadership;
+  /** Records events on `k8gb.io` Gslbs. */
   readonly events: Pick<EventRecorder, "record">;
-  readonly isWriting: () => boolean;
+  readonly meter: ControllerMeter | undefined;
 }
 
-/** What an operator has for the legacy group, beside the reconciling that it has for all Gslbs. */
-export interface Legacy {
-  readonly migration: LegacyMigrationController;
-  /** Tells of Gslbs of either group, of legacy ones under the name that k8gb does it by. */
+/** Support for Gslbs of the legacy API group, `k8gb.absa.oss`. */
+export interface Migration {
+  /** Records events on Gslbs of either group, using k8gb's component name for legacy ones. */
   readonly events: Pick<EventRecorder, "record">;
   start(): void;
 }
 
-/** Puts it together; nothing runs before `start`. */
-export function assembleLegacy(runtime: Runtime, options: LegacyOptions): Legacy {
-  const { client, cache, tasks, meter, events, isWriting } = options;
-  const recorders = ["legacy-gslb-controller", "legacy-gslb-migrator"].map(
-    (component) => new EventRecorder(runtime, { client, component }),
-  );
-  const [ofRuntime, ofMigration] = recorders as [EventRecorder, EventRecorder];
+/** Builds the migration controller and its event recorders. Nothing runs before `start`. */
+export function assembleMigration(runtime: Runtime, options: MigrationOptions): Migration {
+  const { client, cache, tasks, leadership, events, meter } = options;
+  const legacyEvents = new EventRecorder(runtime, { client, component: "legacy-gslb-controller" });
+  const migrationEvents = new EventRecorder(runtime, { client, component: "legacy-gslb-migrator" });
   const migration = new LegacyMigrationController(runtime, {
-    ...{ client, cache, events: ofMigration, isWriting },
-    ...(meter === undefined ? {} : { meter }),
+    client,
+    cache,
+    events: migrationEvents,
+    isWriting: () => leadership.isLeading,
+    meter,
   });
+  leadership.on("elected", () => migration.enqueueAll());
   return {
-    migration,
-    events: { record: (about, note) => (isLegacy(about) ? ofRuntime : events).record(about, note) },
+    events: { record: (about, note) => (isLegacy(about) ? legacyEvents : events).record(about, note) },
     start() {
-      for (const recorder of recorders)
+      for (const recorder of [legacyEvents, migrationEvents])
         tasks.start("events of legacy Gslbs", (signal) => recorder.run(signal));
       migration.start();
       tasks.start("migration of legacy Gslbs", (signal) => migration.controller.run(signal));

@@ -12,7 +12,8 @@ import type { BalancerReadings, PeerReading } from "./balancer-readings.ts";
 import { ConvergenceTimer } from "./convergence-timer.ts";
 import { DelegationCounters } from "./delegation-counters.ts";
 import type { Peers } from "../peers/peers.ts";
-import type { Replica } from "../operator/replica-wiring.ts";
+import type { Leadership } from "../replicas/leadership.ts";
+import type { OperatorLease } from "../replicas/operator-lease.ts";
 
 /** What is read when metrics are scraped. */
 export interface ObservedParts {
@@ -20,7 +21,8 @@ export interface ObservedParts {
   readonly gslbs: Pick<GslbController, "plans">;
   readonly peers: Peers;
   readonly zones: () => readonly string[];
-  readonly replica: Pick<Replica, "lease" | "leading">;
+  readonly lease: Pick<OperatorLease, "isWithheld">;
+  readonly leadership: Pick<Leadership, "isLeading">;
 }
 
 /** The parts of an operator that watch the others, for metrics and logs. */
@@ -68,7 +70,7 @@ export class Instrumentation implements GslbObserver {
   }
 
   /** What can be read at any time. */
-  readings({ config, gslbs, peers, zones, replica }: ObservedParts): BalancerReadings {
+  readings({ config, gslbs, peers, zones, lease, leadership }: ObservedParts): BalancerReadings {
     const { clock } = this.#runtime;
     const tally = this.#tally;
     const { delegations, convergence } = this;
@@ -89,10 +91,10 @@ export class Instrumentation implements GslbObserver {
         return zones().flatMap((zone) => peers.sessions(zone).map((session) => readingOf(session, nowMs)));
       },
       get isVouching() {
-        return !replica.lease.isWithheld;
+        return !lease.isWithheld;
       },
       get isLeading() {
-        return replica.leading.isLeading;
+        return leadership.isLeading;
       },
       pause: () => clock.sleep(0),
       onConverged: (listener) => (convergence.listener = listener),

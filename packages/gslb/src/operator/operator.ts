@@ -7,7 +7,8 @@ import { coveringWildcard } from "../observability/covering-wildcard.ts";
 import type { BalancerReadings } from "../observability/balancer-readings.ts";
 import { waitAtMost } from "../tasks/wait-at-most.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
-import { assembleOperator, type OperatorOptions, type OperatorParts } from "./wiring.ts";
+import type { OperatorOptions } from "./options.ts";
+import { assembleOperator, type OperatorParts } from "./wiring.ts";
 import { startUp } from "./startup.ts";
 
 /** How long a stop waits for what was decided to be written. */
@@ -68,16 +69,16 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
     readings: parts.instrumentation.readings({
       ...parts,
       config: options.config,
-      zones: () => parts.zones.zones,
+      zones: () => parts.servedZones.zones,
     }),
     geo: () => parts.geo.status,
     lastGoodGeo: () => parts.geo.lastGood,
     get problem() {
-      return parts.replica.lease.problem;
+      return parts.lease.problem;
     },
     async resign() {
       await flushWrites();
-      parts.replica.resign();
+      parts.election.abort(new Error("this replica is shutting down"));
     },
     async stop() {
       await flushWrites();
@@ -89,7 +90,7 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
 }
 
 function explainHost(
-  { gslbs, views, peers, publisher, replica }: OperatorParts,
+  { gslbs, views, peers, publisher, peerOnlyHosts }: OperatorParts,
   asked: Pick<ExplainFacts, "host" | "geoTag" | "now">,
 ): Explanation {
   const { host } = asked;
@@ -98,7 +99,7 @@ function explainHost(
   return explain({
     ...asked,
     holder,
-    isPeerOnly: replica.peerOnlyHosts.has(host),
+    isPeerOnly: peerOnlyHosts.has(host),
     wildcard: zone === undefined ? undefined : coveringWildcard(host, zone.origin, gslbs.claims),
     hosts: gslbs.claims.hosts,
     latest: holder === undefined ? undefined : gslbs.latest(holder),

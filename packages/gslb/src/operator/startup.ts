@@ -2,7 +2,6 @@ import { isForbidden } from "@meridian/kube";
 import { whileWaiting } from "@meridian/runtime";
 import type { Runtime } from "@meridian/runtime";
 import type { OperatorConfig } from "../config/operator-config.ts";
-import { AnnotatedIngressController } from "../ingresses/annotated-ingress-controller.ts";
 import { watchCluster } from "../reconcile/triggers.ts";
 import { registerInitialClaims } from "../reconcile/initial-claims.ts";
 import { ensureNamespace } from "./own-namespace.ts";
@@ -10,7 +9,8 @@ import { withStoredSpelling } from "../config/dns-zones.ts";
 import { applyConfiguredZones } from "../delegation/configured-zones.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import { waitAtMost } from "../tasks/wait-at-most.ts";
-import { enqueueGslbs, type OperatorOptions, type OperatorParts } from "./wiring.ts";
+import type { OperatorOptions } from "./options.ts";
+import type { OperatorParts } from "./wiring.ts";
 
 /** How long the zones wait for what the first round of reconciles needs from elsewhere. */
 const firstRoundMs = 15_000;
@@ -31,7 +31,8 @@ export async function startUp(
   options: OperatorOptions,
 ): Promise<void> {
   const { config } = options;
-  const { tasks, cache, publisher, keyExchanges, zones } = parts;
+  const { tasks, cache, publisher } = parts;
+  const { keyExchanges } = parts.signing;
   for (const message of config.deprecations)
     runtime.log.warn("a deprecated setting is in use", { setting: message });
   await readCluster(runtime, parts, options);
@@ -46,20 +47,20 @@ export async function startUp(
   for (const key of cache.endpoints.lister.keys()) if (!parts.gslbs.plans.has(key)) publisher.touch(key);
   publisher.flush();
   publisher.open();
-  tasks.start("lease", (signal) => parts.replica.lease.run(signal));
+  tasks.start("lease", (signal) => parts.lease.run(signal));
   parts.delegation.start();
   if (keyExchanges !== undefined) tasks.start("DNSSEC key exchange", (signal) => keyExchanges.run(signal));
   runtime.log.info("the operator is ready", {
     geoTag: config.geoTag,
     gslbs: cache.gslbs.lister.size,
-    zones: zones.zones,
+    zones: parts.servedZones.zones,
   });
 }
 
 /** Copies the cluster, and reads what was kept over the restart. */
 async function readCluster(
   runtime: Runtime,
-  { tasks, cache, events, geo, memory }: OperatorParts,
+  { tasks, cache, events, geo, viewStore }: OperatorParts,
   { client, config }: OperatorOptions,
 ): Promise<void> {
   const { signal } = tasks;
@@ -67,8 +68,8 @@ async function readCluster(
   tasks.start("geo sources", (ending) => geo.run(ending));
   await whileWaiting(cache.start(tasks), signal);
   await retrying(runtime, signal, () => ensureNamespace(client, config.podNamespace, signal));
-  await retrying(runtime, signal, () => memory.load(signal).catch(ignoreForbidden));
-  tasks.start("persist peer state", (ending) => memory.run(ending));
+  await retrying(runtime, signal, () => viewStore.load(signal).catch(ignoreForbidden));
+  tasks.start("persist peer state", (ending) => viewStore.run(ending));
 }
 
 /**
@@ -77,7 +78,7 @@ async function readCluster(
  */
 async function readKeys(
   runtime: Runtime,
-  { tasks, keys, knownKeys }: OperatorParts,
+  { tasks, keys, signing: { knownKeys } }: OperatorParts,
   { peerProof }: OperatorConfig,
 ): Promise<void> {
   const { signal } = tasks;
@@ -107,49 +108,51 @@ async function observeCluster(
   parts: OperatorParts,
   { client, config, authority }: OperatorOptions,
 ): Promise<void> {
-  const { tasks, cache, memory, zones, gslbs } = parts;
-  const { peerOnlyHosts, hints } = parts.replica;
+  const { tasks, cache, viewStore, gslbs, peerOnlyHosts, notifyRelay } = parts;
+  const { zones } = parts.delegation;
   const { signal } = tasks;
   await parts.edgeServers.open(signal);
   await createZones(runtime, parts, { client, config });
   await untilZonesAreThere(runtime, parts, config);
   // Before any peer is asked: what changes after its answer is told only once.
-  if (config.notify) authority.onNotify = (hint) => hints.take(hint);
+  if (config.notify) authority.onNotify = (hint) => notifyRelay.take(hint);
   for (const zone of cache.zones.lister.list()) zones.observe(zone);
-  memory.retainPeers((zone) => parts.members.of(zone));
+  viewStore.retainPeers((zone) => parts.members.of(zone));
   const observed = registerInitialClaims(cache, gslbs);
   await waitAtMost(runtime, { ms: firstRoundMs, signal }, observed);
   peerOnlyHosts.load();
   // However long that takes: until all claims are known, any host may be a Gslb's.
   tasks.start("prune persisted peer state", async () => {
     await whileWaiting(observed, signal);
-    memory.retain((host) => gslbs.claims.holder(host) !== undefined || peerOnlyHosts.has(host));
+    viewStore.retain((host) => gslbs.claims.holder(host) !== undefined || peerOnlyHosts.has(host));
   });
 }
 
 function startReconciling(runtime: Runtime, parts: OperatorParts, options: OperatorOptions): void {
-  const { client, meter } = options;
-  const { tasks, cache, events, zones, gslbs } = parts;
+  const { tasks, cache, gslbs, peerOnlyHosts, publisher } = parts;
+  const { zones } = parts.delegation;
   parts.instrumentation.watch(cache, gslbs);
-  watchCluster(parts, async () => {
+  watchCluster({ tasks, cache, gslbs, zones, publisher }, async () => {
     // Not at once: kubectl waits for ever for an object to be gone that is there again before it looks.
     await runtime.clock.sleep(restoreAfterMs, tasks.signal);
     await createZones(runtime, parts, options);
   });
   zones.enqueueAll();
-  enqueueGslbs(cache, gslbs);
+  gslbs.enqueueAll();
   tasks.start("zone delegations", (signal) => zones.controller.run(signal));
-  parts.replica.start();
-  parts.legacy.start();
+  cache.endpoints.addHandler({
+    onAdd: (object) => peerOnlyHosts.touchEndpoint(object),
+    onUpdate: (_old, object) => peerOnlyHosts.touchEndpoint(object),
+    onDelete: (object) => peerOnlyHosts.touchEndpoint(object),
+  });
+  parts.election.start("leader election", (signal) => parts.leadership.run(signal));
+  tasks.start("hosts that only peers declare", (signal) => peerOnlyHosts.controller.run(signal));
+  parts.migration.start();
   tasks.start(
     "gslbs",
-    parts.replica.lease.vital("the Gslb controller", (signal) => gslbs.run(signal)),
+    parts.lease.vital("the Gslb controller", (signal) => gslbs.run(signal)),
   );
-  const annotated = new AnnotatedIngressController(runtime, {
-    ...{ client, cache, events },
-    ...(meter === undefined ? {} : { meter }),
-  });
-  tasks.start("annotated ingresses", (signal) => annotated.controller.run(signal));
+  tasks.start("annotated ingresses", (signal) => parts.annotatedIngresses.controller.run(signal));
 }
 
 /** Until everything was decided once, so that nothing known dead is answered; peers, keys and places are not waited for without end. */
@@ -186,7 +189,7 @@ function createZones(
 /** Waits until peers have reported their signing keys and their hosts. */
 async function firstKeys(
   { clock }: Pick<Runtime, "clock">,
-  { tasks: { signal }, keyExchanges, peers }: OperatorParts,
+  { tasks: { signal }, signing: { keyExchanges }, peers }: OperatorParts,
   { peerDeadlineMs }: OperatorConfig,
 ): Promise<void> {
   await Promise.all([

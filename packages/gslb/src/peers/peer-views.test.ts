@@ -44,7 +44,8 @@ function views(
   readonly memory: MapMemory;
 } {
   const changed: string[] = [];
-  const made = new PeerViews(clock, memory, (host) => changed.push(host));
+  const made = new PeerViews(clock, memory);
+  made.on("change", (host) => changed.push(host));
   made.setPeers("x", ["us"]);
   return { views: made, changed, memory };
 }

@@ -1,3 +1,4 @@
+import { EventEmitter } from "node:events";
 import type { Clock } from "@meridian/runtime";
 import { addressFamilies, type AddressFamily } from "../decide/address-family.ts";
 import { canonicalName } from "../decide/dns-name.ts";
@@ -38,26 +39,29 @@ const jumpMs = 1000;
 
 type ViewsClock = Pick<Clock, "now" | "monotonicMs">;
 
+interface PeerViewsEvents {
+  /** A peer's view of the host (in canonical form) has changed. */
+  change: [host: string];
+}
+
 /**
  * Every peer's view of every host that this cluster balances.
  *
  * Answers may arrive out of order: one applies only if its question was asked after that of the answer in place. So a
  * slow failure never hides a newer success.
  */
-export class PeerViews {
+export class PeerViews extends EventEmitter<PeerViewsEvents> {
   readonly #hosts = new Map<string, HostViews>();
   readonly #peers = new Map<string, readonly string[]>();
   /** When a peer last said that all it had said of a zone still holds, by zone and geo tag. */
   readonly #confirmedAt = new Map<string, number>();
   readonly #clock: ViewsClock;
   readonly #memory: PeerViewStore;
-  readonly #onChange: (host: string) => void;
 
-  /** `onChange` gets the host, in canonical form, of each view that now decides or reads otherwise. */
-  constructor(clock: ViewsClock, memory: PeerViewStore, onChange: (host: string) => void) {
+  constructor(clock: ViewsClock, memory: PeerViewStore) {
+    super();
     this.#clock = clock;
     this.#memory = memory;
-    this.#onChange = onChange;
   }
 
   /** Says which peers a zone has. Views of others are dropped, and what was remembered of them. */
@@ -71,7 +75,7 @@ export class PeerViews {
         this.#forget(host, entry, view);
       }
       this.#fill(host, entry);
-      if (stale.length > 0) this.#onChange(host);
+      if (stale.length > 0) this.emit("change", host);
     }
   }
 
@@ -137,7 +141,7 @@ export class PeerViews {
     entry.views.set(viewId(key.geoTag, key.family), { view, order, unreachableAtMs });
     if (isSame) return;
     this.#remember(key.host, entry, view);
-    this.#onChange(key.host);
+    this.emit("change", key.host);
   }
 
   #fill(host: string, entry: HostViews): void {

@@ -10,20 +10,21 @@ const zone = "cloud.example.com";
 
 test("who follows what peers carry is told when a peer leaves the fleet, and not when one joins", () => {
   const { runtime } = new Simulation({ seed: 1 }).node({ name: "eu", addresses: ["10.0.0.1"] });
-  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {}, retain() {} }, () => {});
+  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {}, retain() {} });
   const told: string[] = [];
   const peers: Peers = new Peers(runtime, {
     ...{ views, geoTag: "eu", peerGeoTags: ["us", "za"], nameServerPrefix: "gslb-ns-" },
     ...{ deadlineMs: 2_000, periodMs: 30_000, tasks: new TaskScope(silentLogger) },
     dnsClient: { query: () => Promise.resolve({ state: "unreachable", reason: "nobody" }) },
-    onDeclaredHostsChange: (of) =>
-      told.push(
-        `${of} ${peers
-          .sessions(of)
-          .map(({ geoTag }) => geoTag)
-          .join()}`,
-      ),
   });
+  peers.on("declaredHostsChange", (of) =>
+    told.push(
+      `${of} ${peers
+        .sessions(of)
+        .map(({ geoTag }) => geoTag)
+        .join()}`,
+    ),
+  );
   peers.addZone({ loadBalancedZone: zone, parentZone: "example.com" });
   peers.setPeers(zone, ["us", "za", "au"]);
   assert.deepEqual(told, []);

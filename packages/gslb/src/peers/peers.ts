@@ -1,3 +1,4 @@
+import { EventEmitter } from "node:events";
 import {
   foldNameText,
   type DnsClient,
@@ -17,7 +18,7 @@ import type { PeerViews } from "./peer-views.ts";
 export interface PeersOptions {
   readonly dnsClient: Pick<DnsClient, "query">;
   /** Fetches the views of peers that share the fleet's key. Absent: every peer is asked host by host. */
-  readonly transfers?: Pick<ZoneTransferClient, "fetchZone">;
+  readonly transfers?: Pick<ZoneTransferClient, "fetchZone"> | undefined;
   /** Where there is a key, who cannot prove itself by it counts as silent. */
   readonly requiresAuthentication?: boolean;
   readonly views: PeerViews;
@@ -28,18 +29,21 @@ export interface PeersOptions {
   readonly nameServerPrefix: string;
   readonly deadlineMs: number;
   readonly periodMs: number;
-  /** A NOTIFY about a zone names a server that is no peer's: a cluster that joins, or anybody. */
-  readonly onStranger?: (zone: string, nameServer: string) => void;
-  /** A peer carries other hosts of a zone than before, or balances one otherwise, or does not count any more. */
-  readonly onDeclaredHostsChange?: (zone: string) => void;
-  /** A peer has proved to have the fleet's key, as it had not before; it may not know yet that we have it, too. */
-  readonly onAuthenticated?: (session: PeerSession) => void;
-  /** Called when zone transfers from a peer start to fail or work again. */
-  readonly onTransferChange?: () => void;
+}
+
+interface PeersEvents {
+  /** A NOTIFY named a server that is not a peer. It may be a joining cluster, or forged. */
+  unknownPeer: [zone: string, nameServer: string];
+  /** A peer has left the zone, or changed its Gslb hosts or their strategies. */
+  declaredHostsChange: [zone: string];
+  /** A peer has started to authenticate with TSIG. It may not know yet that this cluster has the key too. */
+  authenticated: [session: PeerSession];
+  /** Zone transfers from a peer have started to fail, or work again. */
+  transferChange: [];
 }
 
 /** The sessions with all peers of all zones. */
-export class Peers {
+export class Peers extends EventEmitter<PeersEvents> {
   readonly #runtime: Pick<Runtime, "clock" | "random" | "log">;
   readonly #options: PeersOptions;
   readonly #zones = new Map<
@@ -50,6 +54,7 @@ export class Peers {
   #key: TsigKey | undefined;
 
   constructor(runtime: Pick<Runtime, "clock" | "random" | "log">, options: PeersOptions) {
+    super();
     this.#runtime = runtime;
     this.#options = options;
   }
@@ -77,24 +82,18 @@ export class Peers {
     }
     this.#options.views.setPeers(name, peerGeoTags);
     for (const geoTag of joining) sessions.set(geoTag, this.#open(name, geoTag));
-    if (leaving.length > 0) this.#options.onDeclaredHostsChange?.(name);
+    if (leaving.length > 0) this.emit("declaredHostsChange", name);
   }
 
   #open(zone: string, geoTag: string): PeerSession {
-    const {
-      dnsClient,
-      transfers,
-      requiresAuthentication = false,
-      onDeclaredHostsChange,
-      onAuthenticated,
-    } = this.#options;
+    const { dnsClient, transfers, requiresAuthentication = false } = this.#options;
     const { views, tasks, deadlineMs, periodMs } = this.#options;
     const session = new PeerSession(this.#runtime, {
       ...{ zone, geoTag, dnsClient, requiresAuthentication, views, tasks, deadlineMs, periodMs },
       ...(transfers === undefined ? {} : { transfers }),
-      onDeclaredHostsChange: () => onDeclaredHostsChange?.(zone),
-      onAuthenticated: () => onAuthenticated?.(session),
-      onTransferChange: this.#options.onTransferChange,
+      onDeclaredHostsChange: () => this.emit("declaredHostsChange", zone),
+      onAuthenticated: () => this.emit("authenticated", session),
+      onTransferChange: () => this.emit("transferChange"),
     });
     session.setKey(this.#key);
     return session;
@@ -167,7 +166,7 @@ export class Peers {
       sender.hint({ isAuthenticated: hint.key !== undefined && hint.key === foldNameText(peerKeyName) });
       return sender.geoTag;
     }
-    if (hint.mname !== undefined) this.#options.onStranger?.(known.pair.loadBalancedZone, hint.mname);
+    if (hint.mname !== undefined) this.emit("unknownPeer", known.pair.loadBalancedZone, hint.mname);
     for (const session of known.sessions.values()) session.hint();
     return "*";
   }

@@ -1,15 +1,21 @@
+import { EventEmitter } from "node:events";
 import type { RecordRefusal } from "../decide/gslb-snapshot.ts";
 import type { EndpointProblem } from "./record-index.ts";
 
+interface RecordProblemsEvents {
+  /** The problems of this object have changed. */
+  change: [key: string];
+}
+
 /** The records that are currently left out of the zones, by the DNSEndpoint or Gslb that they belong to. */
-export class RecordProblems {
+export class RecordProblems extends EventEmitter<RecordProblemsEvents> {
   /** Messages by object key and then by DNS name. */
   readonly #byKey = new Map<string, Map<string, string>>();
   /** The keys that have an entry for each name. */
   readonly #byName = new Map<string, readonly string[]>();
 
-  /** Replaces the problems of one name. @returns the keys whose problems changed */
-  set(name: string, problems: readonly EndpointProblem[]): readonly string[] {
+  /** Replaces the problems of one name. */
+  set(name: string, problems: readonly EndpointProblem[]): void {
     const messages = new Map(problems.map(({ key, message }) => [key, message]));
     const changed = [...new Set([...(this.#byName.get(name) ?? []), ...messages.keys()])].filter(
       (key) => this.#byKey.get(key)?.get(name) !== messages.get(key),
@@ -24,7 +30,7 @@ export class RecordProblems {
     }
     if (messages.size === 0) this.#byName.delete(name);
     else this.#byName.set(name, [...messages.keys()]);
-    return changed;
+    for (const key of changed) this.emit("change", key);
   }
 
   /** The problems of one object, sorted by name so that every replica reports the same. */

@@ -1,9 +1,9 @@
+import { EventEmitter } from "node:events";
 import type { EventRecorder } from "@meridian/controller";
 import { Zone, type Authority, type DnsClient, type RecordProblem, type RecordSet } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { canonicalName, isInZone, zoneOf } from "../decide/dns-name.ts";
-import type { RecordRefusal } from "../decide/gslb-snapshot.ts";
 import { ttlSecondsMax } from "../decide/gslb-policy.ts";
 import {
   hostOfLocalTargetsName,
@@ -23,7 +23,7 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 import type { IndexedEndpoint } from "./indexed-endpoint.ts";
 import { RecordIndex, type EndpointProblem } from "./record-index.ts";
 import { LocalView } from "./local-view.ts";
-import { RecordProblems } from "./record-problems.ts";
+import type { RecordProblems } from "./record-problems.ts";
 import type { SerialStore } from "./serial-store.ts";
 import { ownKeysLabel, type SignedZones } from "../keys/signed-zones.ts";
 
@@ -42,11 +42,9 @@ export interface ZonePublisherOptions {
   readonly notify: boolean;
   readonly answerModes?: AnswerModes;
   /** Told of zones that come and go. */
-  readonly signed?: Pick<SignedZones, "addZone" | "removeZone">;
-  /** Told of objects from which the DNS server answers as they now are. */
-  readonly onServed?: (key: string) => void;
-  /** Called when the result of `refusals` changes for an object. */
-  readonly onRefusals?: (key: string) => void;
+  readonly signed?: Pick<SignedZones, "addZone" | "removeZone"> | undefined;
+  /** Where records that cannot be served are reported. */
+  readonly problems: RecordProblems;
   /** A DNSEndpoint as its records count now; `undefined` where it is gone or not for this DNS server. */
   readonly read: (key: string) => IndexedEndpoint | undefined;
 }
@@ -72,23 +70,28 @@ export interface ServedZone extends ZonePair {
   readonly negativeTtlSeconds: number;
 }
 
+interface ZonePublisherEvents {
+  /** The DNS server now answers with this object's current records. */
+  served: [key: string];
+}
+
 /**
  * Feeds the DNS server's zones from DNSEndpoints, planned or stored. Only the names that differ are built anew, and a burst
  * of changes is one step of the serial. A zone answers once `open` was called; until then SERVFAIL.
  */
-export class ZonePublisher {
+export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: ZonePublisherOptions;
   readonly #book: RecordIndex;
   readonly #zones = new Map<string, FedZone>();
   readonly #dirtyObjects = new Set<string>();
-  readonly #problems = new RecordProblems();
   readonly #told = new Map<string, Set<string>>();
   #isScheduled = false;
   #isOpen = false;
   #isWithheld = false;
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: ZonePublisherOptions) {
+    super();
     this.#runtime = runtime;
     this.#options = options;
     this.#book = new RecordIndex(options.answerModes);
@@ -156,7 +159,7 @@ export class ZonePublisher {
     const touched = [...this.#dirtyObjects];
     this.#dirtyObjects.clear();
     this.#build(names);
-    if (names.size > 0) for (const key of touched) this.#options.onServed?.(key);
+    if (names.size > 0) for (const key of touched) this.emit("served", key);
   }
 
   /** Answers from now on. Call it once everything that was stored is fed and own targets known dead are gone. */
@@ -174,11 +177,6 @@ export class ZonePublisher {
   /** Tells one peer of the own view. */
   notifyPeer({ zone, notifyServers: servers, notifyKey: key }: PeerSession): void {
     if (this.#options.notify) this.#zones.get(zone)?.view.notifyPeer({ servers, key });
-  }
-
-  /** The records of an object that are not served, and why. */
-  refusals(key: string): readonly RecordRefusal[] {
-    return this.#problems.of(key);
   }
 
   /** The zone that a host is in. */
@@ -327,7 +325,7 @@ export class ZonePublisher {
 
   /** Records a name's current problems, with one event for each new one. */
   #report(name: string, problems: readonly EndpointProblem[]): void {
-    for (const key of this.#problems.set(name, problems)) this.#options.onRefusals?.(key);
+    this.#options.problems.set(name, problems);
     for (const { key, message } of problems) {
       const told = this.#told.get(key) ?? new Set<string>();
       this.#told.set(key, told);

@@ -29,7 +29,7 @@ function controllerOver(
       },
     },
     cache: {
-      gslbs: { lister: { get: parts.copy } },
+      gslbs: { lister: { get: parts.copy, keys: () => [].values(), list: () => [] } },
       endpoints: { lister: { get: () => undefined } },
       ingresses: { lister: { get: () => undefined } },
       state: () => ({ is: "complete" }),
@@ -50,7 +50,7 @@ function controllerOver(
     },
     events: { record: (_about, { reason }) => parts.onEvent?.(reason) },
     geoTag: "eu",
-    geoTags: ["eu"],
+    geoTags: () => ["eu"],
     exposedOverride: ["192.0.2.1"],
     addressGraceSeconds: 300,
     zones: () => ["cloud.example.com"],

@@ -1,4 +1,5 @@
-import { Controller } from "@meridian/controller";
+import { EventEmitter } from "node:events";
+import { Controller, type Lister } from "@meridian/controller";
 import { objectKey } from "@meridian/kube";
 import { silentTracer, tracedNow, type Runtime, type Span, type Tracer } from "@meridian/runtime";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
@@ -32,15 +33,19 @@ import { ReferenceIndex } from "./reference-index.ts";
 
 /** What a Gslb is decided from, and what is written with. */
 export interface GslbControllerOptions extends Omit<GslbWriterOptions, "onRefusal" | "onFailure"> {
-  readonly cache: EmbeddedIngressOptions["cache"] & ReferenceSource & Pick<ClusterCache, "backend">;
+  readonly cache: EmbeddedIngressOptions["cache"] &
+    ReferenceSource &
+    Pick<ClusterCache, "backend"> & {
+      readonly gslbs: { readonly lister: Pick<Lister<Gslb>, "keys" | "list"> };
+    };
   readonly peers: Pick<Peers, "addHost" | "removeHost">;
   readonly views: Pick<PeerViews, "of">;
   readonly addresses: Pick<AddressCache, "reading" | "forget">;
   readonly observer?: GslbObserver;
   /** Where passes are traced to. Default: nowhere. */
-  readonly tracer?: Tracer;
+  readonly tracer?: Tracer | undefined;
   readonly geoTag: string;
-  readonly geoTags: readonly string[];
+  readonly geoTags: () => readonly string[];
   /** Whether clusters that are not among `geoTags` may join. */
   readonly isFleetOpen?: boolean;
   /** `CLUSTER_EXPOSED_IPS` */
@@ -49,8 +54,6 @@ export interface GslbControllerOptions extends Omit<GslbWriterOptions, "onRefusa
   readonly addressGraceSeconds: number;
   /** The load-balanced zones that there are now. */
   readonly zones: () => readonly string[];
-  /** The records of a Gslb, by `read`, may be others now. */
-  readonly onRecords?: (key: string) => void;
   /** The records of a Gslb that the DNS server does not serve. */
   readonly recordRefusals?: (key: string) => readonly RecordRefusal[];
   /** What the DNS server knows of places. */
@@ -88,11 +91,16 @@ const togetherMax = 4;
 const restMsPerHost = 0.5;
 const restFreeHosts = 20;
 
+interface GslbControllerEvents {
+  /** A Gslb's planned records may have changed. */
+  records: [key: string];
+}
+
 /**
  * Decides what each Gslb is answered with, by `planGslb`. It reads copies only and waits for nothing: whatever must be asked over
  * the network is asked elsewhere and read here as it stands, and what it decides is written behind it, by a `GslbWriter`.
  */
-export class GslbController {
+export class GslbController extends EventEmitter<GslbControllerEvents> {
   readonly claims: HostClaims = new HostClaims();
   readonly index: ReferenceIndex = new ReferenceIndex();
   readonly controller: Controller;
@@ -113,6 +121,7 @@ export class GslbController {
   readonly #rests = new Map<string, number>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: GslbControllerOptions) {
+    super();
     this.#runtime = runtime;
     this.#options = options;
     this.#tracer = options.tracer ?? silentTracer;
@@ -142,6 +151,16 @@ export class GslbController {
   /** What was last decided for each Gslb that there is. */
   get plans(): ReadonlyMap<string, LatestPlan> {
     return this.#plans;
+  }
+
+  /** Enqueues every Gslb, without decoding any. */
+  enqueueAll(): void {
+    for (const key of this.#options.cache.gslbs.lister.keys()) this.controller.enqueue(key);
+  }
+
+  enqueueWhere(matches: (gslb: Gslb) => boolean): void {
+    for (const gslb of this.#options.cache.gslbs.lister.list())
+      if (matches(gslb)) this.controller.enqueue(objectKey(gslb.metadata));
   }
 
   /** Asks for a reconcile of the Gslb that holds a host, and tells which that is. */
@@ -228,7 +247,7 @@ export class GslbController {
   }
 
   #endTurn(): void {
-    for (const key of this.#turn) this.#options.onRecords?.(key);
+    for (const key of this.#turn) this.emit("records", key);
     this.#turn.clear();
     this.#hostsInTurn = 0;
   }
@@ -305,7 +324,7 @@ export class GslbController {
     return {
       gslb,
       geoTag: this.#options.geoTag,
-      geoTags: this.#options.geoTags,
+      geoTags: this.#options.geoTags(),
       isFleetOpen: this.#options.isFleetOpen ?? false,
       reference,
       exposed: this.#exposed(gslb, resolved),

@@ -71,9 +71,8 @@ function open(server = new FakeObjects(), spelled = zone): World {
   const thresholds = new Map<string, number>();
   const notes: string[] = [];
   const touched = new Set<string>();
-  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {}, retain() {} }, (host) =>
-    hosts.touchHost(host),
-  );
+  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {}, retain() {} });
+  views.on("change", (host) => hosts.touchHost(host));
   views.setPeers(zone, ["eu", "us"]);
   const stored = (): readonly DnsEndpoint[] =>
     [...server.objects].flatMap(([key, object]) => (key.startsWith("dnsendpoints ") ? [object] : []));
@@ -101,8 +100,8 @@ function open(server = new FakeObjects(), spelled = zone): World {
     zones: () => zones,
     zoneObject: () => ({ apiVersion: "k8gb.io/v1beta1", kind: "ZoneDelegation", metadata: { name: "z" } }),
     events: { record: (_about: KubeObject, { message }) => notes.push(message) },
-    onRecords: (key) => touched.add(key),
   });
+  hosts.on("records", (key) => touched.add(key));
   tasks.start("fleet hosts", (signal) => hosts.controller.run(signal));
   const answer = (host = app): string => {
     const keys = new Set([...touched, ...stored().map(({ metadata }) => `k8gb/${metadata.name}`)]);

@@ -1,3 +1,4 @@
+import { EventEmitter } from "node:events";
 import {
   Controller,
   createOrUpdate,
@@ -44,9 +45,7 @@ export interface PeerOnlyHostsOptions {
   readonly tasks: TaskScope;
   /** Whether DNSEndpoints are written here: of several replicas only one does. */
   readonly isWriting: () => boolean;
-  readonly meter?: ControllerMeter;
-  /** The records of a DNSEndpoint, by `read`, may be others now. */
-  readonly onRecords: (key: string) => void;
+  readonly meter?: ControllerMeter | undefined;
 }
 
 interface PeerOnlyHost {
@@ -64,6 +63,11 @@ const storeAfterMs = 2_000;
 /** So long a host is answered on for a Gslb of this cluster that gives no records for it. */
 const handOverMsMax = 30_000;
 
+interface PeerOnlyHostsEvents {
+  /** The records that `read` returns for this DNSEndpoint may have changed. */
+  records: [key: string];
+}
+
 /**
  * Answers for hosts that peers carry and this cluster does not: it is delegated to all the same, and would else deny names
  * that exist. What peers tell with their views is enough to decide as they do; the records are kept in DNSEndpoints of
@@ -72,7 +76,7 @@ const handOverMsMax = 30_000;
  * As soon as a Gslb of this cluster holds such a host, the host is that one's; it is answered on until that one gives
  * its records.
  */
-export class PeerOnlyHosts {
+export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   readonly controller: Controller;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: PeerOnlyHostsOptions;
@@ -87,6 +91,7 @@ export class PeerOnlyHosts {
   readonly #told = new Map<string, string>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: PeerOnlyHostsOptions) {
+    super();
     this.#runtime = runtime;
     this.#options = options;
     this.controller = new Controller(runtime, {
@@ -294,7 +299,7 @@ export class PeerOnlyHosts {
   }
 
   #changed(key: string): void {
-    this.#options.onRecords(key);
+    this.emit("records", key);
     // Answered at once, and stored a little later: in a fleet a host mostly gets its Gslb everywhere at about the same time.
     this.controller.enqueueAfter(key, storeAfterMs);
   }

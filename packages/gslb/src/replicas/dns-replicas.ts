@@ -1,5 +1,7 @@
-import type { EndpointSlice } from "@meridian/kube";
+import { objectKey, type EndpointSlice } from "@meridian/kube";
 import type { Endpoint } from "@meridian/runtime";
+import type { ClusterCache } from "../cache/cluster-cache.ts";
+import { isDnsService } from "../delegation/discovery/own-dns-addresses.ts";
 
 /**
  * Where the replicas of a DNS server are, by the slices of its Service: the endpoints, at the ports for UDP, each once. Of a
@@ -23,4 +25,13 @@ export function dnsReplicas(slices: readonly EndpointSlice[]): readonly Endpoint
     }
   }
   return [...found.values()];
+}
+
+/** The replicas behind the DNS Services in a namespace. */
+export function dnsReplicasIn(
+  cache: Pick<ClusterCache, "services" | "slicesOf">,
+  namespace: string,
+): readonly Endpoint[] {
+  const services = cache.services.lister.list(namespace).filter(isDnsService);
+  return dnsReplicas(services.flatMap(({ metadata }) => cache.slicesOf(objectKey(metadata))));
 }

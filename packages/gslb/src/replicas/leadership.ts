@@ -1,22 +1,28 @@
+import { EventEmitter } from "node:events";
 import { LeaderElector, type KubeClient, type LeaderTerm } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
 
 /** Among which replicas one is to lead. */
 export interface LeadershipOptions {
   /** Absent: there is one replica, and it leads. */
-  readonly election?: {
-    readonly client: Pick<KubeClient, "get" | "create" | "update">;
-    readonly namespace: string;
-    /** For people. */
-    readonly candidate: string;
-  };
-  /** This replica leads from now on: what others left undone is its to do. */
-  readonly onLead: () => void;
+  readonly election?:
+    | {
+        readonly client: Pick<KubeClient, "get" | "create" | "update">;
+        readonly namespace: string;
+        /** For people. */
+        readonly candidate: string;
+      }
+    | undefined;
 }
 
 const leaseName = "meridian-operator";
 /** Before this replica stands again after it has lost the lead. */
 const againMs = 2_000;
+
+interface LeadershipEvents {
+  /** This replica has become the leader, and must finish what the previous one left unwritten. */
+  elected: [];
+}
 
 /**
  * Which of several replicas of a cluster's operator writes what is decided. All of them follow the cluster, ask peers and
@@ -25,15 +31,14 @@ const againMs = 2_000;
  *
  * That nobody leads, since the API server is away, withdraws nothing: nothing could be written anyway.
  */
-export class Leadership {
+export class Leadership extends EventEmitter<LeadershipEvents> {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #options: LeadershipOptions;
   readonly #elector: LeaderElector | undefined;
   #term: LeaderTerm | undefined;
 
   constructor(runtime: Pick<Runtime, "clock" | "random" | "log">, options: LeadershipOptions) {
+    super();
     this.#runtime = runtime;
-    this.#options = options;
     this.#elector = options.election && new LeaderElector(runtime, { ...options.election, name: leaseName });
   }
 
@@ -57,7 +62,7 @@ export class Leadership {
   async #lead(term: LeaderTerm): Promise<void> {
     this.#term = term;
     this.#runtime.log.info("acquired leadership");
-    this.#options.onLead();
+    this.emit("elected");
     if (!term.signal.aborted)
       await new Promise<void>((resolve) =>
         term.signal.addEventListener("abort", () => resolve(), { once: true }),

@@ -3,7 +3,7 @@ import type { Runtime } from "@meridian/runtime";
 
 /** Who is told of how writing for Gslbs goes. */
 export interface WritingObservers {
-  readonly meter?: ControllerMeter;
+  readonly meter?: ControllerMeter | undefined;
   /** A write failed, and is tried again. */
   readonly onFailure: (key: string) => void;
 }

@@ -6,6 +6,7 @@ import { PeerViews } from "../peers/peer-views.ts";
 import { Peers } from "../peers/peers.ts";
 import type { DnsEndpoint, DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
+import { RecordProblems } from "../publish/record-problems.ts";
 import { SerialStore } from "../publish/serial-store.ts";
 import { ZonePublisher } from "../publish/zone-publisher.ts";
 import { FakeObjects } from "./fake-objects.ts";
@@ -26,7 +27,7 @@ export function openFeederWorld(answerModes?: AnswerModes): FeederWorld {
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const authority = new Authority({ random: runtime.random });
   const tasks = new TaskScope(silentLogger);
-  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {}, retain() {} }, () => {});
+  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {}, retain() {} });
   const query = async (): Promise<{ readonly state: "unreachable"; readonly reason: string }> => ({
     state: "unreachable",
     reason: "nobody",
@@ -48,6 +49,7 @@ export function openFeederWorld(answerModes?: AnswerModes): FeederWorld {
     dnsClient: { notify: async () => [] },
     store: new SerialStore(new FakeObjects().client, "k8gb"),
     peers,
+    problems: new RecordProblems(),
     events: { record: (about, { message }) => notes.push(`${about.metadata.name} ${message}`) },
     tasks,
     geoTag: "eu",

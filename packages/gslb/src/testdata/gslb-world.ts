@@ -53,7 +53,7 @@ export function openGslbWorld(): GslbWorld {
   const hosts = new Set<string>();
   let asked: string[] = [];
   const gslbs = new GslbController(api.runtime, {
-    ...{ client: api.client, cache, geoTag: "eu", geoTags: ["eu"] },
+    ...{ client: api.client, cache, geoTag: "eu", geoTags: () => ["eu"] },
     peers: {
       addHost(host) {
         if (!hosts.has(host)) asked.push(`+${host}`);

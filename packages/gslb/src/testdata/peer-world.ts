@@ -146,9 +146,9 @@ export function openPeerWorld(
   const changed: string[] = [];
   const carriages: boolean[] = [];
   const proofs = { count: 0 };
-  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {}, retain() {} }, (host) =>
-    changed.push(host),
-  );
+  const views = new PeerViews(runtime.clock, { get: () => undefined, set() {}, retain() {} });
+  views.on("change", (host) =>
+    changed.push(host));
   views.setPeers(zoneName, ["us"]);
   for (const host of hosts) views.add(host, { zone: zoneName, thresholdSeconds: 0 });
   const from = "10.0.0.1";

@@ -67,16 +67,11 @@ export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
   const copy = { isBehind: false };
   const lister = { get: (name: string) => objects.get(name), list: () => [...objects.values()] };
   const { geoTag, peerGeoTags, nameServerPrefix, areGeoTagsDynamic: areDynamic } = config;
-  const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic, onChange() {} });
-  const served = new ServedZones({
-    publisher: {
-      setZone: ({ loadBalancedZone }) => void answered.set(loadBalancedZone, answered.get(loadBalancedZone) ?? []),
-      removeZone: (zone) => void answered.delete(zone),
-      setNameServers: (zone, names) => void answered.set(zone, names),
-    },
-    peers: { addZone() {}, removeZone() {}, setPeers() {} },
-    ...{ members, config, onChange() {} },
-  });
+  const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic });
+  const served = new ServedZones({ peers: { addZone() {}, removeZone() {}, setPeers() {} }, members, config });
+  served.on("serve", ({ loadBalancedZone: zone }) => answered.set(zone, answered.get(zone) ?? []));
+  served.on("remove", (zone) => answered.delete(zone));
+  served.on("nameServers", (zone, names) => answered.set(zone, names));
   const dnsClient: Pick<DnsClient, "query"> = {
     query: async (question) => options.answer?.(question) ?? { state: "unreachable", reason: "no network" },
   };

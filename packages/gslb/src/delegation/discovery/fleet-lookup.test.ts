@@ -26,7 +26,7 @@ test("peers of a large fleet that are asked at once leave one listener on the si
     edgeServers: () => [],
     members: new ZoneMembers({
       ...{ geoTag: "eu", peerGeoTags: peers, nameServerPrefix: "gslb-ns-" },
-      ...{ areDynamic: false, onChange() {} },
+      ...{ areDynamic: false },
     }),
     provider: undefined,
   });

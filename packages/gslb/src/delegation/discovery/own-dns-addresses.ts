@@ -3,6 +3,9 @@ import type { OperatorConfig } from "../../config/operator-config.ts";
 import { splitFamilies, type AddressFamily } from "../../decide/address-family.ts";
 import { knownAddresses, type LookedUp } from "../../references/addresses/exposed-addresses.ts";
 
+/** The `AddressCache` key for this cluster's DNS server. It has no slash, so it cannot collide with a Gslb's key. */
+export const ownAddressKey = "own DNS server";
+
 /** The settings that say where the own DNS server is reached. */
 export type OwnAddressConfig = Pick<
   OperatorConfig,

@@ -12,7 +12,7 @@ function openMeeting(areDynamic = true) {
   const { clock } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
   const looks: string[] = [];
   const members = new ZoneMembers({
-    ...{ geoTag: "eu", peerGeoTags: [], nameServerPrefix: "gslb-ns-", areDynamic, onChange() {} },
+    ...{ geoTag: "eu", peerGeoTags: [], nameServerPrefix: "gslb-ns-", areDynamic },
   });
   const met = new UnknownPeers(clock, {
     members,

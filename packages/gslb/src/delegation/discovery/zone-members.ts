@@ -1,3 +1,4 @@
+import { EventEmitter } from "node:events";
 import { canonicalName } from "../../decide/dns-name.ts";
 import { geoTagsOfNameServers, type ZonePair } from "../../decide/zone-names.ts";
 
@@ -9,8 +10,6 @@ export interface ZoneMembersOptions {
   readonly nameServerPrefix: string;
   /** Whether other clusters than those that the settings name may join. */
   readonly areDynamic: boolean;
-  /** A zone has other members now. */
-  readonly onChange: (zone: string) => void;
 }
 
 /** Tags that were only talked of and that nobody has confirmed yet; a sender of NOTIFYs can make up any number. */
@@ -20,13 +19,18 @@ const looksMax = 3;
 /** Clusters that are only talked of join a fleet of fewer than these; those that the parent names always do. */
 const joiningMax = 32;
 
+interface ZoneMembersEvents {
+  /** A cluster has joined or left the zone. */
+  change: [zone: string];
+}
+
 /**
  * Which other clusters take part in each zone. With a static fleet those are the configured ones. With a dynamic one
  * clusters also join as they are found in the parent's delegation, in a peer's NS set, or by their own NOTIFY; each is a
  * member once the parent zone has an address for its name, and until it has none any more. Where the parent has a wildcard it
  * has an address for any name, so one that it does not name itself must answer for itself first.
  */
-export class ZoneMembers {
+export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
   readonly #options: ZoneMembersOptions;
   readonly #found = new Map<string, ReadonlySet<string>>();
   /** Whom the parent names, as it was last asked. */
@@ -35,6 +39,7 @@ export class ZoneMembers {
   readonly #heard = new Map<string, Map<string, number>>();
 
   constructor(options: ZoneMembersOptions) {
+    super();
     this.#options = options;
   }
 
@@ -117,7 +122,7 @@ export class ZoneMembers {
     for (const [tag, looks] of heard)
       if (found.has(tag) || looks + 1 >= looksMax) heard.delete(tag);
       else heard.set(tag, looks + 1);
-    if (this.of(key).join() !== before) this.#options.onChange(key);
+    if (this.of(key).join() !== before) this.emit("change", key);
   }
 
   /** The zone is served no more. */

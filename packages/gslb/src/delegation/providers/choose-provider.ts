@@ -21,8 +21,8 @@ export interface ProviderParts {
   readonly dnsClient: DnsClient;
   readonly edgeServers: () => readonly Endpoint[];
   readonly runtime: Pick<Runtime, "clock" | "network" | "log">;
-  readonly openFile?: (path: string) => WatchedFile;
-  readonly proxyFor?: WapiClientOptions["proxyFor"];
+  readonly openFile?: ((path: string) => WatchedFile) | undefined;
+  readonly proxyFor?: WapiClientOptions["proxyFor"] | undefined;
   /** Told of each call to an Infoblox grid. */
   readonly onWapiCall?: (call: WapiCall) => void;
   /** The keys of parent zones. */

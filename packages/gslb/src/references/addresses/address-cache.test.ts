@@ -51,8 +51,8 @@ function open(): {
     deadlineMs: 2000,
     periodMs: 30_000,
     tasks: new TaskScope(silentLogger),
-    onChange: (key) => changed.push(key),
   });
+  book.on("change", (key) => changed.push(key));
   return { simulation, book, changed, answers, asked };
 }
 

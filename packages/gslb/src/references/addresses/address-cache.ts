@@ -1,3 +1,4 @@
+import { EventEmitter } from "node:events";
 import type { DnsClient } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { deepEqual } from "@meridian/kube";
@@ -15,8 +16,6 @@ export interface AddressCacheOptions {
   readonly deadlineMs: number;
   readonly periodMs: number;
   readonly tasks: TaskScope;
-  /** A name that was looked up for `key` is known now, or has other addresses. */
-  readonly onChange: (key: string) => void;
 }
 
 interface Entry {
@@ -30,17 +29,23 @@ interface Entry {
 /** How soon a name is looked up again at the earliest, and after a failure. */
 const restMs = 5000;
 
+interface AddressCacheEvents {
+  /** A name that was read for `key` has been resolved, or has new addresses. */
+  change: [key: string];
+}
+
 /**
  * Addresses of host names in the edge DNS: looked up in the background, again when their TTL or the period ends, and read
  * without waiting. The last good answer of each family stands while later lookups of it fail.
  */
-export class AddressCache {
+export class AddressCache extends EventEmitter<AddressCacheEvents> {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: AddressCacheOptions;
   readonly #entries = new Map<string, Entry>();
   readonly #namesOf = new Map<string, ReadonlySet<string>>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: AddressCacheOptions) {
+    super();
     this.#runtime = runtime;
     this.#options = options;
   }
@@ -96,7 +101,7 @@ export class AddressCache {
       this.#tellFailure(entry, found, state);
       if (!deepEqual(state, entry.state)) {
         entry.state = state;
-        for (const key of entry.keys) this.#options.onChange(key);
+        for (const key of entry.keys) this.emit("change", key);
       }
       const freshMs = Math.max(restMs, found.ttlSeconds * 1000);
       await this.#runtime.clock.sleep(Math.min(this.#options.periodMs, freshMs), signal);

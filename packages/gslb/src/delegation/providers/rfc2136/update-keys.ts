@@ -7,7 +7,7 @@ import { canonicalName } from "../../../decide/dns-name.ts";
 export interface UpdateKeysOptions {
   readonly config: Pick<Rfc2136Config, "keyFile" | "keyNames" | "unsigned">;
   /** Opens the key file. Absent: there are no files, as in the simulator. */
-  readonly openFile?: (path: string) => WatchedFile;
+  readonly openFile?: ((path: string) => WatchedFile) | undefined;
 }
 
 /** The keys that sign updates of parent zones: those of the key file, read anew when it changes, and those of Secrets. */

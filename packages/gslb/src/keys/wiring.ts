@@ -1,0 +1,48 @@
+import type { Runtime } from "@meridian/runtime";
+import { pollingIntervalMs } from "../config/operator-config.ts";
+import type { OperatorOptions } from "../operator/options.ts";
+import type { Sources } from "../operator/sources.ts";
+import { KeyExchanges } from "./key-exchanges.ts";
+import { KnownKeysStore } from "./known-keys-store.ts";
+import { SignedZones } from "./signed-zones.ts";
+
+/** The DNSSEC parts. The optional ones are absent if the DNS server cannot sign. */
+export interface Signing {
+  readonly knownKeys: KnownKeysStore;
+  readonly signedZones?: SignedZones;
+  readonly keyExchanges?: KeyExchanges;
+}
+
+/** Builds the DNSSEC parts and subscribes them to the keys. */
+export function assembleSigning(
+  runtime: Runtime,
+  {
+    client,
+    config,
+    dnsClient,
+    signing,
+  }: Pick<OperatorOptions, "client" | "config" | "dnsClient" | "signing">,
+  { keys, peers, members, edgeServers }: Pick<Sources, "keys" | "peers" | "members" | "edgeServers">,
+): Signing {
+  const knownKeys = new KnownKeysStore(runtime.log, { client, namespace: config.podNamespace });
+  if (signing === undefined) return { knownKeys };
+
+  const signedZones = new SignedZones(runtime, { ...signing, memory: knownKeys });
+  const keyExchanges = new KeyExchanges(runtime, {
+    dnsClient,
+    signed: signedZones,
+    memory: knownKeys,
+    deadlineMs: config.peerDeadlineMs,
+    periodMs: pollingIntervalMs(config),
+    edgeServers: () => edgeServers.endpoints,
+    peers: (zone) => {
+      const servers = new Map(peers.sessions(zone).map((session) => [session.geoTag, session.servers]));
+      return new Map(members.of(zone).map((tag) => [tag, servers.get(tag) ?? []]));
+    },
+  });
+  keys.on("change", (found) => {
+    signedZones.setKeys(found.signing);
+    keyExchanges.setKeys(found.tsig);
+  });
+  return { knownKeys, signedZones, keyExchanges };
+}

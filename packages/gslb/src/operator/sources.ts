@@ -1,0 +1,108 @@
+import { EventRecorder } from "@meridian/controller";
+import type { Runtime } from "@meridian/runtime";
+import { ClusterCache } from "../cache/cluster-cache.ts";
+import { pollingIntervalMs } from "../config/operator-config.ts";
+import { EdgeServers } from "../delegation/discovery/edge-servers.ts";
+import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
+import { ServedZones } from "../delegation/served-zones.ts";
+import { GeoLoader } from "../geoip/geo-loader.ts";
+import { KeyWatcher } from "../keys/key-watcher.ts";
+import { ConfigMapPeerViewStore } from "../peers/peer-view-store.ts";
+import { PeerViews } from "../peers/peer-views.ts";
+import { Peers } from "../peers/peers.ts";
+import { RecordProblems } from "../publish/record-problems.ts";
+import { AddressCache } from "../references/addresses/address-cache.ts";
+import { Leadership } from "../replicas/leadership.ts";
+import type { TaskScope } from "../tasks/task-scope.ts";
+import type { OperatorOptions } from "./options.ts";
+
+/** The state that controllers read. A source emits an event when it changes, and knows nothing of its consumers. */
+export interface Sources {
+  readonly cache: ClusterCache;
+  readonly events: EventRecorder;
+  readonly leadership: Leadership;
+  readonly keys: KeyWatcher;
+  readonly geo: GeoLoader;
+  readonly edgeServers: EdgeServers;
+  readonly addresses: AddressCache;
+  readonly viewStore: ConfigMapPeerViewStore;
+  readonly views: PeerViews;
+  readonly peers: Peers;
+  readonly members: ZoneMembers;
+  readonly servedZones: ServedZones;
+  readonly recordProblems: RecordProblems;
+}
+
+/** Creates the sources. None of them runs yet. */
+export function createSources(runtime: Runtime, options: OperatorOptions, tasks: TaskScope): Sources {
+  const { client, config, authority, dnsClient } = options;
+  const {
+    geoTag,
+    peerGeoTags,
+    nameServerPrefix,
+    podNamespace: namespace,
+    peerDeadlineMs: deadlineMs,
+  } = config;
+  const periodMs = pollingIntervalMs(config);
+
+  // This cluster.
+  const cache = new ClusterCache(runtime, { client, tasks });
+  const events = new EventRecorder(runtime, { client, component: "gslb-controller" });
+  const election = config.leaderElection ? { client, namespace, candidate: geoTag } : undefined;
+  const leadership = new Leadership(runtime, { election });
+  const keys = new KeyWatcher(runtime, { client, namespace, events });
+  const { openFile, lastGoodGeo: lastGood, resolveHost, transfers } = options;
+  const geo = new GeoLoader(runtime, {
+    config: config.geo,
+    client,
+    namespace,
+    authority,
+    openFile,
+    lastGood,
+  });
+
+  // The edge DNS servers.
+  const edgeServers = new EdgeServers(runtime, { servers: config.edgeDnsServers, resolveHost, periodMs });
+  const servers = () => edgeServers.endpoints;
+  const addresses = new AddressCache(runtime, { dnsClient, servers, deadlineMs, periodMs, tasks });
+
+  // The other clusters.
+  const viewStore = new ConfigMapPeerViewStore(runtime, { client, namespace });
+  const views = new PeerViews(runtime.clock, viewStore);
+  const peers = new Peers(runtime, {
+    dnsClient,
+    transfers,
+    views,
+    tasks,
+    geoTag,
+    peerGeoTags,
+    nameServerPrefix,
+    deadlineMs,
+    periodMs,
+    requiresAuthentication: config.peerProof === "required",
+  });
+  const areDynamic = config.areGeoTagsDynamic;
+  const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic });
+  const servedZones = new ServedZones({ peers, members, config });
+
+  keys.on("change", (found) => {
+    options.onKeys?.(found);
+    peers.setKeys(found.tsig);
+  });
+
+  return {
+    cache,
+    events,
+    leadership,
+    keys,
+    geo,
+    edgeServers,
+    addresses,
+    viewStore,
+    views,
+    peers,
+    members,
+    servedZones,
+    recordProblems: new RecordProblems(),
+  };
+}

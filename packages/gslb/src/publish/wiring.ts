@@ -1,0 +1,61 @@
+import type { Runtime } from "@meridian/runtime";
+import type { Signing } from "../keys/wiring.ts";
+import type { OperatorOptions } from "../operator/options.ts";
+import type { Sources } from "../operator/sources.ts";
+import type { Reconcilers } from "../reconcile/wiring.ts";
+import type { TaskScope } from "../tasks/task-scope.ts";
+import { readIndexedEndpoint, type IndexedEndpoint } from "./indexed-endpoint.ts";
+import { SerialStore } from "./serial-store.ts";
+import { ZonePublisher } from "./zone-publisher.ts";
+
+interface Inputs
+  extends
+    Pick<Sources, "cache" | "events" | "peers" | "members" | "servedZones" | "recordProblems">,
+    Reconcilers {
+  readonly tasks: TaskScope;
+  readonly signing: Pick<Signing, "signedZones">;
+}
+
+/** Builds the zone publisher and subscribes it to the zones and the plans. */
+export function assemblePublisher(
+  runtime: Runtime,
+  {
+    client,
+    config,
+    authority,
+    dnsClient,
+  }: Pick<OperatorOptions, "client" | "config" | "authority" | "dnsClient">,
+  inputs: Inputs,
+): ZonePublisher {
+  const { cache, peers, servedZones, gslbs, peerOnlyHosts } = inputs;
+  // Planned records take precedence over the stored DNSEndpoint, which is written later.
+  const read = (key: string): IndexedEndpoint | undefined => {
+    const peerOnly = peerOnlyHosts.read(key);
+    return peerOnly === "none" ? undefined : (peerOnly ?? gslbs.read(key) ?? readIndexedEndpoint(key, cache));
+  };
+  const publisher = new ZonePublisher(runtime, {
+    authority,
+    dnsClient,
+    store: new SerialStore(client, config.podNamespace),
+    peers,
+    events: inputs.events,
+    problems: inputs.recordProblems,
+    tasks: inputs.tasks,
+    signed: inputs.signing.signedZones,
+    geoTag: config.geoTag,
+    geoTags: inputs.members.geoTags,
+    nameServerPrefix: config.nameServerPrefix,
+    nameServerTtlSeconds: config.nameServerTtlSeconds,
+    notify: config.notify,
+    answerModes: config.answerModes,
+    read,
+  });
+
+  servedZones.on("serve", (zone) => publisher.setZone(zone));
+  servedZones.on("remove", (zone) => publisher.removeZone(zone));
+  servedZones.on("nameServers", (zone, names) => publisher.setNameServers(zone, names));
+  gslbs.on("records", (key) => publisher.touch(key));
+  peerOnlyHosts.on("records", (key) => publisher.touch(key));
+  peers.on("authenticated", (session) => publisher.notifyPeer(session));
+  return publisher;
+}

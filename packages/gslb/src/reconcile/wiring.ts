@@ -1,0 +1,98 @@
+import type { EventRecorder } from "@meridian/controller";
+import type { Runtime } from "@meridian/runtime";
+import { canonicalName } from "../decide/dns-name.ts";
+import { ownAddressKey } from "../delegation/discovery/own-dns-addresses.ts";
+import type { Instrumentation } from "../observability/instrumentation.ts";
+import type { OperatorOptions } from "../operator/options.ts";
+import type { Sources } from "../operator/sources.ts";
+import type { TaskScope } from "../tasks/task-scope.ts";
+import { GslbController } from "./gslb-controller.ts";
+import { PeerOnlyHosts } from "./peer-only-hosts.ts";
+
+/** The controllers that plan records: one for this cluster's Gslbs, and one for hosts that only peers declare. */
+export interface Reconcilers {
+  readonly gslbs: GslbController;
+  readonly peerOnlyHosts: PeerOnlyHosts;
+}
+
+type Options = Pick<OperatorOptions, "client" | "config" | "meter" | "tracer">;
+
+interface Inputs extends Omit<Sources, "keys" | "edgeServers" | "viewStore"> {
+  readonly tasks: TaskScope;
+  readonly instrumentation: Instrumentation;
+  /** Records events on Gslbs of either API group. */
+  readonly gslbEvents: Pick<EventRecorder, "record">;
+}
+
+/** Builds both controllers and subscribes them to the sources. triggers.ts subscribes them to the informers. */
+export function assembleReconcilers(runtime: Runtime, options: Options, inputs: Inputs): Reconcilers {
+  const { client, config, meter, tracer } = options;
+  const { cache, peers, views, members, servedZones, geo, leadership, recordProblems } = inputs;
+  const zones = (): readonly string[] => servedZones.zones;
+  const isWriting = (): boolean => leadership.isLeading;
+
+  const peerOnlyHosts = new PeerOnlyHosts(runtime, {
+    client,
+    namespace: config.podNamespace,
+    geoTag: config.geoTag,
+    peers,
+    views,
+    endpoints: cache.endpoints.lister,
+    zones,
+    zoneObject: (zone) =>
+      cache.zones.lister.list().find(({ spec }) => canonicalName(spec?.loadBalancedZone ?? "") === zone),
+    events: inputs.events,
+    tasks: inputs.tasks,
+    isWriting,
+    meter,
+  });
+  const gslbs = new GslbController(runtime, {
+    client,
+    cache,
+    peers: peerOnlyHosts,
+    views,
+    addresses: inputs.addresses,
+    geoTag: config.geoTag,
+    geoTags: () => members.geoTags,
+    isFleetOpen: members.areDynamic,
+    exposedOverride: config.exposedAddresses,
+    addressGraceSeconds: config.addressGraceSeconds,
+    zones,
+    geo: () => geo.knowledge && { ...geo.knowledge, isLocated: (address) => geo.isLocated(address) },
+    recordRefusals: (key) => recordProblems.of(key),
+    events: inputs.gslbEvents,
+    isWriting,
+    observer: inputs.instrumentation,
+    tracer,
+    meter,
+  });
+
+  subscribe({ gslbs, peerOnlyHosts }, inputs);
+  return { gslbs, peerOnlyHosts };
+}
+
+function subscribe({ gslbs, peerOnlyHosts }: Reconcilers, inputs: Inputs): void {
+  inputs.views.on("change", (host) => {
+    const key = gslbs.enqueueHost(host);
+    if (key !== undefined) inputs.instrumentation.convergence.begin(key, "peer");
+    peerOnlyHosts.touchHost(host);
+  });
+  inputs.peers.on("declaredHostsChange", (zone) => peerOnlyHosts.touchZone(zone));
+  inputs.members.on("change", () => gslbs.enqueueAll());
+  inputs.servedZones.on("change", () => {
+    gslbs.enqueueAll();
+    peerOnlyHosts.touchAll();
+  });
+  inputs.addresses.on("change", (key) => {
+    if (key !== ownAddressKey) gslbs.controller.enqueue(key);
+  });
+  inputs.geo.on("change", () => gslbs.enqueueWhere((gslb) => gslb.spec?.strategy?.type === "geoip"));
+  inputs.recordProblems.on("change", (key) => {
+    if (gslbs.latest(key) !== undefined) gslbs.controller.enqueue(key);
+  });
+  inputs.leadership.on("elected", () => {
+    gslbs.enqueueAll();
+    peerOnlyHosts.enqueueAll();
+  });
+  gslbs.on("records", (key) => peerOnlyHosts.handOver(gslbs.latest(key)?.plan.records ?? []));
+}
