@@ -64,3 +64,6 @@ export type { DecodeTextOptions } from "./text-encoding.ts";
 export { silentTracer, traced, tracedNow } from "./tracer.ts";
 export type { Span, SpanAttributes, Tracer } from "./tracer.ts";
 export { whileWaiting } from "./while-waiting.ts";
+export { untilAborted } from "./until-aborted.ts";
+export { Wakeup } from "./wakeup.ts";
+export { forEachParallel } from "./for-each-parallel.ts";

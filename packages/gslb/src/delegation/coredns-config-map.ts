@@ -1,11 +1,10 @@
 import { createOrUpdate, Informer, type CollectionClient, type KubeClient } from "@meridian/controller";
 import { configMapType, deepEqual, type ConfigMap } from "@meridian/kube";
-import type { Runtime } from "@meridian/runtime";
+import { Wakeup, type Runtime } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
 import { zoneObjectName } from "../decide/zone-names.ts";
 import { hashedZoneObjectName } from "./hashed-zone-object-name.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { Wakeup } from "../tasks/wakeup.ts";
 
 /** Where the ConfigMap is, and what it is made from. */
 export interface CoreDnsConfigMapOptions {

@@ -11,10 +11,9 @@ import {
   type WatchedFile,
 } from "@meridian/dns";
 import { configMapType, deepEqual, isForbidden, type ConfigMap } from "@meridian/kube";
-import type { Runtime } from "@meridian/runtime";
+import { Wakeup, type Runtime } from "@meridian/runtime";
 import type { GeoConfig } from "../config/geo-config.ts";
 import type { GeoAvailability } from "../decide/geo-availability.ts";
-import { Wakeup } from "../tasks/wakeup.ts";
 
 /** What geography is fed from, and who is told. */
 export interface GeoLoaderOptions {

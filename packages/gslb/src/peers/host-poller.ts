@@ -1,11 +1,10 @@
 import type { DnsClient, TsigKey, Verdict } from "@meridian/dns";
-import type { Clock, Endpoint } from "@meridian/runtime";
+import { forEachParallel, type Clock, type Endpoint } from "@meridian/runtime";
 import { addressFamilies, type AddressFamily } from "../decide/address-family.ts";
 import { localTargetsName } from "../decide/local-targets-name.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
-import { forEachParallel } from "../tasks/parallel.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { peerAnswer } from "./peer-answer.ts";
 

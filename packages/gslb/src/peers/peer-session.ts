@@ -1,11 +1,10 @@
 import type { DnsClient, TsigKey, ZoneTransferClient } from "@meridian/dns";
-import type { Endpoint, Runtime } from "@meridian/runtime";
+import { Wakeup, type Endpoint, type Runtime } from "@meridian/runtime";
 import { addressFamilies, type AddressFamily } from "../decide/address-family.ts";
 import type { PeerAnswer } from "../decide/peer-view.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import { oneAtATime } from "../tasks/one-at-a-time.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { Wakeup } from "../tasks/wakeup.ts";
 import { NotifyThrottle } from "./notify-throttle.ts";
 import { recordCountText } from "./peer-answer.ts";
 import { HostPoller } from "./host-poller.ts";

@@ -1,11 +1,10 @@
 import { createOrUpdate, type KubeClient } from "@meridian/controller";
 import { configMapType, isForbidden, isNotFound, type ConfigMap } from "@meridian/kube";
-import type { Runtime } from "@meridian/runtime";
+import { Wakeup, type Runtime } from "@meridian/runtime";
 import type { AddressFamily } from "../decide/address-family.ts";
 import type { PeerMemoryEntry } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
 import { zoneObjectName } from "../decide/zone-names.ts";
-import { Wakeup } from "../tasks/wakeup.ts";
 
 /** Keeps what was last believed of peers over restarts of the operator. */
 export interface PeerViewStore {

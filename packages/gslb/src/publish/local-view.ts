@@ -1,8 +1,7 @@
 import { Zone, type Authority, type DnsClient, type RecordSet, type TsigKey } from "@meridian/dns";
-import type { Endpoint, Runtime } from "@meridian/runtime";
+import { Wakeup, type Endpoint, type Runtime } from "@meridian/runtime";
 import { localTargetsZone } from "../decide/zone-names.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
-import { Wakeup } from "../tasks/wakeup.ts";
 import { ContentDigest } from "./content-digest.ts";
 import type { SerialStore, StoredSerial } from "./serial-store.ts";
 

@@ -1,9 +1,8 @@
 import { parse } from "node:path";
 import { nodeRuntime } from "@meridian/runtime/node";
-import type { Logger, Runtime } from "@meridian/runtime";
+import { untilAborted, type Logger, type Runtime } from "@meridian/runtime";
 import { commandGroups, type Command } from "../cli/command.ts";
 import type { Terminal } from "../cli/terminal.ts";
-import { whenAborted } from "../cli/when-aborted.ts";
 import { DnsService } from "../dns/dns-service.ts";
 import type { DnsSettings } from "../dns/dns-settings.ts";
 import { messageOf } from "../meridian-error.ts";
@@ -50,7 +49,7 @@ export const dnsCommand: Command = {
       else terminal.print(line);
     }
     terminal.onNudge(() => void reload(service, { readSettings, log: runtime.log }));
-    await whenAborted(terminal.stopping);
+    await untilAborted(terminal.stopping);
     return 0;
   },
 };

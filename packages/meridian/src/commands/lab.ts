@@ -1,8 +1,7 @@
-import { formatEndpoint, type Endpoint } from "@meridian/runtime";
+import { untilAborted, formatEndpoint, type Endpoint } from "@meridian/runtime";
 import { commandGroups, lastText, type Command } from "../cli/command.ts";
 import { parseEndpoint } from "../cli/endpoint-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
-import { whenAborted } from "../cli/when-aborted.ts";
 import { labEndpoint } from "../lab/lab-listen.ts";
 import { MeridianError } from "../meridian-error.ts";
 import { pinoLogger } from "../pino-logger.ts";
@@ -64,7 +63,7 @@ export const labCommand: Command = {
       throw withWayOut(error, listen);
     });
     terminal.print(`The informer lab is at ${lab.url}`);
-    await whenAborted(terminal.stopping);
+    await untilAborted(terminal.stopping);
     return 0;
   },
 };

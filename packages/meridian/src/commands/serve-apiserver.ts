@@ -2,10 +2,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createApiServer, requestBodyBytesMax } from "@meridian/apiserver";
-import { formatEndpoint } from "@meridian/runtime";
+import { untilAborted, formatEndpoint } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import type { Terminal } from "../cli/terminal.ts";
-import { whenAborted } from "../cli/when-aborted.ts";
 import type { ClosingStack } from "../cluster/closing-stack.ts";
 import { prepareAuthority, prepareClusterFolder } from "../fleet/cluster-folder.ts";
 import { FolderLock } from "../fleet/folder-lock.ts";
@@ -64,7 +63,7 @@ export async function serveApiserver(
   terminal.print(`API server ready at ${server}`);
   if (last !== undefined) terminal.print(lastPortText(last));
   terminal.print(`kubeconfig: ${prepared.kubeconfigPath}`);
-  await whenAborted(terminal.stopping);
+  await untilAborted(terminal.stopping);
   return 0;
 }
 

@@ -1,11 +1,10 @@
 import { join } from "node:path";
-import type { Runtime } from "@meridian/runtime";
+import { untilAborted, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { commandGroups, type Command, type Invocation } from "../cli/command.ts";
 import { dataOption } from "../cli/data-option.ts";
 import { storageOption } from "../cli/storage-option.ts";
 import type { Terminal } from "../cli/terminal.ts";
-import { whenAborted } from "../cli/when-aborted.ts";
 import { ClosingStack } from "../cluster/closing-stack.ts";
 import { examplesFolder, readExampleObjects, type ExampleObjects } from "../examples/example-objects.ts";
 import { chooseLayout } from "../fleet/choose-layout.ts";
@@ -134,7 +133,7 @@ async function runFleet(
 
   const count = layout.clusters.length;
   terminal.print(`Starting ${count} ${count === 1 ? "cluster" : "clusters"} in ${options.folder}`);
-  const interrupted = whenAborted(terminal.stopping).then(() => "interrupted" as const);
+  const interrupted = untilAborted(terminal.stopping).then(() => "interrupted" as const);
   const started = bringUp(runtime, { fleet, terminal, examples });
   if ((await Promise.race([started, interrupted])) === "interrupted") {
     started.catch(() => {}); // its processes are being ended under it

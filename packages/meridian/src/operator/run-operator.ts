@@ -7,11 +7,10 @@ import {
 } from "@meridian/controller";
 import type { OperatorConfig } from "@meridian/gslb";
 import { customResourceDefinitionType } from "@meridian/kube";
-import { formatEndpoint, type Logger } from "@meridian/runtime";
+import { untilAborted, formatEndpoint, type Logger } from "@meridian/runtime";
 import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
 import { collectDefaultMetrics, Registry } from "prom-client";
 import type { Terminal } from "../cli/terminal.ts";
-import { whenAborted } from "../cli/when-aborted.ts";
 import { startBalancer, type Balancer } from "../cluster/balancer.ts";
 import type { ClosingStack } from "../cluster/closing-stack.ts";
 import { everyAddress, expandWildcards } from "../cluster/listen-endpoint.ts";
@@ -111,7 +110,7 @@ async function serve(
   terminal.onNudge(() => void reloading.now());
   const { configPath } = options;
   if (configPath !== undefined) closing.use(followFile(runtime, configPath, () => void reloading.now()));
-  await whenAborted(terminal.stopping);
+  await untilAborted(terminal.stopping);
   reloading.end();
   // Only Kubernetes and service managers send SIGTERM. Ctrl-C stops at once.
   if (messageOf(terminal.stopping.reason) === "SIGTERM")

@@ -1,5 +1,5 @@
-/** Resolves when a signal aborts, at once where it has; never rejects. */
-export function whenAborted(signal: AbortSignal): Promise<void> {
+/** Resolves when the signal aborts, or at once if it already has. Never rejects. */
+export function untilAborted(signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal.aborted) resolve();
     else signal.addEventListener("abort", () => resolve(), { once: true });
