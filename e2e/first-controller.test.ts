@@ -63,7 +63,8 @@ async function makeClone(clone: string): Promise<void> {
 }
 
 async function follow(steps: readonly TutorialStep[], folder: string): Promise<void> {
-  assert.ok(steps.length > 20, `only ${steps.length} steps were found`);
+  const commands = steps.filter((step) => step.do === "run" && step.terminal === undefined);
+  assert.ok(commands.length > 20, `only ${commands.length} commands were found`);
   await using reader = new TutorialReader({
     folder: path.join(folder, project),
     startFolder: path.join(folder, "meridian"),

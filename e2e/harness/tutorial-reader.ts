@@ -54,12 +54,12 @@ export class TutorialReader implements AsyncDisposable {
     await this.#main[Symbol.asyncDispose]();
   }
 
-  /** A command must succeed, unless the page shows its output: it may be demonstrating an error. */
   async #run(command: string, shown: string): Promise<void> {
     const { code, output } = await this.#main.run(command);
     const message = `$ ${command}\n${output}`;
-    if (shown === "") assert.equal(code, 0, message);
-    else assert.match(output, new RegExp(`${shownPattern(shown).source}\\s*$(?![\\s\\S])`), message);
+    assert.equal(code, 0, message);
+    if (shown !== "")
+      assert.match(output, new RegExp(`${shownPattern(shown).source}\\s*$(?![\\s\\S])`), message);
   }
 
   async #inNamedTerminal(name: string, step: Exclude<TutorialStep, { readonly do: "write" }>): Promise<void> {

@@ -60,10 +60,10 @@ export const settingNotes: Readonly<Record<string, string>> = {
 const introduction = `# Settings
 
 The settings of \`meridian operator\`. Each can be a flag, an environment variable or a key in the YAML file given with
-\`--config\`, in that order of precedence. An empty variable counts as unset. With Helm, use the
+\`--config\`, in that order of precedence. An empty variable counts as unset, except \`GLUEA_PREFIX\`. With Helm, use the
 [chart values](chart-values.md), and \`meridian.extraEnv\` for settings that have none.
 
-In flags and variables, lists are separated by commas. In the file, they can also be YAML lists, and \`rateLimit\` and \`tcp\`
+In flags and variables, lists are separated by commas, and \`DNS_ZONES\` by semicolons. In the file, they can also be YAML lists, and \`rateLimit\` and \`tcp\`
 can be maps:
 
 \`\`\`yaml
