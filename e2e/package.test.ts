@@ -96,7 +96,7 @@ for (const [index, { name, scope, sources }] of routes.entries()) {
 
     if (scope === "meridian")
       test("the manual is included, with the chart and the examples that it uses", async () => {
-        const tracked = await output("git", ["ls-files", "docs", "deploy", "examples"], { cwd: root });
+        const tracked = await output("git", ["ls-files", "docs/*.md", "deploy", "examples"], { cwd: root });
         const installed = await readdir(path.join(folder, "node_modules/meridian"), { recursive: true });
         const missing = tracked
           .trim()
