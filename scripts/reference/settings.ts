@@ -1,9 +1,27 @@
-import { rateLimitRanges, tcpLimitRanges } from "@meridian/dns";
+import { rateLimitRanges, tcpLimitRanges, type OptionRange } from "@meridian/dns";
 import { settingDefinitions, settingKey, type SettingDefinition } from "@meridian/gslb";
-import { blocks, code, codeList, plain, table } from "./markdown.ts";
+import { blocks, code, plain, table } from "./markdown.ts";
 
-const optionsOf = (ranges: object): string =>
-  `The [options](../dns-server.md) are ${codeList(Object.keys(ranges))}.`;
+const rateLimitOptions: Readonly<Record<keyof typeof rateLimitRanges, string>> = {
+  perSecond: "Identical responses per second for each client prefix.",
+  errorsPerSecond: "Error responses, such as REFUSED, per second for each client prefix.",
+  slip: "Truncate every Nth limited response, so that real clients retry over TCP. 0 drops them all.",
+  ipv4PrefixBits: "Length of the prefix within which IPv4 clients share a limit.",
+  ipv6PrefixBits: "The same for IPv6 clients.",
+  accountsMax:
+    "Entries in the rate table, rounded up to a power of two. Each takes 16 bytes; the default is 65,536.",
+  logOnly: "Count the responses that would be limited, and send them anyway.",
+  exemptLoopback: "Never limit 127.0.0.0/8 and ::1.",
+};
+
+const tcpOptions: Readonly<Record<keyof typeof tcpLimitRanges, string>> = {
+  idleMs: "Idle timeout, in milliseconds.",
+  connectionsMax:
+    "Open connections. At the limit, a new connection replaces the one that has been idle longest.",
+  connectionsPerClientMax: "Open connections for each IPv4 address or IPv6 /64. Proxies are exempt.",
+  questionsMax: "Queries per connection. Unlimited by default.",
+  questionOctetsMax: "Size limit of a query, in bytes. A larger one resets the connection.",
+};
 
 /** What the manual adds to a setting's `--help` text, by variable. */
 export const settingNotes: Readonly<Record<string, string>> = {
@@ -27,8 +45,8 @@ export const settingNotes: Readonly<Record<string, string>> = {
   MERIDIAN_PEER_DEADLINE_MS: "A peer that was reachable is queried twice before it counts as unreachable.",
   MERIDIAN_PEER_PROOF:
     "`required` ignores peers that do not authenticate with the [shared key](../security.md), which includes every k8gb cluster. It has no effect without a key.",
-  MERIDIAN_RATE_LIMIT: `Enabled by default. ${optionsOf(rateLimitRanges)}`,
-  MERIDIAN_TCP: optionsOf(tcpLimitRanges),
+  MERIDIAN_RATE_LIMIT: "Enabled by default. See the [options](#rate-limit-and-tcp-options).",
+  MERIDIAN_TCP: "See the [options](#rate-limit-and-tcp-options).",
   MERIDIAN_SHUTDOWN_DELAY_SECONDS: "SIGINT or a second signal stops the operator at once.",
   MERIDIAN_WEIGHTS: "`order` is k8gb's behaviour, which resolvers defeat by reordering the records.",
   MERIDIAN_TXT_TARGETS: "`strings` is k8gb's behaviour.",
@@ -92,6 +110,23 @@ function row(setting: SettingDefinition): readonly string[] {
   ];
 }
 
+function optionsTable(
+  key: string,
+  ranges: Readonly<Record<string, OptionRange>>,
+  descriptions: Readonly<Record<string, string>>,
+): string {
+  const values = (range: OptionRange): string => {
+    if (range === "boolean") return "true or false";
+    return range.max === Number.MAX_SAFE_INTEGER ? `${range.min} or more` : `${range.min} to ${range.max}`;
+  };
+  const rows = Object.entries(ranges).map(([name, range]) => [
+    code(name),
+    values(range),
+    descriptions[name]!,
+  ]);
+  return table([`Option of ${code(key)}`, "Values", "Description"], rows);
+}
+
 export function settingsPage(): string {
   const groups = new Set(settingDefinitions.map(({ group }) => group));
   return blocks(
@@ -103,5 +138,9 @@ export function settingsPage(): string {
         settingDefinitions.filter(({ group }) => group === name).map(row),
       ),
     ]),
+    "## Rate limit and TCP options",
+    "The defaults are those of the [standalone DNS server](../dns-server.md).",
+    optionsTable("rateLimit", rateLimitRanges, rateLimitOptions),
+    optionsTable("tcp", tcpLimitRanges, tcpOptions),
   );
 }
