@@ -122,7 +122,7 @@ describe("the HTTP/1.1 client", () => {
       await assert.rejects(attempt, {
         name: "NetworkError",
         code: "Broken",
-        message: /^cannot (ask|connect to) /,
+        message: /^(GET \/ to \S+ failed:|cannot connect to) /,
       });
     }
   });

@@ -208,7 +208,10 @@ describe("the HTTP/2 client", () => {
       message: /certificate verification failed; check the CA/,
     });
     await using lax = new NodeHttpClient({ origin: originOf(server), tls: { insecureSkipVerify: true } });
-    await assert.rejects(lax.request({ method: "GET", target: "/" }), { code: "Broken", message: /broke/ });
+    await assert.rejects(lax.request({ method: "GET", target: "/" }), {
+      code: "Broken",
+      message: /connection lost/,
+    });
   });
 
   it("checks the certificate's name against the asked server name", async () => {
