@@ -137,7 +137,7 @@ for (const datapath of datapaths) {
     await rm(map);
     const absent = meridian("check", "--config", config);
     assert.equal(absent.status, 0);
-    assert.match(absent.stdout, /OK\ngeo: .*geo\.yaml is not there; answers hold all targets/);
+    assert.match(absent.stdout, /OK\ngeo: .*geo\.yaml was not found; answers include all targets/);
     await writeFile(map, mapText);
 
     await using server = await serve(folder, "--datapath", datapath);
@@ -158,10 +158,7 @@ for (const datapath of datapaths) {
       assert.match(dig, /NSID: .*\("ns1"\)/);
       assert.match(dig, /COOKIE: [0-9a-f]{48} \(good\)/);
       const version = ["version.bind", "CH", "TXT", "+short"];
-      assert.match(
-        (await output("dig", [`@${localhost}`, ...port, ...version])) ?? "",
-        /none of your business/,
-      );
+      assert.match((await output("dig", [`@${localhost}`, ...port, ...version])) ?? "", /undisclosed/);
     }
     const kdig = [`@${localhost}`, "ns.example.org", "+short"];
     const overTls = await output("kdig", [...kdig, "-p", tlsPort!, "+tls"]);
@@ -239,13 +236,13 @@ zones:
   const lines = stderr.trimEnd().split("\n");
   const expected = [
     /dns\.yaml:2: keys\[0\]\.file: .*no\.key is not a valid HMAC-SHA-2 key file/,
-    /dns\.yaml:3: keys\[1\]: the secret of key short has 3 octets/,
+    /dns\.yaml:3: keys\[1\]: the secret of key short is 3 bytes/,
     /dns\.yaml:4: keys\[2\]\.secretFile: cannot read .*absent \(ENOENT\)/,
     /dns\.yaml:6: keys\[4\]: duplicate TSIG key twice; keep one/,
-    /dns\.yaml:7: keys\[5\]: algorithm "hmac-md5" of key md5 is not taken/,
+    /dns\.yaml:7: keys\[5\]: algorithm "hmac-md5" of key md5 is not supported/,
     /dns\.yaml:12: zones\[1\]\.notify\[0\]\.key: TSIG key nobody not found; define it under keys/,
     /dns\.yaml:8: cookies\.secretsFile: .* must contain 1 to 3 lines of 32 hexadecimal digits/,
-    /dns\.yaml:9: tls\.privateKey: .*two\.key does not match the certificate .*one\.crt/,
+    /dns\.yaml:9: tls\.privateKey: .*two\.key does not match the certificate .*one\.crt$/,
     /bad\.zone:3: /,
     /dns\.yaml:12: zones\[1\]\.file: cannot read .*absent\.zone \(ENOENT\)/,
     /dns\.yaml:13: zones\[2\]\.signing\.keys: .* contains no DNSSEC key for good\.test; generate one with "meridian dns keygen/,
@@ -423,7 +420,7 @@ test("a signed zone that takes updates survives kill -9, reloads and restarts, w
   const damaged = check();
   assert.equal(damaged.status, 1);
   assert.ok(
-    damaged.stderr.includes(`journal ${journal} of zone a.test is damaged at octet 0 of ${whole.length}`),
+    damaged.stderr.includes(`journal ${journal} of zone a.test is corrupt at byte 0 of ${whole.length}`),
     damaged.stderr,
   );
   whole[20]! ^= 1;
@@ -431,7 +428,7 @@ test("a signed zone that takes updates survives kill -9, reloads and restarts, w
   await writeFile(path.join(folder, "a.zone"), zoneText("a.test", 7));
   const { status, stderr } = meridian("--config", path.join(folder, "dns.yaml"));
   assert.equal(status, 1);
-  assert.ok(stderr.includes(`journal ${path.join(folder, "a.updates")} stands on serial`), stderr);
+  assert.ok(stderr.includes(`journal ${path.join(folder, "a.updates")} is based on serial`), stderr);
 });
 
 /** A folder of a zone `a.test` that is signed, with its first key, and how to make it another. */
