@@ -9,6 +9,7 @@ const parts = [
   "startOperator",
   "createApiServer",
   "serveDns",
+  "DnsService",
   "RE2JS",
   "X509Certificate",
   "OTLPTraceExporter",
@@ -30,6 +31,6 @@ function loadedParts(args: readonly string[]): string[] {
 test("each command of the bundle loads only what it needs", () => {
   assert.deepEqual(loadedParts(["--version"]), []);
   assert.deepEqual(loadedParts(["status", "--help"]), []);
-  assert.deepEqual(loadedParts(["dns", "--help"]), ["serveDns"]);
+  assert.deepEqual(loadedParts(["dns", "--help"]), ["serveDns", "DnsService"]);
   assert.deepEqual(loadedParts(["operator"]), ["startOperator", "serveDns"]);
 });

@@ -21,7 +21,7 @@ export const startFirst: readonly string[] = [
   "packages/gslb",
   "packages/dns",
   "test/conformance/controller/our-server.process.test.ts",
-  "packages/meridian/src/up.process.test.ts",
+  "packages/meridian/src/playground/commands/up.process.test.ts",
   "test/conformance/presigned-zones.process.test.ts",
   "e2e/controller-conformance-configurations.test.ts",
   "e2e/controller-conformance.test.ts",

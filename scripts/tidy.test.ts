@@ -69,8 +69,18 @@ test("each package imports only packages of a lower level, and declares them", (
 
 /** The folders of packages/dns: each imports only those before it. */
 const dnsFolders = [
-  ...["name", "message", "geo", "zone", "tsig", "client", "dnssec"],
-  ...["server", "transfer", "update", "workers"],
+  "name",
+  "message",
+  "geo",
+  "zone",
+  "tsig",
+  "client",
+  "dnssec",
+  "server",
+  "transfer",
+  "update",
+  "workers",
+  "service",
 ];
 
 test("each folder of the DNS package imports only folders before it", () => {
@@ -86,6 +96,15 @@ test("each folder of the DNS package imports only folders before it", () => {
       if (rankOf(imported) > rankOf(file)) wrong.push(`${file} imports ${imported}`);
     }
   }
+  assert.deepEqual(wrong, []);
+});
+
+test("the DNS package's other entry points do not load the DNS service", () => {
+  const wrong = sources.filter(
+    (file) =>
+      /^packages\/dns\/src\/(?!service\/)/.test(file) &&
+      importsOf(file).some((target) => /^\.\.?\/(?:.*\/)?service\//.test(target)),
+  );
   assert.deepEqual(wrong, []);
 });
 
@@ -116,10 +135,10 @@ test("the console's page imports no server code: only itself, React, and what bo
   assert.deepEqual([...wrong, ...server], []);
 });
 
-test("only the edge imports the real runtime: the command, and the threads that answer DNS", () => {
+test("only the command, the DNS worker threads and the DNS service import the Node.js runtime", () => {
   const wrong = sources.filter(
     (file) =>
-      /^packages\/(?!runtime\/|meridian\/|dns\/src\/workers\/)/.test(file) &&
+      /^packages\/(?!runtime\/|meridian\/|dns\/src\/(?:workers|service)\/)/.test(file) &&
       !/\.test\.ts$|\/testdata\//.test(file) &&
       importsOf(file).some((target) => target === "@meridian/runtime/node"),
   );

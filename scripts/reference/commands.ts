@@ -18,7 +18,7 @@ async function helpSection(words: readonly string[]): Promise<string> {
 
 export async function commandsPage(): Promise<string> {
   // The package does not export its commands.
-  const list = new URL("commands/index.js", import.meta.resolve("@meridian/meridian"));
+  const list = new URL("cli/load-commands.js", import.meta.resolve("@meridian/meridian"));
   const { loadCommands } = (await import(list.href)) as CommandList;
   const commands = (await loadCommands(undefined)).filter(({ internal }) => internal !== true);
   return blocks(

@@ -16,7 +16,7 @@ if (tooOld) {
         if (process.listenerCount(signal) === 1) process.exit();
       });
   }
-  import("./run-command.ts").then(
+  import("./cli/run-command.ts").then(
     ({ runCommand }) => runCommand(process.argv.slice(2)),
     (error: unknown) => {
       process.stderr.write(

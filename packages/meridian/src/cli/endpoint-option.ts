@@ -1,5 +1,5 @@
+import { endpointFromText } from "@meridian/dns/service/node";
 import type { Endpoint } from "@meridian/runtime";
-import { endpointFromText } from "../cluster/listen-endpoint.ts";
 import type { OptionReader } from "./option-values.ts";
 
 /** An `ADDR:PORT` or `[ADDR]:PORT` of the command line; what is wrong is reported to `reader`. */

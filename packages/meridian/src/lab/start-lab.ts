@@ -1,8 +1,8 @@
 import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridian/apiserver";
 import { labBodyBytesMax, startLabServer, type PageFiles } from "@meridian/console";
 import { formatEndpoint, type Endpoint, type Runtime } from "@meridian/runtime";
-import { ClosingStack } from "../cluster/closing-stack.ts";
-import { labIdentities, labRights } from "./lab-rights.ts";
+import { ClosingStack } from "../closing-stack.ts";
+import { labIdentities, labRights } from "./lab-authorizer.ts";
 
 /** Where the lab is, and the page that it serves. */
 export interface LabPlace {

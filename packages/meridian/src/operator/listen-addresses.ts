@@ -1,8 +1,8 @@
-import type { Endpoint, Network } from "@meridian/runtime";
+import { everyAddress, expandWildcards } from "@meridian/dns/service/node";
 import type { ServerAddress } from "@meridian/gslb";
-import { everyAddress, expandWildcards } from "../cluster/listen-endpoint.ts";
-import { resolveHost } from "../cluster/resolve-host.ts";
+import type { Endpoint, Network } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
+import { resolveHost } from "./resolve-host.ts";
 
 /**
  * Where to listen for `METRICS_ADDRESS`. An unspecified address means both families, as it does in k8gb.

@@ -1,9 +1,9 @@
+import type { Datapath } from "@meridian/dns/service/node";
 import { settingDefinitions } from "@meridian/gslb";
+import type { Endpoint } from "@meridian/runtime";
 import { lastText, type Invocation, type OptionDefinition } from "../cli/command.ts";
 import { parseEndpoint } from "../cli/endpoint-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
-import type { Datapath } from "../fleet/child-protocol.ts";
-import type { Endpoint } from "@meridian/runtime";
 
 /** What is given on the command line of `meridian operator` beside settings. */
 export interface OperatorOptions {

@@ -15,9 +15,9 @@ import type { KubeObject } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { parseAllDocuments } from "yaml";
-import { installDefinitions } from "../cluster/install-definitions.ts";
-import { applyAbsent } from "../examples/apply-absent.ts";
-import { examplesFolder, readExampleObjects } from "../examples/example-objects.ts";
+import { installDefinitions } from "../playground/cluster/install-crds.ts";
+import { applyAbsent } from "../playground/create-missing.ts";
+import { examplesFolder, readExampleObjects } from "../playground/example-objects.ts";
 import { startCommand } from "../testdata/started-command.ts";
 
 const main = fileURLToPath(new URL("../main.js", import.meta.url));

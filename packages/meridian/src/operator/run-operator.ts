@@ -5,28 +5,26 @@ import {
   meterRequests,
   type KubeClient,
 } from "@meridian/controller";
+import { everyAddress, expandWildcards, watchedFile, openDatapath } from "@meridian/dns/service/node";
 import type { OperatorConfig } from "@meridian/gslb";
 import { customResourceDefinitionType } from "@meridian/kube";
 import { untilAborted, formatEndpoint, type Logger } from "@meridian/runtime";
 import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
 import { collectDefaultMetrics, Registry } from "prom-client";
+import { logFailure } from "../cli/log-failure.ts";
+import { programVersion } from "../cli/program-version.ts";
 import type { Terminal } from "../cli/terminal.ts";
-import { startBalancer, type Balancer } from "../cluster/balancer.ts";
-import type { ClosingStack } from "../cluster/closing-stack.ts";
-import { everyAddress, expandWildcards } from "../cluster/listen-endpoint.ts";
-import { programVersion } from "../cluster/program-version.ts";
-import { resolveHost } from "../cluster/resolve-host.ts";
-import { servedDefinitions } from "../cluster/served-definitions.ts";
-import { watchedFile } from "../cluster/watched-file.ts";
-import { openDatapath } from "../dns/open-datapath.ts";
-import { logFailure } from "../log-failure.ts";
+import type { ClosingStack } from "../closing-stack.ts";
 import { messageOf } from "../meridian-error.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import { openTracer } from "../tracing/open-tracer.ts";
+import { startBalancer, type Balancer } from "./balancer.ts";
+import { servedDefinitions } from "./default-crds.ts";
 import { metricsEndpoints } from "./listen-addresses.ts";
 import { MissingPermissions } from "./missing-permissions.ts";
 import type { OperatorOptions } from "./operator-command-options.ts";
 import { neededRestarts, operatorSettings, type OperatorSettings } from "./operator-settings.ts";
+import { resolveHost } from "./resolve-host.ts";
 
 /** How often the file of settings is looked at. */
 const filePeriodMs = 5_000;

@@ -4,17 +4,10 @@ import { once } from "node:events";
 import { openMemoryStorage } from "@meridian/apiserver";
 import { DnsClient, type Verdict } from "@meridian/dns";
 import { dnsKeysLabel, gslbType } from "@meridian/gslb";
-import {
-  endpointSliceType,
-  ingressType,
-  namespaceType,
-  secretType,
-  serviceType,
-  type KubeObject,
-} from "@meridian/kube";
+import { endpointSliceType, ingressType, namespaceType, secretType, serviceType, type KubeObject } from "@meridian/kube";
 import { silentLogger, type Endpoint, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { startCluster, type Cluster } from "../cluster/cluster.ts";
+import { startCluster, type Cluster } from "../playground/cluster/cluster.ts";
 
 const address = "127.0.0.1";
 export const zoneName = "cloud.example.com";

@@ -3,14 +3,14 @@ import { DnsClient } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { Registry } from "prom-client";
-import { startCluster, type Cluster } from "../cluster/cluster.ts";
-import { operatorEnvironment } from "../cluster/operator-environment.ts";
-import { startParent } from "../cluster/parent.ts";
-import { applyAbsent } from "../examples/apply-absent.ts";
-import { examplesFolder, readExampleObjects } from "../examples/example-objects.ts";
-import { fleetLayout } from "../fleet/fleet-layout.ts";
-import { parentZoneText } from "../fleet/parent-zone.ts";
-import { askAddresses } from "../fleet/probe.ts";
+import { startCluster, type Cluster } from "../playground/cluster/cluster.ts";
+import { operatorEnvironment } from "../playground/cluster/operator-environment.ts";
+import { startParent } from "../playground/cluster/parent.ts";
+import { applyAbsent } from "../playground/create-missing.ts";
+import { examplesFolder, readExampleObjects } from "../playground/example-objects.ts";
+import { fleetLayout } from "../playground/fleet-layout.ts";
+import { parentZoneText } from "../playground/parent-zone.ts";
+import { askAddresses } from "../playground/probe.ts";
 
 const untilMs = 600_000;
 

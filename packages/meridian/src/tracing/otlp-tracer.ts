@@ -1,3 +1,4 @@
+import type { Logger, Span, SpanAttributes, Tracer } from "@meridian/runtime";
 import {
   context,
   diag,
@@ -17,7 +18,6 @@ import {
   TraceIdRatioBasedSampler,
   type SpanExporter,
 } from "@opentelemetry/sdk-trace-base";
-import type { Logger, Span, SpanAttributes, Tracer } from "@meridian/runtime";
 import type { OtelEnvironment } from "./otel-environment.ts";
 
 /** Where spans are exported, and the resource attributes of this process. */

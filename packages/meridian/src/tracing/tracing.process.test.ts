@@ -7,7 +7,7 @@ import { after, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { parseOperatorConfig } from "@meridian/gslb";
 import { silentLogger } from "@meridian/runtime";
-import { ClosingStack } from "../cluster/closing-stack.ts";
+import { ClosingStack } from "../closing-stack.ts";
 import { openTracer } from "./open-tracer.ts";
 
 interface Export {

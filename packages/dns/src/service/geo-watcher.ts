@@ -1,0 +1,113 @@
+import { isDeepStrictEqual } from "node:util";
+import { parseChoice, type Runtime } from "@meridian/runtime";
+import {
+  geoMapTags,
+  GeoSource,
+  readGeoSettings,
+  type Authority,
+  type GeoProblem,
+  type GeoSettings,
+  type GeoSourceOptions,
+  type GeoStatus,
+} from "../index.ts";
+import type { DnsSettings } from "./config/dns-settings.ts";
+import { watchedFile } from "./node/watched-file.ts";
+import { DnsServiceError } from "./service-error.ts";
+
+const nothingKnown: GeoStatus = {
+  problems: [],
+  databaseType: undefined,
+  databaseBuildEpochSeconds: undefined,
+  mapEntries: 0,
+};
+
+/** Keeps an authority's geography as the files have it that the settings name. */
+export class FollowedGeo implements AsyncDisposable {
+  readonly #runtime: Runtime;
+  readonly #authority: Pick<Authority, "setGeo">;
+  #settings: GeoSettings | undefined;
+  #zones: DnsSettings["zones"] = [];
+  #source: GeoSource | undefined;
+  #stop = new AbortController();
+  #running: Promise<void> = Promise.resolve();
+
+  constructor(runtime: Runtime, authority: Pick<Authority, "setGeo">) {
+    this.#runtime = runtime;
+    this.#authority = authority;
+  }
+
+  get status(): GeoStatus {
+    return this.#source?.status ?? nothingKnown;
+  }
+
+  /**
+   * Goes by these settings from now on; resolves when their files were looked at. Files that are missing or broken are
+   * logged, and cost only what they would have told.
+   */
+  async follow({ geo: settings, zones }: Pick<DnsSettings, "geo" | "zones">): Promise<void> {
+    this.#zones = zones;
+    if (this.#source !== undefined && isDeepStrictEqual(settings, this.#settings)) {
+      this.#warnOfUnmatchedTags(this.#source, zones);
+      return this.#source.wake();
+    }
+    await this[Symbol.asyncDispose]();
+    this.#settings = settings;
+    if (settings === undefined) return;
+    const options = optionsOf(settings);
+    const { log } = this.#runtime;
+    const source: GeoSource = new GeoSource(this.#runtime, {
+      ...options,
+      onState: (state) => {
+        this.#authority.setGeo(state);
+        this.#warnOfUnmatchedTags(source, this.#zones);
+      },
+      onProblems: (found) => {
+        for (const { reason, message } of found)
+          log.error("failed to load the GeoIP database or geo map", { reason, problem: message });
+        if (found.length === 0) log.info("all geo sources are loaded");
+      },
+    });
+    await source.refresh();
+    this.#source = source;
+    this.#stop = new AbortController();
+    this.#running = source.run(this.#stop.signal);
+  }
+
+  /** What is wrong with the files that the settings name; nothing goes by them. */
+  async check({ geo: settings, zones }: Pick<DnsSettings, "geo" | "zones">): Promise<readonly GeoProblem[]> {
+    if (settings === undefined) return [];
+    const source = new GeoSource(this.#runtime, {
+      ...optionsOf(settings),
+      onState: () => {},
+      onProblems: () => {},
+    });
+    await source.refresh();
+    this.#warnOfUnmatchedTags(source, zones);
+    return source.status.problems;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stop.abort();
+    await this.#running;
+    this.#source = undefined;
+  }
+
+  /** A tag that no group has is probably misspelled, and its clients get the addresses of every group. */
+  #warnOfUnmatchedTags({ lastGood: { map } }: GeoSource, zones: DnsSettings["zones"]): void {
+    const policies = zones
+      .flatMap((zone) => (zone.kind === "file" ? zone.choices : []))
+      .flatMap(({ set: { policy } }) => (policy?.kind === "geo" ? policy : []));
+    // Without groups, tags are compared with those of the records' own addresses.
+    if (map === undefined || policies.length === 0 || policies.some(({ groups }) => groups === undefined))
+      return;
+    const known = [...new Set(policies.flatMap(({ groups = [] }) => groups.map(({ tag }) => tag)))];
+    const tags = geoMapTags(map).filter((tag) => parseChoice(tag, known) === undefined);
+    if (tags.length > 0) this.#runtime.log.warn("the geo map has tags that match no group", { tags, known });
+  }
+}
+
+function optionsOf(settings: GeoSettings): Omit<GeoSourceOptions, "onState" | "onProblems"> {
+  const { options, problems } = readGeoSettings(settings, watchedFile);
+  if (options === undefined) throw new DnsServiceError("BadFile", problems.join("\n"));
+  return options;
+}

@@ -1,0 +1,47 @@
+import type { Runtime } from "@meridian/runtime";
+import { mmsgAvailability } from "@meridian/runtime/node";
+import type { Authority } from "../../index.ts";
+import { UdpWorkers, type UdpWorkersOptions } from "../../workers/index.ts";
+import { DnsServiceError } from "../service-error.ts";
+
+/** How UDP is served: by worker threads with `recvmmsg`, by the main thread with `dgram`, or by `mmsg` if available. */
+export type Datapath = "auto" | "mmsg" | "dgram";
+
+/** The options of `openDatapath`. */
+export interface DatapathOptions extends Pick<UdpWorkersOptions, "proxies" | "queryLog" | "paused"> {
+  readonly datapath: Datapath;
+  /** Threads for each address that is listened on. */
+  readonly workers: number;
+}
+
+/**
+ * The threads that serve datagrams for `serveDns`; `undefined` where the runtime's own network does. Logs which it is,
+ * and why.
+ *
+ * @throws DnsServiceError `StartFailed` where `mmsg` was asked for and does not work here
+ */
+export function openDatapath(
+  runtime: Runtime,
+  authority: Authority,
+  { datapath, workers, ...options }: DatapathOptions,
+): UdpWorkers | undefined {
+  const { log } = runtime;
+  if (datapath === "dgram") {
+    log.info("serving UDP on the main thread", { datapath: "dgram", reason: "configured" });
+    return undefined;
+  }
+  const availability = mmsgAvailability();
+  if (availability.available) return new UdpWorkers(runtime, { ...options, authority, threads: workers });
+  const { reason } = availability;
+  if (datapath === "mmsg") {
+    throw new DnsServiceError(
+      "StartFailed",
+      `--datapath mmsg is not available: ${reason}; omit the option, or use --datapath dgram`,
+    );
+  }
+  log.warn("mmsg is not available; serving UDP on the main thread, which is several times slower", {
+    datapath: "dgram",
+    reason,
+  });
+  return undefined;
+}

@@ -1,0 +1,92 @@
+import { stat } from "node:fs/promises";
+import type { Runtime } from "@meridian/runtime";
+import {
+  foldNameText,
+  foldTypeText,
+  WorkSlices,
+  ZoneFileReader,
+  type RecordSet,
+  type Zone,
+  type ZoneFileOptions,
+  type ZoneFileProblem,
+  type ZoneFileResult,
+} from "../../index.ts";
+import type { FileZoneSettings } from "../config/dns-settings.ts";
+import { unreadable } from "../read-credentials.ts";
+import { messageOf } from "../service-error.ts";
+import { ZoneFiles } from "./zone-files.ts";
+
+/** A zone as its file has it, and what tells whether the file is another now. */
+export interface ReadZone {
+  readonly zone: Zone;
+  readonly stamp: string;
+}
+
+/** Another text whenever the file may be another; `undefined` where it cannot be read. */
+export async function stampOf(path: string): Promise<string | undefined> {
+  try {
+    const { ino, size, mtimeMs, ctimeMs } = await stat(path);
+    return [ino, size, mtimeMs, ctimeMs].join(" ");
+  } catch {
+    return undefined;
+  }
+}
+
+/** Reads a zone file piece by piece, so that a large one takes no more memory than its zone. */
+export async function readZoneFile(
+  { clock, log }: Pick<Runtime, "clock" | "log">,
+  settings: Pick<FileZoneSettings, "file" | "origin" | "choices" | "updates"> &
+    Pick<ZoneFileOptions, "hashSeed">,
+  problems: string[],
+): Promise<ReadZone | undefined> {
+  const { file, origin, choices, hashSeed } = settings;
+  const reader = new ZoneFileReader({
+    ...(origin === undefined ? {} : { origin }),
+    ...(hashSeed === undefined ? {} : { hashSeed }),
+  });
+  const files = new ZoneFiles({ clock, log }, file.path);
+  // Before reading: a file that changes meanwhile is read again the next time.
+  const stamp = (await stampOf(file.path)) ?? "";
+  let result: ZoneFileResult;
+  try {
+    result = await reader.read(await files.open(file.path), new WorkSlices(clock));
+  } catch (error) {
+    problems.push(unreadable(file, error));
+    return undefined;
+  }
+  const describe = ({ file: path = file.path, line, message }: ZoneFileProblem): string =>
+    `${line === 0 ? path : `${path}:${line}`}: ${message}`;
+  const { zone, warnings = [], problems: errors = [] } = result;
+  problems.push(...errors.map(describe));
+  for (const warning of warnings) log.warn(describe(warning));
+  if (zone === undefined || !putChoices(zone, choices, problems)) return undefined;
+  // The stamp does not cover included files, so every reload must read them. Zones with updates are never read again.
+  return { zone, stamp: files.hasIncludes && settings.updates === undefined ? "" : stamp };
+}
+
+/** Puts the sets in whose answers are choices, in place of those of the same name and type in the file. */
+function putChoices(zone: Zone, choices: FileZoneSettings["choices"], problems: string[]): boolean {
+  const before = problems.length;
+  const owners = new Map<string, readonly RecordSet[]>();
+  for (const { at, set } of choices) {
+    try {
+      const owner = foldNameText(set.name);
+      const others = owners.get(owner) ?? givenSetsOf(zone, owner);
+      const sets = [...others.filter(({ type }) => type !== foldTypeText(set.type)), set];
+      for (const { message } of zone.check(new Map([[owner, sets]]))) problems.push(`${at}: ${message}`);
+      owners.set(owner, sets);
+    } catch (error) {
+      problems.push(`${at}: ${messageOf(error)}`);
+    }
+  }
+  if (problems.length > before) return false;
+  // The file's serial stays: a journal of updates stands on it.
+  if (owners.size > 0) zone.load(owners, zone.serial);
+  return true;
+}
+
+/** The sets of an owner without those that a zone has of itself. */
+function givenSetsOf(zone: Zone, owner: string): readonly RecordSet[] {
+  const sets = zone.recordSetsOf(owner);
+  return owner === zone.origin ? sets.filter(({ type }) => type !== "SOA" && type !== "NS") : sets;
+}

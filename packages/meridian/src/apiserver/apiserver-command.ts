@@ -1,0 +1,82 @@
+import { commandGroups, type Command } from "../cli/command.ts";
+import { ClosingStack } from "../closing-stack.ts";
+import { backgroundControllers, parseApiserverOptions } from "./apiserver-options.ts";
+import { storageOption } from "./storage-option.ts";
+
+/** `meridian apiserver`: the Kubernetes-compatible API server alone. */
+export const apiserverCommand: Command = {
+  words: ["apiserver"],
+  positionals: [],
+  server: true,
+  group: commandGroups.standalone,
+  summary: "Run the Kubernetes-compatible API server",
+  usage: ["--data DIR [OPTIONS]", "--ephemeral [OPTIONS]"],
+  details: [
+    "Serves HTTPS with a certificate from its own CA. When it is ready, it prints its URL and the path of an " +
+      "administrator kubeconfig. It stores objects but runs no Pods. Runs until Ctrl-C or SIGTERM.",
+  ],
+  examples: [
+    {
+      description: "Keep objects in ./api, and write the kubeconfig to ./api/kubeconfig",
+      command: "meridian apiserver --data api",
+    },
+    {
+      description: "Run a throwaway server on a free port, for tests",
+      command: "meridian apiserver --ephemeral --port 0",
+    },
+  ],
+  docs: ["docs/libraries/api-server.md"],
+  options: [
+    {
+      name: "data",
+      value: "DIR",
+      group: "Storage options",
+      help: "Folder for objects, certificates and the kubeconfig",
+    },
+    {
+      name: "ephemeral",
+      group: "Storage options",
+      help: "Keep objects in memory, and other files in a temporary folder",
+    },
+    storageOption,
+    {
+      name: "address",
+      value: "ADDR",
+      group: "Server options",
+      help: "IP address to listen on",
+      default: "127.0.0.1",
+    },
+    {
+      name: "port",
+      value: "PORT",
+      group: "Server options",
+      help: "Port to listen on; 0 picks a free port, preferring the one from the data folder's previous run",
+      default: "6443",
+    },
+    {
+      name: "token-file",
+      value: "FILE",
+      group: "Server options",
+      help: "File with one bearer token, or kube-apiserver's static token CSV",
+      default: "generate a token in DIR/token",
+    },
+    {
+      name: "disable-controller",
+      value: "NAME",
+      multiple: true,
+      group: "Server options",
+      help: `Disable a background controller: ${backgroundControllers.join(", ")}`,
+    },
+  ],
+  async run(invocation, terminal) {
+    const options = parseApiserverOptions(invocation);
+    const closing = new ClosingStack();
+    try {
+      // Loaded when it is needed: the other commands start without the server.
+      const { serveApiserver } = await import("./serve-apiserver.ts");
+      return await serveApiserver(terminal, options, closing);
+    } finally {
+      await closing.close();
+    }
+  },
+};

@@ -1,0 +1,80 @@
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createApiServer, requestBodyBytesMax } from "@meridian/apiserver";
+import { untilAborted, formatEndpoint } from "@meridian/runtime";
+import { nodeRuntime } from "@meridian/runtime/node";
+import type { Terminal } from "../cli/terminal.ts";
+import type { ClosingStack } from "../closing-stack.ts";
+import { prepareAuthority, prepareClusterFolder } from "../data-folder/cluster-folder.ts";
+import { FolderLock } from "../data-folder/folder-lock.ts";
+import { pinoLogger } from "../pino-logger.ts";
+import type { ApiserverOptions } from "./apiserver-options.ts";
+import { choosePort, type ChosenPort } from "./choose-port.ts";
+import { openStorage } from "./open-storage.ts";
+import { administrator, mastersGroup, readTokenFile } from "./token-file.ts";
+
+/** Runs an API server until the terminal says stop; everything opened goes onto `closing`. @throws MeridianError */
+export async function serveApiserver(
+  terminal: Terminal,
+  options: ApiserverOptions,
+  closing: ClosingStack,
+): Promise<number> {
+  const folder = options.folder ?? (await temporaryFolder(closing));
+  closing.use(await FolderLock.acquire(folder, "meridian apiserver"));
+  const log = pinoLogger({ format: terminal.interactive ? "pretty" : "json", level: "info" });
+  const runtime = nodeRuntime({ dataFolder: folder, log });
+  const given = options.tokenFile === undefined ? [] : await readTokenFile(options.tokenFile);
+  const givenToken = given.find(({ groups }) => groups?.includes(mastersGroup))?.token;
+  const authority = await prepareAuthority(runtime, folder);
+
+  const storage = closing.use(await openStorage(runtime, { kind: options.storage, folder }));
+
+  const { address } = options;
+  const { port, last } =
+    options.port === 0 ? await choosePort(runtime, { folder, address }) : { port: options.port };
+  const server = `https://${formatEndpoint({ address: options.address, port })}`;
+  const prepared = await prepareClusterFolder(runtime, folder, {
+    name: "meridian",
+    address: options.address,
+    server,
+    authority,
+    ...(givenToken === undefined ? {} : { token: givenToken }),
+  });
+  // The kubeconfig needs an administrator. If the token file has none, it gets a generated token.
+  const tokens = givenToken === undefined ? [...given, administrator(prepared.token)] : given;
+  const apiServer = closing.use(
+    createApiServer(runtime, {
+      storage,
+      tokens,
+      disabledControllers: options.disabledControllers,
+    }),
+  );
+  closing.use(
+    await runtime.network.serveHttp({
+      address: options.address,
+      port,
+      tls: prepared.server,
+      handler: apiServer.handler,
+      bodyBytesMax: requestBodyBytesMax,
+    }),
+  );
+  await apiServer.ready;
+  terminal.print(`API server ready at ${server}`);
+  if (last !== undefined) terminal.print(lastPortText(last));
+  terminal.print(`kubeconfig: ${prepared.kubeconfigPath}`);
+  await untilAborted(terminal.stopping);
+  return 0;
+}
+
+async function temporaryFolder(closing: ClosingStack): Promise<string> {
+  const folder = await mkdtemp(join(tmpdir(), "meridian-apiserver-"));
+  closing.defer(() => rm(folder, { recursive: true, force: true }));
+  return folder;
+}
+
+function lastPortText({ port, outcome }: NonNullable<ChosenPort["last"]>): string {
+  return outcome === "kept"
+    ? `reusing port ${port} from the previous run; existing kubeconfigs remain valid`
+    : `port ${port} from the previous run is in use; clients must reload the kubeconfig`;
+}

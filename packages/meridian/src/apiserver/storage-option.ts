@@ -1,0 +1,21 @@
+import { lastText, type Invocation, type OptionDefinition } from "../cli/command.ts";
+import type { OptionReader } from "../cli/option-values.ts";
+import type { StorageKind } from "./open-storage.ts";
+
+/** `--storage KIND`, for commands that keep objects. */
+export const storageOption: OptionDefinition = {
+  name: "storage",
+  value: "KIND",
+  group: "Storage options",
+  help: "Storage backend: lmdb, or memory (in memory, persisted in a log on disk)",
+  default: "lmdb",
+};
+
+/** What `--storage` and `--ephemeral` mean together; what is wrong is reported to `reader`. */
+export function parseStorageKind(invocation: Invocation, reader: OptionReader): StorageKind {
+  const text = lastText(invocation, storageOption.name);
+  const kind = reader.oneOf(text, { option: "--storage", values: ["lmdb", "memory"], fallback: "lmdb" });
+  if (!invocation.switches.has("ephemeral")) return kind;
+  if (text === "lmdb") reader.problem("--ephemeral cannot be combined with --storage lmdb");
+  return "ephemeral";
+}

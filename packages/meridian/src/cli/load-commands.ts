@@ -1,0 +1,27 @@
+import type { Command } from "./command.ts";
+
+/** Every command by its first word, in the order of the help. */
+const loaders: readonly (readonly [string, () => Promise<Command>])[] = [
+  ["up", async () => (await import("../playground/commands/up.ts")).upCommand],
+  ["status", async () => (await import("../playground/commands/status.ts")).statusCommand],
+  ["explain", async () => (await import("../playground/commands/explain.ts")).explainCommand],
+  ["demo", async () => (await import("../playground/commands/demo-failover.ts")).demoFailoverCommand],
+  ["start", async () => (await import("../playground/commands/start.ts")).startCommand],
+  ["down", async () => (await import("../playground/commands/down.ts")).downCommand],
+  ["operator", async () => (await import("../operator/operator-command.ts")).operatorCommand],
+  ["crds", async () => (await import("../operator/crds-command.ts")).crdsCommand],
+  // Subcommands come before their parent command, because the first match wins.
+  ["dns", async () => (await import("../dns/check-command.ts")).dnsCheckCommand],
+  ["dns", async () => (await import("../dns/keygen-command.ts")).dnsKeygenCommand],
+  ["dns", async () => (await import("../dns/dns-command.ts")).dnsCommand],
+  ["apiserver", async () => (await import("../apiserver/apiserver-command.ts")).apiserverCommand],
+  ["lab", async () => (await import("../lab/lab-command.ts")).labCommand],
+  ["cluster", async () => (await import("../playground/commands/child-commands.ts")).clusterCommand],
+  ["parent", async () => (await import("../playground/commands/child-commands.ts")).parentCommand],
+];
+
+/** Loads the commands that begin with a word. If there are none, loads all, for the help or the error message. */
+export function loadCommands(firstWord: string | undefined): Promise<Command[]> {
+  const matching = loaders.filter(([word]) => word === firstWord);
+  return Promise.all((matching.length > 0 ? matching : loaders).map(([, load]) => load()));
+}

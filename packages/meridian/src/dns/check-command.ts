@@ -1,0 +1,41 @@
+import { DnsService } from "@meridian/dns/service";
+import type { Logger } from "@meridian/runtime";
+import { commandGroups, type Command } from "../cli/command.ts";
+import { dnsRuntime } from "./dns-command.ts";
+import { parseDnsOptions, zoneOptions } from "./dns-options.ts";
+
+/** `meridian dns check`: whether a start or a reload would succeed. */
+export const dnsCheckCommand: Command = {
+  words: ["dns", "check"],
+  positionals: [],
+  group: commandGroups.standalone,
+  summary: "Validate a DNS server configuration or zone file",
+  usage: ["--config FILE", "--zone-file FILE [--origin NAME]"],
+  details: [
+    'Loads the zones, keys, certificates and geo files without serving them. Prints "OK" for each zone, or each ' +
+      "error with its file and line. Warnings go to standard error. Update journals are read but never modified.",
+  ],
+  examples: [
+    { description: "Check a configuration before a reload", command: "meridian dns check --config dns.yaml" },
+    {
+      description: "Check a zone file that has no $ORIGIN",
+      command: "meridian dns check --zone-file example.org.zone --origin example.org",
+    },
+  ],
+  exitCodes: { 0: "No errors; there may be warnings", 1: "A file is invalid or unreadable" },
+  docs: ["docs/dns-server.md"],
+  options: zoneOptions,
+  async run(invocation, terminal) {
+    const runtime = dnsRuntime(terminal);
+    const readSettings = parseDnsOptions(invocation, { listen: false, network: runtime.network });
+    // A warning without fields is a finding in a file, and is printed like an error.
+    const log: Logger = {
+      ...runtime.log,
+      warn: (message, fields) =>
+        fields === undefined ? terminal.complain(`warning: ${message}`) : runtime.log.warn(message, fields),
+    };
+    for (const line of await DnsService.check({ ...runtime, log }, await readSettings()))
+      terminal.print(line);
+    return 0;
+  },
+};

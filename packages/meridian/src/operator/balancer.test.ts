@@ -1,0 +1,177 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridian/apiserver";
+import { KubeClient } from "@meridian/controller";
+import { composeMessage } from "@meridian/dns";
+import { parseOperatorConfig, type OperatorConfig } from "@meridian/gslb";
+import { leaseType } from "@meridian/kube";
+import type { HttpServer, Runtime } from "@meridian/runtime";
+import { Simulation } from "@meridian/runtime/sim";
+import { Registry } from "prom-client";
+import { ClosingStack } from "../closing-stack.ts";
+import { installDefinitions } from "../playground/cluster/install-crds.ts";
+import { startBalancer, type Balancer } from "./balancer.ts";
+import { servedDefinitions } from "./default-crds.ts";
+
+const address = "10.0.0.1";
+
+function configWith(negativeTtl: number, settings: Record<string, string> = {}): OperatorConfig {
+  const { config } = parseOperatorConfig({
+    CLUSTER_GEO_TAG: "eu",
+    EDGE_DNS_SERVERS: "10.0.0.53",
+    DNS_ZONES: `example.com:cloud.example.com:${negativeTtl}`,
+    MERIDIAN_DNS_ADDRESSES: address,
+    ...settings,
+  });
+  assert.ok(config);
+  return config;
+}
+
+interface World {
+  readonly balancer: Balancer;
+  readonly client: KubeClient;
+  readonly runtime: Runtime;
+  readonly closing: ClosingStack;
+  readonly complete: <T>(work: Promise<T>) => Promise<T>;
+  readonly pass: (ms: number) => Promise<void>;
+  readonly readyz: () => Promise<string>;
+  /** The API server listens no more, until it is opened again. */
+  readonly leave: () => Promise<void>;
+  readonly open: () => Promise<void>;
+}
+
+async function runningBalancer(settings: Record<string, string> = {}): Promise<World> {
+  const simulation = new Simulation({ seed: 7 });
+  const complete = <T>(work: Promise<T>): Promise<T> =>
+    simulation.complete(work, { untilMs: simulation.nowMs + 60_000 });
+  const { runtime } = simulation.node({ name: "eu", addresses: [address] });
+  const serve = await complete(apiServerOn(runtime));
+  let server = await complete(serve());
+  const client = new KubeClient(runtime, { origin: `http://${address}:6443`, token: "token" });
+  await complete(installDefinitions(runtime, client, servedDefinitions()));
+  const closing = new ClosingStack();
+  const balancer = await complete(
+    startBalancer(
+      runtime,
+      {
+        ...{ client, config: configWith(30, settings), registry: new Registry() },
+        dns: [{ address, port: 53 }],
+        from: address,
+      },
+      closing,
+    ),
+  );
+  await complete(balancer.operator.ready);
+  const readyz = async (): Promise<string> => {
+    const { status, body } = await balancer.metrics({
+      ...{ method: "GET", target: "/readyz", headers: {}, body: new Uint8Array() },
+      client: { address, port: 1 },
+      signal: new AbortController().signal,
+    });
+    return `${status} ${new TextDecoder().decode(body as Uint8Array).trim()}`;
+  };
+  return {
+    ...{ balancer, client, runtime, closing, complete, readyz },
+    pass: (ms) => simulation.run({ untilMs: simulation.nowMs + ms }),
+    leave: () => complete(Promise.resolve(server[Symbol.asyncDispose]())),
+    open: async () => void (server = await complete(serve())),
+  };
+}
+
+async function apiServerOn(runtime: Runtime): Promise<() => Promise<HttpServer>> {
+  const storage = await openMemoryStorage(runtime, { persistent: false });
+  const apiServer = createApiServer(runtime, {
+    storage,
+    tokens: [{ token: "token", username: "admin", groups: ["system:masters"] }],
+  });
+  await apiServer.ready;
+  return () =>
+    runtime.network.serveHttp({
+      ...{ address, port: 6443, handler: apiServer.handler, bodyBytesMax: requestBodyBytesMax },
+    });
+}
+
+test("other settings whose operator cannot start are told of by /readyz once nobody vouches, and give way to the next ones", async () => {
+  const { balancer, closing, complete, pass, readyz, leave, open } = await runningBalancer();
+  assert.equal(await readyz(), "200 ok");
+
+  await leave();
+  const first = await complete(balancer.reconfigure(configWith(31)));
+  const outcome = first.ready.then(
+    () => "ready",
+    (error: Error) => error.message,
+  );
+  await pass(20_000);
+  assert.equal(await readyz(), "200 ok", "what was published is vouched for until the lease is over");
+  await pass(20_000);
+  assert.match(await readyz(), /^503 not ready: the operator is not ready yet after a configuration change/);
+
+  const second = await complete(balancer.reconfigure(configWith(32)));
+  assert.equal(await complete(outcome), "the operator was stopped");
+  assert.match(await readyz(), /^503 /);
+  await open();
+  await complete(second.ready);
+  assert.equal(await readyz(), "200 ok");
+  assert.equal(balancer.operator, second);
+  await complete(closing.close());
+});
+
+test("a balancer whose operator cannot start again is closed, and settings that come meanwhile start nothing", async () => {
+  const { balancer, closing, complete, leave } = await runningBalancer();
+  await leave();
+  const hanging = await complete(balancer.reconfigure(configWith(31)));
+  const ready = assert.rejects(hanging.ready, /the operator was stopped/);
+  const next = assert.rejects(balancer.reconfigure(configWith(32)), /the balancer is closed/);
+  await complete(closing.close());
+  await complete(Promise.all([ready, next]));
+  assert.equal(balancer.operator, hanging);
+});
+
+/** Sends identical queries without cookies, all at once, and counts the replies. */
+async function countReplies({ runtime, complete, pass }: World, queries: number): Promise<number> {
+  let replies = 0;
+  await using socket = await complete(
+    runtime.network.bindUdp({ address, port: 0, onDatagram: () => replies++ }),
+  );
+  const query = composeMessage({ questions: [{ name: "cloud.example.com", type: "SOA", class: 1 }] });
+  for (let sent = 0; sent < queries; sent++) socket.send(query, { address, port: 53 });
+  await pass(500);
+  return replies;
+}
+
+test("an operator without zones is ready", async () => {
+  const { balancer, closing, complete, readyz } = await runningBalancer({ DNS_ZONES: "" });
+  assert.deepEqual([await readyz(), balancer.authority.zones], ["200 ok", []]);
+  await complete(closing.close());
+});
+
+test("a draining replica fails /readyz, releases the leader Lease and keeps answering", async () => {
+  const world = await runningBalancer({ MERIDIAN_LEADER_ELECTION: "true" });
+  const { balancer, client, closing, complete, pass, readyz } = world;
+  const leader = async () =>
+    (await complete(client.get(leaseType, { namespace: "k8gb", name: "meridian-operator" }))).spec
+      ?.holderIdentity ?? "";
+  await pass(1_000);
+  assert.notEqual(await leader(), "");
+
+  let isDrained = false;
+  const drained = balancer.drain(10_000, new AbortController().signal).then(() => (isDrained = true));
+  await pass(8_000);
+  assert.equal(await readyz(), "503 not ready: shutting down");
+  assert.deepEqual([await leader(), await countReplies(world, 1), isDrained], ["", 1, false]);
+  await complete(drained);
+  await complete(closing.close());
+});
+
+for (const [settings, min, max] of [
+  [{}, 1_000, 1_600],
+  [{ MERIDIAN_RATE_LIMIT: "off" }, 2_000, 2_000],
+  [{ MERIDIAN_RATE_LIMIT: "perSecond=10,slip=0" }, 10, 11],
+  [{ MERIDIAN_PROXIES: address }, 0, 0],
+] as const)
+  test(`with ${JSON.stringify(settings)}, ${min} to ${max} of 2,000 queries get a reply`, async () => {
+    const world = await runningBalancer(settings);
+    const replies = await countReplies(world, 2_000);
+    assert.ok(replies >= min && replies <= max, `${replies} replies`);
+    await world.complete(world.closing.close());
+  });

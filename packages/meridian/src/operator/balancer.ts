@@ -1,0 +1,268 @@
+import { ControllerMetrics, registerInformerMetrics, type KubeClient } from "@meridian/controller";
+import {
+  AnswerSigner,
+  Authority,
+  createRequestPipeline,
+  DnsClient,
+  RateLimit,
+  registerDnsMetrics,
+  serveDns,
+  TsigKeyring,
+  ZoneTransferClient,
+  type WatchedFile,
+  type ZoneSigning,
+} from "@meridian/dns";
+import type { UdpWorkers } from "@meridian/dns/workers";
+import {
+  registerGslbMetrics,
+  startOperator,
+  viewTransferServer,
+  type Operator,
+  type OperatorConfig,
+  type OperatorReplica,
+  type ResolveHost,
+} from "@meridian/gslb";
+import {
+  metricsHandler,
+  serveMetrics,
+  type Endpoint,
+  type HttpHandler,
+  type Runtime,
+  type Tracer,
+} from "@meridian/runtime";
+import type { Registry } from "prom-client";
+import { programVersion } from "../cli/program-version.ts";
+import type { ClosingStack } from "../closing-stack.ts";
+
+/** What the balancer of one cluster is made of, and where it listens. */
+export interface BalancerOptions {
+  /** The API server of the cluster. */
+  readonly client: KubeClient;
+  readonly config: OperatorConfig;
+  readonly dns: readonly Endpoint[];
+  /** Where questions to peers and edge servers leave from. Absent: where the system says. */
+  readonly from?: string;
+  /** Asks the peers and the parent's servers, and is the caller's to close. Absent: one of its own. */
+  readonly dnsClient?: DnsClient;
+  /** Where `/metrics`, `/healthz` and `/readyz` are served in the clear. Absent: nowhere. */
+  readonly metrics?: Endpoint | readonly Endpoint[];
+  /** Problems that `/readyz` lists without failing. */
+  readonly warnings?: () => readonly string[];
+  readonly registry: Registry;
+  readonly tracer?: Tracer;
+  /** Finds edge servers that are given by name. Absent in the simulator. */
+  readonly resolveHost?: ResolveHost;
+  /** Opens files that the settings name. Absent in the simulator. */
+  readonly openFile?: (path: string) => WatchedFile;
+  /** Selects the proxy for the Infoblox grid, for example with `environmentProxy`. Default: no proxy. */
+  readonly proxyFor?: (origin: string) => string | undefined;
+  /**
+   * Opens the threads that answer datagrams. Absent, or where it opens none: the main thread answers. Threads that start
+   * paused are resumed when the operator is ready.
+   */
+  readonly openThreads?: (authority: Authority) => UdpWorkers | undefined;
+}
+
+/** An operator with its authoritative DNS server. */
+export interface Balancer {
+  readonly authority: Authority;
+  readonly operator: Operator;
+  /** Where the DNS server listens: as asked for, with the port that was found where that was 0. */
+  readonly dns: readonly Endpoint[];
+  /** Answers `/metrics`, `/healthz` and `/readyz`. */
+  readonly metrics: HttpHandler;
+  /**
+   * Goes on with other settings, by a new operator: resolves when it is started. It may take for ever to be ready, as at a first
+   * start; until it is, the DNS server answers on from what was published. Calls are made one after the other.
+   *
+   * @throws Error where the balancer is closed meanwhile
+   */
+  reconfigure(config: OperatorConfig): Promise<Operator>;
+  /**
+   * Prepares for shutdown: fails `/readyz`, gives up leadership, and keeps answering for `delayMs` or until `signal` aborts,
+   * because load balancers stop routing to a Pod only some time after its SIGTERM. Returns at once if it was never ready.
+   */
+  drain(delayMs: number, signal: AbortSignal): Promise<void>;
+}
+
+/**
+ * Starts the balancer of a cluster whose API server there is. What is opened goes onto `closing`.
+ *
+ * @throws NetworkError when an endpoint cannot be bound
+ */
+export async function startBalancer(
+  runtime: Runtime,
+  options: BalancerOptions,
+  closing: ClosingStack,
+): Promise<Balancer> {
+  const { client, config, registry, from } = options;
+  const { rateLimit = {}, tcp = {}, proxies = [] } = config.dnsServer ?? {};
+  const authority = new Authority({
+    random: runtime.random,
+    clock: runtime.clock,
+    rateLimit: rateLimit !== "off" && RateLimit.create({ ...rateLimit, seed: runtime.random.uint32() }),
+  });
+  const keyring = new TsigKeyring();
+  authority.requests = createRequestPipeline({
+    ...{ clock: runtime.clock, log: runtime.log, keyring, authority },
+    ...(authority.rateLimit === undefined ? {} : { rateLimit: authority.rateLimit }),
+    transfer: viewTransferServer({ clock: runtime.clock, authority }).answer,
+  });
+  const threads = options.openThreads?.(authority);
+  const server = closing.use(
+    await serveDns(runtime, {
+      authority,
+      listen: options.dns,
+      tcp,
+      proxies,
+      ...(threads === undefined ? {} : { serveUdp: threads.serveUdp }),
+    }),
+  );
+  const leaving = from === undefined ? {} : { from };
+  const dnsClient = options.dnsClient ?? closing.use(new DnsClient(runtime, leaving));
+
+  // A peer that falls silent in the middle is as dead as one that does not answer a question.
+  const transfers = new ZoneTransferClient(runtime, { ...leaving, idleMs: config.peerDeadlineMs });
+  const start = (settings: OperatorConfig, before?: Operator): OperatorReplica =>
+    startOperator(runtime, {
+      ...{
+        client,
+        transfers,
+        config: settings,
+        authority,
+        dnsClient,
+        meter: new ControllerMetrics(registry),
+      },
+      signing: {
+        answers: new AnswerSigner({ clock: runtime.clock }),
+        ...(threads === undefined ? {} : { onSigning: signingOf(threads) }),
+      },
+      onKeys: ({ tsig, cookies }) => {
+        keyring.replace(tsig);
+        // Where none is given, the random one of the start stays.
+        if (cookies !== undefined) authority.cookieSecrets.set(cookies);
+      },
+      ...(before === undefined ? {} : { lastGoodGeo: before.lastGoodGeo() }),
+      ...(options.tracer === undefined ? {} : { tracer: options.tracer }),
+      ...(options.openFile === undefined ? {} : { openFile: options.openFile }),
+      ...(options.proxyFor === undefined ? {} : { proxyFor: options.proxyFor }),
+      ...(options.resolveHost === undefined ? {} : { resolveHost: options.resolveHost }),
+    });
+  const registered = new OwnMetrics(registry);
+  let operator: OperatorReplica;
+  let isReady = false;
+  let wasEverReady = false;
+  let isDraining = false;
+  const run = (settings: OperatorConfig, before?: Operator): OperatorReplica => {
+    registered.replace(() => {
+      isReady = false;
+      const started = (operator = start(settings, before));
+      started.ready.then(
+        () => {
+          isReady ||= operator === started;
+          wasEverReady = true;
+        },
+        () => {}, // it tells of that itself
+      );
+      registerInformerMetrics(registry, operator.copies);
+      registerGslbMetrics(registry, operator.readings, programVersion);
+    });
+    return operator;
+  };
+  operator = run(config);
+  // A peer fails over at once on REFUSED, but waits for a slow answer. Holding queries back hides a quick restart from it.
+  const resume = (): void => threads?.resume();
+  operator.ready.then(resume, () => {});
+  const cancelResume = threads && runtime.clock.after(startUpPauseMsMax, resume);
+  let isClosed = false;
+  closing.defer(() => {
+    cancelResume?.();
+    isClosed = true;
+    return operator.stop();
+  });
+  registerDnsMetrics(registry, {
+    ...{ authority, server, geo: () => operator.geo() },
+    geoTags: () => {
+      const { geoTag, peers } = operator.readings;
+      return [geoTag, ...peers.map((peer) => peer.geoTag)];
+    },
+    ...(authority.rateLimit === undefined ? {} : { rateLimit: authority.rateLimit }),
+    ...(threads === undefined ? {} : { threads: () => threads.counters }),
+  });
+  // Readiness decides whether the Service routes queries here, so it must not depend on the API server after start-up, nor
+  // on any one zone: all replicas would leave the Service together.
+  const ready = (): true | string => {
+    if (isDraining) return "shutting down";
+    if (!wasEverReady) return startUpProgress(operator);
+    if (authority.lease?.isOver !== true) return true;
+    return isReady
+      ? (operator.problem ?? "the operator has been stalled for MERIDIAN_LEASE_SECONDS")
+      : notReadyAgain;
+  };
+  const health = { registry, ready, warnings: options.warnings, alive: () => operator.problem ?? true };
+  for (const listen of [options.metrics ?? []].flat())
+    closing.use(await serveMetrics(runtime, { ...health, listen }));
+  return {
+    authority,
+    get operator() {
+      return operator;
+    },
+    dns: server.local,
+    metrics: metricsHandler(health),
+    async reconfigure(settings) {
+      await operator.stop();
+      if (isClosed) throw new Error("the balancer is closed");
+      return run(settings, operator);
+    },
+    async drain(delayMs, signal) {
+      isDraining = true;
+      if (!wasEverReady) return;
+      runtime.log.info("shutting down; DNS is served until the delay ends", { delayMs });
+      await Promise.all([operator.resign(), runtime.clock.sleep(delayMs, signal).catch(() => {})]);
+    },
+  };
+}
+
+/** Twice the default peer timeout. After that, peers have given up and REFUSED sends resolvers elsewhere sooner. */
+const startUpPauseMsMax = 4_000;
+
+const notReadyAgain = "the operator is not ready yet after a configuration change, and its lease has expired";
+
+/** The metrics that go when their subject is replaced. */
+class OwnMetrics {
+  readonly #registry: Registry;
+  #names: readonly string[] = [];
+
+  constructor(registry: Registry) {
+    this.#registry = registry;
+  }
+
+  /** Takes the former ones away, and remembers those that `register` adds. */
+  replace(register: () => void): void {
+    for (const name of this.#names) this.#registry.removeSingleMetric(name);
+    const others = new Set(this.#registry.getMetricsAsArray().map(({ name }) => name));
+    register();
+    const all = this.#registry.getMetricsAsArray().map(({ name }) => name);
+    this.#names = all.filter((name) => !others.has(name));
+  }
+}
+
+/** Has threads sign what the main thread signs. */
+function signingOf(threads: UdpWorkers): (zone: string, signing: ZoneSigning | undefined) => void {
+  const origins = new Map<string, ZoneSigning["origin"]>();
+  return (zone, signing) => {
+    const origin = origins.get(zone);
+    if (signing !== undefined) {
+      origins.set(zone, signing.origin);
+      threads.sign(signing);
+    } else if (origin !== undefined) {
+      origins.delete(zone);
+      threads.unsign(origin);
+    }
+  };
+}
+
+function startUpProgress({ copies }: Operator): string {
+  const waiting = copies.filter((informer) => !informer.hasSynced).map(({ type }) => type.plural);
+  return waiting.length === 0 ? "starting" : `waiting for the API server to list ${waiting.join(", ")}`;
+}

@@ -1,0 +1,32 @@
+import { customResourceDefinitions } from "@meridian/gslb";
+import { stringify } from "yaml";
+import { commandGroups, type Command } from "../cli/command.ts";
+import { servedDefinitions } from "./default-crds.ts";
+
+/** `meridian crds`: the definitions that a cluster needs before its Gslbs, for kubectl. */
+export const crdsCommand: Command = {
+  words: ["crds"],
+  positionals: [],
+  group: commandGroups.cluster,
+  summary: "Print the CustomResourceDefinitions that the operator needs",
+  details: ["Writes YAML to standard output. A cluster that already has k8gb's CRDs can keep them."],
+  examples: [
+    {
+      description: "Install or update the CRDs",
+      command: "meridian crds | kubectl apply --server-side -f -",
+    },
+    {
+      description: "Save them to a file, including the legacy Gslb CRD",
+      command: "meridian crds --legacy > crds.yaml",
+    },
+  ],
+  docs: ["docs/reference/crds.md"],
+  options: [{ name: "legacy", help: "Include the Gslb CRD of the legacy API group k8gb.absa.oss" }],
+  run(invocation, terminal) {
+    const definitions = invocation.switches.has("legacy") ? customResourceDefinitions : servedDefinitions();
+    terminal.print(
+      definitions.map((each) => stringify(each, { aliasDuplicateObjects: false }).trimEnd()).join("\n---\n"),
+    );
+    return Promise.resolve(0);
+  },
+};

@@ -1,0 +1,53 @@
+import { watchedFile, openDatapath } from "@meridian/dns/service/node";
+import { parseOperatorConfig } from "@meridian/gslb";
+import { nodeRuntime } from "@meridian/runtime/node";
+import { collectDefaultMetrics, Registry } from "prom-client";
+import { openStorage } from "../../apiserver/open-storage.ts";
+import { ClosingStack } from "../../closing-stack.ts";
+import { readClusterIdentity } from "../../data-folder/cluster-folder.ts";
+import { resolveHost } from "../../operator/resolve-host.ts";
+import { pinoLogger } from "../../pino-logger.ts";
+import { openTracer } from "../../tracing/open-tracer.ts";
+import type { ChildRole, ClusterRole } from "../child-protocol.ts";
+import { startCluster } from "./cluster.ts";
+import { operatorEnvironment } from "./operator-environment.ts";
+
+/** Makes this process one cluster; resolves when its DNS server answers. @throws MeridianError, NetworkError */
+export async function startClusterProcess(
+  role: ClusterRole & Pick<ChildRole, "logLevel">,
+): Promise<AsyncDisposable> {
+  const log = pinoLogger({ format: "json", level: role.logLevel });
+  const runtime = nodeRuntime({ dataFolder: role.folder, log });
+  const { token, server, caPem, peerKey } = await readClusterIdentity(role.folder);
+  const registry = new Registry();
+  collectDefaultMetrics({ register: registry });
+  const closing = new ClosingStack();
+  try {
+    const storage = closing.use(await openStorage(runtime, { kind: role.storage, folder: role.folder }));
+    const environment = operatorEnvironment(role);
+    const tracer = await openTracer(parseOperatorConfig(environment).config, closing, log);
+    const cluster = await startCluster(runtime, {
+      storage,
+      token,
+      apiServer: role.apiServer,
+      operator: role.operator,
+      dns: role.dns,
+      tls: { server, caPem },
+      ...(peerKey === undefined ? {} : { peerKey }),
+      ...(role.metrics === undefined ? {} : { metrics: role.metrics }),
+      operatorEnvironment: environment,
+      ...(tracer === undefined ? {} : { tracer }),
+      openFile: watchedFile,
+      resolveHost,
+      // One thread: the clusters of a playground share a machine.
+      openThreads: (authority) => openDatapath(runtime, authority, { datapath: role.datapath, workers: 1 }),
+      registry,
+    });
+    closing.use(cluster);
+    await cluster.ready;
+  } catch (error) {
+    await closing.close().catch(() => {}); // the first failure says more
+    throw error;
+  }
+  return { [Symbol.asyncDispose]: () => closing.close() };
+}

@@ -1,0 +1,32 @@
+import { asMeridianError } from "../../cli/as-meridian-error.ts";
+import type { Command } from "../../cli/command.ts";
+import { runChild } from "../child-process.ts";
+import type { ChildRole } from "../child-protocol.ts";
+
+const child = { details: [], options: [], internal: true, run: (): Promise<number> => runChild(startRole) };
+
+/** A child process of `meridian up` that runs one cluster. */
+export const clusterCommand: Command = {
+  ...child,
+  words: ["cluster"],
+  positionals: ["NAME"],
+  summary: "Run one playground cluster (internal)",
+};
+
+/** The child process of `meridian up` that serves the parent zone. */
+export const parentCommand: Command = {
+  ...child,
+  words: ["parent"],
+  positionals: [],
+  summary: "Run the playground's parent DNS server (internal)",
+};
+
+async function startRole(role: ChildRole): Promise<AsyncDisposable> {
+  try {
+    if (role.kind === "parent")
+      return await (await import("../cluster/start-parent-process.ts")).startParentProcess(role);
+    return await (await import("../cluster/start-cluster-process.ts")).startClusterProcess(role);
+  } catch (error) {
+    throw asMeridianError(error);
+  }
+}

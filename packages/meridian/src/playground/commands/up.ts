@@ -1,0 +1,206 @@
+import { join } from "node:path";
+import { untilAborted, type Runtime } from "@meridian/runtime";
+import { nodeRuntime } from "@meridian/runtime/node";
+import { storageOption } from "../../apiserver/storage-option.ts";
+import { commandGroups, type Command, type Invocation } from "../../cli/command.ts";
+import type { Terminal } from "../../cli/terminal.ts";
+import { ClosingStack } from "../../closing-stack.ts";
+import { FolderLock } from "../../data-folder/folder-lock.ts";
+import { readTextIfPresent, replacePrivateFile } from "../../data-folder/private-file.ts";
+import { pinoLogger } from "../../pino-logger.ts";
+import { bringUp } from "../bring-up.ts";
+import { chooseLayout } from "../choose-layout.ts";
+import { examplesFolder, readExampleObjects, type ExampleObjects } from "../example-objects.ts";
+import { clusterNames, type Addressing, type FleetLayout } from "../fleet-layout.ts";
+import { Fleet } from "../fleet.ts";
+import { clearLeftovers } from "../leftovers.ts";
+import { dataOption } from "./data-option.ts";
+import { parseUpOptions, type UpOptions } from "./up-options.ts";
+import { upReport } from "./up-report.ts";
+
+/** `meridian up`: the playground, from an empty folder to answers. */
+export const upCommand: Command = {
+  words: ["up"],
+  positionals: [],
+  group: commandGroups.playground,
+  summary: "Start a playground of several clusters on this machine",
+  details: [
+    "Each cluster is one process with a Kubernetes-compatible API server, the operator and its DNS server. A " +
+      "parent DNS server delegates cloud.example.com to all clusters. The command applies the example manifests and " +
+      "runs until Ctrl-C or SIGTERM. Objects persist between runs.",
+    "When all servers are ready, it writes their addresses to fleet.json in the data folder. Some operator " +
+      "settings, such as RECONCILE_REQUEUE_SECONDS, are taken from the environment.",
+  ],
+  examples: [
+    { description: "Start the clusters eu, us and za", command: "meridian up" },
+    {
+      description: "Start five clusters whose objects are discarded on exit",
+      command: "meridian up --clusters 5 --ephemeral --data /tmp/playground",
+    },
+    {
+      description: "Try a cluster outage: leave killed clusters down, and poll peers every 5 seconds",
+      command: "RECONCILE_REQUEUE_SECONDS=5 meridian up --no-restart",
+    },
+  ],
+  exitCodes: {
+    0: "The playground was stopped",
+    1: "The playground failed to start",
+    130: "Interrupted during start-up",
+  },
+  docs: ["docs/quick-start.md", "docs/playground.md"],
+  options: [
+    {
+      name: "clusters",
+      value: "N",
+      group: "Cluster options",
+      help: `Number of clusters, named in this order: ${clusterNames.join(", ")}`,
+      default: "3",
+    },
+    { name: "no-examples", group: "Cluster options", help: "Do not apply the example manifests" },
+    {
+      name: "no-restart",
+      group: "Cluster options",
+      help: 'Do not restart processes that exit; use "meridian start" to do so',
+    },
+    { ...dataOption, group: "Storage options" },
+    storageOption,
+    { name: "ephemeral", group: "Storage options", help: "Keep objects in memory only" },
+    {
+      name: "port",
+      value: "PORT",
+      group: "Network options",
+      help: "Port of the DNS servers; 53 requires root",
+      default: "5300",
+    },
+    {
+      name: "single-address",
+      group: "Network options",
+      help: "Listen on 127.0.0.1 only, with a port for each server. Automatic if there are no other loopback addresses, as on macOS",
+    },
+    {
+      name: "datapath",
+      value: "MODE[,MODE]",
+      group: "Network options",
+      help: 'UDP datapath: auto, mmsg or dgram, as in "meridian dns". A list is assigned to the clusters in rotation',
+      default: "dgram",
+    },
+    {
+      name: "lab",
+      value: "ADDR:PORT",
+      group: "Informer lab options",
+      help: "Address of the informer lab",
+      default: "127.0.0.1:8090, or a free port",
+    },
+    { name: "no-lab", group: "Informer lab options", help: "Do not serve the informer lab" },
+  ],
+  async run(invocation: Invocation, terminal: Terminal): Promise<number> {
+    const options = parseUpOptions(invocation);
+    const closing = new ClosingStack();
+    try {
+      closing.use(await FolderLock.acquire(options.folder, "meridian up"));
+      return await runFleet(terminal, { options, closing });
+    } finally {
+      await closing.close();
+    }
+  },
+};
+
+const layoutFileName = "layout.json";
+
+async function runFleet(
+  terminal: Terminal,
+  { options, closing }: { readonly options: UpOptions; readonly closing: ClosingStack },
+): Promise<number> {
+  const log = pinoLogger({ format: "pretty", level: "error" });
+  const runtime = nodeRuntime({ dataFolder: options.folder, log });
+  await clearLeftovers(runtime.clock, options.folder);
+  const examples = await readExamples(options, terminal);
+  const layout = await findLayout(runtime, { options, closing, terminal });
+
+  const fleet = await Fleet.prepare(runtime, {
+    folder: options.folder,
+    layout,
+    ...{ storage: options.storage, datapaths: options.datapaths },
+    restart: options.restart,
+    environment: terminal.environment,
+    progress: (line) => terminal.print(line),
+    complain: (line) => terminal.complain(line),
+  });
+  closing.defer(() => fleet.stop(terminal.forced));
+  terminal.onNudge(() => {
+    for (const label of fleet.wake()) terminal.print(`starting ${label}`);
+  });
+
+  const count = layout.clusters.length;
+  terminal.print(`Starting ${count} ${count === 1 ? "cluster" : "clusters"} in ${options.folder}`);
+  const interrupted = untilAborted(terminal.stopping).then(() => "interrupted" as const);
+  const started = bringUp(runtime, { fleet, terminal, examples });
+  if ((await Promise.race([started, interrupted])) === "interrupted") {
+    started.catch(() => {}); // its processes are being ended under it
+    terminal.print("Interrupted during start-up; stopping");
+    return 130;
+  }
+  await fleet.publish();
+  // Loaded when it is needed: the API server has nothing else to do in this process.
+  const { openLabBeside } = await import("../../lab/start-playground-lab.ts");
+  const lab = await openLabBeside(runtime, {
+    listen: options.lab,
+    complain: (line) => terminal.complain(line),
+  });
+  if (lab !== undefined) closing.use(lab);
+  for (const line of await upReport(terminal, {
+    fleet,
+    labUrl: lab?.url,
+    folder: options.folder,
+    examples: options.examples,
+  })) {
+    terminal.print(line);
+  }
+  await interrupted;
+  terminal.print("Stopping");
+  await closing.close();
+  terminal.print("Stopped");
+  return 0;
+}
+
+async function findLayout(
+  runtime: Runtime,
+  given: { readonly options: UpOptions; readonly closing: ClosingStack; readonly terminal: Terminal },
+): Promise<FleetLayout> {
+  const { options, closing, terminal } = given;
+  const path = join(options.folder, layoutFileName);
+  const remembered = parseAddressing(await readTextIfPresent(path));
+  const chosen = await chooseLayout(runtime.network, {
+    clusterCount: options.clusterCount,
+    singleAddress: options.singleAddress,
+    ...(options.dnsPort === undefined ? {} : { dnsPort: options.dnsPort }),
+    ...(remembered === undefined ? {} : { remembered }),
+  });
+  closing.use(chosen.claim);
+  for (const note of chosen.notes) terminal.complain(note);
+  await replacePrivateFile(path, `${JSON.stringify(chosen.layout.addressing)}\n`);
+  return chosen.layout;
+}
+
+/** A damaged file costs nothing but the old addresses. */
+function parseAddressing(text: string | undefined): Addressing | undefined {
+  try {
+    const value = JSON.parse(text ?? "null") as Addressing | null;
+    if (value?.kind === "own-addresses" && Number.isInteger(value.network)) return value;
+    if (value?.kind === "single-address" && Number.isInteger(value.offset)) return value;
+  } catch {
+    // The same as none.
+  }
+  return undefined;
+}
+
+async function readExamples(options: UpOptions, terminal: Terminal): Promise<ExampleObjects | undefined> {
+  if (!options.examples) return undefined;
+  const examples = await readExampleObjects(examplesFolder, clusterNames.slice(0, options.clusterCount));
+  for (const { path, missing } of examples.leftOut) {
+    terminal.print(
+      `Skipping examples/${path}: it refers to clusters that are not in this playground (${missing.join(", ")})`,
+    );
+  }
+  return examples;
+}
