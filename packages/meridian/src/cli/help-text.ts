@@ -23,7 +23,7 @@ export function commandName(command: Command): string {
 /** The text of `meridian --help`. */
 export function overviewHelp(commands: readonly Command[]): string {
   return joinSections([
-    ["Meridian is global load balancing for Kubernetes over DNS, compatible with k8gb."],
+    ["Meridian is a global load balancer for Kubernetes over DNS, compatible with k8gb."],
     section("Usage", ["  meridian COMMAND [OPTIONS]"]),
     ...commandSections(commands),
     section(
@@ -55,7 +55,8 @@ export function commandHelp(command: Command, commands: readonly Command[]): str
   const name = commandName(command);
   const usage = command.usage ?? [[...command.positionals, "[OPTIONS]"].join(" ")];
   const subcommands = commands.filter((other) => commandName(other).startsWith(`${name} `));
-  const exitCodes = Object.entries(command.exitCodes ?? {});
+  // Integer keys are enumerated in ascending order.
+  const exitCodes = command.exitCodes && { ...command.exitCodes, 2: "The command line is invalid" };
   return joinSections([
     wrap(`${command.summary}.`, ""),
     section(
@@ -66,7 +67,7 @@ export function commandHelp(command: Command, commands: readonly Command[]): str
     section("Subcommands", columns(subcommands.map(commandRow))),
     section("Examples", exampleLines(command.examples ?? [])),
     ...optionSections([...command.options, helpOption]),
-    section("Exit codes", exitCodes.length === 0 ? [] : columns(withUsageCode(exitCodes))),
+    section("Exit codes", columns(Object.entries(exitCodes ?? {}))),
     section(
       "Learn more",
       (command.docs ?? []).map((page) => `  ${page}`),
@@ -75,12 +76,6 @@ export function commandHelp(command: Command, commands: readonly Command[]): str
 }
 
 type Row = readonly [term: string, text: string];
-
-function withUsageCode(exitCodes: readonly Row[]): readonly Row[] {
-  return [...exitCodes, ["2", "The command line is invalid"] as const].sort(
-    ([a], [b]) => Number(a) - Number(b),
-  );
-}
 
 function commandRow(command: Command): Row {
   return [[commandName(command), ...command.positionals].join(" "), command.summary];

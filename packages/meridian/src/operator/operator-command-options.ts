@@ -23,7 +23,7 @@ const placeOptions: readonly OptionDefinition[] = [
     name: "config",
     value: "FILE",
     group: "General options",
-    help: "YAML file of settings, reloaded when it changes and on SIGHUP",
+    help: "YAML file of settings, reloaded when it changes and on SIGHUP. If standard output is a terminal, SIGHUP stops the operator; send SIGUSR2 instead",
   },
   {
     name: "kubeconfig",
