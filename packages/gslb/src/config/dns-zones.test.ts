@@ -10,18 +10,18 @@ interface Case {
   readonly name: string;
   readonly zones: string;
   readonly prefix?: string;
-  /** Zone, parent, negative TTL and the name of the own server. */
+  /** The zone, its parent, the negative TTL and this cluster's name server name. */
   readonly expect: readonly string[] | RegExp;
 }
 
 const cases: readonly Case[] = [
   {
-    name: "a TTL that is no number",
+    name: "a non-numeric TTL",
     zones: "example.com:cloud.example.com:30x",
     expect: /parent:zone:negativeTTL/,
   },
-  { name: "a part too few", zones: "example.com:cloud.example.com", expect: /parent:zone:negativeTTL/ },
-  { name: "a part too many", zones: "example.com:cloud.example.com:30:1", expect: /parent:zone:negativeTTL/ },
+  { name: "too few parts", zones: "example.com:cloud.example.com", expect: /parent:zone:negativeTTL/ },
+  { name: "too many parts", zones: "example.com:cloud.example.com:30:1", expect: /parent:zone:negativeTTL/ },
   {
     name: "two zones with two parents",
     zones: "example.com:cloud.example.com:30;example.org:cloud.example.org:50",
@@ -39,7 +39,7 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    name: "a prefix of one's own",
+    name: "a custom prefix",
     zones: "example.com:cloud.example.com:30",
     prefix: "pr-",
     expect: ["cloud.example.com example.com 30 pr-us-cloud.example.com"],
@@ -65,12 +65,12 @@ const cases: readonly Case[] = [
     ],
   },
   {
-    name: "a name of the own server that is too long",
+    name: "a name server name that is too long",
     zones: `${"a.".repeat(118)}example.com:c.${"a.".repeat(118)}example.com:30`,
     expect: /has \d+ characters \(the limit is 253\)/,
   },
   {
-    name: "a label of the own server's name that is too long",
+    name: "a name server label that is too long",
     zones: `example.com:${"a".repeat(60)}.example.com:30`,
     expect: /has \d+ characters \(the limit is 63\)/,
   },
@@ -127,9 +127,9 @@ const modes: readonly (readonly [string, Readonly<Record<string, string>>, boole
     { EXTDNS_ENABLED: "true", EXT_GSLB_CLUSTERS_GEO_TAGS: "" },
     false,
   ],
-  ["nobody with an empty list is alone", { EXT_GSLB_CLUSTERS_GEO_TAGS: "" }, false],
+  ["an empty list means no peers", { EXT_GSLB_CLUSTERS_GEO_TAGS: "" }, false],
   [
-    "any provider is dynamic on request, and the listed ones are known from the start",
+    "dynamic mode can be requested with any provider, and keeps the listed peers",
     { EXTDNS_ENABLED: "true", MERIDIAN_GEO_TAGS: "dynamic" },
     true,
   ],
@@ -146,7 +146,7 @@ for (const [name, environment, areGeoTagsDynamic] of modes)
     assert.equal(config?.areGeoTagsDynamic, areGeoTagsDynamic);
   });
 
-test("a fleet that is found by names, which carry no case, has no geo tags with capital letters", () => {
+test("geo tags must be lower case in dynamic mode, because DNS names are case-insensitive", () => {
   const problemsOf = (environment: Readonly<Record<string, string>>): readonly string[] =>
     (parseOperatorConfig({ ...base, ...environment }).problems ?? []).map(({ message }) => message);
   const tags = { CLUSTER_GEO_TAG: "US", EXT_GSLB_CLUSTERS_GEO_TAGS: "EU,za" };

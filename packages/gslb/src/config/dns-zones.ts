@@ -3,7 +3,7 @@ import { canonicalName } from "../decide/dns-name.ts";
 import { zonePairProblem } from "../decide/zone-names.ts";
 import type { EnvironmentReader } from "./environment-reader.ts";
 
-/** A zone to create a ZoneDelegation for at the start. */
+/** A zone for which the operator creates a ZoneDelegation at startup. */
 export interface ConfiguredZone {
   readonly loadBalancedZone: string;
   readonly parentZone: string;
@@ -13,9 +13,9 @@ export interface ConfiguredZone {
 const example = "example.com:cloud.example.com:30";
 
 /**
- * Reads `DNS_ZONES`: `parent:zone:negative TTL`, joined by `;`. Names are returned in canonical form.
+ * Parses `DNS_ZONES`: `parent:zone:negativeTTL` entries separated by `;`. Names are returned in canonical form.
  *
- * @param of every cluster's geo tag and the prefix of name servers' names, whose lengths are checked
+ * @param of the geo tags of all clusters and the name server prefix, used to check the length of name server names
  */
 export function parseDnsZones(
   reader: EnvironmentReader,
@@ -34,10 +34,10 @@ export function parseDnsZones(
       continue;
     }
     const zone = { loadBalancedZone, parentZone, negativeTtlSeconds: Number(ttl) };
-    const isTwice = zones.some(
+    const isDuplicate = zones.some(
       (each) => canonicalName(each.loadBalancedZone) === canonicalName(loadBalancedZone),
     );
-    const problem = isTwice ? `${loadBalancedZone} is listed twice` : zonePairProblem(zone, of);
+    const problem = isDuplicate ? `${loadBalancedZone} is listed twice` : zonePairProblem(zone, of);
     if (problem === undefined)
       zones.push({
         ...zone,

@@ -14,7 +14,7 @@ const secretVariables = new Set(
   settingDefinitions.filter(({ isSecret }) => isSecret).map(({ variable }) => variable),
 );
 
-/** One thing wrong with the settings. */
+/** A validation error in the settings. */
 export interface ConfigProblem {
   readonly variable: string;
   readonly value: string;
@@ -28,10 +28,13 @@ export interface ServerAddress {
   readonly port: number;
 }
 
-/** Where settings came from: by variable, as it is to be called in a problem. A variable that is absent is called by its name. */
+/**
+ * Maps a variable to the flag or config file location that set it, for error messages. A variable without an entry is
+ * reported by its own name.
+ */
 export type SettingOrigins = ReadonlyMap<string, string>;
 
-/** Reads variables one by one and collects what is wrong with them, so that all problems are told at once. */
+/** Reads environment variables and collects validation errors, so that all of them can be reported at once. */
 export class EnvironmentReader {
   readonly problems: ConfigProblem[] = [];
   readonly #environment: Readonly<Record<string, string | undefined>>;
@@ -45,7 +48,7 @@ export class EnvironmentReader {
     this.#origins = origins;
   }
 
-  /** Reports a problem of a variable's value. `rule` reads on after "must ". */
+  /** Records that a variable is invalid. `rule` completes the sentence "it must ...". */
   refuse(variable: string, rule: string, value: string = this.text(variable)): void {
     const isSecret = secretVariables.has(variable);
     const shown = isSecret ? "[hidden]" : JSON.stringify(hideUserInfo(value));
@@ -78,7 +81,7 @@ export class EnvironmentReader {
     return range.fallback;
   }
 
-  /** A number with a fraction. */
+  /** A number from 0 to 1. */
   ratio(variable: string, fallback: number): number {
     const value = this.text(variable);
     if (value === "") return fallback;
@@ -104,7 +107,7 @@ export class EnvironmentReader {
     return found ?? fallback;
   }
 
-  /** The items of a comma list, trimmed and without empty ones. A repeated item is a problem. */
+  /** The trimmed, non-empty items of a comma-separated list. Duplicates are reported as an error. */
   list(variable: string, example: string): readonly string[] {
     const items = splitList(this.text(variable));
     if (new Set(items).size < items.length)
@@ -113,7 +116,7 @@ export class EnvironmentReader {
   }
 }
 
-/** Reads `host`, `host:port` or `[v6]:port`; `undefined` where it is none. A host name is returned in canonical form. */
+/** Parses `host`, `host:port` or `[v6]:port`, or returns `undefined`. A host name is returned in canonical form. */
 export function parseServerAddress(text: string, portDefault: number): ServerAddress | undefined {
   const bracketed = /^\[([^\]]+)\](?::(\d+))?$/.exec(text);
   const plain = /^([^:]+)(?::(\d+))?$/.exec(text);

@@ -1,21 +1,21 @@
 import { networkFromText, type GeoNetwork } from "@meridian/dns";
 import type { EnvironmentReader } from "./environment-reader.ts";
 
-/** Where the DNS server learns where clients and targets are. */
+/** The sources of location data for clients and targets. */
 export interface GeoConfig {
   /** `MERIDIAN_GEOIP_DATABASE`: path of a MaxMind DB. */
   readonly databasePath: string | undefined;
-  /** `MERIDIAN_GEOIP_FIELDS`: what of its records is compared, in order. */
+  /** `MERIDIAN_GEOIP_FIELDS`: the database fields to compare, in order. */
   readonly fields: readonly string[];
-  /** `MERIDIAN_GEOIP_MAP`: path of a map of networks and countries; then no ConfigMap is read. */
+  /** `MERIDIAN_GEOIP_MAP`: path of a geo map of networks and countries. If set, the ConfigMap is not read. */
   readonly mapPath: string | undefined;
-  /** `MERIDIAN_GEOIP_CONFIG_MAP`: the ConfigMap in the operator's namespace that has such a map under the key `geo.yaml`. */
+  /** `MERIDIAN_GEOIP_CONFIG_MAP`: a ConfigMap in the operator's namespace with a geo map under the key `geo.yaml`. */
   readonly configMapName: string;
-  /** `MERIDIAN_GEOIP_RESOLVERS`: networks of resolvers whose client subnets count. Absent: all. */
+  /** `MERIDIAN_GEOIP_RESOLVERS`: networks of the resolvers whose EDNS Client Subnet is trusted. Default: all. */
   readonly trusted: readonly GeoNetwork[] | undefined;
 }
 
-/** Reads the variables about geography. */
+/** Reads the `MERIDIAN_GEOIP_` variables. */
 export function parseGeoConfig(reader: EnvironmentReader): GeoConfig {
   const fields = reader.list("MERIDIAN_GEOIP_FIELDS", "country.iso_code,continent.code");
   for (const field of fields.filter((each) => !/^[^.\s]+(\.[^.\s]+)*$/.test(each)))

@@ -5,7 +5,9 @@ import { parseInfobloxConfig } from "./infoblox-config.ts";
 
 function parse(environment: Readonly<Record<string, string>>) {
   const reader = new EnvironmentReader({
-    ...{ INFOBLOX_GRID_HOST: "192.0.2.9", INFOBLOX_WAPI_USERNAME: "u", INFOBLOX_WAPI_PASSWORD: "p" },
+    INFOBLOX_GRID_HOST: "192.0.2.9",
+    INFOBLOX_WAPI_USERNAME: "u",
+    INFOBLOX_WAPI_PASSWORD: "p",
     ...environment,
   });
   return { config: parseInfobloxConfig(reader), problems: reader.problems };

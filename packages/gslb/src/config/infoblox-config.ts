@@ -20,7 +20,7 @@ export interface InfobloxConfig {
   readonly ignoreOtherViews?: boolean;
 }
 
-/** Reads the `INFOBLOX_` variables; only called where the host is set. */
+/** Reads the `INFOBLOX_` variables. Call it only if `INFOBLOX_GRID_HOST` is set. */
 export function parseInfobloxConfig(reader: EnvironmentReader): InfobloxConfig {
   const host = reader.text("INFOBLOX_GRID_HOST");
   if (!isHost(host))

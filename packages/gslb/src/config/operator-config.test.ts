@@ -21,7 +21,7 @@ function refusedVariables(more: Environment): readonly string[] {
   return (parseOperatorConfig({ ...minimal, ...more }).problems ?? []).map((problem) => problem.variable);
 }
 
-test("Configuration: the minimal environment gives the defaults, and reading it again the same", () => {
+test("Configuration: a minimal environment gives the defaults, and parsing is repeatable", () => {
   const { peers, ...rest } = config();
   assert.equal(peers.size, 0);
   assert.deepEqual(rest, {
@@ -74,12 +74,12 @@ const accepted: readonly {
     expect: { peerGeoTags: ["eu", "za"] },
   },
   {
-    name: "the own tag among the peers is ignored",
+    name: "the local tag in the peer list is ignored",
     environment: { EXT_GSLB_CLUSTERS_GEO_TAGS: "za,us,eu" },
     expect: { peerGeoTags: ["eu", "za"] },
   },
   {
-    name: "only the own tag: no peers",
+    name: "a peer list with only the local tag means no peers",
     environment: { EXT_GSLB_CLUSTERS_GEO_TAGS: "us" },
     expect: { peerGeoTags: [] },
   },
@@ -95,7 +95,7 @@ const accepted: readonly {
     },
   },
   {
-    name: "the deprecated port is ignored where the list is set",
+    name: "the deprecated port is ignored if the server list is set",
     environment: { EDGE_DNS_SERVER: "x.test", EDGE_DNS_SERVER_PORT: "0" },
     expect: { deprecations: [] },
   },
@@ -105,7 +105,7 @@ const accepted: readonly {
     expect: { exposedAddresses: ["192.0.2.1", "192.0.2.2"] },
   },
   {
-    name: "D22, D-08: exposed addresses of both families, where k8gb refuses IPv6",
+    name: "exposed addresses of both families, although k8gb rejects IPv6",
     environment: {
       CLUSTER_EXPOSED_IPS: "192.0.2.5,2001:db8::5",
       MERIDIAN_DNS_ADDRESSES: "192.0.2.6,2001:db8::6",
@@ -121,7 +121,7 @@ const accepted: readonly {
     expect: { metricsAddress: { host: "10.0.0.2", port: 8080 } },
   },
   {
-    name: "k8gb's ways of answering",
+    name: "k8gb's answer modes",
     environment: { MERIDIAN_WEIGHTS: "order", MERIDIAN_TXT_TARGETS: "strings", MERIDIAN_RECORD_TTL: "5" },
     expect: { answerModes: { weights: "order", txtTargets: "strings", recordTtl: 5 } },
   },
@@ -144,7 +144,7 @@ const accepted: readonly {
     },
   },
   {
-    name: "traces to a collector beside",
+    name: "a collector given as host and port",
     environment: { TRACING_ENABLED: "true", TRACING_SAMPLING_RATIO: "0.25" },
     expect: { tracing: { enabled: true, samplingRatio: 0.25, endpoint: "http://localhost:4318" } },
   },
@@ -154,7 +154,7 @@ const accepted: readonly {
     expect: { tracing: { enabled: false, samplingRatio: 1, endpoint: "https://collector.test:4318" } },
   },
   {
-    name: "D13: the wait after a delegation failed, which has an effect",
+    name: "the retry backoff for delegations",
     environment: { ZONE_DELEGATION_RECOVERY_SECONDS: "5" },
     expect: { zoneRetrySeconds: 5 },
   },
@@ -206,8 +206,14 @@ const accepted: readonly {
       provider: {
         kind: "infoblox",
         infoblox: {
-          ...{ host: "grid.example.net", port: 8443, username: "u", password: "p", version: "2.3.1" },
-          ...{ requestTimeoutSeconds: 5, dnsView: "outside", caFile: "/ca.pem" },
+          host: "grid.example.net",
+          port: 8443,
+          username: "u",
+          password: "p",
+          version: "2.3.1",
+          requestTimeoutSeconds: 5,
+          dnsView: "outside",
+          caFile: "/ca.pem",
         },
       },
     },
@@ -246,7 +252,7 @@ const refused: readonly {
 }[] = [
   { name: "no geo tag", environment: { CLUSTER_GEO_TAG: "" }, variables: ["CLUSTER_GEO_TAG"] },
   {
-    name: "a peer that is no geo tag",
+    name: "an invalid peer geo tag",
     environment: { EXT_GSLB_CLUSTERS_GEO_TAGS: "za*" },
     variables: ["EXT_GSLB_CLUSTERS_GEO_TAGS"],
   },
@@ -256,7 +262,7 @@ const refused: readonly {
     variables: ["EXT_GSLB_CLUSTERS_GEO_TAGS"],
   },
   {
-    name: "the own tag twice",
+    name: "the local tag twice",
     environment: { EXT_GSLB_CLUSTERS_GEO_TAGS: "us,us" },
     variables: ["EXT_GSLB_CLUSTERS_GEO_TAGS"],
   },
@@ -267,7 +273,7 @@ const refused: readonly {
     variables: ["EDGE_DNS_SERVERS"],
   },
   {
-    name: "a port that is none",
+    name: "an invalid port",
     environment: { EDGE_DNS_SERVERS: "local.test:badport" },
     variables: ["EDGE_DNS_SERVERS"],
   },
@@ -309,12 +315,12 @@ const refused: readonly {
     variables: ["INFOBLOX_WAPI_USERNAME"],
   },
   {
-    name: "a metrics address that is none",
+    name: "an invalid metrics address",
     environment: { METRICS_ADDRESS: "10.0.0.:8080" },
     variables: ["METRICS_ADDRESS"],
   },
   {
-    name: "an exposed address that is none",
+    name: "an invalid exposed address",
     environment: { CLUSTER_EXPOSED_IPS: "hello" },
     variables: ["CLUSTER_EXPOSED_IPS"],
   },
@@ -324,7 +330,7 @@ const refused: readonly {
     variables: ["CLUSTER_EXPOSED_IPS"],
   },
   {
-    name: "a zone TTL that is no number",
+    name: "a non-numeric zone TTL",
     environment: { DNS_ZONES: "example.com:cloud.example.com:30x" },
     variables: ["DNS_ZONES"],
   },
@@ -339,12 +345,12 @@ const refused: readonly {
     variables: ["DNS_ZONES"],
   },
   {
-    name: "a service type that is none",
+    name: "an invalid service type",
     environment: { COREDNS_SERVICE_TYPE: "Balancer" },
     variables: ["COREDNS_SERVICE_TYPE"],
   },
   {
-    name: "a share of traces over 1",
+    name: "a sampling ratio over 1",
     environment: { TRACING_SAMPLING_RATIO: "1.5" },
     variables: ["TRACING_SAMPLING_RATIO"],
   },
@@ -355,7 +361,7 @@ const refused: readonly {
   },
   { name: "a name server TTL of 0", environment: { NS_RECORD_TTL: "0" }, variables: ["NS_RECORD_TTL"] },
   {
-    name: "an explicit peer that is no peer",
+    name: "an explicit address for an unlisted peer",
     environment: { MERIDIAN_PEERS: "mars=192.0.2.1:53" },
     variables: ["MERIDIAN_PEERS"],
   },
@@ -372,7 +378,7 @@ for (const { name, environment, variables } of refused) {
   });
 }
 
-test("Configuration: the deprecated edge server is used, and each deprecated variable is told once", () => {
+test("Configuration: the deprecated edge server is used, with one warning per deprecated variable", () => {
   const both = config({ EDGE_DNS_SERVERS: "", EDGE_DNS_SERVER: "x.test", EDGE_DNS_SERVER_PORT: "1053" });
   assert.deepEqual([both.edgeDnsServers, both.deprecations.length], [[{ host: "x.test", port: 1053 }], 2]);
   const one = config({ EDGE_DNS_SERVERS: "", EDGE_DNS_SERVER: "x.test" });
@@ -420,16 +426,21 @@ test("whitespace around any setting is ignored", () => {
 
 test("a password keeps its spaces", () => {
   const { provider } = config({
-    ...{ EXTDNS_ENABLED: "", INFOBLOX_GRID_HOST: "grid.test" },
-    ...{ INFOBLOX_WAPI_USERNAME: "u", INFOBLOX_WAPI_PASSWORD: " a b \n" },
+    EXTDNS_ENABLED: "",
+    INFOBLOX_GRID_HOST: "grid.test",
+    INFOBLOX_WAPI_USERNAME: "u",
+    INFOBLOX_WAPI_PASSWORD: " a b \n",
   });
   assert.equal(provider.kind === "infoblox" && provider.infoblox.password, " a b ");
 });
 
 test("a credential inside a refused setting is hidden", () => {
   const { problems = [] } = parseOperatorConfig({
-    ...{ ...minimal, EXTDNS_ENABLED: "", EDGE_DNS_SERVERS: "https://me:hunter2@dns.test" },
-    ...{ MERIDIAN_RFC2136_SERVERS: "soa", MERIDIAN_RFC2136_KEYS: "example.com=hmac-sha256:ci:hunter2" },
+    ...minimal,
+    EXTDNS_ENABLED: "",
+    EDGE_DNS_SERVERS: "https://me:hunter2@dns.test",
+    MERIDIAN_RFC2136_SERVERS: "soa",
+    MERIDIAN_RFC2136_KEYS: "example.com=hmac-sha256:ci:hunter2",
   });
   assert.equal(problems.length, 2);
   assert.doesNotMatch(JSON.stringify(problems), /hunter2/);

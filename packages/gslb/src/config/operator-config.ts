@@ -18,21 +18,21 @@ import { parseInfobloxConfig, type InfobloxConfig } from "./infoblox-config.ts";
 import { parseRfc2136Config, type Rfc2136Config } from "./rfc2136-config.ts";
 import { parseTracingConfig, type TracingConfig } from "./tracing-config.ts";
 
-/** Where it is not given, or 0: what failed is tried again all the same, since nobody else might look. */
+/** Also used if the setting is 0. Retries cannot be disabled, because nothing else may trigger another attempt. */
 const zoneRetrySecondsDefault = 30;
 
-/** How the own DNS server is exposed: the types that a Service has. */
+/** The type of the Service that exposes this cluster's DNS server. */
 export type DnsServiceType = "ClusterIP" | "LoadBalancer" | "NodePort" | "ExternalName";
 
-/** Everything that an operator is told from outside, checked as a whole. */
+/** The operator's validated configuration. */
 export interface OperatorConfig {
   /** `CLUSTER_GEO_TAG` */
   readonly geoTag: string;
-  /** `EXT_GSLB_CLUSTERS_GEO_TAGS` without the own one, sorted. */
+  /** `EXT_GSLB_CLUSTERS_GEO_TAGS` without this cluster's tag, sorted. */
   readonly peerGeoTags: readonly string[];
-  /** `MERIDIAN_GEO_TAGS`: whether other clusters than the listed ones may join, as they are found. */
+  /** `MERIDIAN_GEO_TAGS`: whether discovered clusters may join in addition to the listed ones. */
   readonly areGeoTagsDynamic: boolean;
-  /** `MERIDIAN_PEERS`: where to ask a peer, by geo tag, instead of the addresses of its name server's name. */
+  /** `MERIDIAN_PEERS`: peer addresses by geo tag, used instead of resolving the peers' name server names. */
   readonly peers: ReadonlyMap<string, readonly Endpoint[]>;
   /** `DNS_ZONES` */
   readonly zones: readonly ConfiguredZone[];
@@ -40,7 +40,7 @@ export interface OperatorConfig {
   readonly edgeDnsServers: readonly ServerAddress[];
   /** `CLUSTER_EXPOSED_IPS` */
   readonly exposedAddresses: readonly string[];
-  /** `MERIDIAN_DNS_ADDRESSES`: where the own DNS server is reached from outside; wins over `CLUSTER_EXPOSED_IPS`. */
+  /** `MERIDIAN_DNS_ADDRESSES`: external addresses of this cluster's DNS server. Overrides `CLUSTER_EXPOSED_IPS`. */
   readonly dnsAddresses: readonly string[];
   /** `COREDNS_SERVICE_TYPE` */
   readonly dnsServiceType: DnsServiceType;
@@ -48,34 +48,31 @@ export interface OperatorConfig {
   readonly nameServerPrefix: string;
   /** `NS_RECORD_TTL` */
   readonly nameServerTtlSeconds: number;
-  /** `RECONCILE_REQUEUE_SECONDS`; 0 turns the periodic reconcile off, but peers are still asked every 30 s. */
+  /** `RECONCILE_REQUEUE_SECONDS`; 0 turns the periodic reconcile off, but peers are still polled every 30 s. */
   readonly periodSeconds: number;
   /** `ZONE_DELEGATION_RECONCILE_REQUEUE_SECONDS` */
   readonly zonePeriodSeconds: number;
-  /** `ZONE_DELEGATION_RECOVERY_SECONDS`: the longest wait between two tries for a ZoneDelegation that failed. */
+  /** `ZONE_DELEGATION_RECOVERY_SECONDS`: the maximum backoff before a failed ZoneDelegation is retried. */
   readonly zoneRetrySeconds: number;
   /** `POD_NAMESPACE` */
   readonly podNamespace: string;
-  /** `MERIDIAN_NOTIFY`: tells peers of changes at once and listens to them. False leaves polling only. */
+  /** `MERIDIAN_NOTIFY`: whether to send and accept NOTIFY messages. If false, peers are only polled. */
   readonly notify: boolean;
-  /** `MERIDIAN_PEER_DEADLINE_MS`: how long one question to a peer may take, retries included. */
+  /** `MERIDIAN_PEER_DEADLINE_MS`: the timeout for a query to a peer, including retries. */
   readonly peerDeadlineMs: number;
-  /**
-   * `MERIDIAN_ADDRESS_GRACE_SECONDS`: how long the last addresses stand in for those of an object that is there and shows none
-   * any more.
-   */
+  /** `MERIDIAN_ADDRESS_GRACE_SECONDS`: how long addresses are kept after an existing object stops reporting any. */
   readonly addressGraceSeconds: number;
-  /** `MERIDIAN_PEER_PROOF`: whether peers that cannot prove themselves by the fleet's key are believed all the same. */
+  /** `MERIDIAN_PEER_PROOF`: whether peers must authenticate with the fleet's TSIG key. */
   readonly peerProof: "preferred" | "required";
-  /** `MERIDIAN_LEADER_ELECTION`: whether this may be one of several replicas, of which one writes what is decided. */
+  /** `MERIDIAN_LEADER_ELECTION`: whether replicas elect a leader, which alone writes the results. */
   readonly leaderElection: boolean;
-  /** `MERIDIAN_LEASE_SECONDS`: how long what the own cluster says of itself is answered after its operator has died. */
+  /** `MERIDIAN_LEASE_SECONDS`: how long this cluster's local targets are still served after its operator stops. */
   readonly leaseSeconds: number;
   /** `MERIDIAN_WEIGHTS`, `MERIDIAN_TXT_TARGETS` and `MERIDIAN_RECORD_TTL` */
   readonly answerModes: AnswerModes;
   /** The variables that start with `MERIDIAN_GEOIP_`. */
   readonly geo: GeoConfig;
-  /** `EXTDNS_ENABLED`, `INFOBLOX_GRID_HOST`, `MERIDIAN_RFC2136_SERVERS`: who writes the delegation into the parent zone. */
+  /** `EXTDNS_ENABLED`, `INFOBLOX_GRID_HOST`, `MERIDIAN_RFC2136_SERVERS`: the provider that writes the delegation. */
   readonly provider:
     | { readonly kind: "none" | "externalDns" }
     | { readonly kind: "rfc2136"; readonly rfc2136: Rfc2136Config }
@@ -91,11 +88,11 @@ export interface OperatorConfig {
     readonly level: "debug" | "info" | "warn" | "error" | "trace";
     readonly format: "simple" | "json";
   };
-  /** Sentences about deprecated settings in use. */
+  /** Warnings about deprecated settings that are in use. */
   readonly deprecations: readonly string[];
 }
 
-/** The configuration, or everything that is wrong with the environment. */
+/** The configuration, or all validation errors. */
 export type ParsedOperatorConfig =
   | { readonly config: OperatorConfig; readonly problems?: undefined }
   | { readonly config?: undefined; readonly problems: readonly ConfigProblem[] };
@@ -103,7 +100,7 @@ export type ParsedOperatorConfig =
 /**
  * Reads the operator's configuration from environment variables under k8gb's names, or reports every problem at once.
  *
- * @param origins where values were given, if not in the environment; problems name that place
+ * @param origins the flag or file location of values that did not come from the environment, for error messages
  */
 export function parseOperatorConfig(
   environment: Readonly<Record<string, string | undefined>>,
@@ -259,7 +256,7 @@ function parseEdgeDnsServers(
 
 function parseAddresses(reader: EnvironmentReader, variable: string): readonly string[] {
   const addresses = reader.list(variable, "192.0.2.1,2001:db8::1");
-  // k8gb takes IPv4 only here; a cluster behind NAT64, or without IPv4, has no other means to say where it is.
+  // k8gb accepts only IPv4 here, but a cluster behind NAT64 or without IPv4 has no other way to set its addresses.
   for (const address of addresses.filter((each) => familyOf(each) === undefined))
     reader.refuse(
       variable,
@@ -270,17 +267,18 @@ function parseAddresses(reader: EnvironmentReader, variable: string): readonly s
 }
 
 /**
- * As in k8gb an empty list means no peers, save with a provider by which each cluster adds itself to the delegation: then the
- * delegation tells who they are.
+ * As in k8gb, an empty list of geo tags means no peers. The exception is a provider through which each cluster adds
+ * itself to the delegation (RFC 2136 or Infoblox): peers are then discovered from the delegation by default.
  */
 function parseGeoTagMode(
   reader: EnvironmentReader,
   { geoTag, peerGeoTags, provider }: Pick<OperatorConfig, "geoTag" | "peerGeoTags" | "provider">,
 ): boolean {
-  const isTold = provider.kind !== "none" && provider.kind !== "externalDns";
-  const fallback = isTold && peerGeoTags.length === 0 ? "dynamic" : "static";
+  const canDiscoverPeers = provider.kind !== "none" && provider.kind !== "externalDns";
+  const fallback = canDiscoverPeers && peerGeoTags.length === 0 ? "dynamic" : "static";
   const isDynamic = reader.choice("MERIDIAN_GEO_TAGS", ["static", "dynamic"], fallback) === "dynamic";
-  // With another spelling elsewhere a Gslb's primary or weight would be nobody's there.
+  // Discovered tags are lower case, so another spelling in a Gslb's primary or weights would not match in other
+  // clusters.
   for (const tag of isDynamic ? [geoTag, ...peerGeoTags] : [])
     if (tag !== tag.toLowerCase())
       reader.refuse(

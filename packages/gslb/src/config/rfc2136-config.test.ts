@@ -33,7 +33,7 @@ test("servers, a key file and the keys of parent zones are read", () => {
   });
 });
 
-test("the word soa leaves the primary to the parent zone's SOA", () => {
+test("the value soa selects the primary from the parent zone's SOA record", () => {
   const { config } = parseOperatorConfig({ ...minimal, MERIDIAN_RFC2136_SERVERS: "soa" });
   assert.ok(config?.provider.kind === "rfc2136");
   assert.deepEqual(config.provider.rfc2136.servers, []);
@@ -45,12 +45,12 @@ const refused: readonly {
   readonly says: RegExp;
 }[] = [
   {
-    name: "a server that is none",
+    name: "an invalid server",
     environment: { MERIDIAN_RFC2136_SERVERS: "10.0.0.53:0" },
     says: /^MERIDIAN_RFC2136_SERVERS is "10\.0\.0\.53:0"; it must be either soa or a comma-separated list of host/,
   },
   {
-    name: "soa beside a server",
+    name: "soa combined with a server",
     environment: { MERIDIAN_RFC2136_SERVERS: "soa,10.0.0.53" },
     says: /^MERIDIAN_RFC2136_SERVERS is "soa"; it must be either soa or a comma-separated list of host/,
   },
@@ -60,7 +60,7 @@ const refused: readonly {
     says: /^MERIDIAN_RFC2136_KEYS is "us-key"; it must be a comma-separated list of zone=key, for example/,
   },
   {
-    name: "a key where updates are unsigned",
+    name: "a key combined with unsigned updates",
     environment: { MERIDIAN_RFC2136_UNSIGNED: "true", MERIDIAN_RFC2136_KEY_FILE: "/keys/update.key" },
     says: /^MERIDIAN_RFC2136_UNSIGNED is "true"; it must be false/,
   },
@@ -75,7 +75,7 @@ const refused: readonly {
     says: /^MERIDIAN_RFC2136_SERVERS is "10\.0\.0\.53"; it must be unset when EXTDNS_ENABLED is set/,
   },
   {
-    name: "Infoblox beside it",
+    name: "Infoblox configured as well",
     environment: {
       INFOBLOX_GRID_HOST: "10.0.0.1",
       INFOBLOX_WAPI_USERNAME: "u",

@@ -1,15 +1,15 @@
 import { canonicalName, hostNameProblem } from "../decide/dns-name.ts";
 import { parseServerAddress, type EnvironmentReader, type ServerAddress } from "./environment-reader.ts";
 
-/** Where and by which key the delegation is written into parent zones by dynamic update (RFC 2136). */
+/** The servers and TSIG keys for writing the delegation to parent zones by dynamic update (RFC 2136). */
 export interface Rfc2136Config {
-  /** `MERIDIAN_RFC2136_SERVERS`: the primaries, in order; none where the SOA of each parent zone is to tell. */
+  /** `MERIDIAN_RFC2136_SERVERS`: the primary servers, in order. If empty, each parent zone's SOA record names one. */
   readonly servers: readonly ServerAddress[];
-  /** `MERIDIAN_RFC2136_KEY_FILE`: keys beside those in Secrets. */
+  /** `MERIDIAN_RFC2136_KEY_FILE`: a file of keys, used in addition to those in Secrets. */
   readonly keyFile: string | undefined;
-  /** `MERIDIAN_RFC2136_KEYS`: the names of keys, canonical, by parent zone. */
+  /** `MERIDIAN_RFC2136_KEYS`: canonical key names by parent zone. */
   readonly keyNames: ReadonlyMap<string, string>;
-  /** `MERIDIAN_RFC2136_UNSIGNED`: the primaries trust the address that updates come from. */
+  /** `MERIDIAN_RFC2136_UNSIGNED`: send updates without TSIG, for primaries that authorize by source address. */
   readonly unsigned: boolean;
 }
 
@@ -20,10 +20,10 @@ const variables = [
   "MERIDIAN_RFC2136_UNSIGNED",
 ] as const;
 
-/** The word that stands for the primary that a parent zone's SOA names. */
-const soaWord = "soa";
+/** The value of `MERIDIAN_RFC2136_SERVERS` that selects the primary named in the parent zone's SOA record. */
+const soaKeyword = "soa";
 
-/** Reads the variables that start with `MERIDIAN_RFC2136_`; `undefined` where no server is named. */
+/** Reads the `MERIDIAN_RFC2136_` variables. Returns `undefined` if no server is configured. */
 export function parseRfc2136Config(reader: EnvironmentReader): Rfc2136Config | undefined {
   const [servers, ...others] = variables;
   if (!reader.isSet(servers)) {
@@ -49,13 +49,13 @@ export function parseRfc2136Config(reader: EnvironmentReader): Rfc2136Config | u
 
 function parseServers(reader: EnvironmentReader): readonly ServerAddress[] {
   const items = reader.list("MERIDIAN_RFC2136_SERVERS", "10.0.0.53,[2001:db8::53]:5353");
-  if (items.length === 1 && items[0]?.toLowerCase() === soaWord) return [];
+  if (items.length === 1 && items[0]?.toLowerCase() === soaKeyword) return [];
   return items.flatMap((item) => {
     const server = parseServerAddress(item, 53);
-    if (server === undefined || item.toLowerCase() === soaWord)
+    if (server === undefined || item.toLowerCase() === soaKeyword)
       reader.refuse(
         "MERIDIAN_RFC2136_SERVERS",
-        `be either ${soaWord} or a comma-separated list of host or host:port, for example 10.0.0.53,[2001:db8::53]:5353`,
+        `be either ${soaKeyword} or a comma-separated list of host or host:port, for example 10.0.0.53,[2001:db8::53]:5353`,
         item,
       );
     return server ?? [];

@@ -334,7 +334,11 @@ const secretVariables: readonly string[] = ["INFOBLOX_WAPI_PASSWORD"];
 export const settingDefinitions: readonly SettingDefinition[] = Object.entries(groups).flatMap(
   ([group, rows]) =>
     rows.map(([variable, flag, value, description, fallback]) => ({
-      ...{ variable, flag, value, group, description },
+      variable,
+      flag,
+      value,
+      group,
+      description,
       ...(fallback === undefined
         ? { help: description }
         : { help: `${description} (default ${fallback})`, default: fallback }),
@@ -343,7 +347,7 @@ export const settingDefinitions: readonly SettingDefinition[] = Object.entries(g
     })),
 );
 
-/** The key of a setting in a file: its flag in camelCase. `nsRecordTtl`, `dnsZones`. */
+/** The key of a setting in the config file: its flag in camelCase, such as `nsRecordTtl`. */
 export function settingKey({ flag }: SettingDefinition): string {
   return flag.replace(/-([a-z0-9])/g, (_all, letter: string) => letter.toUpperCase());
 }

@@ -4,13 +4,12 @@ import { parseServerAddress, type EnvironmentReader } from "./environment-reader
 export interface TracingConfig {
   /** `TRACING_ENABLED` */
   readonly enabled: boolean;
-  /** `TRACING_SAMPLING_RATIO`: the share of traces that is kept, 0 to 1. */
+  /** `TRACING_SAMPLING_RATIO`: the fraction of traces to keep, from 0 to 1. */
   readonly samplingRatio: number;
-  /** `OTEL_EXPORTER_OTLP_ENDPOINT`: the collector's URL without the path; plain HTTP where only a host is given. */
+  /** `OTEL_EXPORTER_OTLP_ENDPOINT`: the collector's base URL. A value without a scheme uses plain HTTP. */
   readonly endpoint: string;
 }
 
-/** Reads the variables about traces. */
 export function parseTracingConfig(reader: EnvironmentReader): TracingConfig {
   return {
     enabled: reader.flag("TRACING_ENABLED", false),

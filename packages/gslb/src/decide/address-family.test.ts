@@ -28,7 +28,7 @@ for (const { address, family } of families) {
   });
 }
 
-test("addresses are split by family, in order and each once; the rest is handed back", () => {
+test("addresses are split by family in order, without duplicates, and invalid ones are returned separately", () => {
   assert.deepEqual(splitFamilies(["192.0.2.2", "2001:DB8::1", "nothing", "192.0.2.1", "192.0.2.2"]), {
     targets: { A: ["192.0.2.2", "192.0.2.1"], AAAA: ["2001:db8::1"] },
     refused: ["nothing"],

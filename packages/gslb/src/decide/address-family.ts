@@ -1,12 +1,12 @@
 import { isIpv4, isIpv6 } from "@meridian/kube";
 
-/** The two kinds of address record, each learned, published and answered apart. */
+/** An address record type. Each family is queried, published and answered separately. */
 export type AddressFamily = "A" | "AAAA";
 
-/** Both families, in the order in which records of them are written. */
+/** Both address families, IPv4 first. */
 export const addressFamilies: readonly AddressFamily[] = ["A", "AAAA"];
 
-/** Addresses by family, each in the order in which they are published. */
+/** Addresses by family, in the order in which they are published. */
 export interface FamilyTargets {
   readonly A: readonly string[];
   readonly AAAA: readonly string[];
@@ -20,7 +20,7 @@ export function hasTargets(targets: FamilyTargets): boolean {
   return targets.A.length > 0 || targets.AAAA.length > 0;
 }
 
-/** The family of an address in text form, `undefined` where it is none. */
+/** The family of an IP address, or `undefined` if the text is not an IP address. */
 export function familyOf(address: string): AddressFamily | undefined {
   if (isIpv4(address)) return "A";
   return isIpv6(address) ? "AAAA" : undefined;
@@ -32,7 +32,10 @@ export function isUnconnectable(address: string): boolean {
   return isIpv6(address) && /^(::$|ff[0-9a-f]{2}:)/.test(canonicalIpv6(address));
 }
 
-/** Whether an address that was known stays: nobody could tell of its family now, and it is not among those that are told. */
+/**
+ * Whether a known address must be kept: the lookup of its family failed, and it is not among the `told` (reported)
+ * addresses.
+ */
 export function isUntold(
   address: string,
   {
@@ -43,7 +46,10 @@ export function isUntold(
   return unknownFamily !== undefined && familyOf(address) === unknownFamily && !told.includes(address);
 }
 
-/** Sorts addresses into families, in order and each once, IPv6 in the form that DNS answers have. What is no address ends in `refused`. */
+/**
+ * Splits addresses by family, keeping their order and dropping duplicates. IPv6 addresses are put in canonical form.
+ * Strings that are not IP addresses are returned in `refused`.
+ */
 export function splitFamilies(addresses: readonly string[]): {
   readonly targets: FamilyTargets;
   readonly refused: readonly string[];
@@ -60,7 +66,7 @@ export function splitFamilies(addresses: readonly string[]): {
   return { targets: { A: [...A], AAAA: [...AAAA] }, refused };
 }
 
-/** An IPv6 address as RFC 5952 writes it, so that one address is one text in every cluster. */
+/** The RFC 5952 form of an IPv6 address, so that every cluster spells it the same way. */
 function canonicalIpv6(address: string): string {
   return new URL(`http://[${address}]`).hostname.slice(1, -1);
 }

@@ -23,19 +23,19 @@ const cases: readonly (readonly [
   Strategy,
   string | undefined,
 ])[] = [
-  ["the primary is left", ["eu"], ["us"], failover, "failover"],
-  ["the primary is back", ["us"], ["eu"], failover, "failback"],
+  ["traffic leaves the primary", ["eu"], ["us"], failover, "failover"],
+  ["traffic returns to the primary", ["us"], ["eu"], failover, "failback"],
   ["another secondary", ["us"], ["za"], failover, "moved"],
-  ["none is left", ["eu"], [], failover, "emptied"],
-  ["one is there again", [], ["us"], failover, "revived"],
+  ["no cluster remains", ["eu"], [], failover, "emptied"],
+  ["the first cluster recovers", [], ["us"], failover, "revived"],
   ["one more", ["eu"], ["eu", "us"], { type: "roundRobin" }, "joined"],
   ["one fewer", ["eu", "us"], ["us"], { type: "roundRobin" }, "left"],
-  ["one for another", ["eu", "us"], ["us", "za"], { type: "roundRobin" }, "moved"],
+  ["one cluster replaces another", ["eu", "us"], ["us", "za"], { type: "roundRobin" }, "moved"],
   ["the same", ["eu", "us"], ["eu", "us"], { type: "roundRobin" }, undefined],
 ];
 
 for (const [name, from, to, strategy, cause] of cases)
-  test(`O-02: a change of clusters has a cause of a closed set: ${name}`, () => {
+  test(`a change of clusters is classified by cause: ${name}`, () => {
     const changes = clusterChanges(planned(from, strategy), planned(to, strategy));
     assert.deepEqual(
       changes.map((change) => [change.from, change.to, change.cause]),
@@ -43,13 +43,17 @@ for (const [name, from, to, strategy, cause] of cases)
     );
   });
 
-test("a host that is new, or whose stored answer stands, did not change clusters", () => {
+test("a new host, or one whose stored answer is held, is not a cluster change", () => {
   assert.deepEqual(clusterChanges(undefined, planned(["eu"], failover)), []);
   assert.deepEqual(clusterChanges(planned(["us"], failover, { held: true }), planned(["eu"], failover)), []);
 });
 
 const view = (geoTag: string, state: PeerView["state"], ...targets: readonly string[]): PeerView => ({
-  ...{ geoTag, family: "A", state, targets, verdict: state },
+  geoTag,
+  family: "A",
+  state,
+  targets,
+  verdict: state,
 });
 const views = [
   view("us", "fresh", "198.51.100.1", "198.51.100.2"),
@@ -61,8 +65,12 @@ const views = [
 function states(strategy: Strategy, healthy = true): readonly string[] {
   const exposed = { A: ["192.0.2.1"], AAAA: ["2001:db8::1"] };
   const decision = decide({
-    ...{ strategy, self: "eu", local: { healthy, targets: healthy ? exposed : noAddresses }, peers: views },
-    ...{ splitBrainThresholdSeconds: 0, now: 0 },
+    strategy,
+    self: "eu",
+    local: { healthy, targets: healthy ? exposed : noAddresses },
+    peers: views,
+    splitBrainThresholdSeconds: 0,
+    now: 0,
   });
   const host = { host: "a.z", decision, exposed, views } as unknown as HostPlan;
   const weights = strategy.type === "roundRobin" ? strategy.weight : undefined;
@@ -73,7 +81,7 @@ function states(strategy: Strategy, healthy = true): readonly string[] {
 
 const rest = ["af A unknown 0", "af AAAA unknown 0", "ap A unreachable 0", "ap AAAA unreachable 0"];
 
-test("O-01: each cluster's part in a host: serving, standby, unhealthy, unreachable, unknown, by family", () => {
+test("each cluster's state is reported by family: serving, standby, unhealthy, unreachable or unknown", () => {
   assert.deepEqual(states(failover), [
     ...rest,
     ...["eu A serving 1", "eu AAAA serving 1", "us A standby 2", "us AAAA standby 0"],
@@ -86,7 +94,7 @@ test("O-01: each cluster's part in a host: serving, standby, unhealthy, unreacha
   ]);
 });
 
-test("O-01: a cluster with weight 0 beside others is drained", () => {
+test("a cluster with weight 0 is drained when another has a positive weight", () => {
   assert.deepEqual(states({ type: "roundRobin", weight: { eu: 0, us: 5 } }).slice(4, 8), [
     ...["eu A drained 1", "eu AAAA drained 1", "us A serving 2", "us AAAA serving 0"],
   ]);

@@ -1,27 +1,29 @@
 import type { GslbPlan } from "./plan-gslb.ts";
 
-/** Why other clusters answer for a host than before. The words are labels of a metric: a closed set. */
+/** Why the set of clusters in a host's answer changed. Used as a metric label, so the set of values is closed. */
 export type ChangeCause = "failover" | "failback" | "emptied" | "revived" | "joined" | "left" | "moved";
 
-/** A host that is answered from other clusters than before. */
+/** A change in the set of clusters in a host's answer. */
 export interface ClusterChange {
   readonly host: string;
   /** Geo tags, sorted. */
   readonly from: readonly string[];
   readonly to: readonly string[];
   readonly cause: ChangeCause;
-  /** One sentence for people. */
+  /** A human-readable explanation. */
   readonly why: string;
 }
 
-/** Which hosts are answered from other clusters than before, and why. A host that is new, or not decided, is no change. */
+/**
+ * Lists the hosts whose answers come from different clusters than before. New, undecided and held hosts are skipped.
+ */
 export function clusterChanges(before: GslbPlan | undefined, after: GslbPlan): readonly ClusterChange[] {
   const changes: ClusterChange[] = [];
-  const olds = new Map(before?.hosts.map((host) => [host.host, host]));
+  const previous = new Map(before?.hosts.map((host) => [host.host, host]));
   const strategy = after.policy.policy?.strategy;
   const primary = strategy?.type === "failover" ? strategy.primaryGeoTag : undefined;
   for (const { host, decision, held } of after.hosts) {
-    const old = olds.get(host);
+    const old = previous.get(host);
     if (old?.decision === undefined || decision === undefined || old.held || held) continue;
     const from = [...old.decision.targets.keys()];
     const to = [...decision.targets.keys()];

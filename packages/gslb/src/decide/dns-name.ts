@@ -1,6 +1,6 @@
-/** Limits of a DNS name in text form (RFC 1035 §2.3.4): 255 octets on the wire are 253 characters here. */
+/** Maximum length of a DNS name in text form. It corresponds to 255 octets on the wire (RFC 1035 §2.3.4). */
 export const nameLengthMax = 253;
-/** Characters of one label (RFC 1035 §2.3.4). */
+/** Maximum length of a label (RFC 1035 §2.3.4). */
 export const labelLengthMax = 63;
 
 /** The form in which names are compared: lower case, without the trailing dot. */
@@ -9,14 +9,17 @@ export function canonicalName(name: string): string {
   return lower.endsWith(".") ? lower.slice(0, -1) : lower;
 }
 
-/** Whether `name` is `zone` or below it, compared label by label and without case: `mycloud.example.com` is not in `cloud.example.com`. */
+/**
+ * Whether `name` is at or below `zone`. Compares whole labels and ignores case, so `mycloud.example.com` is not in
+ * `cloud.example.com`.
+ */
 export function isInZone(name: string, zone: string): boolean {
   const canonical = canonicalName(name);
   const canonicalZone = canonicalName(zone);
   return canonical === canonicalZone || canonical.endsWith(`.${canonicalZone}`);
 }
 
-/** The longest of the zones that the name is in, in its own spelling; `undefined` where it is in none. */
+/** The longest zone that contains the name, spelled as in `zones`, or `undefined` if there is none. */
 export function zoneOf(name: string, zones: Iterable<string>): string | undefined {
   let longest: string | undefined;
   for (const zone of zones) {
@@ -26,8 +29,8 @@ export function zoneOf(name: string, zones: Iterable<string>): string | undefine
 }
 
 /**
- * Why a text cannot be a DNS host name, or `undefined` where it can: letters, digits, hyphens and underscores in labels
- * of 1 to 63 characters, 253 in all. The first label may be `*`.
+ * Returns why `host` is not a valid DNS host name, or `undefined` if it is valid. Labels have 1 to 63 letters, digits,
+ * hyphens and underscores, and the name has at most 253 characters. The first label may be `*`.
  */
 export function hostNameProblem(host: string): string | undefined {
   const name = host.endsWith(".") ? host.slice(0, -1) : host;

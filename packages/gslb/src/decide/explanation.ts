@@ -8,11 +8,14 @@ export interface Explanation {
   readonly host: string;
   /** The geo tag of the explaining cluster. */
   readonly geoTag: string;
-  /** The load-balanced zone that the host is in; absent where it is in none. */
+  /** The load-balanced zone that contains the host, if any. */
   readonly zone?: string;
-  /** Why no Gslb decides the answer: none has the host, it was not reconciled yet, or an older DNSEndpoint hides its records. */
+  /**
+   * Why no Gslb decides the answer: none has the host, it has not been reconciled yet, or an older DNSEndpoint hides
+   * its records.
+   */
   readonly problem?: string;
-  /** Where no Gslb and no record answers for the host: the hosts that Gslbs name, sorted, 50 at most. */
+  /** Set if no Gslb or record matches the host: up to 50 hosts of existing Gslbs, sorted. */
   readonly knownHosts?: readonly string[];
   readonly gslb?: { readonly namespace: string; readonly name: string };
   readonly strategy?: {
@@ -28,9 +31,9 @@ export interface Explanation {
     readonly services: readonly ExplainedService[];
   };
   readonly local?: {
-    /** What this cluster can be reached at. */
+    /** This cluster's addresses for the host. */
     readonly targets: FamilyTargets;
-    /** Whether it is published as `localtargets-<host>`. */
+    /** Whether the addresses are published as `localtargets-<host>`. */
     readonly published: boolean;
     /** Where the addresses come from: an annotation, the configuration or the referenced object. */
     readonly source: string;
@@ -41,19 +44,21 @@ export interface Explanation {
     readonly picked: readonly string[];
     readonly targets: FamilyTargets;
     readonly reasons: readonly Reason[];
-    /** True from a start until each peer was asked: the stored answer stands in for the decision. */
+    /**
+     * True while the stored answer is served instead of the decision: from startup until every peer has been queried.
+     */
     readonly held: boolean;
-    /** When it was last decided. */
+    /** When the decision was made. */
     readonly at: string;
   };
-  /** What the own DNS server answers now, by type; `state` is `data`, `nodata`, `nxdomain` or `notReady`. */
+  /** What this cluster's DNS server currently answers, by record type. */
   readonly dns: readonly {
     readonly type: "A" | "AAAA";
     readonly state: "data" | "nodata" | "nxdomain" | "notReady";
     readonly ttl?: number;
     readonly records: readonly string[];
   }[];
-  /** Conditions of the Gslb that are not as they should be: `Accepted=False HostConflict: ...`. */
+  /** The Gslb's conditions that indicate a problem, such as `Accepted=False HostConflict: ...`. */
   readonly warnings: readonly string[];
 }
 
@@ -65,10 +70,10 @@ export interface ExplainedService {
   readonly readyEndpoints: number;
 }
 
-/** What is known of one peer's targets for the host. */
+/** This cluster's view of one peer's targets for the host. */
 export interface ExplainedPeer {
   readonly geoTag: string;
-  /** Where it is asked, `address:port`, in order. */
+  /** The peer's DNS servers as `address:port`, in the order in which they are queried. */
   readonly servers: readonly string[];
   readonly views: readonly {
     readonly family: "A" | "AAAA";

@@ -1,9 +1,9 @@
-/** What the DNS server knows of where addresses are. */
+/** The state of the DNS server's location data. */
 export interface GeoAvailability {
-  /** There is neither a database nor a map that says anything. */
+  /** True if neither a GeoIP database nor a non-empty geo map is loaded. */
   readonly isEmpty: boolean;
   /** Whether an address has a location. Default: every address has. */
   readonly isLocated?: (address: string) => boolean;
-  /** What is wrong with the sources, if anything. */
+  /** An error in the database or the geo map, if any. */
   readonly problem?: { readonly reason: string; readonly message: string };
 }

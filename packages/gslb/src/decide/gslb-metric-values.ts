@@ -2,29 +2,28 @@ import type { HostHealth } from "./health.ts";
 import type { GslbPlan } from "./plan-gslb.ts";
 import type { Strategy } from "./strategy.ts";
 
-/** The verdicts on a host. */
 export const hostHealths: readonly HostHealth[] = ["Healthy", "Unhealthy", "NotFound"];
 
-/** What k8gb counts of one Gslb. */
+/** The values of k8gb's metrics for one Gslb. */
 export interface GslbMetricValues {
-  /** Hosts by verdict, each there. */
+  /** Number of hosts by health. Every health value has an entry. */
   readonly hosts: ReadonlyMap<HostHealth, number>;
-  /** Addresses over all answered hosts. */
+  /** Number of addresses in the answers of all hosts. */
   readonly healthyRecords: number;
-  /** Own addresses that occur in any answer. */
+  /** Number of this cluster's addresses that appear in any answer. */
   readonly healthyLocalRecords: number;
-  /** Answered addresses under the own verdict, over all hosts; with failover it says whether this cluster is the primary. */
+  /** Number of answered addresses by local host health. For failover, the key also says if this cluster is primary. */
   readonly answered:
     | {
         readonly strategy: Strategy["type"];
         readonly byStatus: ReadonlyMap<string, number>;
       }
     | undefined;
-  /** Addresses by name, `localtargets-` names included. */
+  /** Number of addresses by DNS name, including `localtargets-` names. */
   readonly endpoints: ReadonlyMap<string, number>;
 }
 
-/** Counts a Gslb by what was last decided for it. Pure. */
+/** Computes a Gslb's metric values from its latest plan. */
 export function gslbMetricValues(
   plan: Pick<GslbPlan, "status" | "hosts" | "policy" | "records">,
   self: string,

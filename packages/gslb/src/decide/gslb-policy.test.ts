@@ -15,7 +15,7 @@ function parse(spec: GslbSpec | undefined): ReturnType<typeof parseGslbPolicy> {
   return parseGslbPolicy(gslb);
 }
 
-test("D55: defaults are filled in and nothing is written back", () => {
+test("defaults are applied without modifying the object", () => {
   const spec: GslbSpec = { strategy: { type: "roundRobin" } };
   assert.deepEqual(parse(spec).policy, {
     strategy: { type: "roundRobin" },
@@ -52,14 +52,14 @@ const bad: readonly {
 }[] = [
   { name: "no spec at all", spec: undefined, fields: ["type"] },
   { name: "an unknown type", spec: { strategy: { type: "Invalid" } }, fields: ["type"] },
-  { name: "a type in another case", spec: { strategy: { type: "roundrobin" } }, fields: ["type"] },
+  { name: "a type in the wrong case", spec: { strategy: { type: "roundrobin" } }, fields: ["type"] },
   {
     name: "a negative TTL",
     spec: { strategy: { type: "geoip", dnsTtlSeconds: -1 } },
     fields: ["dnsTtlSeconds"],
   },
   {
-    name: "a TTL over the limit of DNS",
+    name: "a TTL over the DNS limit",
     spec: { strategy: { type: "geoip", dnsTtlSeconds: 2 ** 31 } },
     fields: ["dnsTtlSeconds"],
   },
@@ -74,7 +74,7 @@ const bad: readonly {
     fields: ["weight.eu"],
   },
   {
-    name: "a weight of no geo tag",
+    name: "a weight for an invalid geo tag",
     spec: { strategy: { type: "roundRobin", weight: { "eu#": 1 } } },
     fields: ["weight.eu#"],
   },
@@ -84,7 +84,7 @@ const bad: readonly {
     fields: ["weight"],
   },
   {
-    name: "several at once",
+    name: "several errors at once",
     spec: { strategy: { type: "x", dnsTtlSeconds: -1, weight: { us: -1 } } },
     fields: ["dnsTtlSeconds", "weight", "weight.us", "type"],
   },
@@ -101,7 +101,7 @@ for (const { name, spec, fields } of bad) {
   });
 }
 
-test("D57: failover without a usable primary is accepted with a warning", () => {
+test("failover without a usable primary is accepted with a warning", () => {
   const warningsOf = (primaryGeoTag?: string): readonly string[] =>
     policyWarnings(
       parse({ strategy: { type: "failover", ...(primaryGeoTag === undefined ? {} : { primaryGeoTag }) } })
@@ -113,7 +113,7 @@ test("D57: failover without a usable primary is accepted with a warning", () => 
   assert.match(warningsOf("mars")[0]!, /mars is not a known cluster.*; set it to one of eu, us, za$/);
 });
 
-test("a weight of a cluster that is not in the fleet, or has left it, is told of", () => {
+test("a weight for a cluster that is not in the fleet is reported", () => {
   const policy = parse({ strategy: { type: "roundRobin", weight: { eu: 1, mars: 2 } } }).policy!;
   assert.deepEqual(weightProblems(policy, { geoTags: tags, isFleetOpen: true }), []);
   const [problem = "", ...more] = weightProblems(policy, { geoTags: tags });

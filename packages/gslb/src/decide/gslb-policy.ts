@@ -2,35 +2,34 @@ import type { Gslb } from "../resources/gslb.ts";
 import type { ServiceHealthPolicy } from "./health.ts";
 import type { Strategy } from "./strategy.ts";
 
-/** TTL of answers where a Gslb names none. */
 const defaultTtlSeconds = 30;
-/** The longest TTL that there is (RFC 2181 §8). */
+/** The maximum TTL (RFC 2181 §8). */
 export const ttlSecondsMax = 2_147_483_647;
 const weightMax = 1000;
 
-/** What a Gslb asks for, checked, with defaults filled in. Never written back. */
+/** A Gslb's validated settings, with defaults applied. Never written back to the object. */
 export interface GslbPolicy {
   readonly strategy: Strategy;
-  /** As it stands in the object, for labels and metrics. */
+  /** `spec.strategy.type` verbatim, for labels and metrics. */
   readonly strategyName: string;
   readonly ttlSeconds: number;
   readonly splitBrainThresholdSeconds: number;
   readonly healthPolicy: ServiceHealthPolicy;
 }
 
-/** A rule that a Gslb breaks. */
+/** A validation error in a Gslb's spec. */
 export interface PolicyProblem {
   readonly field: string;
   /** One line: what is wrong, with its value, and what to write instead. */
   readonly message: string;
 }
 
-/** What a Gslb asks for, or every rule that it breaks. */
+/** A Gslb's policy, or all its validation errors. */
 export type ParsedPolicy =
   | { readonly policy: GslbPolicy; readonly problems?: undefined }
   | { readonly policy?: undefined; readonly problems: readonly PolicyProblem[] };
 
-/** Reads what a Gslb asks for, or reports everything that is wrong with it, whichever clusters there are. */
+/** Validates a Gslb's spec and returns its policy or all errors. The result does not depend on which clusters exist. */
 export function parseGslbPolicy(gslb: Gslb): ParsedPolicy {
   const problems: PolicyProblem[] = [];
   const problem = (field: string, message: string): void => {
@@ -75,10 +74,10 @@ export function parseGslbPolicy(gslb: Gslb): ParsedPolicy {
 }
 
 /**
- * What is wrong with weights in view of the clusters that there are. It is told and stops nothing: a cluster may leave the fleet, or
- * join it, before or after the Gslbs that name it are changed.
+ * Reports weights for unknown clusters. They do not invalidate the policy, because a cluster may join or leave the
+ * fleet before or after the Gslbs that name it are updated.
  *
- * @param fleet every cluster's tag, the own one included, and whether others may join
+ * @param fleet the geo tags of all clusters, including this one, and whether other clusters may join
  */
 export function weightProblems(
   { strategy }: Pick<GslbPolicy, "strategy">,
@@ -93,7 +92,10 @@ export function weightProblems(
     );
 }
 
-/** What works but probably not as meant: said in the Accepted condition's message and in an event, never refused. */
+/**
+ * Warnings about settings that work but are probably unintended. They appear in the Accepted condition's message and in
+ * an Event, and never cause a rejection.
+ */
 export function policyWarnings(
   { strategy }: Pick<GslbPolicy, "strategy">,
   geoTags: readonly string[],

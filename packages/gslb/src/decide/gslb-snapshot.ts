@@ -5,11 +5,11 @@ import type { GeoAvailability } from "./geo-availability.ts";
 import type { BackendHealth } from "./health.ts";
 import type { PeerView } from "./peer-view.ts";
 
-/** A Service by its place. */
+/** A reference to a Service. */
 export interface ServiceRef {
   readonly namespace: string;
   readonly name: string;
-  /** Nothing may be sent to it from where it is referred to, so it counts as missing. */
+  /** True if the referring object may not send traffic to the Service, which then counts as missing. */
   readonly isRefused?: boolean;
 }
 
@@ -29,7 +29,7 @@ export interface Server {
   readonly unready?: string;
 }
 
-/** Why a Gslb's reference leads to nothing that can be used. */
+/** Why a Gslb's reference could not be resolved. */
 export interface ReferenceFailure {
   readonly reason:
     | "NotFound"
@@ -37,23 +37,23 @@ export interface ReferenceFailure {
     | "UnsupportedKind"
     | "InvalidReference"
     | "NotOwned"
-    /** The cluster has no such kind: its definition is not installed. */
+    /** The kind's CRD is not installed. */
     | "KindNotServed"
     /** Objects of the kind cannot be read. */
     | "KindUnreadable";
   readonly message: string;
-  /** The object is known to be gone, so nothing can be served through it; otherwise the last known servers stand. */
+  /** True if the object is known not to exist, so it serves nothing. Otherwise the last known servers are kept. */
   readonly gone: boolean;
 }
 
-/** Why a part of what was found serves nothing. */
+/** Why part of a resolved object serves no traffic. */
 export interface ReferenceProblem {
   readonly reason:
     /** No ReferenceGrant lets a route send requests to a backend in another namespace. */
     | "RefNotPermitted"
-    /** Nothing that a route attaches to takes requests for a host. */
+    /** No listener that the route attaches to matches a host. */
     | "NoMatchingListenerHostname"
-    /** Who is asked to serve a route says that it does not. */
+    /** The route's parents do not accept it. */
     | "RouteNotAccepted"
     /** A backend names a port that its Service does not have. */
     | "PortNotFound"
@@ -66,7 +66,7 @@ export interface ReferenceProblem {
   readonly message: string;
 }
 
-/** What a Gslb's reference leads to. */
+/** The result of resolving a Gslb's reference. */
 export type ReferenceOutcome =
   | {
       readonly kind: "resolved";
@@ -82,35 +82,35 @@ export type ReferenceOutcome =
 
 /** The addresses at which this cluster serves a Gslb's hosts. */
 export interface ExposedOutcome {
-  /** Absent while they cannot be told; the last known ones stand in. */
+  /** Absent while the addresses are unknown, in which case the last known ones are used. */
   readonly targets?: FamilyTargets;
-  /** A family of which nobody could tell all; its last known ones stand beside the targets. */
+  /** A family whose lookup failed. Its last known addresses are used in addition to `targets`. */
   readonly unknownFamily?: AddressFamily;
-  /** Where they come from, for people. */
+  /** A human-readable description of where the addresses come from. */
   readonly source: string;
   /** What is wrong with an annotation or a lookup. */
   readonly problem?: string;
-  /** Why there is no address, where that may be for a moment only. */
+  /** Why there is no address, if the cause may be temporary. */
   readonly lacking?: string;
-  /** The object that gave them gives none any more, and the last ones stand in for a while. */
+  /** Set while the last known addresses are kept after the source object stopped reporting any. */
   readonly kept?: KeptAddresses;
-  /** The Gateways that they come from. */
+  /** The Gateways that the addresses come from. */
   readonly gateways?: readonly string[];
   /** Set if the hosts do not all have the same addresses. Each host's entry then replaces this outcome. */
   readonly hosts?: ReadonlyMap<string, ExposedOutcome>;
 }
 
-/** How long addresses stand that are shown no more. */
+/** The grace period during which removed addresses are still published. */
 export interface KeptAddresses {
-  /** As it was first reckoned and told; wall-clock milliseconds. */
+  /** The end of the period as first computed and reported, in wall-clock milliseconds. */
   readonly until: number;
-  /** What counts, since the wall clock may jump: by the clock that only rises, milliseconds. */
+  /** The end of the period in monotonic milliseconds. This value is authoritative, since the wall clock may jump. */
   readonly untilMonotonicMs: number;
-  /** From now on, milliseconds. */
+  /** The remaining time in milliseconds. */
   readonly forMs: number;
 }
 
-/** How well one Service can serve now. */
+/** The current health of one Service. */
 export interface BackendState {
   readonly state: BackendHealth;
   readonly readyEndpoints: number;
@@ -124,7 +124,7 @@ export interface EndpointProblem {
 
 /** A planned record that the DNS server does not serve, usually because an older DNSEndpoint has the name. */
 export interface RecordRefusal {
-  /** Canonical. */
+  /** In canonical form. */
   readonly name: string;
   readonly message: string;
 }
@@ -132,29 +132,31 @@ export interface RecordRefusal {
 /** Everything that a plan for one Gslb depends on, read at one moment. */
 export interface GslbSnapshot {
   readonly gslb: Gslb;
-  /** The own geo tag. */
+  /** This cluster's geo tag. */
   readonly geoTag: string;
-  /** Every cluster's, the own one included. */
+  /** The geo tags of all clusters, including this one. */
   readonly geoTags: readonly string[];
-  /** Whether clusters that are not among them may join. */
+  /** Whether clusters that are not in `geoTags` may join. */
   readonly isFleetOpen?: boolean;
   readonly reference: ReferenceOutcome;
   readonly exposed: ExposedOutcome;
   /** The load-balanced zones. */
   readonly zones: readonly string[];
-  /** Who holds a host, as `namespace/name`, where it is another Gslb. */
+  /** Returns the `namespace/name` of the Gslb that owns a host, if that is a different Gslb. */
   readonly otherHolder: (host: string) => string | undefined;
   readonly backend: (service: ServiceRef) => BackendState;
-  /** Every peer's view of a host, both families. */
+  /** Returns this cluster's view of each peer's targets for a host, for both families. */
   readonly views: (host: string) => readonly PeerView[];
-  /** The records of the Gslb's DNSEndpoint as last planned, after a start as stored; `undefined` where it has none. */
+  /**
+   * The records of the Gslb's DNSEndpoint as last planned, or as stored after a restart. `undefined` if it has none.
+   */
   readonly stored: readonly DnsEndpointRecord[] | undefined;
-  /** Why that DNSEndpoint cannot be written: another owner controls it. */
+  /** Set if the DNSEndpoint cannot be written because another owner controls it. */
   readonly endpointProblem?: EndpointProblem;
-  /** What the API server says where it refuses that DNSEndpoint. Its records are answered all the same. */
+  /** The API server's error if it rejected the DNSEndpoint. The records are still served. */
   readonly endpointRefusal?: string | undefined;
   readonly recordRefusals?: readonly RecordRefusal[] | undefined;
-  /** Absent where nobody can tell. */
+  /** Absent if the state of the location data is unknown. */
   readonly geo?: GeoAvailability;
   /** Wall-clock milliseconds. */
   readonly now: number;

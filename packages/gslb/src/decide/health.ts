@@ -1,17 +1,17 @@
-/** Whether any healthy service is enough for a host, or all must be. */
+/** Whether a host needs any of its Services to be healthy, or all of them. */
 export type ServiceHealthPolicy = "Any" | "All";
 
-/** What stands behind one Service: a ready endpoint, none, or not even the Service. */
+/** The health of one Service: it has a ready endpoint, has none, or does not exist. */
 export type BackendHealth = "healthy" | "unhealthy" | "notFound";
 
-/** The verdict on a host, in the words of `status.serviceHealth`. */
+/** The health of a host, as it appears in `status.serviceHealth`. */
 export type HostHealth = "Healthy" | "Unhealthy" | "NotFound";
 
 /**
- * Judges a host by its Services.
+ * Derives a host's health from its Services.
  *
- * `Any`: one healthy Service is enough, and one unhealthy hides missing ones. `All`: a missing Service counts before an
- * unhealthy one. A host without Services is `NotFound`.
+ * With `Any`, one healthy Service is enough, and `Unhealthy` takes precedence over `NotFound`. With `All`, `NotFound`
+ * takes precedence over `Unhealthy`. A host without Services is `NotFound`.
  */
 export function hostHealth(policy: ServiceHealthPolicy, backends: readonly BackendHealth[]): HostHealth {
   const has = (health: BackendHealth): boolean => backends.includes(health);
@@ -39,7 +39,7 @@ export function readyEndpoints(slice: SliceEndpoints): number {
   return (slice.endpoints ?? []).filter(isReady).length;
 }
 
-/** The nodes on which a slice has ready endpoints, each once and in order. */
+/** The distinct nodes on which a slice has ready endpoints, sorted. */
 export function readyNodes(slice: SliceEndpoints): readonly string[] {
   const names = (slice.endpoints ?? []).filter(isReady).flatMap(({ nodeName }) => nodeName ?? []);
   return [...new Set(names)].sort();

@@ -4,7 +4,7 @@ import type { HostHealth } from "./health.ts";
 import type { PeerView } from "./peer-view.ts";
 import type { Decision } from "./strategy.ts";
 
-/** How one host came to its records. */
+/** The inputs and the decision behind one host's records. */
 export interface HostPlan {
   readonly host: string;
   readonly zone: string;
@@ -16,17 +16,17 @@ export interface HostPlan {
   readonly unverifiable?: readonly string[];
   /** The addresses of this cluster, whether it is healthy or not. */
   readonly exposed: FamilyTargets;
-  /** What it publishes as `localtargets-<host>`. */
+  /** The addresses that this cluster publishes as `localtargets-<host>`. */
   readonly published: FamilyTargets;
-  /** As they count for this Gslb now. */
+  /** The peer views, with this Gslb's split-brain threshold applied. */
   readonly views: readonly PeerView[];
-  /** Absent where the spec is invalid. */
+  /** Absent if the spec is invalid. */
   readonly decision?: Decision;
-  /** The stored answer stands in for the decision. */
+  /** True if the stored answer is served instead of the decision. */
   readonly held: boolean;
 }
 
-/** A host that a Gslb names and does not get. */
+/** A host of a Gslb that was rejected. */
 export interface RefusedHost {
   readonly host: string;
   readonly reason: "HostInvalid" | "HostOutsideZones" | "HostConflict" | "TooManyRecords";

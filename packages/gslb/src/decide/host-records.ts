@@ -7,16 +7,16 @@ import type { PeerView } from "./peer-view.ts";
 import { answeredTargets, type Decision } from "./strategy.ts";
 import { weightLabels } from "./weight-labels.ts";
 
-/** In the order of their records: k8gb's CoreDNS plugin reads no types and answers A from the last entry of a name. */
+/** A records come last: k8gb's CoreDNS plugin ignores the type and answers A queries from a name's last entry. */
 const writtenFamilies: readonly AddressFamily[] = ["AAAA", "A"];
 
 /**
- * The records of one decided host, as k8gb writes them: `localtargets-<host>` while this cluster serves it, then
- * `<host>`; IPv6 before IPv4.
+ * Builds the records of a decided host in k8gb's order: `localtargets-<host>` if this cluster serves the host, then
+ * `<host>`, with IPv6 before IPv4.
  *
- * One difference: a host without any target keeps an entry with an empty list, so that it is answered NODATA and not
- * NXDOMAIN; and a `localtargets-` name without target is left out. A name with IPv6 alone ends with an empty A entry, or
- * k8gb's plugin would make A records of its IPv6 addresses.
+ * Unlike in k8gb, a host without targets keeps an entry with an empty list, so that it gets NODATA instead of NXDOMAIN,
+ * and a `localtargets-` name without targets is omitted. An IPv6-only name ends with an empty A entry, because k8gb's
+ * plugin would otherwise build A records from its IPv6 addresses.
  */
 export function decidedRecords(
   host: string,
@@ -39,7 +39,7 @@ export function decidedRecords(
   return inWrittenOrder(records);
 }
 
-/** The records under which this cluster tells its peers what it can serve itself; none where that is nothing. */
+/** Builds the `localtargets-` records through which peers learn this cluster's targets. Empty if it has none. */
 export function localTargetsRecords(
   { host, zone }: { readonly host: string; readonly zone: string | undefined },
   ttlSeconds: number,
@@ -58,18 +58,18 @@ function familiesToWrite(targets: FamilyTargets): readonly AddressFamily[] {
   return targets.AAAA.length > 0 ? writtenFamilies : ["A"];
 }
 
-/** Records of one host, by family as `decidedRecords` orders them, and else in the order given. */
+/** Stably sorts one host's records by family, in the same order as `decidedRecords`. */
 export function inWrittenOrder(records: readonly DnsEndpointRecord[]): readonly DnsEndpointRecord[] {
   const rankOf = ({ recordType }: DnsEndpointRecord): number =>
     writtenFamilies.findIndex((family) => family === recordType);
   return records.toSorted((a, b) => rankOf(a) - rankOf(b));
 }
 
-/** What a stored DNSEndpoint says about one host. */
+/** One host's records in a stored DNSEndpoint. */
 export interface StoredHost {
   /** Records of the host itself. */
   readonly answers: readonly DnsEndpointRecord[];
-  /** Targets that this cluster had published as its own. */
+  /** The local targets that this cluster had published. */
   readonly published: readonly string[];
 }
 
@@ -95,10 +95,10 @@ export function storedHosts(records: readonly DnsEndpointRecord[]): (host: strin
 }
 
 /**
- * The stored answers of a host without this cluster's own targets that are known to be dead: what stands in while no
+ * Returns a host's stored answers without the local targets that are known to be down. They are served while no
  * decision can be made.
  *
- * @param alive the targets that this cluster can serve at now; none where it is not healthy
+ * @param alive this cluster's current targets; empty if it is unhealthy
  */
 export function heldRecords(stored: StoredHost, alive: FamilyTargets): readonly DnsEndpointRecord[] {
   const living = new Set([...alive.A, ...alive.AAAA]);
@@ -107,8 +107,8 @@ export function heldRecords(stored: StoredHost, alive: FamilyTargets): readonly 
 }
 
 /**
- * Records of a host without targets that nobody stands for any more: neither this cluster nor a peer named them last. They
- * stay while it is not known what some peer named.
+ * Removes the targets that neither this cluster nor any peer's latest answer lists. Removes nothing while a peer's
+ * targets are unknown.
  */
 export function withoutWithdrawnTargets(
   records: readonly DnsEndpointRecord[],
@@ -116,22 +116,22 @@ export function withoutWithdrawnTargets(
 ): readonly DnsEndpointRecord[] {
   if (by.views.some(({ state, targets }) => state !== "empty" && targets.length === 0)) return records;
   const named = by.views.flatMap(({ targets }) => targets);
-  const vouched = new Set([...by.published.A, ...by.published.AAAA, ...named]);
-  return withoutTargets(records, (target) => !vouched.has(target));
+  const current = new Set([...by.published.A, ...by.published.AAAA, ...named]);
+  return withoutTargets(records, (target) => !current.has(target));
 }
 
 function withoutTargets(
   records: readonly DnsEndpointRecord[],
-  isLeaving: (target: string) => boolean,
+  shouldRemove: (target: string) => boolean,
 ): readonly DnsEndpointRecord[] {
   return records.map((record) => {
-    const leaving = new Set((record.targets ?? []).filter(isLeaving));
-    if (leaving.size === 0) return record;
+    const removed = new Set((record.targets ?? []).filter(shouldRemove));
+    if (removed.size === 0) return record;
     const { labels, ...rest } = record;
-    const kept = Object.entries(labels ?? {}).filter(([, value]) => !leaving.has(value));
+    const kept = Object.entries(labels ?? {}).filter(([, value]) => !removed.has(value));
     return {
       ...rest,
-      targets: (record.targets ?? []).filter((target) => !leaving.has(target)),
+      targets: (record.targets ?? []).filter((target) => !removed.has(target)),
       ...(labels === undefined ? {} : { labels: Object.fromEntries(kept) }),
     };
   });

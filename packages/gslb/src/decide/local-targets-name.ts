@@ -7,8 +7,8 @@ const prefix = "localtargets-";
 const apexPrefix = `${prefix}-apex.`;
 
 /**
- * The name under which a cluster publishes its own targets of a host. For a wildcard host it is the literal label:
- * `*.x` gives `localtargets-*.x`, which is no wildcard.
+ * The name under which a cluster publishes its local targets for a host. A wildcard is taken literally: `*.x` gives
+ * `localtargets-*.x`, which is not a wildcard name.
  *
  * @param zone the host's zone, needed if the host can be its apex
  */
@@ -17,19 +17,19 @@ export function localTargetsName(host: string, zone?: string): string {
   return `${isApex ? apexPrefix : prefix}${host}`;
 }
 
-/** The host that such a name is of. */
+/** The inverse of `localTargetsName`. */
 export function hostOfLocalTargetsName(name: string): string {
   return name.slice((name.startsWith(apexPrefix) ? apexPrefix : prefix).length);
 }
 
-/** Whether a name is such a one; case does not matter. */
+/** Whether a name starts with `localtargets-`, ignoring case. */
 export function isLocalTargetsName(name: string): boolean {
   return name.slice(0, prefix.length).toLowerCase() === prefix;
 }
 
 /**
- * Why a host cannot be balanced: it is no host name, its `localtargets-` name would break a limit of DNS, or peers could
- * not find that name in the host's zone (which may be not known).
+ * Returns why a host cannot be balanced, or `undefined` if it can: it is invalid or reserved, or a name derived from it
+ * for the peer protocol would exceed a DNS length limit. Checks that need the zone are skipped without one.
  */
 export function balancedHostProblem(host: string, zone?: string): string | undefined {
   const problem = hostNameProblem(host);

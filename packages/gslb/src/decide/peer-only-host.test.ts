@@ -35,34 +35,38 @@ const cases: readonly {
   readonly more: Partial<PeerOnlyHostSnapshot>;
   readonly expect: readonly string[];
 }[] = [
-  { what: "all that serve it, by round robin", more: { views: both }, expect: ["A 192.0.2.1 198.51.100.1"] },
   {
-    what: "the primary alone, by failover",
+    what: "all clusters' targets under round robin",
+    more: { views: both },
+    expect: ["A 192.0.2.1 198.51.100.1"],
+  },
+  {
+    what: "only the primary's targets under failover",
     more: { views: both, policy: policy("strategy=failover", "primary=us") },
     expect: ["A 198.51.100.1"],
   },
   {
-    what: "the others where the primary serves nothing",
+    what: "the secondaries' targets if the primary has none",
     more: { views: [both[0]!, view("us", "empty")], policy: policy("strategy=failover", "primary=us") },
     expect: ["A 192.0.2.1"],
   },
   {
-    what: "both families, IPv6 first as everywhere",
+    what: "both families, IPv6 first",
     more: { views: [both[0]!, view("eu", "fresh", "2001:db8::1")] },
     expect: ["AAAA 2001:db8::1", "A 192.0.2.1"],
   },
   {
-    what: "an empty record where nobody serves it, so that it is not denied",
+    what: "an empty record instead of NXDOMAIN if no cluster serves it",
     more: { views: [view("eu", "empty")] },
     expect: ["A"],
   },
   {
-    what: "round robin where no peer tells how it is balanced",
+    what: "round robin if no peer publishes a policy",
     more: { views: both, policy: undefined },
     expect: ["A 192.0.2.1 198.51.100.1"],
   },
   {
-    what: "what was stored until each peer was asked: a restart is never a failover",
+    what: "the stored records until every peer has been queried",
     more: {
       views: [view("eu", "unknown"), both[1]!],
       stored: [{ dnsName: host, recordType: "A", recordTTL: 5, targets: ["192.0.2.1"] }],
@@ -72,18 +76,18 @@ const cases: readonly {
 ];
 
 for (const { what, more, expect } of cases)
-  test(`S-04: a host of the fleet is answered with ${what}`, () => {
+  test(`a peer-only host is answered with ${what}`, () => {
     assert.deepEqual(targets(plan(more).records), expect);
   });
 
-test("the threshold that peers tell bounds how long a silent one's targets stand, and when to look again", () => {
+test("the published threshold limits how long an unreachable peer's targets are kept, and sets the requeue time", () => {
   const views = [view("eu", "unreachable", "192.0.2.1")];
   const held = plan({ views, policy: policy("strategy=roundRobin", "threshold=60") });
   assert.deepEqual([targets(held.records), held.afterMs], [["A 192.0.2.1"], 50_000]);
   assert.deepEqual(targets(plan({ views }).records), ["A"]);
 });
 
-test("weights and the TTL are those that peers tell", () => {
+test("weights and the TTL come from the published policy", () => {
   const { records } = plan({
     views: both,
     policy: policy("strategy=roundRobin", "weight=eu:3", "weight=us:1"),

@@ -5,28 +5,28 @@ import { expiresAt, viewAt, type PeerView } from "./peer-view.ts";
 import type { PublishedPolicy } from "./published-host.ts";
 import { decide } from "./strategy.ts";
 
-/** A host that peers carry and this cluster does not, as it stands now. */
+/** The current state of a host that has a Gslb in peer clusters but not in this one. */
 export interface PeerOnlyHostSnapshot {
   readonly host: string;
-  /** How it is balanced; absent where no peer tells. */
+  /** The policy that peers publish for the host, if any. */
   readonly policy: PublishedPolicy | undefined;
-  /** The own geo tag. */
+  /** This cluster's geo tag. */
   readonly geoTag: string;
-  /** Every peer's view of it, both families. */
+  /** This cluster's view of each peer's targets, for both families. */
   readonly views: readonly PeerView[];
-  /** What was answered before. */
+  /** The previously served records. */
   readonly stored: readonly DnsEndpointRecord[];
   /** Wall-clock milliseconds. */
   readonly now: number;
 }
 
-/** How such a host is answered, and when that ends by itself, in milliseconds from now. */
+/** The records of a peer-only host, and the milliseconds until they must be planned again. */
 export interface PeerOnlyHostPlan {
   readonly records: readonly DnsEndpointRecord[];
   readonly afterMs?: number;
 }
 
-/** As k8gb answers what says nothing else. */
+/** Used if no peer publishes a policy. Matches k8gb's defaults. */
 const defaultPolicy: PublishedPolicy = {
   strategy: { type: "roundRobin" },
   strategyName: "roundRobin",
@@ -35,18 +35,20 @@ const defaultPolicy: PublishedPolicy = {
 };
 
 /**
- * Decides how a host without a Gslb here is answered: as the clusters that carry it answer, from what each says of itself. A
- * host that nobody serves now keeps an empty record: it exists (NODATA). Pure.
+ * Plans the records of a host that has no Gslb in this cluster. It applies the peers' published policy to their local
+ * targets, and so answers as they do. A host that no cluster serves keeps an empty record and gets NODATA.
  */
 export function planPeerOnlyHost(snapshot: PeerOnlyHostSnapshot): PeerOnlyHostPlan {
   const { host, policy = defaultPolicy, geoTag, stored, now } = snapshot;
   const threshold = policy.splitBrainThresholdSeconds;
   const views = snapshot.views.map((view) => viewAt(view, threshold, now));
   const held = heldRecords(storedHosts(stored)(host), noTargets);
-  // A restart is never a failover.
+  // Serve the stored answer until every peer has been queried, so that a restart does not cause a failover.
   if (views.some(({ state }) => state === "unknown") && haveTargets(held)) return { records: held };
   const decision = decide({
-    ...{ strategy: policy.strategy, self: geoTag, now },
+    strategy: policy.strategy,
+    self: geoTag,
+    now,
     local: { healthy: false, targets: noTargets },
     peers: views,
     splitBrainThresholdSeconds: threshold,

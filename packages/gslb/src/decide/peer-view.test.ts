@@ -15,7 +15,7 @@ import {
 const answered = (...targets: string[]): PeerAnswer => ({ kind: "answered", targets, verdict: "an answer" });
 const failed: PeerAnswer = { kind: "failed", verdict: "SERVFAIL" };
 
-/** A story of answers, one per second from 1000 on, and the view that it ends with. */
+/** The view after a sequence of query results, one per second starting at 1000 ms. */
 function after(...answers: readonly PeerAnswer[]): PeerView {
   return answers.reduce(
     (view, answer, index) => afterAnswer(view, answer, 1000 * (index + 1)),
@@ -23,14 +23,18 @@ function after(...answers: readonly PeerAnswer[]): PeerView {
   );
 }
 
-const stories: readonly {
+const cases: readonly {
   readonly name: string;
   readonly answers: readonly PeerAnswer[];
   readonly expect: Partial<PeerView>;
 }[] = [
-  { name: "nothing happened: unknown", answers: [], expect: { state: "unknown", targets: [] } },
   {
-    name: "an answer with targets is fresh, sorted, each once",
+    name: "a peer that was never queried is unknown",
+    answers: [],
+    expect: { state: "unknown", targets: [] },
+  },
+  {
+    name: "an answer with targets is fresh, sorted and deduplicated",
     answers: [answered("b", "a", "b")],
     expect: { state: "fresh", targets: ["a", "b"], asOf: 1000 },
   },
@@ -40,17 +44,17 @@ const stories: readonly {
     expect: { state: "empty", targets: [], asOf: 2000 },
   },
   {
-    name: "a failure keeps the last targets and their moment",
+    name: "a failure keeps the last targets and their timestamp",
     answers: [answered("a"), failed],
     expect: { state: "unreachable", targets: ["a"], asOf: 1000, unreachableSince: 2000 },
   },
   {
-    name: "repeated failures keep the moment of the first",
+    name: "repeated failures keep the time of the first",
     answers: [answered("a"), failed, failed, failed],
     expect: { state: "unreachable", unreachableSince: 2000 },
   },
   {
-    name: "a peer that failed from the start has nothing to keep",
+    name: "a peer that never answered has no targets",
     answers: [failed],
     expect: { state: "unreachable", targets: [], unreachableSince: 1000 },
   },
@@ -66,7 +70,7 @@ const stories: readonly {
   },
 ];
 
-for (const { name, answers, expect } of stories) {
+for (const { name, answers, expect } of cases) {
   test(name, () => {
     const view = after(...answers);
     for (const [field, value] of Object.entries(expect))
@@ -81,7 +85,7 @@ test("an unreachable view expires when the threshold is over, and not before", (
     { threshold: 0, now: 2000, state: "expired" },
     { threshold: 5, now: 6999, state: "unreachable" },
     { threshold: 5, now: 7000, state: "expired" },
-    { threshold: 5, now: 1000, state: "unreachable" }, // the clock went back: never longer than from now on
+    { threshold: 5, now: 1000, state: "unreachable" }, // the clock jumped back
   ] as const;
   for (const { threshold, now, state } of cases) {
     const at = viewAt(view, threshold, now);
@@ -92,7 +96,7 @@ test("an unreachable view expires when the threshold is over, and not before", (
   assert.equal(expiresAt(after(answered("a")), 5), undefined);
 });
 
-test("a restart neither renews nor shortens the bound", () => {
+test("a restart neither extends nor shortens the threshold", () => {
   const before = after(answered("a"), failed);
   const memory = { targets: before.targets, unreachableSince: before.unreachableSince! };
   const restarted = rememberedView(unknownView("us", "A"), memory);
@@ -110,13 +114,13 @@ test("a restart neither renews nor shortens the bound", () => {
   );
 });
 
-test("a peer that was fresh before the restart is believed from its first failure after it", () => {
+test("for a peer that was fresh before a restart, the threshold starts at its first failure afterwards", () => {
   const restarted = rememberedView(unknownView("us", "A"), { targets: ["a"] });
   const failedNow = afterAnswer(restarted, failed, 90_000);
   assert.deepEqual([failedNow.targets, failedNow.unreachableSince], [["a"], 90_000]);
 });
 
-test("an answer that says the same again changes nothing that counts", () => {
+test("a repeated answer gives an equivalent view", () => {
   const first = after(answered("a"));
   assert.ok(sameView(first, afterAnswer(first, answered("a"), 9000)));
   assert.ok(!sameView(first, afterAnswer(first, failed, 9000)));

@@ -1,15 +1,20 @@
 import type { AddressFamily } from "./address-family.ts";
 
 /**
- * What is known of a peer's targets for one host and family.
+ * The state of a peer's targets for one host and address family.
  *
- * `unknown`: not asked since the start. `fresh`: it answered with targets. `empty`: it answered that it has none, which
- * counts at once. `unreachable`: it did not answer, or refused to; its last targets stand for a bounded time.
- * `expired`: that time is over.
+ * - `unknown`: the peer has not been queried since startup.
+ * - `fresh`: it answered with targets.
+ * - `empty`: it answered that it has none, which takes effect immediately.
+ * - `unreachable`: the query timed out or was refused. The last targets are used until the split-brain threshold.
+ * - `expired`: the peer has been unreachable for at least the threshold.
  */
 export type PeerState = "unknown" | "fresh" | "empty" | "unreachable" | "expired";
 
-/** Times are wall-clock milliseconds; absent where the thing has not happened. */
+/**
+ * What this cluster knows about a peer's targets for one host and family. Times are wall-clock milliseconds, and are
+ * absent if the event has not happened.
+ */
 export interface PeerView {
   readonly geoTag: string;
   readonly family: AddressFamily;
@@ -18,15 +23,18 @@ export interface PeerView {
   readonly targets: readonly string[];
   /** When the peer last answered. */
   readonly asOf?: number;
-  /** When it first failed to answer after it last did; survives a restart. */
+  /** When the first query failed since the last answer. Survives a restart. */
   readonly unreachableSince?: number;
-  /** Whether the peer has a Gslb for the host; absent where it does not tell, as k8gb. */
+  /** Whether the peer has a Gslb for the host. Absent if the peer does not report this, like k8gb. */
   readonly carried?: boolean;
-  /** What came back last, for people: `2 addresses`, `NXDOMAIN`, `SERVFAIL from 192.0.2.1:53`, `no reply in 2000 ms`. */
+  /**
+   * The last result in human-readable form: `2 addresses`, `NXDOMAIN`, `SERVFAIL from 192.0.2.1:53`, `no reply in 2000
+   * ms`.
+   */
   readonly verdict: string;
 }
 
-/** The outcome of one question to a peer. */
+/** The result of one query to a peer. */
 export type PeerAnswer =
   | {
       readonly kind: "answered";
@@ -36,18 +44,18 @@ export type PeerAnswer =
     }
   | { readonly kind: "failed"; readonly verdict: string };
 
-/** What an earlier run of this operator remembered of a peer: see `rememberedView`. */
+/** The part of a peer view that is persisted across restarts. See `rememberedView`. */
 export interface PeerMemoryEntry {
   readonly targets: readonly string[];
   readonly unreachableSince?: number;
 }
 
-/** The view of a peer that was never asked. */
+/** The view of a peer that has not been queried yet. */
 export function unknownView(geoTag: string, family: AddressFamily): PeerView {
   return { geoTag, family, state: "unknown", targets: [], verdict: "not queried yet" };
 }
 
-/** The view after a restart: not asked yet, but with what was believed before. */
+/** The view after a restart: still `unknown`, but with the persisted targets and failure time. */
 export function rememberedView(unknown: PeerView, memory: PeerMemoryEntry): PeerView {
   return {
     ...unknown,
@@ -56,15 +64,15 @@ export function rememberedView(unknown: PeerView, memory: PeerMemoryEntry): Peer
   };
 }
 
-/** The view after an answer, or after a failure to get one. Repeated failures keep the moment of the first. */
+/** Updates a view with a query result. Repeated failures keep the time of the first one. */
 export function afterAnswer(view: PeerView, answer: PeerAnswer, now: number): PeerView {
   const { geoTag, family } = view;
   if (answer.kind === "answered") {
     const targets = [...new Set(answer.targets)].sort();
     const state = targets.length > 0 ? "fresh" : "empty";
     const { verdict, carried } = answer;
-    const told = carried === undefined ? {} : { carried };
-    return { geoTag, family, state, targets, asOf: now, verdict, ...told };
+    const declared = carried === undefined ? {} : { carried };
+    return { geoTag, family, state, targets, asOf: now, verdict, ...declared };
   }
   return {
     ...view,
@@ -75,8 +83,8 @@ export function afterAnswer(view: PeerView, answer: PeerAnswer, now: number): Pe
 }
 
 /**
- * The view as it counts for a Gslb at a moment: an unreachable peer expires once its threshold is over, at once
- * without one.
+ * Applies a Gslb's split-brain threshold to a view. An unreachable peer expires after the threshold, or immediately if
+ * the threshold is 0.
  */
 export function viewAt(view: PeerView, thresholdSeconds: number, now: number): PeerView {
   if (view.state !== "unreachable") return view;
@@ -84,7 +92,7 @@ export function viewAt(view: PeerView, thresholdSeconds: number, now: number): P
   return now - since >= thresholdSeconds * 1000 ? { ...view, state: "expired" } : view;
 }
 
-/** The targets that may be answered from a view that went through `viewAt`. */
+/** The targets that may appear in answers. The view must come from `viewAt`. */
 export function usableTargets(view: PeerView): readonly string[] {
   switch (view.state) {
     case "fresh":
@@ -97,13 +105,15 @@ export function usableTargets(view: PeerView): readonly string[] {
   }
 }
 
-/** When an unreachable view expires, in wall-clock milliseconds; `undefined` where nothing is to expire. */
+/**
+ * When an unreachable peer's targets expire, in wall-clock milliseconds, or `undefined` if there are none to expire.
+ */
 export function expiresAt(view: PeerView, thresholdSeconds: number): number | undefined {
   if (view.state !== "unreachable" || view.targets.length === 0) return undefined;
   return (view.unreachableSince ?? 0) + thresholdSeconds * 1000;
 }
 
-/** Whether two views of the same peer, host and family decide and read alike. The moment of an answer does not count. */
+/** Whether two views of the same peer, host and family are equivalent. Ignores `asOf` and `verdict`. */
 export function sameView(a: PeerView, b: PeerView): boolean {
   return (
     a.state === b.state &&

@@ -17,7 +17,7 @@ import {
 import type { BackendHealth } from "./health.ts";
 import type { PeerView } from "./peer-view.ts";
 
-test("a healthy primary: localtargets first, then the host, own targets in their order", () => {
+test("a healthy primary publishes localtargets, then the host with its local targets in order", () => {
   const result = plan();
   assert.deepEqual(result.records, [
     record(`localtargets-${host}`, ["192.0.2.2", "192.0.2.1"]),
@@ -40,7 +40,7 @@ test("a healthy primary: localtargets first, then the host, own targets in their
     assert.match(isTrue(result, type), /^True/, type);
 });
 
-test("an ill primary: no localtargets, the peers' targets", () => {
+test("an unhealthy primary publishes no localtargets and answers with its peers' targets", () => {
   const result = plan({ health: "unhealthy" });
   assert.deepEqual(result.records, [record(host, ["198.51.100.1"], failover)]);
   assert.deepEqual(result.status.serviceHealth, { [host]: "Unhealthy" });
@@ -48,13 +48,13 @@ test("an ill primary: no localtargets, the peers' targets", () => {
   assert.equal(isTrue(result, "Healthy"), "False Unhealthy");
 });
 
-test("nobody serves: the host stays, with an empty list, and is not among the healthy records", () => {
+test("a host that no cluster serves keeps an empty record and is not in healthyRecords", () => {
   const result = plan({ health: "notFound", views: [view("us", "empty")] });
   assert.deepEqual(result.records, [record(host, [], failover)]);
   assert.deepEqual(result.status.healthyRecords, {});
 });
 
-test("weights are labels of the host record, which is the second", () => {
+test("weights are written as labels of the host's record", () => {
   const strategy = { type: "roundRobin", weight: { eu: 35, us: 50, za: 15 } };
   assert.deepEqual(plan({ strategy }).records?.[1]?.labels, {
     strategy: "roundRobin",
@@ -64,7 +64,7 @@ test("weights are labels of the host record, which is the second", () => {
   });
 });
 
-test("a weight of a cluster that has left the fleet stops nothing: the others share as they did", () => {
+test("a weight for a cluster that left the fleet does not affect the other weights", () => {
   const result = plan({ strategy: { type: "roundRobin", weight: { eu: 35, us: 50, mars: 15 } } });
   assert.deepEqual(result.records?.[1]?.labels, {
     strategy: "roundRobin",
@@ -75,7 +75,7 @@ test("a weight of a cluster that has left the fleet stops nothing: the others sh
   assert.equal(isTrue(result, "Accepted"), "False UnknownCluster");
 });
 
-test("a name with IPv6 alone ends with an empty A entry, which is what k8gb's CoreDNS answers A from", () => {
+test("an IPv6-only name ends with an empty A entry, which k8gb's CoreDNS uses for A queries", () => {
   const exposed = { targets: { A: [], AAAA: ["2001:db8::1"] }, source: "test" };
   const six = (dnsName: string): Partial<DnsEndpointRecord> => ({
     dnsName,
@@ -91,7 +91,7 @@ test("a name with IPv6 alone ends with an empty A entry, which is what k8gb's Co
   assert.deepEqual(plan({ exposed, stored: records, views: [view("us", "unknown")] }).records, records);
 });
 
-test("IPv6 entries come before IPv4 ones, since the last of a name is what k8gb's CoreDNS answers", () => {
+test("IPv6 entries precede IPv4 entries, because k8gb's CoreDNS answers from a name's last entry", () => {
   const exposed = { targets: { A: ["192.0.2.1"], AAAA: ["2001:db8::1"] }, source: "test" };
   const result = plan({ exposed, views: [] });
   assert.deepEqual(
@@ -108,7 +108,7 @@ test("after a restart a stored answer of both families stays as it is", () => {
   assert.deepEqual(plan({ exposed, stored, views: [view("us", "unknown")] }).records, stored);
 });
 
-test("after a restart the last addresses of a family stand that nobody could tell of, and of no other", () => {
+test("after a restart the last known addresses are kept only for a family whose lookup failed", () => {
   const before = { targets: { A: ["192.0.2.1"], AAAA: ["2001:db8::1"] }, source: "test" };
   const { status } = plan({ exposed: before, views: [] });
   const exposed = { targets: { A: ["192.0.2.2"], AAAA: [] }, source: "test" };
@@ -121,14 +121,14 @@ test("after a restart the last addresses of a family stand that nobody could tel
   assert.deepEqual(whole.status.loadBalancer?.exposedIps, ["192.0.2.2"]);
 });
 
-test("D14: planned again over its own outcome nothing changes", () => {
+test("planning is idempotent", () => {
   const first = plan();
   const second = plan({ stored: first.records!, status: first.status });
   assert.deepEqual(second.records, first.records);
   assert.equal(JSON.stringify(second.status), JSON.stringify(first.status));
 });
 
-test("a stored record is read a few times, however many hosts there are", () => {
+test("the number of reads of a stored record does not grow with the number of hosts", () => {
   const servers = Array.from({ length: 100 }, (_, index) => server(`app-${index}.cloud.example.com`));
   let reads = 0;
   const stored = plan({ servers }).records!.map(({ dnsName, ...rest }) => ({
@@ -142,14 +142,14 @@ test("a stored record is read a few times, however many hosts there are", () => 
   assert.ok(reads <= 3 * stored.length, `${reads} reads of ${stored.length} records`);
 });
 
-test("a Service behind many hosts is judged once", () => {
+test("a Service shared by many hosts is checked once", () => {
   const servers = Array.from({ length: 100 }, (_, index) => server(`app-${index}.cloud.example.com`));
   let asked = 0;
   plan({ servers, onBackend: () => (asked += 1) });
   assert.equal(asked, 1);
 });
 
-test("D14: in whatever order peers are heard, the records are the same", () => {
+test("the records do not depend on the order of the peers", () => {
   const views = [
     view("za", "fresh", "203.0.113.1", "203.0.113.2"),
     view("us", "fresh", "198.51.100.1"),
@@ -163,7 +163,7 @@ test("D14: in whatever order peers are heard, the records are the same", () => {
   }
 });
 
-test("D14: hosts keep the order of the reference", () => {
+test("hosts keep the order of the referenced object", () => {
   const servers = ["z.cloud.example.com", "a.cloud.example.com"].map(server);
   const result = plan({ servers });
   assert.equal(result.status.hosts, "z.cloud.example.com, a.cloud.example.com");
@@ -186,7 +186,7 @@ const storedAnswer = [
   }),
 ];
 
-test("after a start the stored answer stands until each peer was asked", () => {
+test("after a restart the stored answer is served until every peer has been queried", () => {
   const views = [view("us", "fresh", "198.51.100.1"), view("za", "unknown")];
   const result = plan({ strategy: { type: "roundRobin" }, views, stored: storedAnswer });
   assert.deepEqual(
@@ -197,7 +197,7 @@ test("after a start the stored answer stands until each peer was asked", () => {
   assert.equal(isTrue(result, "PeersReachable"), "absent");
 });
 
-test("after a start own targets known dead leave the stored answer at once", () => {
+test("after a restart local targets that are down are removed from the stored answer immediately", () => {
   const result = plan({
     health: "unhealthy",
     views: [view("us", "unknown"), view("za", "unknown")],
@@ -208,13 +208,13 @@ test("after a start own targets known dead leave the stored answer at once", () 
   ]);
 });
 
-test("after a start a host with nothing stored is decided by what is known", () => {
+test("after a restart a host without stored records is decided immediately", () => {
   const result = plan({ views: [view("us", "unknown")], stored: [record(host, [], failover)] });
   assert.deepEqual(result.records?.[1]?.targets, ["192.0.2.2", "192.0.2.1"]);
   assert.equal(result.hosts[0]?.held, false);
 });
 
-test("D1, D56: an unreachable peer is held for its threshold, and the plan says when to look again", () => {
+test("an unreachable peer's targets are kept until the threshold, and the plan sets a requeue time", () => {
   const strategy = { type: "roundRobin", splitBrainThresholdSeconds: 25 };
   const result = plan({ strategy, views: [view("us", "unreachable", "198.51.100.1"), view("za", "empty")] });
   assert.deepEqual(result.records?.[1]?.targets, ["192.0.2.2", "192.0.2.1", "198.51.100.1"]);
@@ -226,7 +226,7 @@ test("D1, D56: an unreachable peer is held for its threshold, and the plan says 
   );
 });
 
-test("a peer is told of as silent once it has been for ten seconds", () => {
+test("a peer is reported as unreachable after ten seconds", () => {
   const silentFor = (ms: number): PeerView => ({ ...view("us", "unreachable"), unreachableSince: now - ms });
   const za = view("za", "fresh", "203.0.113.1");
   const short = plan({ views: [silentFor(9_000), za] });
@@ -237,7 +237,7 @@ test("a peer is told of as silent once it has been for ten seconds", () => {
   assert.equal(long.afterMs, undefined);
 });
 
-test("an invalid spec keeps what was answered, without what nobody stands for, and says why", () => {
+test("an invalid spec is reported and keeps the previous answer without withdrawn targets", () => {
   const wrong = { strategy: { type: "Wrong" }, stored: storedAnswer };
   const result = plan({ ...wrong, health: "unhealthy" });
   assert.deepEqual(result.records, [record(host, ["198.51.100.1"], { strategy: "roundRobin" })]);
@@ -254,7 +254,7 @@ test("an invalid spec keeps what was answered, without what nobody stands for, a
   assert.equal(plan({ strategy: { type: "Wrong" } }).records, undefined);
 });
 
-test("a reference that is gone withdraws the own targets and leaves the host to its peers", () => {
+test("a deleted referenced object withdraws the local targets and leaves the host to its peers", () => {
   const status: GslbStatus = {
     geoTag: "eu",
     healthyRecords: {},
@@ -268,7 +268,7 @@ test("a reference that is gone withdraws the own targets and leaves the host to 
   assert.equal(isTrue(result, "ResolvedRefs"), "False NotFound");
 });
 
-test("a reference that cannot be told keeps the last servers, judged by their health now", () => {
+test("an unreadable reference keeps the last known servers and uses their current health", () => {
   const status: GslbStatus = {
     geoTag: "eu",
     healthyRecords: {},
@@ -291,7 +291,7 @@ test("a reference that cannot be told keeps the last servers, judged by their he
   assert.deepEqual(own("unhealthy"), ["198.51.100.1"]);
 });
 
-test("addresses that cannot be told stay the last known ones, with a condition", () => {
+test("unknown addresses fall back to the last known ones and set a condition", () => {
   const status: GslbStatus = {
     geoTag: "eu",
     healthyRecords: {},
@@ -315,12 +315,12 @@ const refusals: readonly { readonly name: string; readonly given: Given; readonl
     reason: "HostInvalid",
   },
   {
-    name: "no DNS name",
+    name: "not a DNS name",
     given: { servers: [server("a b.cloud.example.com"), server(host)] },
     reason: "HostInvalid",
   },
   {
-    name: "hidden by the zone of what clusters say of themselves",
+    name: "inside the _localtargets zone",
     given: { servers: [server("app._localtargets.cloud.example.com"), server(host)] },
     reason: "HostInvalid",
   },
@@ -344,7 +344,7 @@ test("the zone apex publishes its targets under a name inside the zone", () => {
   );
 });
 
-test("a host that another Gslb holds leaves the DNSEndpoint, and the holder is named", () => {
+test("a host owned by another Gslb is removed from the DNSEndpoint, and the owner is reported", () => {
   const result = plan({ holder: "other/app", stored: storedAnswer });
   assert.deepEqual(result.records, []);
   assert.match(
@@ -353,12 +353,12 @@ test("a host that another Gslb holds leaves the DNSEndpoint, and the holder is n
   );
 });
 
-test("a host that leaves all zones leaves the DNSEndpoint", () => {
+test("a host that is no longer in any zone is removed from the DNSEndpoint", () => {
   assert.deepEqual(plan({ zones: [], stored: storedAnswer }).records, []);
   assert.equal(plan({ zones: [] }).records, undefined);
 });
 
-test("a DNSEndpoint of somebody else is not written", () => {
+test("a DNSEndpoint with another owner is not written", () => {
   const result = plan({
     endpointProblem: {
       reason: "DNSEndpointNotOwned",

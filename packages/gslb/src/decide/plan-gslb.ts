@@ -3,7 +3,11 @@ import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
 import { noTargets, splitFamilies, type FamilyTargets } from "./address-family.ts";
 import { canonicalName, zoneOf } from "./dns-name.ts";
-import { gslbConditions, missesNobodyUntil, nextSilenceAt } from "./conditions/gslb-conditions.ts";
+import {
+  gslbConditions,
+  missingGslbGraceEnd,
+  nextUnreachableReportAt,
+} from "./conditions/gslb-conditions.ts";
 import { withConditions } from "./conditions/condition-types.ts";
 import { parseGslbPolicy, type GslbPolicy, type ParsedPolicy } from "./gslb-policy.ts";
 import type { BackendState, ExposedOutcome, GslbSnapshot, Server } from "./gslb-snapshot.ts";
@@ -23,12 +27,12 @@ import { balancedHostProblem, isLocalTargetsName } from "./local-targets-name.ts
 import { expiresAt, viewAt } from "./peer-view.ts";
 import { decide } from "./strategy.ts";
 
-/** What is to be written for a Gslb, and why. */
+/** The desired records and status of a Gslb, with the decisions behind them. */
 export interface GslbPlan {
-  /** The whole content of its DNSEndpoint; `undefined` where none is needed, or it is not ours to write. */
+  /** All records of the DNSEndpoint. `undefined` if none is needed, or another owner controls it. */
   readonly records: readonly DnsEndpointRecord[] | undefined;
   readonly status: GslbStatus;
-  /** When to look again, in milliseconds from now: a peer's last targets expire then, or own addresses kept so long. */
+  /** Milliseconds until the Gslb must be planned again, because a peer's targets expire or a grace period ends. */
   readonly afterMs?: number;
   readonly policy: ParsedPolicy;
   /** One per accepted host. */
@@ -37,12 +41,15 @@ export interface GslbPlan {
   readonly recordRefusals?: ReadonlyMap<string, string>;
 }
 
-/** Hosts times own addresses, about what a DNSEndpoint holds: two small objects of a tenant could else ask for millions. */
-const ownRecordsMax = 50_000;
+/**
+ * Limit on hosts times local addresses, roughly what fits in a DNSEndpoint. Without it, a tenant could request millions
+ * of records with two small objects.
+ */
+const localRecordsMax = 50_000;
 
 /**
- * Decides everything about one Gslb from a snapshot. Pure, and total: whatever is wrong with the object becomes a
- * condition, and what can still be served is.
+ * Plans a Gslb's records and status from a snapshot. It is pure and does not throw: problems with the object become
+ * conditions, and whatever can still be served is served.
  */
 export function planGslb(snapshot: GslbSnapshot): GslbPlan {
   const { gslb, reference, now } = snapshot;
@@ -53,7 +60,7 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
   const { accepted, refused } = admitHosts(servers, snapshot, addresses);
 
   const isGone = reference.kind === "failed" && reference.gone;
-  const backend = rememberedBackends(snapshot);
+  const backend = memoizedBackends(snapshot);
   const hosts: HostPlan[] = [];
   const records: DnsEndpointRecord[] = [];
   for (const { server, zone } of accepted) {
@@ -86,7 +93,7 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
   const proxies = reference.kind === "resolved" ? reference.proxies : gslb.status?.proxies;
   const status: GslbStatus = {
     geoTag: snapshot.geoTag,
-    // Where the DNSEndpoint is somebody else's nothing is answered from it.
+    // No records are served if another owner controls the DNSEndpoint.
     healthyRecords: snapshot.endpointProblem === undefined ? healthyRecords(records, snapshot) : {},
     serviceHealth: Object.fromEntries(hosts.map((host) => [host.host, host.health])),
     hosts: hosts.map((host) => host.host).join(", "),
@@ -108,8 +115,8 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
   const expiries = [
     ...hosts.flatMap((host) => expiryOf(host, policy.policy)),
     ...exposed.map(({ kept }) => kept && now + kept.forMs),
-    missesNobodyUntil({ snapshot, hosts }),
-    nextSilenceAt({ snapshot, hosts }),
+    missingGslbGraceEnd({ snapshot, hosts }),
+    nextUnreachableReportAt({ snapshot, hosts }),
   ].filter((at) => at !== undefined);
   const refusals = (snapshot.recordRefusals ?? []).map(({ name, message }) => [name, message] as const);
   return {
@@ -123,19 +130,19 @@ export function planGslb(snapshot: GslbSnapshot): GslbPlan {
 }
 
 /**
- * What is told of a moment that is over goes: about places once the strategy is another, about Gslbs of peers once all have
- * answered and none tells.
+ * Drops obsolete conditions: `GeoReady` once the strategy is not `geoip`, and `PeersCarry` once all peers have answered
+ * and none reports its hosts.
  */
 function keptConditions(
   { gslb }: GslbSnapshot,
   { policy: { policy }, hosts }: { readonly policy: ParsedPolicy; readonly hosts: readonly HostPlan[] },
 ): readonly Condition[] | undefined {
   const hasGeo = policy === undefined || policy.strategy.type === "geoip";
-  const mayTell = hosts.some(({ views }) =>
+  const mayReport = hosts.some(({ views }) =>
     views.some(({ state, carried }) => carried !== undefined || (state !== "fresh" && state !== "empty")),
   );
   return gslb.status?.conditions?.filter(
-    ({ type }) => (hasGeo || type !== "GeoReady") && (mayTell || type !== "PeersCarry"),
+    ({ type }) => (hasGeo || type !== "GeoReady") && (mayReport || type !== "PeersCarry"),
   );
 }
 
@@ -169,7 +176,7 @@ function sharedAddresses({ gslb, exposed }: GslbSnapshot): FamilyTargets {
   return exposedOrLast(exposed, gslb.status?.loadBalancer?.exposedIps ?? []);
 }
 
-/** If the addresses, or those of one family, are unknown, the last known ones stand in. */
+/** Falls back to the last known addresses if the current ones, or those of one family, are unknown. */
 function exposedOrLast(
   { targets, unknownFamily }: ExposedOutcome,
   lastKnown: readonly string[],
@@ -212,8 +219,8 @@ function admitHosts(
         ? `host ${host} is already used by Gslb ${holder}; a canary Ingress needs no Gslb of its own`
         : `host ${host} is already used by the older Gslb ${holder}; remove it from one of the two`;
       refused.push({ host, reason: "HostConflict", message });
-    } else if ((accepted.length + 1) * addressCount > ownRecordsMax) {
-      const message = `host ${host} is skipped: with ${addressCount} addresses per host, this Gslb would exceed the limit of ${ownRecordsMax} records; expose fewer addresses, or split the hosts across several Gslbs`;
+    } else if ((accepted.length + 1) * addressCount > localRecordsMax) {
+      const message = `host ${host} is skipped: with ${addressCount} addresses per host, this Gslb would exceed the limit of ${localRecordsMax} records; expose fewer addresses, or split the hosts across several Gslbs`;
       refused.push({ host, reason: "TooManyRecords", message });
     } else accepted.push({ server, zone });
   }
@@ -260,7 +267,7 @@ function planHost(
   const stored = context.stored(host);
   const held = heldRecords(stored, published);
   if (policy === undefined) {
-    // With no strategy to decide by, what was answered before goes on, without what is dead.
+    // Without a valid strategy, keep serving the previous answer, minus the targets that are down.
     const ttlSeconds = stored.answers[0]?.recordTTL ?? 0;
     const own = stored.answers.length > 0 ? localTargetsRecords({ host, zone }, ttlSeconds, published) : [];
     const alive = withoutWithdrawnTargets(held, { published, views });
@@ -275,7 +282,7 @@ function planHost(
     splitBrainThresholdSeconds: threshold,
     now: snapshot.now,
   });
-  // A restart is never a failover: until each peer was asked, the stored answer stands, if it has anything to say.
+  // Serve a non-empty stored answer until every peer has been queried, so that a restart does not cause a failover.
   if (views.some((view) => view.state === "unknown") && haveTargets(held)) {
     const own = localTargetsRecords({ host, zone }, policy.ttlSeconds, published);
     return { plan: { decision, held: true, ...base }, records: inWrittenOrder([...own, ...held]) };
@@ -299,8 +306,8 @@ function unhealthyCause(
   return unverifiable && "no backend is known to be healthy and some cannot be checked";
 }
 
-/** Many hosts may share a Service, and judging one means going through all its endpoints. */
-function rememberedBackends({ backend }: GslbSnapshot): GslbSnapshot["backend"] {
+/** Memoizes Service health. Many hosts may share a Service, and each check scans all its endpoints. */
+function memoizedBackends({ backend }: GslbSnapshot): GslbSnapshot["backend"] {
   const known = new Map<string, BackendState>();
   return (service) => {
     if (service.isRefused === true) return { state: "notFound", readyEndpoints: 0 };

@@ -13,7 +13,7 @@ import {
 
 const zone = "cloud.example.com";
 
-test("a host has a name in the view of its zone, wildcards too, and the name leads back to it", () => {
+test("a host's published name maps back to the host, including for wildcards", () => {
   for (const [host, name] of [
     ["App.cloud.example.com", "app._localtargets.cloud.example.com"],
     ["a.b.cloud.example.com.", "a.b._localtargets.cloud.example.com"],
@@ -26,7 +26,7 @@ test("a host has a name in the view of its zone, wildcards too, and the name lea
   assert.equal(publishedHost("app.cloud.example.com", zone), undefined);
 });
 
-test("k8gb's limit: a host of 240 characters, for which the view has no room, has a hashed name and is spelled out", () => {
+test("a host of 240 characters, k8gb's limit, is published under a hashed name with the host in its TXT record", () => {
   const label = "x".repeat(50);
   const stem = `.${label}.${label}.${label}.${zone}`;
   const host = (length: number): string => {
@@ -45,7 +45,7 @@ test("k8gb's limit: a host of 240 characters, for which the view has no room, ha
     const spelled = publishedText(each, zone, text);
     assert.equal(publishedHost(name, zone, spelled), each);
     assert.equal(parsePublishedPolicy(spelled, 5)?.strategyName, "roundRobin");
-    // Who spells another host than the name is of is not believed.
+    // A host that does not match the hashed name is ignored.
     assert.equal(publishedHost(name, zone, spelled.replace("yyy", "yyx")), undefined);
     assert.equal(publishedHost(name, zone, '"v=1" "host=app.example.net"'), undefined);
   }
@@ -55,7 +55,7 @@ test("k8gb's limit: a host of 240 characters, for which the view has no room, ha
   );
 });
 
-test("a zone may be too long for any view", () => {
+test("hosts of a very long zone cannot be published", () => {
   const long = Array.from({ length: 4 }, () => "z".repeat(58)).join(".");
   assert.equal(isPublishable(`a.${long}`, long), true);
   assert.equal(isPublishable(`abcd.${long}`, long), false);
@@ -81,7 +81,7 @@ const specs: readonly { readonly strategy: object; readonly text: string }[] = [
 ];
 
 for (const { strategy, text } of specs)
-  test(`how a host is balanced is told as ${text}, and read back`, () => {
+  test(`a policy is encoded as ${text} and parsed back`, () => {
     const gslb = { metadata: {}, spec: { strategy } } as never;
     const { policy } = parseGslbPolicy(gslb);
     assert.equal(publishedPolicyText(policy), text);
@@ -97,11 +97,11 @@ for (const text of [
   "v=1",
   '"strategy=geoip"',
 ])
-  test(`${text || "nothing"} says nothing of how a host is balanced`, () => {
+  test(`${text || "empty text"} is not parsed as a policy`, () => {
     assert.equal(parsePublishedPolicy(text, 5), undefined);
   });
 
-test("what is not understood of a policy is passed over", () => {
+test("unknown parts of a published policy are ignored", () => {
   const text = '"v=1" "strategy=roundRobin" "weight=eu:x" "weight=us:7" "threshold=-1" "later=1"';
   assert.deepEqual(parsePublishedPolicy(text, 5), {
     strategy: { type: "roundRobin", weight: { us: 7 } },

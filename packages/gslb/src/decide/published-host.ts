@@ -4,18 +4,19 @@ import type { GslbPolicy } from "./gslb-policy.ts";
 import type { Strategy } from "./strategy.ts";
 import { localTargetsZone } from "./zone-names.ts";
 
-/** How a cluster that carries a host balances it; what its peers need to answer for the host as it does. */
+/** The part of a Gslb's policy that a cluster publishes, so that peers without the Gslb can answer the same way. */
 export type PublishedPolicy = Pick<
   GslbPolicy,
   "strategy" | "strategyName" | "ttlSeconds" | "splitBrainThresholdSeconds"
 >;
 
 /**
- * The name of a host in the view that a cluster gives of a zone: `app._localtargets.x` for `app.x`. A TXT record there says
- * that the cluster carries the host, address records say where it serves it now.
+ * The name of a host in the view of a zone that a cluster publishes: `app._localtargets.x` for `app.x`. A TXT record at
+ * that name declares that the cluster has a Gslb for the host, and address records list its current targets.
  *
- * That is one character more than `localtargets-app.x` has. A host for which DNS has no room for it has a name made of its hash,
- * `-<hash>._localtargets.x`, which no host can have, and is spelled out in the TXT record. So is the zone's apex.
+ * The name is one character longer than `localtargets-app.x`. If it would exceed the DNS limit, or the host is the zone
+ * apex, the name is `-<hash>._localtargets.x` and the TXT record contains the host. This cannot collide with a plain
+ * name, because no host starts with a hyphen.
  */
 export function publishedName(host: string, zone: string): string {
   const name = canonicalName(host);
@@ -24,22 +25,22 @@ export function publishedName(host: string, zone: string): string {
   return fits ? plain : `${hashLabel(name)}.${localTargetsZone(zone)}`;
 }
 
-/** Whether DNS has room for that name: the zone alone may be too long. */
+/** Whether the published name fits the DNS length limit. With a very long zone, even the hashed name does not. */
 export function isPublishable(host: string, zone: string): boolean {
   return publishedName(host, zone).length <= nameLengthMax;
 }
 
-/** The TXT data under that name: how the host is balanced and, where the name does not tell, which host it is. */
+/** The TXT data at the published name: the policy, plus the host if the name is hashed. */
 export function publishedText(host: string, zone: string, policyText: string): string {
   const name = publishedName(host, zone);
   return publishedHost(name, zone) === undefined
-    ? `${policyText} "${spelling}${canonicalName(host)}"`
+    ? `${policyText} "${hostPrefix}${canonicalName(host)}"`
     : policyText;
 }
 
 /**
- * The host that a name in a zone's view is about; `undefined` for the view's apex and for names outside, and for a hashed
- * name where `text`, its TXT data, does not spell out the host.
+ * The inverse of `publishedName`. Returns `undefined` for the view's apex, for names outside the view, and for a hashed
+ * name whose TXT data (`text`) does not contain the matching host.
  */
 export function publishedHost(name: string, zone: string, text = ""): string | undefined {
   const suffix = `.${localTargetsZone(zone)}`;
@@ -47,16 +48,16 @@ export function publishedHost(name: string, zone: string, text = ""): string | u
   if (!canonical.endsWith(suffix)) return undefined;
   if (!canonical.startsWith("-")) return `${canonical.slice(0, -suffix.length)}.${canonicalName(zone)}`;
   const [host] = stringsOf(text).flatMap((each) =>
-    each.startsWith(spelling) ? [each.slice(spelling.length)] : [],
+    each.startsWith(hostPrefix) ? [each.slice(hostPrefix.length)] : [],
   );
   return host !== undefined && isInZone(host, zone) && publishedName(host, zone) === canonical
     ? host
     : undefined;
 }
 
-const spelling = "host=";
+const hostPrefix = "host=";
 
-/** 128 bits of SHA-256: tenants choose hosts, and none may find one that takes the name of another's. */
+/** 128 bits of SHA-256. Tenants choose their hosts, so the hash must be collision-resistant. */
 function hashLabel(name: string): string {
   return `-${createHash("sha256").update(name).digest("hex").slice(0, 32)}`;
 }
@@ -66,12 +67,13 @@ function stringsOf(data: string): readonly string[] {
 }
 
 const version = "v=1";
-/** A string of a TXT record has at most 255 octets; what needs more names no cluster. */
+/** A TXT string holds at most 255 octets. A longer value than this cannot be a real geo tag. */
 const valueLengthMax = 200;
 
 /**
- * A carried host's TXT data in presentation form: `"v=1" "strategy=failover" "primary=eu" "threshold=60"`, for weights one
- * `"weight=eu:35"` each. Without a policy, since the spec is invalid, only the version. The TTL is the record's own.
+ * Encodes a policy as TXT data in presentation form: `"v=1" "strategy=failover" "primary=eu" "threshold=60"`, with one
+ * `"weight=eu:35"` per weight. A Gslb with an invalid spec has no policy and publishes only the version. The policy's
+ * TTL is sent as the TTL of the record.
  */
 export function publishedPolicyText(policy: PublishedPolicy | undefined): string {
   const parts = [version];
@@ -87,7 +89,9 @@ export function publishedPolicyText(policy: PublishedPolicy | undefined): string
   return parts.map((part) => `"${part}"`).join(" ");
 }
 
-/** Reads such TXT data; `undefined` where it says nothing that is understood. */
+/**
+ * Parses the output of `publishedPolicyText`. Returns `undefined` if the version or the strategy is missing or unknown.
+ */
 export function parsePublishedPolicy(data: string, ttlSeconds: number): PublishedPolicy | undefined {
   const parts = stringsOf(data);
   const values = (key: string): readonly string[] =>

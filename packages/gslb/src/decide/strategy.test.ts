@@ -23,7 +23,7 @@ const failover = (primaryGeoTag: string): Strategy => ({ type: "failover", prima
 const us = view("us", "fresh", ["198.51.100.1"]);
 const za = view("za", "fresh", ["203.0.113.1"]);
 
-/** k8gb's table: what is picked, by strategy, own health and which peers have targets. */
+/** k8gb's test table: the picked clusters by strategy, local health and which peers have targets. */
 const table: readonly {
   readonly name: string;
   readonly strategy: Strategy;
@@ -39,7 +39,7 @@ const table: readonly {
     picked: ["eu"],
   },
   {
-    name: "roundRobin, ill, no peer",
+    name: "roundRobin, unhealthy, no peer",
     strategy: { type: "roundRobin" },
     healthy: false,
     peers: [],
@@ -53,7 +53,7 @@ const table: readonly {
     picked: ["eu", "us", "za"],
   },
   {
-    name: "roundRobin, ill, peers",
+    name: "roundRobin, unhealthy, peers",
     strategy: { type: "roundRobin" },
     healthy: false,
     peers: [us, za],
@@ -67,63 +67,63 @@ const table: readonly {
     picked: ["eu", "us", "za"],
   },
   {
-    name: "failover, own is the healthy primary, no peer",
+    name: "failover, healthy local primary, no peer",
     strategy: failover("eu"),
     healthy: true,
     peers: [],
     picked: ["eu"],
   },
   {
-    name: "failover, own is the healthy primary, peers",
+    name: "failover, healthy local primary, peers",
     strategy: failover("eu"),
     healthy: true,
     peers: [us, za],
     picked: ["eu"],
   },
   {
-    name: "failover, own is the ill primary, no peer",
+    name: "failover, unhealthy local primary, no peer",
     strategy: failover("eu"),
     healthy: false,
     peers: [],
     picked: [],
   },
   {
-    name: "failover, own is the ill primary, peers",
+    name: "failover, unhealthy local primary, peers",
     strategy: failover("eu"),
     healthy: false,
     peers: [us, za],
     picked: ["us", "za"],
   },
   {
-    name: "failover, own is secondary, primary seen, healthy",
+    name: "failover, healthy local secondary, primary available",
     strategy: failover("us"),
     healthy: true,
     peers: [us, za],
     picked: ["us"],
   },
   {
-    name: "failover, own is secondary, primary seen, ill",
+    name: "failover, unhealthy local secondary, primary available",
     strategy: failover("us"),
     healthy: false,
     peers: [us, za],
     picked: ["us"],
   },
   {
-    name: "failover, own is secondary, primary unseen, healthy",
+    name: "failover, healthy local secondary, primary unavailable",
     strategy: failover("us"),
     healthy: true,
     peers: [za],
     picked: ["eu", "za"],
   },
   {
-    name: "failover, own is secondary, primary unseen, ill",
+    name: "failover, unhealthy local secondary, primary unavailable",
     strategy: failover("us"),
     healthy: false,
     peers: [za],
     picked: ["za"],
   },
   {
-    name: "failover, own is secondary, nobody else, healthy",
+    name: "failover, healthy local secondary, no peer",
     strategy: failover("us"),
     healthy: true,
     peers: [],
@@ -187,7 +187,7 @@ for (const { name, strategy, healthy, peers, picked } of table) {
   });
 }
 
-test("an unreachable peer is believed until its threshold is over", () => {
+test("an unreachable peer's targets are used until the threshold", () => {
   const peers = [view("us", "unreachable", ["198.51.100.1"])];
   const at = (threshold: number): string[] => [
     ...decide(input({ type: "roundRobin" }, { peers, splitBrainThresholdSeconds: threshold })).targets.keys(),
@@ -195,7 +195,7 @@ test("an unreachable peer is believed until its threshold is over", () => {
   assert.deepEqual([at(0), at(10), at(11)], [["eu"], ["eu"], ["eu", "us"]]);
 });
 
-test("an IPv4-only primary is not left for the IPv6 of a secondary", () => {
+test("AAAA answers do not fail over from a healthy IPv4-only primary", () => {
   const peers = [us, six(view("us", "empty", [])), za, six(view("za", "fresh", ["2001:db8::3"]))];
   const decision = decide(input(failover("us"), { peers }));
   assert.deepEqual(answeredTargets(decision), { A: ["198.51.100.1"], AAAA: [] });
@@ -210,7 +210,7 @@ test("each family answers the addresses of the picked clusters only", () => {
   });
 });
 
-test("a healthy cluster that has no address does not count, here as little as at its peers", () => {
+test("a healthy cluster without an address is not picked, locally or by its peers", () => {
   const decision = decide(
     input(failover("eu"), { local: { healthy: true, targets: noTargets }, peers: [us] }),
   );
@@ -226,7 +226,7 @@ test("an address that two clusters share is answered once", () => {
   ]);
 });
 
-/** A fleet's truth: which clusters are healthy and with which addresses. */
+/** Generates a fleet: its strategy, and each cluster's health and addresses. */
 const fleet = fc.integer({ min: 2, max: 7 }).chain((size) =>
   fc.record({
     strategy: fc.oneof(
@@ -276,7 +276,7 @@ function decisions({ strategy, clusters }: Fleet): ReturnType<typeof decide>[] {
   });
 }
 
-test("S-01: with fresh views all clusters of a fleet of 2 to 7 pick alike", () => {
+test("with fresh views, all clusters in a fleet of 2 to 7 pick the same clusters", () => {
   fc.assert(
     fc.property(fleet, (given) => {
       const all = decisions(given).map((decision) => JSON.stringify(answeredTargets(decision)));
@@ -285,7 +285,7 @@ test("S-01: with fresh views all clusters of a fleet of 2 to 7 pick alike", () =
   );
 });
 
-test("S-01: failover: with a healthy primary every cluster answers the primary only", () => {
+test("under failover with a healthy primary, every cluster answers with only the primary", () => {
   fc.assert(
     fc.property(fleet, (given) => {
       if (given.strategy.type !== "failover") return;
@@ -308,7 +308,7 @@ test("while a cluster that has an address is healthy, no cluster's answer is emp
   );
 });
 
-test("no answer has a target that nobody reported healthy", () => {
+test("answers contain only targets that were reported healthy", () => {
   fc.assert(
     fc.property(fleet, (given) => {
       const healthy = new Set(

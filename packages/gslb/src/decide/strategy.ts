@@ -1,13 +1,13 @@
 import { addressFamilies, hasTargets, noTargets, type FamilyTargets } from "./address-family.ts";
 import { usableTargets, viewAt, type PeerView } from "./peer-view.ts";
 
-/** How a host's clusters are chosen. `geoip` decides like `roundRobin`; the geography is the DNS server's. */
+/** How a host's clusters are chosen. `geoip` decides like `roundRobin`; the DNS server applies locations per query. */
 export type Strategy =
   | { readonly type: "roundRobin"; readonly weight?: Readonly<Record<string, number>> }
   | { readonly type: "geoip" }
   | { readonly type: "failover"; readonly primaryGeoTag: string };
 
-/** What this cluster can serve itself. */
+/** This cluster's health and addresses for a host. */
 export interface LocalTargets {
   readonly healthy: boolean;
   /** Why it is unhealthy, as a clause that follows "because". Default: it has no healthy backend. */
@@ -18,27 +18,27 @@ export interface LocalTargets {
 /** Everything that a decision about one host depends on. */
 export interface DecideInput {
   readonly strategy: Strategy;
-  /** The own geo tag. */
+  /** This cluster's geo tag. */
   readonly self: string;
   readonly local: LocalTargets;
-  /** Every peer's view of this host, both families. */
+  /** This cluster's view of each peer's targets for the host, for both families. */
   readonly peers: readonly PeerView[];
-  /** How long an unreachable peer's last targets are believed; 0: not at all. */
+  /** How long an unreachable peer's last targets stay in use. 0 drops them immediately. */
   readonly splitBrainThresholdSeconds: number;
   /** Wall-clock milliseconds. */
   readonly now: number;
 }
 
-/** Why a cluster is in the answer or not: one entry per geo tag, the own one included. */
+/** Why a cluster is or is not in the answer. A decision has one per cluster, including this one. */
 export interface Reason {
   readonly geoTag: string;
   readonly picked: boolean;
   readonly rule: ReasonRule;
-  /** One sentence for people. */
+  /** A human-readable explanation. */
   readonly text: string;
 }
 
-/** The rule that decided about a cluster, for machines. */
+/** The machine-readable rule that included or excluded a cluster. */
 export type ReasonRule =
   | "LocalHealthy"
   | "LocalUnhealthy"
@@ -52,7 +52,7 @@ export type ReasonRule =
   | "NotPrimary"
   | "PrimaryUnavailable";
 
-/** Who answers for a host, and why. */
+/** The clusters in a host's answer, with the reasons. */
 export interface Decision {
   /** Targets of the picked clusters by geo tag, tags sorted. A picked cluster may lack one family, never both. */
   readonly targets: ReadonlyMap<string, FamilyTargets>;
@@ -60,11 +60,11 @@ export interface Decision {
 }
 
 /**
- * Picks the clusters that answer for one host, and says why. Pure: the controller, `meridian explain` and the console
- * call this one function.
+ * Picks the clusters in one host's answer, and gives the reasons. The function is pure, and is shared by the
+ * controller, `meridian explain` and the console.
  *
- * The pick is made once over both families; each family is then answered from the picked clusters only, so a healthy
- * IPv4-only primary is never left for a secondary that also has IPv6.
+ * Clusters are picked once for both families, and each family is answered only from the picked clusters. So traffic
+ * never moves from a healthy IPv4-only primary to a secondary that also has IPv6.
  */
 export function decide(input: DecideInput): Decision {
   const candidates = candidatesOf(input);
@@ -82,7 +82,7 @@ export function decide(input: DecideInput): Decision {
   return { targets, reasons };
 }
 
-/** The decided targets of each family over all picked clusters, in tag order, each once. */
+/** The distinct targets of all picked clusters by family, in geo tag order. */
 export function answeredTargets(decision: Decision): FamilyTargets {
   const A = new Set<string>();
   const AAAA = new Set<string>();
@@ -95,7 +95,7 @@ export function answeredTargets(decision: Decision): FamilyTargets {
 
 interface Candidate {
   readonly geoTag: string;
-  /** Whether it may be picked at all. */
+  /** Whether the cluster is eligible to be picked. */
   readonly serves: boolean;
   readonly targets: FamilyTargets;
   readonly rule: ReasonRule;
@@ -123,7 +123,7 @@ function localCandidate(geoTag: string, local: LocalTargets): Candidate {
     const text = `${geoTag} (this cluster) ${state}`;
     return { geoTag, serves: false, targets: noTargets, rule: "LocalUnhealthy", text };
   }
-  // Its peers see no targets of it and serve themselves; to pick alike, it must count for nothing here too.
+  // Peers see no targets for this cluster and skip it. It must skip itself too, so that all clusters pick the same.
   if (!hasTargets(local.targets)) {
     const text = `${geoTag} (this cluster) is healthy but has no address to publish`;
     return { geoTag, serves: false, targets: noTargets, rule: "LocalWithoutAddress", text };

@@ -4,13 +4,17 @@ import { usableTargets } from "./peer-view.ts";
 import type { Reason } from "./strategy.ts";
 
 /**
- * What a cluster does for a host. `serving`: it is answered. `standby`: it could be, and another is. `drained`: it could be, and
- * has weight 0 beside others. `unhealthy`: it says itself that it serves nothing. `unreachable`: it says nothing. `unknown`: it
- * was not asked yet.
+ * A cluster's role in a host's answer.
+ *
+ * - `serving`: it is in the answer.
+ * - `standby`: it is healthy, but another cluster was picked.
+ * - `drained`: it is healthy, but has weight 0 while another cluster has a positive weight.
+ * - `unhealthy`: it reports no targets.
+ * - `unreachable`: it does not answer queries.
+ * - `unknown`: it has not been queried yet.
  */
 export type TargetState = "serving" | "standby" | "drained" | "unhealthy" | "unreachable" | "unknown";
 
-/** Every state, for those who list them. */
 export const targetStates: readonly TargetState[] = [
   "serving",
   "standby",
@@ -20,16 +24,16 @@ export const targetStates: readonly TargetState[] = [
   "unknown",
 ];
 
-/** One cluster's part in one host, by family. */
+/** One cluster's state for one host and address family. */
 export interface ClusterTargets {
   readonly geoTag: string;
   readonly family: AddressFamily;
   readonly state: TargetState;
-  /** How many addresses it has there; none where it does not serve. */
+  /** Number of usable addresses. 0 unless the state is `serving`, `standby` or `drained`. */
   readonly count: number;
 }
 
-/** Who serves a host, and who does not. One entry per geo tag and family; none while nothing is decided. */
+/** The state of every cluster for a host, with one entry per geo tag and family. Empty if the host has no decision. */
 export function targetStatesOf(
   host: HostPlan,
   self: string,

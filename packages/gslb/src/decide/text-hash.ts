@@ -1,4 +1,4 @@
-/** FNV-1a over a text's characters, 32 bits without sign: the same in every process, for places and not for secrets. */
+/** Unsigned 32-bit FNV-1a of a string. It is the same in every process, and is not cryptographically secure. */
 export function textHash(text: string): number {
   let hash = 0x811c9dc5;
   for (let index = 0; index < text.length; index += 1) {

@@ -28,7 +28,7 @@ test("each address of a weighted cluster gets a label", () => {
   assert.deepEqual(weightLabels({ eu: 1 }, targets, "AAAA"), {});
 });
 
-test("labels are read back into groups, geo tags with dashes too", () => {
+test("labels are parsed back into groups, including geo tags with dashes", () => {
   const labels = {
     strategy: "roundRobin",
     "weight-us-east-1-0-70": "10.1.0.1",
@@ -41,7 +41,7 @@ test("labels are read back into groups, geo tags with dashes too", () => {
   ]);
 });
 
-test("D10: an address that two clusters share counts once, and turns no weighting off", () => {
+test("an address shared by two clusters counts once and does not disable weighting", () => {
   const labels = {
     "weight-eu-0-30": "10.0.0.1",
     "weight-us-0-70": "10.0.0.1",
@@ -53,7 +53,7 @@ test("D10: an address that two clusters share counts once, and turns no weightin
   ]);
 });
 
-test("D10: a cluster without a weight gets the mean of the others, and balancing goes on", () => {
+test("a cluster without a weight gets the mean of the other weights", () => {
   const labels = { "weight-eu-0-30": "10.0.0.1", "weight-us-0-50": "10.1.0.1" };
   assert.deepEqual(weightGroups(labels, ["10.0.0.1", "10.1.0.1", "10.2.0.1", "10.2.0.2"])?.at(-1), {
     geoTag: "",
@@ -62,7 +62,7 @@ test("D10: a cluster without a weight gets the mean of the others, and balancing
   });
 });
 
-test("no weight labels, or only labels of other addresses: no groups", () => {
+test("there are no groups if no weight label matches a target", () => {
   assert.equal(weightGroups({ strategy: "roundRobin" }, ["10.0.0.1"]), undefined);
   assert.equal(weightGroups({ "weight-0-eu": "10.0.0.1" }, ["10.0.0.1"]), undefined);
   assert.equal(weightGroups({ "weight-eu-0-1": "10.9.9.9" }, ["10.0.0.1"]), undefined);

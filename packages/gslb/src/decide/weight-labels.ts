@@ -1,9 +1,9 @@
 import type { FamilyTargets } from "./address-family.ts";
 
-/** More than a DNS server takes; a Gslb's weights are far below. */
+/** Caps the weights read from labels at what the DNS server can handle. A Gslb's weights are far lower. */
 const weightMax = 1_000_000;
 
-/** Targets that share a weight: those of one cluster. */
+/** The targets of one cluster, which share a weight. */
 export interface WeightGroup {
   readonly geoTag: string;
   readonly weight: number;
@@ -30,10 +30,10 @@ export function weightLabels(
 }
 
 /**
- * The groups in a DNSEndpoint's labels, or `undefined` where it has no weights. Geo tags may contain dashes.
+ * Parses a DNSEndpoint's weight labels into groups, or returns `undefined` if it has none. Geo tags may contain dashes.
  *
- * Addresses without a label (of clusters that have no weight) form one group with the mean of the given weights, so
- * that an incomplete map neither hides a cluster nor turns weighting off. An address in two groups counts in the first.
+ * Addresses without a label, from clusters without a weight, form one group with the mean of the other weights. So an
+ * incomplete weight map neither hides a cluster nor disables weighting. An address in two groups counts in the first.
  */
 export function weightGroups(
   labels: Readonly<Record<string, string>>,

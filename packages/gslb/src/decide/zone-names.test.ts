@@ -35,14 +35,14 @@ const nameServers: readonly {
 ];
 
 for (const { zone, tag, prefix, name } of nameServers) {
-  test(`${name} is the name server of ${tag} and tells its tag`, () => {
+  test(`${name} is the name server of ${tag} and maps back to the tag`, () => {
     assert.equal(nameServerName(zone, tag, prefix), name);
     assert.equal(geoTagOfNameServer(zone, `${name}.`, prefix), tag);
     assert.equal(geoTagOfNameServer(zone, name.toUpperCase(), prefix), tag);
   });
 }
 
-test("Geo tag extraction: of any names only those of clusters' servers for the zone count, each tag once", () => {
+test("geo tags are extracted only from the zone's cluster name servers, without duplicates", () => {
   const names = [
     "gslb-ns-us-east-1-cloud.example.com.",
     "GSLB-NS-EU-cloud.example.com",
@@ -57,7 +57,7 @@ test("Geo tag extraction: of any names only those of clusters' servers for the z
   assert.deepEqual(geoTagsOfNameServers(cloud, ["pr-eu-cloud.example.com"], "pr-"), ["eu"]);
 });
 
-test("D15: the longest zone wins, label by label and without case", () => {
+test("the longest zone wins, comparing whole labels and ignoring case", () => {
   const zones = ["example.com", "cloud.example.com", "Deep.Cloud.example.com"];
   const cases = [
     ["app.cloud.example.com", "cloud.example.com"],
@@ -73,7 +73,7 @@ test("D15: the longest zone wins, label by label and without case", () => {
   assert.equal(zoneOf("app.cloud.example.com", []), undefined);
 });
 
-test("a host's localtargets name must keep the limits of DNS", () => {
+test("a host's localtargets name must fit the DNS length limits", () => {
   const label = (length: number): string => "a".repeat(length);
   assert.equal(balancedHostProblem(`${label(50)}.cloud.example.com`), undefined);
   assert.match(
@@ -86,7 +86,7 @@ test("a host's localtargets name must keep the limits of DNS", () => {
   assert.match(balancedHostProblem("localtargets-app.cloud.example.com")!, /reserved for the peer protocol/);
 });
 
-test("what is no host name is told apart", () => {
+test("invalid host names are rejected", () => {
   for (const host of ["app.cloud.example.com", "a.b.", "_x.y", "*.x", "xn--bcher-kva.example"])
     assert.equal(hostNameProblem(host), undefined, host);
   for (const host of [
@@ -104,25 +104,25 @@ test("what is no host name is told apart", () => {
   assert.match(hostNameProblem("münchen.x") ?? "", /; write internationalized names in Punycode \(xn--/);
 });
 
-test("localtargets names are literal, also of wildcards, and known in any case", () => {
+test("localtargets names keep wildcards literally and are recognized in any case", () => {
   assert.equal(localTargetsName("*.x.example.com"), "localtargets-*.x.example.com");
   assert.ok(isLocalTargetsName("LocalTargets-app.example.com"));
   assert.ok(!isLocalTargetsName("app.localtargets-x.example.com"));
 });
 
-test("zones have names of their own for objects and for what clusters say of themselves", () => {
+test("a zone maps to an object name and to a _localtargets zone", () => {
   assert.equal(zoneObjectName("Cloud.Example.com."), "cloud-example-com");
   assert.equal(localTargetsZone("Cloud.example.com"), "_localtargets.cloud.example.com");
   assert.equal(zoneOfLocalTargetsZone("_LOCALTARGETS.cloud.example.com."), "cloud.example.com");
   assert.equal(zoneOfLocalTargetsZone("cloud.example.com"), undefined);
 });
 
-test("D-15: a name server name that breaks a limit is a problem", () => {
+test("a name server name that exceeds a DNS limit is reported", () => {
   assert.equal(nameServerProblem(cloud, "eu", "gslb-ns-"), undefined);
   assert.match(nameServerProblem(cloud, "e".repeat(60), "gslb-ns-")!, /name server name \S+ is invalid/);
 });
 
-test("a zone is below its parent and takes no names under which clusters tell each other what they serve", () => {
+test("a zone must be below its parent and must not use names reserved for the peer protocol", () => {
   const problem = (loadBalancedZone: string, parentZone = "example.com"): string | undefined =>
     zonePairProblem({ loadBalancedZone, parentZone }, { geoTags: ["eu"], prefix: "gslb-ns-" });
   assert.equal(problem("cloud.example.com"), undefined);

@@ -8,13 +8,13 @@ export interface ZonePair {
 
 /**
  * The name of a cluster's DNS server for a zone: `gslb-ns-eu-cloud.example.com` for prefix `gslb-ns-`, tag `eu` and
- * zone `cloud.example.com` under `example.com`. It lies in the parent, which holds its address.
+ * zone `cloud.example.com` under `example.com`. The name is in the parent zone, which holds its address records.
  */
 export function nameServerName(zone: ZonePair, geoTag: string, prefix: string): string {
   return `${prefix}${geoTag}-${zonePart(zone)}.${canonicalName(zone.parentZone)}`;
 }
 
-/** The geo tags of the name servers among some names, in canonical form; names of other servers are passed over. */
+/** Extracts the canonical geo tags from clusters' name server names. Names of other servers are skipped. */
 export function geoTagsOfNameServers(
   zone: ZonePair,
   names: Iterable<string>,
@@ -29,7 +29,7 @@ export function geoTagsOfNameServers(
   return [...tags].sort();
 }
 
-/** The geo tag in a name server's name: the reverse of `nameServerName`, for any tag, dashes included. */
+/** The inverse of `nameServerName`. Works for any geo tag, including one with dashes. */
 export function geoTagOfNameServer(zone: ZonePair, name: string, prefix: string): string {
   let rest = canonicalName(name);
   if (rest.startsWith(prefix.toLowerCase())) rest = rest.slice(prefix.length);
@@ -38,10 +38,10 @@ export function geoTagOfNameServer(zone: ZonePair, name: string, prefix: string)
   return rest.replaceAll(`-${zonePart(zone)}.${canonicalName(zone.parentZone)}`, "");
 }
 
-/** What name servers' names begin with unless `GLUEA_PREFIX` says otherwise. */
+/** The default of `GLUEA_PREFIX`, the prefix of name server names. */
 export const defaultNameServerPrefix = "gslb-ns-";
 
-/** Why a cluster's name server cannot be named for a zone, or `undefined` where it can. */
+/** Returns why a cluster's name server name for a zone is invalid, or `undefined` if it is valid. */
 export function nameServerProblem(zone: ZonePair, geoTag: string, prefix: string): string | undefined {
   const name = nameServerName(zone, geoTag, prefix);
   const problem = hostNameProblem(name);
@@ -49,9 +49,9 @@ export function nameServerProblem(zone: ZonePair, geoTag: string, prefix: string
 }
 
 /**
- * Why a zone cannot be served, or `undefined` where it can.
+ * Returns why a zone cannot be served, or `undefined` if it can.
  *
- * @param of every cluster's geo tag and the prefix of name servers' names, whose lengths are checked
+ * @param of the geo tags of all clusters and the name server prefix, used to check the length of name server names
  */
 export function zonePairProblem(
   { loadBalancedZone, parentZone }: ZonePair,
@@ -66,7 +66,7 @@ export function zonePairProblem(
     !isInZone(loadBalancedZone, parentZone)
   )
     return `loadBalancedZone ${loadBalancedZone} must be below parentZone ${parentZone}`;
-  if (isAmongPublished(loadBalancedZone))
+  if (isReservedZone(loadBalancedZone))
     return `loadBalancedZone ${loadBalancedZone} is reserved for the peer protocol; use another name`;
   for (const geoTag of of.geoTags) {
     const problem = nameServerProblem({ loadBalancedZone, parentZone }, geoTag, of.prefix);
@@ -75,24 +75,24 @@ export function zonePairProblem(
   return undefined;
 }
 
-/** What objects about a zone are called: its name with dashes for dots. Two zones may share it. */
+/** The Kubernetes object name for a zone: its name with dots replaced by dashes. Two zones can map to the same name. */
 export function zoneObjectName(zone: string): string {
   return canonicalName(zone).replaceAll(".", "-");
 }
 
-/** The zone in which a cluster publishes what it says of itself; NOTIFYs between clusters are about it. */
+/** The zone in which a cluster publishes its local targets. NOTIFY messages between clusters refer to this zone. */
 export function localTargetsZone(zone: string): string {
   return `_localtargets.${canonicalName(zone)}`;
 }
 
-/** The load-balanced zone that a `_localtargets.` zone belongs to, or `undefined` where it is none. */
+/** The inverse of `localTargetsZone`, or `undefined` for any other name. */
 export function zoneOfLocalTargetsZone(name: string): string | undefined {
   const canonical = canonicalName(name);
   return canonical.startsWith("_localtargets.") ? canonical.slice("_localtargets.".length) : undefined;
 }
 
-/** Whether names of a zone would be those under which clusters tell each other what they serve. */
-function isAmongPublished(zone: string): boolean {
+/** Whether a zone's names would collide with the names that the peer protocol uses. */
+function isReservedZone(zone: string): boolean {
   const labels = canonicalName(zone).split(".");
   return labels.includes("_localtargets") || labels[0]!.startsWith("localtargets-");
 }

@@ -4,7 +4,7 @@ import { serviceObjects } from "../resources/core-kinds.ts";
 import { backendOfHost, type Backend, type ServiceBackend } from "./backend.ts";
 import type { RecordedReads } from "./reference-source.ts";
 
-/** What a host's health is judged by. */
+/** The backends that determine a host's health. */
 export type HostBackends = Pick<Server, "services" | "unverifiable" | "isServedWithoutService">;
 
 /** A backend after ExternalName Services were followed and its port was checked. */
@@ -13,7 +13,7 @@ interface CheckedBackend {
   readonly unverifiable?: string | undefined;
 }
 
-/** Ends loops of ExternalName Services. */
+/** Limits chains of ExternalName Services, which can form a loop. */
 const aliasesMax = 8;
 
 /** Finds the Services whose endpoints decide the health of a Gslb's hosts. */
@@ -22,7 +22,7 @@ export class BackendServices {
   readonly #assumesHealthy: boolean;
   /** Messages about ports that a Service does not have. */
   readonly #missingPorts = new Set<string>();
-  /** Messages about Services that are judged less precisely than they are routed. */
+  /** Messages about Services whose health check is coarser than their routing. */
   readonly #notes = new Set<string>();
   /** Many hosts can share one backend object. */
   readonly #checked = new Map<Backend, CheckedBackend>();
@@ -62,7 +62,7 @@ export class BackendServices {
       return this.#assumesHealthy
         ? { ...found, isServedWithoutService: true }
         : { ...found, unverifiable: [...unverifiable] };
-    // Beside anything else, a response must not count: an HTTP-to-HTTPS redirect would hide the application's outage.
+    // A proxy response counts only if it is the sole backend. Otherwise an HTTP-to-HTTPS redirect would hide an outage.
     if (backends.length === 0 || backends.some(({ is }) => is !== "response")) return found;
     this.#notes.add("a host that only has redirects or fixed responses is healthy without any Service");
     return { ...found, isServedWithoutService: true };

@@ -40,8 +40,8 @@ export function isAcmeChallenge(path: string | undefined): boolean {
 }
 
 /**
- * The Service that a DNS name stands for: `name`, `name.namespace`, or `name.namespace.svc` with any cluster domain.
- * A name with two labels may be a public domain too, and a longer one without `svc` is never a Service.
+ * The Service that a DNS name refers to: `name`, `name.namespace`, or `name.namespace.svc` with any cluster domain. A
+ * name with two labels may also be a public domain, and a longer one without `svc` is never a Service.
  */
 export function backendOfHost(host: string, ownNamespace: string): ServiceBackend {
   const [name = "", namespace, svc] = host.replace(/\.$/, "").split(".");

@@ -35,11 +35,11 @@ export function servicesWithAnyLabel(
   return reads.exposedServices(labelKeys(labels));
 }
 
-/** What an Ingress or a Gateway shows of its proxy. */
+/** The addresses and ports of the proxy behind an Ingress or a Gateway. */
 export interface ProxyAddresses {
   readonly gateway?: string;
   readonly addresses: readonly LoadBalancerIngress[];
-  /** Unrelated Services can share an address. */
+  /** Needed to identify the proxy's Service, because unrelated Services can share an address. */
   readonly ports: readonly (number | undefined)[];
 }
 

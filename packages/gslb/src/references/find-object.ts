@@ -3,18 +3,18 @@ import type { ReferenceFailure } from "../decide/gslb-snapshot.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import type { CacheState, RecordedReads } from "./reference-source.ts";
 
-/** What came of looking for something. */
+/** The result of looking up an object. */
 export type Found<T> = { readonly is: "found"; readonly object: T } | NotFound;
 
-/** Why it was not found. */
+/** Why an object was not found. */
 export type NotFound =
-  /** The copy of its kind is not complete yet. */
+  /** The informer cache for the kind has not synced yet. */
   { readonly is: "pending" } | { readonly is: "missing"; readonly why: ReferenceFailure };
 
 /**
- * Looks for an object by `namespace/name`.
+ * Looks up an object by `namespace/name`.
  *
- * @param namedBy who names it, for the message: `spec.resourceRef`
+ * @param namedBy what refers to the object, for the error message, such as `spec.resourceRef`
  */
 export function findObject<T extends KubeObject>(
   reads: RecordedReads,
@@ -23,14 +23,14 @@ export function findObject<T extends KubeObject>(
 ): Found<T> {
   const object = reads.get(kind, key);
   if (object !== undefined) return { is: "found", object };
-  const unread = unreadKind(reads, kind);
-  if (unread !== undefined) return unread;
+  const unavailable = unavailableKind(reads, kind);
+  if (unavailable !== undefined) return unavailable;
   const message = `${kind.kind} ${key} (referenced by ${namedBy}) does not exist; create it or correct the reference`;
   return { is: "missing", why: { reason: "NotFound", message, gone: true } };
 }
 
-/** Why nothing can be told of a kind's objects, or `undefined` where its copy is complete. */
-export function unreadKind(reads: Pick<RecordedReads, "state">, kind: ObjectKind): NotFound | undefined {
+/** Why objects of a kind cannot be read, or `undefined` if its informer cache has synced. */
+export function unavailableKind(reads: Pick<RecordedReads, "state">, kind: ObjectKind): NotFound | undefined {
   const state: CacheState = reads.state(kind);
   switch (state.is) {
     case "complete":

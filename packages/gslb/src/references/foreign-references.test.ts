@@ -16,10 +16,10 @@ import {
 } from "../testdata/foreign-objects.ts";
 import { resolveReference } from "./resolve-reference.ts";
 
-// What routes of the Gateway API and VirtualServices of Istio lead to: k8gb's tables, and what it gets wrong.
+// Resolving Gateway API routes and Istio VirtualServices: k8gb's test tables, plus cases that k8gb gets wrong.
 
 function serversOf(gslb: Gslb, objects: readonly KubeObject[]): string {
-  // As for k8gb, which knows no grants.
+  // k8gb ignores ReferenceGrants, so its tables run without that CRD.
   const source = fakeSource(objects, { "referencegrants.gateway.networking.k8s.io": { is: "absent" } });
   return serversText(resolveReference(gslb, source).outcome);
 }
@@ -31,12 +31,12 @@ const hostname = { "k8gb.io/hostname": "app.x" };
 for (const kind of named) {
   const cases: readonly (readonly [name: string, spec: object, expect: string])[] = [
     [
-      "a backend without namespace is in the route's",
+      "a backend's namespace defaults to the route's",
       { hostnames: ["app.x"], ...to({ name: "s" }) },
       "app.x=demo/s",
     ],
     [
-      "a backend with a namespace is in that",
+      "a backend can name its namespace",
       { hostnames: ["app.x"], ...to({ name: "s", namespace: "o" }) },
       "app.x=o/s",
     ],
@@ -46,7 +46,7 @@ for (const kind of named) {
       "a.x=demo/s+demo/t b.x=demo/s+demo/t",
     ],
     [
-      "backends of all rules count, each once",
+      "backends of all rules are merged without duplicates",
       {
         hostnames: ["a.x"],
         rules: [{ backendRefs: [{ name: "s" }] }, {}, { backendRefs: [{ name: "t" }, { name: "s" }] }],
@@ -54,11 +54,15 @@ for (const kind of named) {
       "a.x=demo/s+demo/t",
     ],
     [
-      "a backend of weight 0 is sent nothing, so it does not count",
+      "a backend with weight 0 is ignored",
       { hostnames: ["a.x"], ...to({ name: "s", weight: 0 }, { name: "t", weight: 1 }) },
       "a.x=demo/t",
     ],
-    ["one host in two spellings is one", { hostnames: ["A.x", "a.x."], ...to({ name: "s" }) }, "A.x=demo/s"],
+    [
+      "two spellings of a host are merged",
+      { hostnames: ["A.x", "a.x."], ...to({ name: "s" }) },
+      "A.x=demo/s",
+    ],
   ];
   for (const [name, spec, expect] of cases)
     test(`References, ${kind}: ${name}`, () => {
@@ -131,7 +135,7 @@ const virtualServices: readonly (readonly [name: string, spec: object, expect: s
     "a.x=",
   ],
   [
-    "names that only the mesh asks for are no hosts",
+    "mesh-internal names are not hosts",
     { hosts: ["a.x", "reviews", "reviews.demo.svc.cluster.local"], ...toHosts("s") },
     "a.x=demo/s",
   ],
@@ -158,7 +162,7 @@ for (const [name, spec, expect] of virtualServices)
     assert.equal(serversOf(referTo(target), [target]), expect);
   });
 
-test("F-05: a route without hosts serves those of the listeners that it attaches to", () => {
+test("a route without hostnames serves those of its listeners", () => {
   const listeners = [
     { name: "web", port: 80, hostname: "web.x" },
     { name: "any", port: 80 },
@@ -174,7 +178,7 @@ test("F-05: a route without hosts serves those of the listeners that it attaches
   assert.equal(hostsOf([{ name: "edge", port: 80 }]), "web.x=demo/s");
 });
 
-test("an unsupported kind is told with all that are supported, and a wrong version with those of its kind", () => {
+test("the error for an unsupported kind or version lists the supported ones", () => {
   const text = serversOf(referTo(object("v9", "Foo", { name: "x" })), []);
   assert.match(
     text,
@@ -187,7 +191,7 @@ test("an unsupported kind is told with all that are supported, and a wrong versi
   );
 });
 
-test("D27: a selector looks in the namespace that the reference names, or else in the Gslb's", () => {
+test("a selector searches the reference's namespace, which defaults to the Gslb's", () => {
   const inOther = { ...route("HTTPRoute", { hostnames: ["o.x"], ...to({ name: "s" }) }) };
   const labels = { team: "a" };
   const other = { ...inOther, metadata: { name: "o", namespace: "other", labels } };
@@ -199,7 +203,9 @@ test("D27: a selector looks in the namespace that the reference names, or else i
     ...referTo(own),
     spec: {
       resourceRef: {
-        ...{ apiVersion: `${gatewayApi}/v1`, kind: "HTTPRoute", matchLabels: labels },
+        apiVersion: `${gatewayApi}/v1`,
+        kind: "HTTPRoute",
+        matchLabels: labels,
         ...(namespace === undefined ? {} : { namespace }),
       },
     },
@@ -212,7 +218,7 @@ test("D27: a selector looks in the namespace that the reference names, or else i
   );
 });
 
-test("a kind that the cluster does not have, or nobody may read, is told apart from an object that is missing", () => {
+test("a missing CRD and a forbidden kind are distinguished from a missing object", () => {
   const gslb = referTo(route("HTTPRoute", {}));
   const httpRoutes = "httproutes.gateway.networking.k8s.io";
   const told = (state: Parameters<typeof fakeSource>[1]): string => {
@@ -225,7 +231,7 @@ test("a kind that the cluster does not have, or nobody may read, is told apart f
   assert.equal(told({ [httpRoutes]: { is: "waiting" } }), "pending");
 });
 
-test("an object that is malformed is told, and is nobody else's trouble", () => {
+test("a malformed object is reported instead of throwing", () => {
   const odd: readonly KubeObject[] = [
     route("HTTPRoute", { hostnames: "app.x" }),
     route("HTTPRoute", { hostnames: ["app.x"], rules: {} }),

@@ -8,20 +8,20 @@ import {
 } from "@meridian/kube";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 
-/** How the copy of a kind stands. Only a `complete` one shows what there is. */
+/** The state of a kind's informer cache. Its contents are reliable only when it is `complete`. */
 export type CacheState =
-  /** Not known yet. */
+  /** The cache has not synced yet. */
   | { readonly is: "waiting" }
-  /** The cluster has no such kind, so there are no such objects. */
+  /** The API server does not serve the kind, so no such objects exist. */
   | { readonly is: "absent" }
-  /** Nobody can tell what there is now. */
+  /** The objects cannot be listed, so their current state is unknown. */
   | { readonly is: "unreadable"; readonly message: string }
   | { readonly is: "complete" };
 
-/** Reads objects that references lead to or through; from copies, never from the server. */
+/** Reads the objects needed to resolve references from informer caches, never from the API server. */
 export interface ReferenceSource {
   state(kind: ObjectKind): CacheState;
-  /** By `namespace/name`, or by name where the kind is in no namespace. */
+  /** Gets an object by `namespace/name`, or by name if the kind is cluster-scoped. */
   get<T extends KubeObject>(kind: ObjectKind<T>, key: string): T | undefined;
   /** The EndpointSlices of a Service, by its `namespace/name`. */
   slicesOf(serviceKey: string): readonly EndpointSlice[];
@@ -31,7 +31,7 @@ export interface ReferenceSource {
   list<T extends KubeObject>(kind: ObjectKind<T>, namespace?: string): readonly T[];
 }
 
-/** The name of a read of an object: `routes.example demo/app`. */
+/** The dependency key for an object: `routes.example demo/app`. */
 export function readObject(kind: ObjectKind, key: string): string {
   return `${kindName(kind)} ${key}`;
 }
@@ -39,25 +39,26 @@ export function readObject(kind: ObjectKind, key: string): string {
 /** What a reader depends on in a Service's EndpointSlices: the nodes of ready endpoints, or only whether there are any. */
 export type SlicePart = "nodes" | "readiness";
 
-/** The name of a read of the EndpointSlices of a Service. */
+/** The dependency key for a Service's EndpointSlices. */
 export function readSlices(serviceKey: string, part: SlicePart): string {
   return `slices ${serviceKey} ${part}`;
 }
 
-/** The name of a read of the index of exposed Services. */
+/** The dependency key for an entry in the index of exposed Services. */
 export function readExposedServices(indexKey: string): string {
   return `exposed ${indexKey}`;
 }
 
-/** What was looked for among the labels of a kind, in one namespace or in all. */
+/** A label selector query for a kind, in one namespace or in all. */
 export interface Selection {
   readonly kind: ObjectKind;
   readonly selector: LabelSelector;
-  readonly namespace?: string;
+  readonly namespace?: string | undefined;
 }
 
 /**
- * Reads from a source and remembers what was looked for, found or not: exactly those objects can change what came of it.
+ * Reads from a source and records every lookup, whether or not it found anything. Only a change to a recorded
+ * dependency can change the result.
  */
 export class RecordedReads {
   readonly #source: ReferenceSource;
@@ -69,7 +70,7 @@ export class RecordedReads {
     this.#source = source;
   }
 
-  /** What was read, as the `read…` functions name it. */
+  /** The dependency keys of the lookups, as built by the `read…` functions. */
   get objects(): ReadonlySet<string> {
     return this.#objects;
   }
@@ -78,12 +79,12 @@ export class RecordedReads {
     return this.#selections;
   }
 
-  /** Every kind that was read at all. */
+  /** The names of all kinds that were read. */
   get kinds(): Iterable<string> {
     return this.#kinds.keys();
   }
 
-  /** How much was looked for; it only grows. */
+  /** The number of recorded dependencies. It never decreases. */
   get size(): number {
     return this.#objects.size + this.#selections.length + this.#kinds.size;
   }
@@ -122,7 +123,7 @@ export class RecordedReads {
     namespace?: string,
   ): readonly T[] {
     this.#kinds.set(kindName(kind), kind);
-    this.#selections.push({ kind, selector, ...(namespace === undefined ? {} : { namespace }) });
+    this.#selections.push({ kind, selector, namespace });
     return this.#source
       .list(kind, namespace)
       .filter((object) => matchesLabels(selector, object.metadata.labels))

@@ -7,7 +7,7 @@ import { referenceKindOf, supportedText } from "./kinds/reference-kinds.ts";
 
 /** Which object a Gslb refers to. */
 export type ReferenceTarget =
-  /** The Ingress made from the Gslb's own spec, of its name. */
+  /** The Ingress created from `spec.ingress`, which has the Gslb's name. */
   | { readonly by: "embedded"; readonly kind: ReferenceKind; readonly key: string }
   | { readonly by: "name"; readonly kind: ReferenceKind; readonly key: string }
   /** The one object in the namespace that the selector matches. */
@@ -20,8 +20,8 @@ export type ReferenceTarget =
   | { readonly by: "nothing"; readonly why: ReferenceFailure };
 
 /**
- * Reads a Gslb's reference. One that has any field set wins over the embedded Ingress; a name wins over a selector. Both look
- * in the namespace that the reference names, or else in the Gslb's.
+ * Parses a Gslb's reference. A non-empty `resourceRef` takes precedence over the embedded Ingress, and a name over a
+ * selector. The namespace defaults to the Gslb's.
  */
 export function referenceTarget(gslb: Gslb): ReferenceTarget {
   const { name = "", namespace: ownNamespace = "" } = gslb.metadata;
@@ -45,7 +45,7 @@ export function referenceTarget(gslb: Gslb): ReferenceTarget {
       "neither name nor label selector specified in ResourceRef; set spec.resourceRef.name or spec.resourceRef.matchLabels",
     );
   try {
-    return { by: "selector", kind, namespace, selector: labelSelectorFromSpec(selectorSpec(ref)) };
+    return { by: "selector", kind, namespace, selector: labelSelectorFromSpec(ref) };
   } catch (error) {
     return nothing(
       "InvalidReference",
@@ -63,13 +63,6 @@ function isEmpty(ref: ResourceReference): boolean {
 
 function hasSelector(ref: ResourceReference): boolean {
   return Object.keys(ref.matchLabels ?? {}).length > 0 || (ref.matchExpressions ?? []).length > 0;
-}
-
-function selectorSpec(ref: ResourceReference): Parameters<typeof labelSelectorFromSpec>[0] {
-  return {
-    ...(ref.matchLabels === undefined ? {} : { matchLabels: ref.matchLabels }),
-    ...(ref.matchExpressions === undefined ? {} : { matchExpressions: ref.matchExpressions }),
-  };
 }
 
 function nothing(reason: ReferenceFailure["reason"], message: string): ReferenceTarget {

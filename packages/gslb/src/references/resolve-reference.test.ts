@@ -67,7 +67,7 @@ const outcomes: readonly {
     expect: "app.x=demo/front",
   },
   {
-    name: "by name, which hides a selector",
+    name: "by name, which overrides a selector",
     gslb: gslb({ resourceRef: { ...toIngress, name: "other", matchLabels: { team: "none" } } }),
     objects: [app, other],
     expect: "other.x=demo/back",
@@ -93,7 +93,7 @@ const outcomes: readonly {
     expect: "app.x=demo/front",
   },
   {
-    name: "a Service with its host in an annotation, whose final dot is left out",
+    name: "a Service whose annotated host has its trailing dot removed",
     gslb: gslb(
       { resourceRef: { apiVersion: "v1", kind: "Service", name: "lb" } },
       { "k8gb.io/hostname": "App.x." },
@@ -102,7 +102,7 @@ const outcomes: readonly {
     expect: "App.x=demo/lb",
   },
   {
-    name: "a Service with a host that ends in two dots, which stay, so that it is refused",
+    name: "a Service whose host ends in two dots, which are kept so that it is rejected",
     gslb: gslb(
       { resourceRef: { apiVersion: "v1", kind: "Service", name: "lb" } },
       { "k8gb.io/hostname": "app.x.." },
@@ -141,7 +141,7 @@ const outcomes: readonly {
     expect: "UnsupportedKind",
   },
   {
-    name: "an operator that is none",
+    name: "an invalid selector operator",
     gslb: gslb({ resourceRef: { ...toIngress, matchExpressions: [{ key: "team", operator: "Like" }] } }),
     objects: [app],
     expect: "InvalidReference",
@@ -169,7 +169,7 @@ const outcomes: readonly {
     expect: "InvalidReference",
   },
   {
-    name: "F-04: a Service of another type, which may have its address from elsewhere",
+    name: "a Service of another type, whose address may come from elsewhere",
     gslb: gslb(
       { resourceRef: { apiVersion: "v1", kind: "Service", name: "s" } },
       { "k8gb.io/hostname": "s.x" },
@@ -195,7 +195,7 @@ for (const { name, gslb: object, objects, expect } of outcomes) {
   });
 }
 
-test("while its Ingress is missing an embedded spec names only hosts that were let in, and the Ingress the addresses", () => {
+test("an embedded spec serves only previously admitted hosts while its Ingress is missing, and gets addresses from the Ingress", () => {
   const embedded = gslb({
     resourceRef: {},
     ingress: {
@@ -225,7 +225,7 @@ test("while its Ingress is missing an embedded spec names only hosts that were l
   ]);
 });
 
-test("an Ingress' rules of one host are one server; empty names and backends without Service are left out", () => {
+test("Ingress rules for one host are merged, and empty hosts and backends without a Service are dropped", () => {
   const rules = [
     {
       host: "a.x",

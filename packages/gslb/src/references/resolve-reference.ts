@@ -1,38 +1,38 @@
 import { objectKey, type Ingress, type KubeObject } from "@meridian/kube";
 import type { ReferenceFailure, ReferenceOutcome } from "../decide/gslb-snapshot.ts";
-import { ignoreDataPlaneAnnotation, isSwitchedOn } from "../resources/gslb-annotations.ts";
+import { ignoreDataPlaneAnnotation, isAnnotationTrue } from "../resources/gslb-annotations.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { embeddedRouting } from "./kinds/ingress/embedded-routing.ts";
-import { findObject, unreadKind, type Found } from "./find-object.ts";
+import { findObject, unavailableKind, type Found } from "./find-object.ts";
 import {
-  reachedBy,
-  reachedNowhere,
-  unread,
+  addressesFrom,
+  addressProblem,
+  addressesOfMissing,
   unusable,
-  type ReachedAt,
+  type ObjectAddresses,
   type Routing,
 } from "./kinds/reference-kind.ts";
 import { RecordedReads, type ReferenceSource } from "./reference-source.ts";
 import { referenceTarget, type ReferenceTarget } from "./reference-target.ts";
 import { serverList } from "./server-list.ts";
 
-/** What a Gslb's reference leads to, and at which addresses the object found is reached. */
+/** The hosts and addresses of the object that a Gslb refers to. */
 export interface ResolvedReference {
   readonly target: ReferenceTarget;
-  /** Pending: a copy that has to be read is not complete yet, or an embedded Ingress not made, and nothing can be told. */
+  /** `pending` until the necessary informer caches have synced and the embedded Ingress, if any, has been created. */
   readonly outcome: ReferenceOutcome | { readonly kind: "pending" };
   /** The addresses of some or all Gateways. Read lazily, because an annotation or a setting often replaces them. */
-  readonly reachedAt: (gateways?: readonly string[]) => ReachedAt;
+  readonly reachedAt: (gateways?: readonly string[]) => ObjectAddresses;
   /** Everything that was read so far. */
   readonly reads: RecordedReads;
 }
 
-/** Follows a Gslb's reference. Total: what cannot be found or used is an outcome. */
+/** Resolves a Gslb's reference. Does not throw: a missing or unusable object is reported in the outcome. */
 export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedReference {
   const reads = new RecordedReads(source);
   const target = referenceTarget(gslb);
   if (target.by === "nothing") return failed({ target, reads }, target.why);
-  const ignoresStatus = isSwitchedOn(gslb, ignoreDataPlaneAnnotation);
+  const ignoresStatus = isAnnotationTrue(gslb, ignoreDataPlaneAnnotation);
   if (target.by === "embedded") {
     const stored: Ingress | undefined = reads.get(target.kind.objects, target.key);
     return {
@@ -40,23 +40,23 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
       reads,
       outcome: outcomeOf(embeddedRouting(gslb, stored, reads), gslb, reads),
       reachedAt: () =>
-        stored === undefined ? reachedBy([]) : target.kind.reachedAt(stored, { reads, ignoresStatus }),
+        stored === undefined ? addressesFrom([]) : target.kind.reachedAt(stored, { reads, ignoresStatus }),
     };
   }
   const found = target.by === "name" ? byName(target, reads) : bySelector(target, reads);
   if (found.is === "pending")
-    return { target, reads, outcome: { kind: "pending" }, reachedAt: () => unread(found) };
+    return { target, reads, outcome: { kind: "pending" }, reachedAt: () => addressesOfMissing(found) };
   if (found.is === "missing") return failed({ target, reads }, found.why);
 
   const { object } = found;
   const malformed = (error: unknown): string =>
     `${target.kind.objects.kind} ${objectKey(object.metadata)} is malformed: ${(error as Error).message}; correct it, or its CustomResourceDefinition`;
   // A CRD without a schema lets malformed objects in, and one of them must not stop the other Gslbs.
-  const reachedAt = (gateways?: readonly string[]): ReachedAt => {
+  const reachedAt = (gateways?: readonly string[]): ObjectAddresses => {
     try {
       return target.kind.reachedAt(object, { reads, gateways, ignoresStatus });
     } catch (error) {
-      return { ...reachedNowhere(malformed(error)), isUnknown: true };
+      return { ...addressProblem(malformed(error)), isUnknown: true };
     }
   };
   try {
@@ -99,15 +99,15 @@ function bySelector(
 ): Found<KubeObject> {
   const found = reads.select(objects, selector, namespace);
   if (found.length === 1) return { is: "found", object: found[0]! };
-  const unread = unreadKind(reads, objects);
-  if (unread !== undefined) return unread;
+  const unavailable = unavailableKind(reads, objects);
+  if (unavailable !== undefined) return unavailable;
   const names = found.length === 0 ? "" : ` (${found.map(({ metadata }) => metadata.name).join(", ")})`;
   const message = `exactly 1 ${objects.kind} resource expected but ${found.length} were found in namespace ${namespace}${names}; correct the labels or the selector of spec.resourceRef`;
   const isNone = found.length === 0;
   return { is: "missing", why: { reason: isNone ? "NotFound" : "NotExactlyOne", message, gone: isNone } };
 }
 
-/** Where the object cannot be found, nothing is known of its addresses; where it is gone, none is used. */
+/** A failed resolution. The addresses are empty if the object does not exist, and otherwise unknown. */
 function failed(at: Pick<ResolvedReference, "target" | "reads">, why: ReferenceFailure): ResolvedReference {
   return {
     ...at,

@@ -3,8 +3,8 @@ import type { ReferenceProblem, Server } from "../decide/gslb-snapshot.ts";
 import {
   assumeHealthyAnnotation,
   ignoreDataPlaneAnnotation,
-  isSwitchedOn,
-  switchProblems,
+  isAnnotationTrue,
+  booleanAnnotationProblems,
 } from "../resources/gslb-annotations.ts";
 import type { Gslb, GslbProxy } from "../resources/gslb.ts";
 import { BackendServices } from "./backend-services.ts";
@@ -20,7 +20,7 @@ export interface ServerList {
   readonly proxies: readonly GslbProxy[];
 }
 
-/** Merges routing rules into one server per host, in order. Hosts are compared without case. */
+/** Merges routing rules into one server per host, in order. Host names are case-insensitive. */
 export function serverList(rules: readonly HostRouting[], gslb: Gslb, reads: RecordedReads): ServerList {
   const hosts = new Map<string, { host: string; backends: Set<Backend>; frontends: Frontend[] }>();
   for (const rule of rules) {
@@ -32,15 +32,18 @@ export function serverList(rules: readonly HostRouting[], gslb: Gslb, reads: Rec
     if (rule.frontend !== undefined) merged.frontends.push(rule.frontend);
   }
   const services = new BackendServices(reads, {
-    assumesHealthy: isSwitchedOn(gslb, assumeHealthyAnnotation),
+    assumesHealthy: isAnnotationTrue(gslb, assumeHealthyAnnotation),
   });
-  const ignoresStatus = isSwitchedOn(gslb, ignoreDataPlaneAnnotation);
+  const ignoresStatus = isAnnotationTrue(gslb, ignoreDataPlaneAnnotation);
   const servers = [...hosts.values()].map(({ host, backends, frontends }) => ({
     host,
     ...services.of([...backends]),
     ...frontendState(ignoresStatus ? frontends.map(({ gateway }) => ({ gateway })) : frontends),
   }));
-  const invalid = switchProblems(gslb).map((message) => ({ reason: "InvalidAnnotation" as const, message }));
+  const invalid = booleanAnnotationProblems(gslb).map((message) => ({
+    reason: "InvalidAnnotation" as const,
+    message,
+  }));
   return {
     servers,
     problems: [...invalid, ...services.problems],

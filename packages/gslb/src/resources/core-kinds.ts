@@ -8,9 +8,7 @@ import {
 } from "@meridian/kube";
 import type { ObjectKind } from "./object-kind.ts";
 
-/** Ingresses. */
 export const ingressObjects: ObjectKind<Ingress> = kindOf(ingressType);
-/** Services. */
 export const serviceObjects: ObjectKind<Service> = kindOf(serviceType);
 
 function kindOf<T extends KubeObject>(type: ResourceType<T>): ObjectKind<T> {

@@ -13,12 +13,12 @@ const schemaOf = (name: string): ReturnType<typeof compileSchema> => {
   return compileSchema(definition!.spec.versions[0]!.schema!.openAPIV3Schema!);
 };
 
-test("the definitions are valid", () => {
+test("the CRDs are valid", () => {
   for (const definition of customResourceDefinitions)
     assert.deepEqual(validateCustomResourceDefinition(definition), [], definition.metadata.name);
 });
 
-test("there are k8gb's four, with its names and columns", () => {
+test("the four CRDs have k8gb's names and printer columns", () => {
   const told = customResourceDefinitions.map(({ metadata, spec }) => [
     metadata.name,
     spec.scope,
@@ -52,7 +52,7 @@ const cases: readonly {
 }[] = [
   { name: "an object without spec", kind: "gslbs.k8gb.io", object: {}, valid: true },
   {
-    name: "any strategy name, which a condition tells of",
+    name: "any strategy name, leaving validation to the operator",
     kind: "gslbs.k8gb.io",
     object: { spec: { strategy: { type: "Other", dnsTtlSeconds: -1 } } },
     valid: true,
@@ -65,13 +65,13 @@ const cases: readonly {
     valid: false,
   },
   {
-    name: "a health policy that is none",
+    name: "an invalid health policy",
     kind: "gslbs.k8gb.io",
     object: { spec: { strategy, serviceHealthPolicy: "Most" } },
     valid: false,
   },
   {
-    name: "a weight that is no number",
+    name: "a non-numeric weight",
     kind: "gslbs.k8gb.io",
     object: { spec: { strategy: { type: "roundRobin", weight: { eu: "1" } } } },
     valid: false,
@@ -107,7 +107,7 @@ const cases: readonly {
     valid: false,
   },
   {
-    name: "a zone beside its parent",
+    name: "a zone outside its parent",
     kind: "zonedelegations.k8gb.io",
     object: zone("mycloudexample.com"),
     valid: false,
@@ -126,7 +126,7 @@ for (const { name, kind, object, valid } of cases) {
   });
 }
 
-test("the health policy defaults to Any, and not in the legacy group, which does not know it", () => {
+test("serviceHealthPolicy defaults to Any, except in the legacy group, which lacks the field", () => {
   const defaulted = (kind: string): unknown => schemaOf(kind).applyDefaults({ spec: { strategy } });
   assert.deepEqual(defaulted("gslbs.k8gb.io"), { spec: { strategy, serviceHealthPolicy: "Any" } });
   assert.deepEqual(defaulted("gslbs.k8gb.absa.oss"), { spec: { strategy } });

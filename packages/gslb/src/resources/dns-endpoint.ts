@@ -1,6 +1,6 @@
 import type { KubeObject } from "@meridian/kube";
 
-/** DNS records in an object (external-dns' `dnsendpoints.externaldns.k8s.io`). */
+/** A set of DNS records (external-dns' `dnsendpoints.externaldns.k8s.io`). */
 export interface DnsEndpoint extends KubeObject {
   readonly spec?: { readonly endpoints?: readonly DnsEndpointRecord[] | null };
   readonly status?: { readonly observedGeneration?: number };
@@ -17,18 +17,18 @@ export interface DnsEndpointRecord {
   readonly providerSpecific?: readonly { readonly name?: string; readonly value?: string }[];
 }
 
-/** The label (and annotation) that says which DNS server a DNSEndpoint is for, and the one it had in the legacy group. */
+/** The label, also used as an annotation, that says which DNS server a DNSEndpoint is for. */
 export const dnsTypeLabel = "k8gb.io/dnstype";
 /** The same label in the legacy group. */
 export const legacyDnsTypeLabel = "k8gb.absa.oss/dnstype";
 
-/** Both the labels and the annotations of a DNSEndpoint that the clusters' own DNS servers answer from. */
+/** The labels and annotations that mark a DNSEndpoint to be served by the operator's DNS server. */
 export const localMarks: Readonly<Record<string, string>> = {
   [dnsTypeLabel]: "local",
   [legacyDnsTypeLabel]: "local",
 };
 
-/** Whether the clusters' own DNS servers answer from the object. */
+/** Whether the operator's DNS server serves a DNSEndpoint. */
 export function isLocalDnsEndpoint(object: KubeObject): boolean {
   const labels = object.metadata.labels ?? {};
   return labels[dnsTypeLabel] === "local" || labels[legacyDnsTypeLabel] === "local";

@@ -1,10 +1,9 @@
 import type { Condition, KubeObject } from "@meridian/kube";
 import type { ObjectKind } from "./object-kind.ts";
 
-/** The group of the Gateway API. */
 export const gatewayGroup = "gateway.networking.k8s.io";
 
-/** What a route attaches to. Absent `kind`: a Gateway; absent `namespace`: the route's own. */
+/** A route's parent. `kind` defaults to Gateway, and `namespace` to the route's. */
 export interface ParentReference {
   readonly group?: string;
   readonly kind?: string;
@@ -14,7 +13,7 @@ export interface ParentReference {
   readonly port?: number;
 }
 
-/** What serves requests of a route. Absent `weight` means 1, and 0 that nothing is sent there. */
+/** A route's backend. `weight` defaults to 1, and a backend with weight 0 gets no traffic. */
 export interface BackendReference {
   readonly group?: string;
   readonly kind?: string;
@@ -34,7 +33,7 @@ export interface RouteRule {
   readonly backendRefs?: readonly BackendReference[];
 }
 
-/** What the routes have in common; of TCPRoute and UDPRoute nothing names a host. */
+/** The fields common to all route kinds. TCPRoute and UDPRoute have no `hostnames`. */
 export interface Route extends KubeObject {
   readonly spec?: {
     readonly hostnames?: readonly string[];
@@ -42,7 +41,6 @@ export interface Route extends KubeObject {
     readonly useDefaultGateways?: string;
     readonly rules?: readonly RouteRule[];
   };
-  /** What the controllers of its parents say. */
   readonly status?: {
     readonly parents?: readonly {
       readonly parentRef?: ParentReference;
@@ -51,7 +49,7 @@ export interface Route extends KubeObject {
   };
 }
 
-/** What a Gateway takes requests by. Absent `hostname`: for every name. */
+/** A listener of a Gateway or ListenerSet. One without `hostname` matches every host. */
 export interface Listener {
   readonly name: string;
   readonly hostname?: string;
@@ -74,14 +72,14 @@ export interface ListenerOwner extends KubeObject {
   };
 }
 
-/** A Gateway, as far as hosts and addresses go. */
+/** The fields of a Gateway that determine hosts and addresses. */
 export interface Gateway extends ListenerOwner {
   readonly status?: NonNullable<ListenerOwner["status"]> & {
     readonly addresses?: readonly { readonly type?: string; readonly value: string }[];
   };
 }
 
-/** Listeners of somebody else for a Gateway; routes may attach to it in place of the Gateway. */
+/** Additional listeners for a Gateway. Routes may attach to it instead of the Gateway. */
 export interface ListenerSet extends ListenerOwner {
   readonly spec?: {
     readonly parentRef?: {
@@ -94,7 +92,7 @@ export interface ListenerSet extends ListenerOwner {
   };
 }
 
-/** What others may refer to in its namespace. Absent `name` in `to`: every object of the kind. */
+/** Allows references from other namespaces. An entry in `to` without `name` covers every object of its kind. */
 export interface ReferenceGrant extends KubeObject {
   readonly spec?: {
     readonly from?: readonly { readonly group: string; readonly kind: string; readonly namespace: string }[];
@@ -102,26 +100,18 @@ export interface ReferenceGrant extends KubeObject {
   };
 }
 
-/** Every version that the kind was served in since it was usable; they differ in nothing that is read here. */
+/** `versions` lists every usable version of the kind. They do not differ in the fields that are read here. */
 function kindOf<T extends KubeObject>(kind: string, ...versions: readonly string[]): ObjectKind<T> {
   return { group: gatewayGroup, plural: `${kind.toLowerCase()}s`, kind, namespaced: true, versions };
 }
 
-/** HTTPRoutes. */
 export const httpRouteObjects: ObjectKind<Route> = kindOf("HTTPRoute", "v1", "v1beta1", "v1alpha2");
-/** GRPCRoutes. */
 export const grpcRouteObjects: ObjectKind<Route> = kindOf("GRPCRoute", "v1", "v1beta1", "v1alpha2");
-/** TLSRoutes. */
 export const tlsRouteObjects: ObjectKind<Route> = kindOf("TLSRoute", "v1", "v1alpha3", "v1alpha2");
-/** TCPRoutes. */
 export const tcpRouteObjects: ObjectKind<Route> = kindOf("TCPRoute", "v1", "v1alpha2");
-/** UDPRoutes. */
 export const udpRouteObjects: ObjectKind<Route> = kindOf("UDPRoute", "v1", "v1alpha2");
-/** Gateways of the Gateway API. */
 export const gatewayObjects: ObjectKind<Gateway> = kindOf("Gateway", "v1", "v1beta1", "v1alpha2");
-/** ListenerSets. */
 export const listenerSetObjects: ObjectKind<ListenerSet> = kindOf("ListenerSet", "v1");
-/** ReferenceGrants. */
 export const referenceGrantObjects: ObjectKind<ReferenceGrant> = kindOf(
   "ReferenceGrant",
   "v1",

@@ -1,39 +1,39 @@
 import type { KubeObject } from "@meridian/kube";
 import { parseBoolean } from "@meridian/runtime";
 
-/** Names whose addresses are this cluster's targets; comma-separated. Wins over everything else. */
+/** Comma-separated host names that resolve to this cluster's targets. Overrides every other source of addresses. */
 export const exposedHostnamesAnnotation = "k8gb.io/exposed-hostnames";
-/** Addresses that are this cluster's targets; comma-separated. */
+/** Comma-separated addresses to use as this cluster's targets. */
 export const exposedAddressesAnnotation = "k8gb.io/exposed-ip-addresses";
-/** The host, for references that name none. */
+/** The host to balance, if the referenced kind has no host names. */
 export const hostnameAnnotation = "k8gb.io/hostname";
 /** Counts backends whose health cannot be checked, such as a host outside the cluster, as healthy. */
 export const assumeHealthyAnnotation = "meridian/assume-healthy";
 /** Turns off the checks of the Gateway or ingress controller in front of the backends. */
 export const ignoreDataPlaneAnnotation = "meridian/ignore-data-plane-status";
 /** Annotations whose value is "true" or "false". */
-const switches = [assumeHealthyAnnotation, ignoreDataPlaneAnnotation];
-/** Those of a Gslb that its reconcile reads. */
+const booleanAnnotations = [assumeHealthyAnnotation, ignoreDataPlaneAnnotation];
+/** The Gslb annotations that affect a reconcile. */
 export const readAnnotations: readonly string[] = [
   exposedHostnamesAnnotation,
   exposedAddressesAnnotation,
   hostnameAnnotation,
-  ...switches,
+  ...booleanAnnotations,
 ];
-/** Set on the Ingress that is made from an embedded spec. */
+/** Set on an Ingress that is created from `spec.ingress`. */
 export const managedByLabel = "app.k8gb.io/managed-by";
 
-/** Makes a Gslb of an Ingress: the type of its strategy. */
+/** On an Ingress: creates a Gslb for it with this strategy type. */
 export const strategyAnnotation = "k8gb.io/strategy";
-/** The primary cluster of a Gslb that is made of an Ingress. */
+/** On an Ingress: the primary cluster of the generated Gslb. */
 export const primaryAnnotation = "k8gb.io/primary-geotag";
-/** The TTL in seconds of a Gslb that is made of an Ingress. */
+/** On an Ingress: the TTL in seconds of the generated Gslb. */
 export const ttlAnnotation = "k8gb.io/dns-ttl-seconds";
-/** Marks a Gslb that existed before its annotated Ingress came to own it. */
+/** Marks a Gslb that already existed when its annotated Ingress adopted it. */
 export const adoptedAnnotation = "meridian/adopted";
-/** Those that are copied from an annotated Ingress to its Gslb. */
-export const copiedAnnotations: readonly string[] = [exposedAddressesAnnotation, ...switches];
-/** Those of an Ingress from which a Gslb is made. */
+/** The annotations that are copied from an annotated Ingress to its Gslb. */
+export const copiedAnnotations: readonly string[] = [exposedAddressesAnnotation, ...booleanAnnotations];
+/** The Ingress annotations that affect the generated Gslb. */
 export const ingressAnnotations: readonly string[] = [
   strategyAnnotation,
   primaryAnnotation,
@@ -42,17 +42,17 @@ export const ingressAnnotations: readonly string[] = [
 ];
 
 /** Whether a boolean annotation is "true". */
-export function isSwitchedOn(object: KubeObject, annotation: string): boolean {
-  return switchValue(object, annotation) === true;
+export function isAnnotationTrue(object: KubeObject, annotation: string): boolean {
+  return booleanValue(object, annotation) === true;
 }
 
 /** A message for each boolean annotation whose value is not a boolean. */
-export function switchProblems(object: KubeObject): readonly string[] {
-  return switches
-    .filter((annotation) => switchValue(object, annotation) === undefined)
+export function booleanAnnotationProblems(object: KubeObject): readonly string[] {
+  return booleanAnnotations
+    .filter((annotation) => booleanValue(object, annotation) === undefined)
     .map((annotation) => `annotation ${annotation} must be "true" or "false", and is ignored`);
 }
 
-function switchValue({ metadata }: KubeObject, annotation: string): boolean | undefined {
+function booleanValue({ metadata }: KubeObject, annotation: string): boolean | undefined {
   return parseBoolean(metadata.annotations?.[annotation] ?? "false");
 }

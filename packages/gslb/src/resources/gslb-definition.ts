@@ -298,7 +298,7 @@ export const gslbDefinition: CustomResourceDefinition = definition(
   [conditionColumn("Accepted", { priority: 1 }), conditionColumn("ResolvedRefs", { priority: 1 })],
 );
 
-/** The legacy group's definition: the same without `serviceHealthPolicy`. */
+/** The legacy group's CRD, which has no `serviceHealthPolicy`. */
 export const legacyGslbDefinition: CustomResourceDefinition = definition(
   {
     group: legacyGslbType.group,

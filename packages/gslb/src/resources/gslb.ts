@@ -1,22 +1,22 @@
 import type { Condition, KubeObject } from "@meridian/kube";
 import type { ServiceHealthPolicy } from "../decide/health.ts";
 
-/** A name to be balanced over clusters (`gslbs.k8gb.io`). As stored: nothing in it has been checked by us. */
+/** Balances hosts across clusters (`gslbs.k8gb.io`). This is the stored object, before the operator validates it. */
 export interface Gslb extends KubeObject {
   readonly spec?: GslbSpec;
   readonly status?: GslbStatus;
 }
 
-/** What a Gslb asks for. */
+/** The desired state of a Gslb. */
 export interface GslbSpec {
   readonly strategy?: GslbStrategy;
   readonly serviceHealthPolicy?: ServiceHealthPolicy;
-  /** What serves the hosts. Where it is absent or empty, `ingress` is. */
+  /** The object whose hosts are balanced. If it is absent or empty, `ingress` is used. */
   readonly resourceRef?: ResourceReference;
   readonly ingress?: EmbeddedIngress;
 }
 
-/** How clusters are chosen; times in seconds. */
+/** How the clusters in an answer are chosen. */
 export interface GslbStrategy {
   readonly type?: string;
   readonly weight?: Readonly<Record<string, number>>;
@@ -42,7 +42,7 @@ export interface ResourceReference {
   }[];
 }
 
-/** An Ingress spec, but that the default backend is called `backend` and each rule needs `http`. */
+/** An Ingress spec, except that the default backend is called `backend` and each rule requires `http`. */
 export interface EmbeddedIngress {
   readonly ingressClassName?: string;
   readonly backend?: EmbeddedBackend;
@@ -62,7 +62,7 @@ export interface EmbeddedRule {
   };
 }
 
-/** What serves a path of an embedded Ingress. */
+/** The backend of a path in an embedded Ingress. */
 export interface EmbeddedBackend {
   readonly service?: {
     readonly name: string;

@@ -37,11 +37,11 @@ export interface IstioRoute {
   readonly fault?: { readonly abort?: { readonly percentage?: { readonly value?: number } } };
 }
 
-/** A VirtualService, as far as hosts, Services and gateways go. */
+/** The fields of a VirtualService that determine hosts, backends and Gateways. */
 export interface VirtualService extends KubeObject {
   readonly spec?: {
     readonly hosts?: readonly string[];
-    /** `namespace/name`, a name in the own namespace, or `mesh`. */
+    /** `namespace/name`, a name in the VirtualService's namespace, or `mesh`. */
     readonly gateways?: readonly string[];
     readonly exportTo?: readonly string[];
     readonly http?: readonly IstioRoute[];
@@ -68,14 +68,18 @@ export interface IstioGateway extends KubeObject {
 
 const versions = ["v1", "v1beta1", "v1alpha3"];
 
-/** VirtualServices. */
 export const virtualServiceObjects: ObjectKind<VirtualService> = {
-  ...{ group: "networking.istio.io", plural: "virtualservices", kind: "VirtualService" },
-  ...{ namespaced: true, versions },
+  group: "networking.istio.io",
+  plural: "virtualservices",
+  kind: "VirtualService",
+  namespaced: true,
+  versions,
 };
 
-/** Gateways of Istio. */
 export const istioGatewayObjects: ObjectKind<IstioGateway> = {
-  ...{ group: "networking.istio.io", plural: "gateways", kind: "Gateway" },
-  ...{ namespaced: true, versions },
+  group: "networking.istio.io",
+  plural: "gateways",
+  kind: "Gateway",
+  namespaced: true,
+  versions,
 };

@@ -3,7 +3,7 @@ import type { ObjectKind } from "./object-kind.ts";
 import { gslbType, legacyGslbType } from "./resource-types.ts";
 import type { ResourceType } from "@meridian/kube";
 
-/** Gslbs of the legacy group, which a cluster may have or not. */
+/** Gslbs of the legacy API group. Their CRD is optional. */
 export const legacyGslbs: ObjectKind<Gslb> = {
   group: legacyGslbType.group,
   plural: legacyGslbType.plural,
@@ -12,19 +12,19 @@ export const legacyGslbs: ObjectKind<Gslb> = {
   versions: [legacyGslbType.version],
 };
 
-/** A label of a legacy Gslb by which its user asks to have it made one of the present group. Only the value `true` counts. */
+/** Set to `true` on a legacy Gslb to request its migration to the current API group. */
 export const migrationRequestedLabel = "k8gb.io/migration-requested";
-/** The label that says that it was. Only the value `true` counts. */
+/** Set to `true` on a legacy Gslb once it has been migrated. */
 export const migratedLabel = "k8gb.io/migrated-to-k8gb-io";
-/** Keeps a legacy Gslb until nothing that its successor needs would be collected with it. */
+/** Blocks deletion of a legacy Gslb until garbage collection would not remove anything that its successor needs. */
 export const migrationFinalizer = "k8gb.io/legacy-migration-protection";
 
-/** Whether it is one of the legacy group. */
+/** Whether a Gslb belongs to the legacy API group. */
 export function isLegacy(gslb: Pick<Gslb, "apiVersion">): boolean {
   return gslb.apiVersion?.startsWith(`${legacyGslbType.group}/`) ?? false;
 }
 
-/** The type to write it by. */
+/** The resource type for writing a Gslb, according to its API group. */
 export function typeOfGslb(gslb: Gslb): ResourceType {
   return isLegacy(gslb) ? legacyGslbType : gslbType;
 }
@@ -37,7 +37,7 @@ export function isMigrated(legacy: Gslb): boolean {
   return legacy.metadata.labels?.[migratedLabel] === "true";
 }
 
-/** Whether it is about to end, so that nothing is made for it any more: it is being deleted, or another is to follow it. */
+/** Whether a Gslb is being deleted or migrated, in which case no more objects are created for it. */
 export function isEnding(gslb: Gslb): boolean {
   return gslb.metadata.deletionTimestamp !== undefined || (isLegacy(gslb) && isMigrationRequested(gslb));
 }

@@ -1,7 +1,7 @@
 import type { Condition, KubeObject } from "@meridian/kube";
 import type { ObjectKind } from "./object-kind.ts";
 
-/** A node of the cluster, as far as its addresses go. */
+/** The fields of a Node that determine its addresses. */
 export interface Node extends KubeObject {
   readonly status?: {
     readonly addresses?: readonly { readonly type: string; readonly address: string }[];
@@ -9,14 +9,20 @@ export interface Node extends KubeObject {
   };
 }
 
-/** Nodes with this label get no traffic from outside, says Kubernetes. */
+/** The well-known Kubernetes label that excludes a node from external load balancers. */
 export const excludedLabel = "node.kubernetes.io/exclude-from-external-load-balancers";
 
-/** Nodes, by name. Of one with thousands of images and a heartbeat only what is read here is kept. */
+/** Cached Nodes keep only the fields that are read, which drops large image lists and heartbeat timestamps. */
 export const nodeObjects: ObjectKind<Node> = {
-  ...{ group: "", plural: "nodes", kind: "Node", namespaced: false, versions: ["v1"] },
+  group: "",
+  plural: "nodes",
+  kind: "Node",
+  namespaced: false,
+  versions: ["v1"],
   trim: ({ apiVersion, kind, metadata, status }) => ({
-    ...{ apiVersion, kind, metadata },
+    apiVersion,
+    kind,
+    metadata,
     status: {
       addresses: status?.addresses ?? [],
       conditions: (status?.conditions ?? [])

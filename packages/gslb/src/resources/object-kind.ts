@@ -1,21 +1,21 @@
 import type { KubeObject } from "@meridian/kube";
 
-/** A kind by all that a reader needs to find its objects, in whichever version a cluster serves. */
+/** Identifies a kind independently of the API version that a cluster serves. */
 export interface ObjectKind<T extends KubeObject = KubeObject> {
   /** Empty for the core group. */
   readonly group: string;
   readonly plural: string;
   readonly kind: string;
   readonly namespaced: boolean;
-  /** Those that can be read, all alike; the best first. */
+  /** The supported versions, most preferred first. They have the same schema for the fields that are read. */
   readonly versions: readonly string[];
-  /** What is kept of an object in copies; default: all but `managedFields`. */
+  /** Reduces an object before it is cached. By default only `managedFields` is dropped. */
   trim?(object: T): T;
-  /** Never there: it carries `T`, as in `ResourceType`. */
+  /** A phantom member that carries the type `T`, as in `ResourceType`. Never set at runtime. */
   "~objects"?(object: T): void;
 }
 
-/** `plural.group`, which names a kind in its cluster and is the name of its definition. */
+/** `plural.group`, which identifies a kind in a cluster and is also the name of its CRD. */
 export function kindName({ plural, group }: Pick<ObjectKind, "plural" | "group">): string {
   return `${plural}.${group}`;
 }

@@ -2,12 +2,12 @@ import type { KubeObject, OwnerReference } from "@meridian/kube";
 import { isLegacy } from "./legacy-gslb.ts";
 import { legacyGslbType } from "./resource-types.ts";
 
-/** Whether a reference is to a Gslb, of the present or of the legacy group. */
+/** Whether an owner reference points to a Gslb of the current or the legacy API group. */
 export function isGslbReference(owner: OwnerReference | undefined): owner is OwnerReference {
   return owner?.kind === "Gslb" && /^k8gb\.(io|absa\.oss)\//.test(owner.apiVersion);
 }
 
-/** Whether a reference is to the legacy Gslb of the name of one of the present group, which follows it. */
+/** Whether an owner reference points to the legacy Gslb that `gslb` was migrated from, which has the same name. */
 export function isPredecessor(
   owner: OwnerReference,
   gslb: Pick<KubeObject, "apiVersion" | "metadata">,

@@ -1,6 +1,6 @@
 import type { ResourceType } from "@meridian/kube";
 
-/** Gslbs. */
+/** Gslbs of the `k8gb.io` API group. */
 export const gslbType: ResourceType = {
   group: "k8gb.io",
   version: "v1beta1",
@@ -9,10 +9,10 @@ export const gslbType: ResourceType = {
   namespaced: true,
 };
 
-/** The group that k8gb's objects had before; read only to be migrated from. */
+/** Gslbs of k8gb's deprecated API group, supported so that they can be migrated. */
 export const legacyGslbType: ResourceType = { ...gslbType, group: "k8gb.absa.oss" };
 
-/** ZoneDelegations, which have no namespace. */
+/** ZoneDelegations, which are cluster-scoped. */
 export const zoneDelegationType: ResourceType = {
   group: "k8gb.io",
   version: "v1beta1",

@@ -1,6 +1,6 @@
 import type { StructuralSchema } from "@meridian/kube";
 
-/** k8gb's CRDs carry it; tools compare it. */
+/** k8gb's CRDs have this annotation, and tools compare it. */
 export const generatorAnnotation: Readonly<Record<string, string>> = {
   "controller-gen.kubebuilder.io/version": "v0.21.0",
 };

@@ -1,12 +1,12 @@
 import type { Condition, KubeObject } from "@meridian/kube";
 
-/** A zone that the clusters answer for, and its parent (`zonedelegations.k8gb.io`, cluster-scoped). */
+/** A load-balanced zone and its parent (`zonedelegations.k8gb.io`, cluster-scoped). */
 export interface ZoneDelegation extends KubeObject {
   readonly spec?: ZoneDelegationSpec;
   readonly status?: ZoneDelegationStatus;
 }
 
-/** The zone, its parent, and how long a negative answer may be kept, in seconds. */
+/** The zone, its parent, and the TTL of negative answers in seconds. */
 export interface ZoneDelegationSpec {
   readonly loadBalancedZone: string;
   readonly parentZone: string;
@@ -14,7 +14,7 @@ export interface ZoneDelegationSpec {
   readonly doFinalize?: boolean;
 }
 
-/** Where the clusters' DNS servers were found. */
+/** The discovered DNS servers of all clusters, and the state of the delegation. */
 export interface ZoneDelegationStatus {
   /** Every address of every cluster's DNS server, one entry per address, sorted by name, then address. */
   readonly dnsServers?: readonly DnsServerEntry[];
@@ -28,5 +28,5 @@ export interface DnsServerEntry {
   readonly address: string;
 }
 
-/** Keeps a ZoneDelegation until its delegation was withdrawn. */
+/** Blocks deletion of a ZoneDelegation until its delegation has been withdrawn. */
 export const zoneDelegationFinalizer = "k8gb.io/finalizer";

@@ -4,7 +4,7 @@ import { serviceObjects } from "../resources/core-kinds.ts";
 import { exposedServiceKeys } from "../references/exposed-services.ts";
 import type { CacheState, ReferenceSource } from "../references/reference-source.ts";
 
-/** Complete copies of some objects; kinds that `states` names stand otherwise. */
+/** A `ReferenceSource` over fixed objects. Every cache is synced unless `states` overrides it for a kind. */
 export function fakeSource(
   objects: readonly KubeObject[],
   states: Readonly<Record<string, CacheState>> = {},

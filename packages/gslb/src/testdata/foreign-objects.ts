@@ -3,12 +3,9 @@ import { resolveReference, type ResolvedReference } from "../references/resolve-
 import type { Gslb } from "../resources/gslb.ts";
 import { fakeSource } from "./fake-source.ts";
 
-/** The group of the Gateway API. */
 export const gatewayApi: string = "gateway.networking.k8s.io";
-/** The group of Istio's networking. */
 export const istio: string = "networking.istio.io";
 
-/** What an object has beside its kind. */
 export interface ObjectFields {
   readonly name: string;
   readonly namespace?: string;
@@ -16,13 +13,12 @@ export interface ObjectFields {
   readonly status?: object;
 }
 
-/** Any object, in the namespace `demo` unless it says another. */
+/** Builds an object. The namespace defaults to `demo`. */
 export function object(apiVersion: string, kind: string, fields: ObjectFields): KubeObject {
   const { name, namespace = "demo", ...rest } = fields;
   return { apiVersion, kind, metadata: { name, namespace }, ...rest };
 }
 
-/** A backend of a route. */
 export interface Backend {
   readonly name: string;
   readonly namespace?: string;
@@ -35,7 +31,7 @@ export const route = (kind: string, spec: object, version = "v1"): KubeObject =>
     name: "app",
     spec: { parentRefs: [{ name: "edge" }], ...spec },
   });
-/** The only rule of a route. */
+/** The `rules` of a route with a single rule. */
 export const to = (...backendRefs: readonly Backend[]): object => ({ rules: [{ backendRefs }] });
 
 /** A Gateway with addresses in its status. */
@@ -44,21 +40,19 @@ export const gateway = (name: string, addresses: readonly object[], fields: obje
 /** An address of a Gateway. */
 export const ip = (value: string): object => ({ type: "IPAddress", value });
 
-/** A VirtualService. */
 export const virtualService = (spec: object, version = "v1"): KubeObject =>
   object(`${istio}/${version}`, "VirtualService", { name: "app", spec });
-/** A route of a VirtualService to each destination. */
+/** One VirtualService HTTP route per destination host. */
 export const toHosts = (...hosts: readonly string[]): object => ({
   http: hosts.map((host) => ({ match: [{ uri: { prefix: `/${host}` } }], route: [{ destination: { host } }] })),
 });
-/** A Gateway of Istio. */
 export const istioGateway = (
   name: string,
   selector: Readonly<Record<string, string>>,
   namespace = "demo",
 ): KubeObject => object(`${istio}/v1`, "Gateway", { name, namespace, spec: { selector } });
 
-/** A Service, of type LoadBalancer unless it says another. */
+/** A Service. The type defaults to LoadBalancer. */
 export function service(
   name: string,
   fields: {
@@ -94,7 +88,7 @@ export function referTo(target: KubeObject, annotations: Readonly<Record<string,
   };
 }
 
-/** Each host with its Services, those marked that nothing may be sent to: `a.x=demo/s+-other/t b.x=`. */
+/** Formats each host with its Services, prefixing refused Services with `-`: `a.x=demo/s+-other/t b.x=`. */
 export function serversText(outcome: ResolvedReference["outcome"]): string {
   if (outcome.kind === "pending") return "pending";
   if (outcome.kind === "failed") return `${outcome.reason}${outcome.gone ? " gone" : ""}: ${outcome.message}`;
@@ -106,7 +100,7 @@ export function serversText(outcome: ResolvedReference["outcome"]): string {
     .join(" ");
 }
 
-/** What counts of a route, each host with its Services, and the reasons of what does not. */
+/** Resolves a reference to `target`, and formats its hosts and Services followed by the reasons of any problems. */
 export function counted(
   target: KubeObject,
   objects: readonly KubeObject[],
@@ -124,7 +118,7 @@ export function nodePort(name: string, spec: object = {}): KubeObject {
   return object("v1", "Service", { name, spec: { type: "NodePort", ...spec } });
 }
 
-/** A node by its addresses of each type. */
+/** A Node with addresses by type. */
 export function node(
   name: string,
   addresses: Readonly<Record<string, readonly string[]>>,
@@ -138,20 +132,20 @@ export function node(
   return { apiVersion: "v1", kind: "Node", metadata: { name, labels }, status } as KubeObject;
 }
 
-/** A slice of a Service: one endpoint on each node, ready or not. */
+/** An EndpointSlice of a Service with one endpoint per node. `nodes` maps node names to readiness. */
 export function endpointSlice(
   service: string,
   number: number,
   nodes: Readonly<Record<string, boolean>>,
 ): KubeObject {
   const endpoints = Object.entries(nodes).map(([nodeName, ready]) => ({
-    ...{ addresses: ["10.1.0.1"], conditions: { ready }, nodeName },
+    addresses: ["10.1.0.1"], conditions: { ready }, nodeName,
   }));
   return {
-    ...{ apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", endpoints },
+    apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", endpoints,
     metadata: {
-      ...{ name: `${service}-${number}`, namespace: "demo" },
+      name: `${service}-${number}`, namespace: "demo",
       labels: { "kubernetes.io/service-name": service },
     },
-  };
+  } as KubeObject;
 }

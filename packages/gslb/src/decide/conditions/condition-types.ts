@@ -1,12 +1,16 @@
 import { setCondition, type Condition } from "@meridian/kube";
 
 /**
- * What a Gslb's conditions are about; each stands for itself, so a sick backend never looks like a broken spec.
+ * The condition types of a Gslb. They are independent, so an unhealthy backend never looks like an invalid spec.
  *
- * `Accepted`: the spec and its hosts are valid and nobody else's. `ResolvedRefs`: what the spec refers to was found, and
- * its addresses too. `Programmed`: the DNSEndpoint says what was decided. `Healthy`: the own Services behind the hosts
- * are. `PeersReachable`: every peer answers for the hosts. `PeersCarry`, where peers tell: each has a Gslb for them too. `GeoReady`, of `geoip` only: the DNS server knows places.
- * `StrategyEffective`, added when it is first False: the strategy is not reduced to plain round robin.
+ * - `Accepted`: the spec and its hosts are valid, and no other Gslb owns the hosts.
+ * - `ResolvedRefs`: the referenced objects and their addresses were found.
+ * - `Programmed`: the DNSEndpoint matches the plan.
+ * - `Healthy`: the local Services behind the hosts are healthy.
+ * - `PeersReachable`: every peer answers queries for the hosts.
+ * - `PeersCarry`: every peer that reports its hosts has a Gslb for these hosts too.
+ * - `GeoReady` (`geoip` only): the DNS server has location data.
+ * - `StrategyEffective` (added when it first becomes False): the strategy does not degrade to plain round robin.
  */
 export type GslbConditionType =
   | "Accepted"
@@ -18,7 +22,7 @@ export type GslbConditionType =
   | "GeoReady"
   | "StrategyEffective";
 
-/** A condition before it is dated. */
+/** A condition without its transition time and observed generation. */
 export interface ConditionOutcome {
   readonly type: GslbConditionType;
   readonly status: "True" | "False" | "Unknown";
@@ -27,7 +31,7 @@ export interface ConditionOutcome {
   readonly message: string;
 }
 
-/** Brings a status' conditions up to date; returns the given array where nothing changed. */
+/** Applies the outcomes to a status's conditions. Returns the same array if nothing changed. */
 export function withConditions(
   conditions: readonly Condition[] | undefined,
   outcomes: readonly ConditionOutcome[],

@@ -5,7 +5,7 @@ import { host, isTrue, now, plan, view, type Given } from "../../testdata/gslb-p
 import type { PeerView } from "../peer-view.ts";
 import type { GslbPlan } from "../plan-gslb.ts";
 
-test("what is missing is named: the Service, the address, the accepted host", () => {
+test("conditions name what is missing: the Service, the address or an accepted host", () => {
   const messageOf = (result: GslbPlan, type: string): string =>
     findCondition(result.status.conditions, type)?.message ?? "absent";
   assert.match(
@@ -25,13 +25,13 @@ test("what is missing is named: the Service, the address, the accepted host", ()
   assert.equal(messageOf(refused, "PeersReachable"), "no hosts are accepted, so no peers are queried");
 });
 
-test("the required status fields are there whatever is wrong", () => {
+test("the required status fields are set even for a broken Gslb", () => {
   const reference = { kind: "failed", reason: "UnsupportedKind", message: "no", gone: false } as const;
   const { status } = plan({ reference, strategy: { type: "" } });
   assert.deepEqual([status.geoTag, status.healthyRecords, status.serviceHealth], ["eu", {}, {}]);
 });
 
-test("a geoip Gslb says whether places are known, and no longer once its strategy is another", () => {
+test("GeoReady reports the state of location data, and is removed when the strategy changes", () => {
   const geoReady = (result: GslbPlan): string | undefined => {
     const condition = findCondition(result.status.conditions, "GeoReady");
     return condition && `${condition.status} ${condition.reason}`;
@@ -48,7 +48,7 @@ test("a geoip Gslb says whether places are known, and no longer once its strateg
   assert.equal(geoReady(plan({ status: missing.status })), undefined);
 });
 
-test("a Gslb that was just made misses its fellows in other clusters only when they had time to be made", () => {
+test("peers without a matching Gslb are reported only after a grace period", () => {
   const views = [{ ...view("us", "fresh", "198.51.100.1"), carried: false }];
   const carried = (given: Given): readonly (string | number | undefined)[] => {
     const { status, afterMs } = plan({ views, ...given });
@@ -59,13 +59,13 @@ test("a Gslb that was just made misses its fellows in other clusters only when t
   assert.deepEqual(
     carried({ madeAtMs: now + 3_600_000 }),
     ["HostNotCarried", undefined],
-    "the own clock is behind",
+    "the local clock is behind",
   );
   const all = views.map((each) => ({ ...each, carried: true }));
   assert.deepEqual(carried({ madeAtMs: now, views: all }), ["PeersCarry", undefined]);
 });
 
-test("what peers told of their Gslbs is no condition any more once none of them tells, or there is none", () => {
+test("PeersCarry is removed when no peer reports its hosts, or there are no peers", () => {
   const tells = { ...view("us", "fresh", "198.51.100.1"), carried: false };
   const before = plan({ views: [tells] });
   assert.equal(isTrue(before, "PeersCarry"), "False HostNotCarried");

@@ -7,10 +7,10 @@ import type { ExposedOutcome, GslbSnapshot } from "../gslb-snapshot.ts";
 import type { DnsEndpointRecord } from "../../resources/dns-endpoint.ts";
 import type { HostPlan, RefusedHost } from "../host-plan.ts";
 
-/** A message that names thousands of hosts would help nobody, and events have a limit. */
+/** Messages are truncated: a list of thousands of hosts is unreadable, and Events have a size limit. */
 const messageLengthMax = 900;
 
-/** What the conditions are told from. */
+/** The inputs from which a Gslb's conditions are derived. */
 export interface ConditionFacts {
   readonly snapshot: GslbSnapshot;
   readonly policy: ParsedPolicy;
@@ -24,7 +24,7 @@ export interface ConditionFacts {
   readonly hostCount: number;
 }
 
-/** The conditions of a Gslb as they are now. What cannot be told yet (after a start) is left as it was. */
+/** Computes a Gslb's conditions. One that is not known yet, as after a restart, is omitted and so keeps its value. */
 export function gslbConditions(facts: ConditionFacts): readonly ConditionOutcome[] {
   const outcomes = [
     accepted(facts),
@@ -109,25 +109,29 @@ function healthy({ snapshot, exposed, hosts }: ConditionFacts): ConditionOutcome
       reason: "NoHosts",
       message: "no hosts are accepted; see the Accepted and ResolvedRefs conditions",
     });
-  const ill = hosts.filter((host) => host.health !== "Healthy").map(illness);
+  const unhealthy = hosts.filter((host) => host.health !== "Healthy").map(unhealthyMessage);
   const unaddressed = hosts
     .filter((host) => host.health === "Healthy" && !hasTargets(host.exposed))
     .map((host) => `${host.host} has healthy backends but no address`);
   const causes = exposed.flatMap(({ problem }) => problem ?? []);
   const defaultCause = `${snapshot.exposed.source} has no address in its status; check its ingress or load balancer controller, or annotate the Gslb with k8gb.io/exposed-ip-addresses`;
   if (unaddressed.length > 0) unaddressed.push(...(causes.length > 0 ? causes : [defaultCause]));
-  if (ill.length + unaddressed.length === 0)
+  if (unhealthy.length + unaddressed.length === 0)
     return outcome("Healthy", "True", {
       reason: "Healthy",
       message: "all hosts are healthy in this cluster",
     });
   const reason =
-    ill.length === 0 ? "NoAddress" : ill.length === hosts.length ? "Unhealthy" : "PartlyUnhealthy";
-  return outcome("Healthy", "False", { reason, message: [...ill, ...unaddressed].join("; ") });
+    unhealthy.length === 0
+      ? "NoAddress"
+      : unhealthy.length === hosts.length
+        ? "Unhealthy"
+        : "PartlyUnhealthy";
+  return outcome("Healthy", "False", { reason, message: [...unhealthy, ...unaddressed].join("; ") });
 }
 
-/** `NotFound` says neither what is missing nor who should make it. */
-function illness({ host, health, services, outage, unverifiable }: HostPlan): string {
+/** Explains why a host is not healthy. `NotFound` alone does not say what is missing or how to fix it. */
+function unhealthyMessage({ host, health, services, outage, unverifiable }: HostPlan): string {
   if (outage !== undefined) return `${host} is ${health}: ${outage}`;
   if (unverifiable !== undefined) return `${host} is ${health}: ${unverifiableText(unverifiable)}`;
   if (health !== "NotFound") {
@@ -142,31 +146,31 @@ function illness({ host, health, services, outage, unverifiable }: HostPlan): st
 }
 
 /**
- * A peer that is silent for less is not told of: one that restarts, or is overloaded for a moment, would cost each Gslb of
- * the fleet two writes and two events.
+ * How long a peer must be unreachable before it is reported. Otherwise a restart or a brief overload of one peer would
+ * cost two writes and two Events for every Gslb in the fleet.
  */
-const silenceGraceMs = 10_000;
+const unreachableGraceMs = 10_000;
 
-/** The moments at which peers that do not answer are to be told of, each with its geo tag. */
-function silences(
+/** The unreachable peers, each with the time at which its grace period ends. */
+function unreachablePeers(
   hosts: readonly HostPlan[],
-): readonly { readonly geoTag: string; readonly toldAt: number }[] {
+): readonly { readonly geoTag: string; readonly reportAt: number }[] {
   return hosts.flatMap(({ views }) =>
     views.flatMap(({ family, state, geoTag, unreachableSince = 0 }) =>
       family === "A" && (state === "unreachable" || state === "expired")
-        ? [{ geoTag, toldAt: unreachableSince + silenceGraceMs }]
+        ? [{ geoTag, reportAt: unreachableSince + unreachableGraceMs }]
         : [],
     ),
   );
 }
 
-/** When the next peer that does not answer is to be told of; `undefined` where none is. */
-export function nextSilenceAt({
+/** When the next unreachable peer's grace period ends, or `undefined` if none is running. */
+export function nextUnreachableReportAt({
   snapshot: { now },
   hosts,
 }: Pick<ConditionFacts, "snapshot" | "hosts">): number | undefined {
-  const coming = silences(hosts).flatMap(({ toldAt }) => (toldAt > now ? [toldAt] : []));
-  return coming.length === 0 ? undefined : Math.min(...coming);
+  const upcoming = unreachablePeers(hosts).flatMap(({ reportAt }) => (reportAt > now ? [reportAt] : []));
+  return upcoming.length === 0 ? undefined : Math.min(...upcoming);
 }
 
 function peersReachable({ snapshot, hosts }: ConditionFacts): ConditionOutcome | undefined {
@@ -177,12 +181,12 @@ function peersReachable({ snapshot, hosts }: ConditionFacts): ConditionOutcome |
     });
   const views = hosts.flatMap((host) => host.views.filter((view) => view.family === "A"));
   if (views.some((view) => view.state === "unknown")) return undefined;
-  const silent = silences(hosts);
-  const told = silent.filter(({ toldAt }) => toldAt <= snapshot.now);
-  if (told.length === 0 && silent.length > 0) return undefined;
-  if (told.length > 0) {
-    // Without what came back: that changes from try to try, and `explain` tells it.
-    const tags = [...new Set(told.map(({ geoTag }) => geoTag))].sort();
+  const unreachable = unreachablePeers(hosts);
+  const reported = unreachable.filter(({ reportAt }) => reportAt <= snapshot.now);
+  if (reported.length === 0 && unreachable.length > 0) return undefined;
+  if (reported.length > 0) {
+    // The error is left out because it changes between attempts. `explain` shows it.
+    const tags = [...new Set(reported.map(({ geoTag }) => geoTag))].sort();
     const message = `DNS queries to ${tags.join(", ")} are failing; check the operator there, the network path to its DNS server, and the ZoneDelegation's conditions`;
     return outcome("PeersReachable", "False", { reason: "PeerUnreachable", message });
   }
@@ -191,37 +195,40 @@ function peersReachable({ snapshot, hosts }: ConditionFacts): ConditionOutcome |
   return outcome("PeersReachable", "True", { reason, message });
 }
 
-/** A Gslb is mostly made in one cluster after the other: so long after it was made here nobody is missed. */
-const carriageGraceMs = 5_000;
+/** A Gslb is usually created in one cluster after another, so peers that lack a new one are not reported at first. */
+const missingGslbGraceMs = 5_000;
 
-/** Until when peers that have no Gslb for the hosts are not told of; `undefined` where there are none, or it is over. */
-export function missesNobodyUntil({
+/** When the grace period for peers without a matching Gslb ends. `undefined` if there are none, or it has ended. */
+export function missingGslbGraceEnd({
   snapshot: { gslb, now },
   hosts,
 }: Pick<ConditionFacts, "snapshot" | "hosts">): number | undefined {
-  const untilMs = Date.parse(gslb.metadata.creationTimestamp ?? "") + carriageGraceMs;
-  const isMissed = hosts.some(({ views }) => views.some(({ carried }) => carried === false));
-  // By a clock that is far behind the API server's it would last for ever.
-  const isYoung = now < untilMs && now >= untilMs - 2 * carriageGraceMs;
-  return isMissed && isYoung ? untilMs : undefined;
+  const untilMs = Date.parse(gslb.metadata.creationTimestamp ?? "") + missingGslbGraceMs;
+  const isMissing = hosts.some(({ views }) => views.some(({ carried }) => carried === false));
+  // The lower limit keeps a clock that is far behind the API server's from extending the grace period indefinitely.
+  const isYoung = now < untilMs && now >= untilMs - 2 * missingGslbGraceMs;
+  return isMissing && isYoung ? untilMs : undefined;
 }
 
-/** A peer without the Gslb answers for its hosts all the same, from what others say; that may be meant, and is told. */
+/**
+ * A peer without the Gslb still answers for its hosts, with other clusters' targets. That may be intended, but is
+ * reported.
+ */
 function peersCarry(facts: ConditionFacts): ConditionOutcome | undefined {
   const { hosts } = facts;
-  const told = hosts.flatMap(({ host, views }) =>
+  const reported = hosts.flatMap(({ host, views }) =>
     views.flatMap(({ family, geoTag, carried }) =>
       family === "A" && carried !== undefined ? [{ host, geoTag, carried }] : [],
     ),
   );
-  if (told.length === 0) return undefined;
-  const missing = told.filter(({ carried }) => !carried);
+  if (reported.length === 0) return undefined;
+  const missing = reported.filter(({ carried }) => !carried);
   if (missing.length === 0)
     return outcome("PeersCarry", "True", {
       reason: "PeersCarry",
       message: "all reporting peers have a matching Gslb",
     });
-  if (missesNobodyUntil(facts) !== undefined) return undefined;
+  if (missingGslbGraceEnd(facts) !== undefined) return undefined;
   const tags = [...new Set(missing.map(({ geoTag }) => geoTag))].sort();
   const parts = tags.map((tag) => {
     const names = missing.filter(({ geoTag }) => geoTag === tag).map(({ host }) => host);

@@ -1,36 +1,35 @@
 import type { ConditionOutcome } from "./condition-types.ts";
 import type { ZonePair } from "../zone-names.ts";
 
-/** What became of writing a zone's delegation into its parent. */
+/** The result of writing a zone's delegation to its parent zone. */
 export type DelegationOutcome =
-  /** `isUnsettled`: another cluster may yet write over it. */
+  /** `isUnsettled`: another cluster may still overwrite the delegation. */
   | { readonly kind: "delegated"; readonly message: string; readonly isUnsettled: boolean }
   | { readonly kind: "ownAddressUnknown" | "withdrawing"; readonly message: string }
-  /** The provider could not; `message` says why. */
+  /** The provider failed. */
   | { readonly kind: "failed"; readonly message: string }
-  /** Nobody writes it: it is kept by hand. `isDelegated`: the parent was seen to name the own server. */
+  /** The delegation is maintained manually. `isDelegated`: the parent zone lists this cluster's name server. */
   | {
       readonly kind: "noProvider";
       readonly isDelegated: boolean;
       readonly zone: ZonePair & { readonly ownNameServer: string };
     };
 
-/** What the conditions of an accepted ZoneDelegation are told from. */
+/** The inputs from which an accepted ZoneDelegation's conditions are derived. */
 export interface ZoneFacts {
   readonly delegation: DelegationOutcome;
-  /** Names of peers' servers that have no known address. */
+  /** Names of peer name servers that have no known address. */
   readonly unknown: readonly string[];
-  /** Geo tags of peers that have an address and gave no answer there. */
+  /** Geo tags of peers that have an address but are unreachable at it. */
   readonly silent: readonly string[];
   /** Peers whose zone transfers fail, each as `geotag (reason)`. */
   readonly failedTransfers?: readonly string[];
-  /** How many peers there are. */
   readonly peerCount: number;
-  /** What works but probably not as meant. */
+  /** Describes a configuration that works but is probably unintended. */
   readonly warning?: string | undefined;
 }
 
-/** The condition of a ZoneDelegation that cannot be served. Nothing else is said of one. */
+/** The complete conditions of a ZoneDelegation that cannot be served. */
 export function refusedZone(message: string): readonly ConditionOutcome[] {
   return [
     { type: "Accepted", status: "False", reason: "InvalidZone", message },
@@ -47,7 +46,8 @@ export function refusedZone(message: string): readonly ConditionOutcome[] {
 export function zoneConditions(facts: ZoneFacts): readonly ConditionOutcome[] {
   return [
     {
-      ...{ type: "Accepted", status: "True" },
+      type: "Accepted",
+      status: "True",
       reason: facts.warning === undefined ? "Accepted" : "AcceptedWithWarnings",
       message: facts.warning ?? "the zone is served",
     },
@@ -62,7 +62,7 @@ function programmed(delegation: DelegationOutcome): ConditionOutcome {
     case "delegated":
       return { type, status: "True", reason: "Programmed", message: delegation.message };
     case "noProvider":
-      return byHand(delegation);
+      return manualDelegation(delegation);
     case "ownAddressUnknown":
       return { type, status: "False", reason: "OwnAddressUnknown", message: delegation.message };
     case "withdrawing":
@@ -103,7 +103,7 @@ function peersReachable({ unknown, silent, failedTransfers = [], peerCount }: Zo
   };
 }
 
-function byHand({
+function manualDelegation({
   isDelegated,
   zone: { loadBalancedZone, parentZone, ownNameServer },
 }: Extract<DelegationOutcome, { kind: "noProvider" }>): ConditionOutcome {

@@ -7,7 +7,7 @@ import { TaskScope } from "../../tasks/task-scope.ts";
 import { AddressCache } from "./address-cache.ts";
 import type { LookedUp } from "./exposed-addresses.ts";
 
-/** Of both families; one that is not there is not answered for. A list is of IPv4 addresses, and of no others. */
+/** Answers by family. Queries for an absent family fail. A plain list means IPv4 addresses and no IPv6 ones. */
 type Known = readonly string[] | Families;
 
 interface Families {
@@ -19,7 +19,7 @@ const server = { address: "10.0.0.53", port: 53 };
 
 function open(): {
   readonly simulation: Simulation;
-  readonly book: AddressCache;
+  readonly cache: AddressCache;
   readonly changed: string[];
   readonly answers: Map<string, Known>;
   readonly asked: string[];
@@ -45,111 +45,112 @@ function open(): {
       server,
     };
   };
-  const book = new AddressCache(simulation.node({ name: "eu", addresses: [] }).runtime, {
+  const cache = new AddressCache(simulation.node({ name: "eu", addresses: [] }).runtime, {
     dnsClient: { query },
     servers: () => [server],
     deadlineMs: 2000,
     periodMs: 30_000,
     tasks: new TaskScope(silentLogger),
   });
-  book.on("change", (key) => changed.push(key));
-  return { simulation, book, changed, answers, asked };
+  cache.on("change", (key) => changed.push(key));
+  return { simulation, cache, changed, answers, asked };
 }
 
-const read = (book: AddressCache, key: string, name: string): LookedUp =>
-  book.reading(key, (lookUp) => lookUp(name));
+const read = (cache: AddressCache, key: string, name: string): LookedUp =>
+  cache.reading(key, (lookUp) => lookUp(name));
 
-test("D4: a name is looked up in the background, its readers are told, and the last good answer stands", async () => {
-  const { simulation, book, changed, answers } = open();
+test("a name is resolved in the background, subscribers are notified, and the last good answer is kept", async () => {
+  const { simulation, cache, changed, answers } = open();
   answers.set("lb.test", ["192.0.2.2", "192.0.2.1"]);
-  assert.deepEqual(read(book, "demo/app", "LB.test."), { state: "pending" });
+  assert.deepEqual(read(cache, "demo/app", "LB.test."), { state: "pending" });
   await simulation.run({ untilMs: 10 });
   assert.deepEqual(changed, ["demo/app"]);
   const known: LookedUp = { state: "known", targets: { A: ["192.0.2.1", "192.0.2.2"], AAAA: [] } };
-  assert.deepEqual(read(book, "demo/app", "lb.test"), known);
+  assert.deepEqual(read(cache, "demo/app", "lb.test"), known);
   answers.delete("lb.test");
   await simulation.run({ untilMs: 100_000 });
-  assert.deepEqual([read(book, "demo/app", "lb.test"), changed.length], [known, 1]);
+  assert.deepEqual([read(cache, "demo/app", "lb.test"), changed.length], [known, 1]);
   answers.set("lb.test", ["192.0.2.9"]);
   await simulation.run({ untilMs: 131_000 });
   assert.equal(changed.length, 2);
 });
 
-test("a name that cannot be resolved from the start has failed, and says why", async () => {
-  const { simulation, book } = open();
-  read(book, "demo/app", "lb.test");
+test("a name that never resolved is reported as failed, with the reason", async () => {
+  const { simulation, cache } = open();
+  read(cache, "demo/app", "lb.test");
   await simulation.run({ untilMs: 10 });
-  assert.deepEqual(read(book, "demo/app", "lb.test"), { state: "failed", verdict: "silence" });
+  assert.deepEqual(read(cache, "demo/app", "lb.test"), { state: "failed", verdict: "silence" });
 });
 
-test("a name that nobody reads any more is not asked any more", async () => {
-  const { simulation, book, asked } = open();
-  read(book, "demo/app", "lb.test");
-  read(book, "demo/app", "other.test");
+test("a name without subscribers is no longer queried", async () => {
+  const { simulation, cache, asked } = open();
+  read(cache, "demo/app", "lb.test");
+  read(cache, "demo/app", "other.test");
   await simulation.run({ untilMs: 100_000 });
   asked.length = 0;
   await simulation.run({ untilMs: 200_000 });
   assert.deepEqual(new Set(asked), new Set(["other.test A", "other.test AAAA"]));
-  book.forget("demo/app");
+  cache.forget("demo/app");
   await simulation.run({ untilMs: 300_000 });
   asked.length = 0;
   await simulation.run({ untilMs: 400_000 });
   assert.deepEqual(asked, []);
 });
 
-test("F-07: a name is looked up again when its TTL ends, and a change is told at once", async () => {
-  const { simulation, book, changed, answers, asked } = open();
+test("a name is resolved again when its TTL ends, and a change is emitted immediately", async () => {
+  const { simulation, cache, changed, answers, asked } = open();
   answers.set("lb.test", ["192.0.2.1"]);
-  read(book, "demo/app", "lb.test");
+  read(cache, "demo/app", "lb.test");
   await simulation.run({ untilMs: 19_000 });
   assert.equal(asked.length, 2);
   answers.set("lb.test", { A: ["192.0.2.9"], AAAA: ["2001:db8::9"] });
   await simulation.run({ untilMs: 20_500 });
-  assert.deepEqual(read(book, "demo/app", "lb.test"), {
+  assert.deepEqual(read(cache, "demo/app", "lb.test"), {
     state: "known",
     targets: { A: ["192.0.2.9"], AAAA: ["2001:db8::9"] },
   });
   assert.equal(changed.length, 2);
 });
 
-test("F-07: a family that cannot be looked up keeps its last good answer, and the other is followed", async () => {
-  const { simulation, book, answers } = open();
+test("a family whose lookup fails keeps its last good answer while the other is updated", async () => {
+  const { simulation, cache, answers } = open();
   answers.set("lb.test", { A: ["192.0.2.1"], AAAA: ["2001:db8::1"] });
-  read(book, "demo/app", "lb.test");
+  read(cache, "demo/app", "lb.test");
   await simulation.run({ untilMs: 10 });
   answers.set("lb.test", { A: ["192.0.2.9"] });
   await simulation.run({ untilMs: 21_000 });
   const targets = (): unknown =>
-    (read(book, "demo/app", "lb.test") as { readonly targets?: unknown }).targets;
+    (read(cache, "demo/app", "lb.test") as { readonly targets?: unknown }).targets;
   assert.deepEqual(targets(), { A: ["192.0.2.9"], AAAA: ["2001:db8::1"] });
   answers.set("lb.test", { AAAA: ["2001:db8::2"] });
   await simulation.run({ untilMs: 27_000 });
   assert.deepEqual(targets(), { A: ["192.0.2.9"], AAAA: ["2001:db8::2"] });
 });
 
-test("a name that failed is tried again soon, not after a whole period", async () => {
-  const { simulation, book, answers } = open();
-  read(book, "demo/app", "lb.test");
+test("a failed lookup is retried before the period ends", async () => {
+  const { simulation, cache, answers } = open();
+  read(cache, "demo/app", "lb.test");
   await simulation.run({ untilMs: 100 });
   answers.set("lb.test", ["192.0.2.1"]);
   await simulation.run({ untilMs: 6000 });
-  assert.equal(read(book, "demo/app", "lb.test").state, "known");
+  assert.equal(read(cache, "demo/app", "lb.test").state, "known");
 });
 
-test("a family that failed is no family without addresses: nothing of the other is no answer, and something is the half of one", async () => {
-  const { simulation, book, answers } = open();
+test("a failed family is unknown, not empty: the lookup is partial if the other family has addresses, and fails otherwise", async () => {
+  const { simulation, cache, answers } = open();
   const asked = async (known: Known | undefined, untilMs: number): Promise<LookedUp> => {
     if (known === undefined) answers.delete("lb.test");
     else answers.set("lb.test", known);
     await simulation.run({ untilMs });
-    return read(book, "demo/app", "lb.test");
+    return read(cache, "demo/app", "lb.test");
   };
-  read(book, "demo/app", "lb.test");
+  read(cache, "demo/app", "lb.test");
   const failed: LookedUp = { state: "failed", verdict: "silence" };
   assert.deepEqual(await asked({ A: [] }, 4000), failed);
   assert.deepEqual(await asked({ AAAA: ["2001:db8::1"] }, 9000), failed, "IPv4 counts");
   const half: LookedUp = {
-    ...{ state: "known", targets: { A: ["192.0.2.1"], AAAA: [] } },
+    state: "known",
+    targets: { A: ["192.0.2.1"], AAAA: [] },
     unknownFamily: "AAAA",
   };
   assert.deepEqual(await asked({ A: ["192.0.2.1"] }, 14_000), half);

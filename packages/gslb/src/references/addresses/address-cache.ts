@@ -5,13 +5,12 @@ import { deepEqual } from "@meridian/kube";
 import type { FamilyTargets } from "../../decide/address-family.ts";
 import { canonicalName } from "../../decide/dns-name.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
-import { askAddresses, type AddressAnswers, type AddressQuestion } from "./address-lookup.ts";
+import { queryAddresses, type AddressAnswers, type AddressLookupOptions } from "./address-lookup.ts";
 import type { LookedUp } from "./exposed-addresses.ts";
 
-/** Whom to ask for addresses, how often, and whom to tell. */
 export interface AddressCacheOptions {
   readonly dnsClient: Pick<DnsClient, "query">;
-  /** Asked in this order. */
+  /** The servers to query, in order. */
   readonly servers: () => readonly Endpoint[];
   readonly deadlineMs: number;
   readonly periodMs: number;
@@ -22,12 +21,12 @@ interface Entry {
   readonly name: string;
   readonly keys: Set<string>;
   state: LookedUp;
-  /** The last lookup got no answer. */
+  /** Whether the last lookup failed. */
   isFailing: boolean;
 }
 
-/** How soon a name is looked up again at the earliest, and after a failure. */
-const restMs = 5000;
+/** The minimum interval between lookups of a name, which is also the retry delay after a failure. */
+const refreshMinMs = 5000;
 
 interface AddressCacheEvents {
   /** A name that was read for `key` has been resolved, or has new addresses. */
@@ -35,8 +34,9 @@ interface AddressCacheEvents {
 }
 
 /**
- * Addresses of host names in the edge DNS: looked up in the background, again when their TTL or the period ends, and read
- * without waiting. The last good answer of each family stands while later lookups of it fail.
+ * Caches the addresses of host names, as resolved by the edge DNS servers. Reads never block: names are looked up in
+ * the background, and refreshed when their TTL or the period ends. If a lookup fails, the last good answer of that
+ * family is kept.
  */
 export class AddressCache extends EventEmitter<AddressCacheEvents> {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
@@ -51,8 +51,8 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
   }
 
   /**
-   * Reads names for one key, which is told when what it read changes. `read` gets the lookup; names that the key read
-   * before and does not read now are dropped, and forgotten where nobody else reads them.
+   * Runs `read` with a lookup function and subscribes `key` to changes of the names that it looks up. This replaces the
+   * key's previous subscriptions. A name without subscribers is evicted.
    */
   reading<T>(key: string, read: (lookUp: (hostname: string) => LookedUp) => T): T {
     const used = new Set<string>();
@@ -64,7 +64,7 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
     return result;
   }
 
-  /** The key reads nothing any more. */
+  /** Removes all subscriptions of a key. */
   forget(key: string): void {
     this.#release(key, new Set());
   }
@@ -79,38 +79,40 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
   #lookUp(name: string, key: string): LookedUp {
     const present = this.#entries.get(name);
     const entry: Entry = present ?? {
-      ...{ name, keys: new Set() },
-      ...{ state: { state: "pending" }, isFailing: false },
+      name,
+      keys: new Set(),
+      state: { state: "pending" },
+      isFailing: false,
     };
     entry.keys.add(key);
     if (present === undefined) {
       this.#entries.set(name, entry);
-      this.#options.tasks.start("address lookup", (signal) => this.#follow(entry, signal));
+      this.#options.tasks.start("address lookup", (signal) => this.#refreshLoop(entry, signal));
     }
     return entry.state;
   }
 
-  async #follow(entry: Entry, signal: AbortSignal): Promise<void> {
+  async #refreshLoop(entry: Entry, signal: AbortSignal): Promise<void> {
     while (entry.keys.size > 0) {
-      const found = await askAddresses(entry.name, {
+      const found = await queryAddresses(entry.name, {
         ...this.#options,
         servers: this.#options.servers(),
         signal,
       });
       const state = merged(entry.state, found);
-      this.#tellFailure(entry, found, state);
+      this.#logFailure(entry, found, state);
       if (!deepEqual(state, entry.state)) {
         entry.state = state;
         for (const key of entry.keys) this.emit("change", key);
       }
-      const freshMs = Math.max(restMs, found.ttlSeconds * 1000);
+      const freshMs = Math.max(refreshMinMs, found.ttlSeconds * 1000);
       await this.#runtime.clock.sleep(Math.min(this.#options.periodMs, freshMs), signal);
     }
     this.#entries.delete(entry.name);
   }
 
-  /** Once, in k8gb's words: what is asked for may stand for long while nobody answers. */
-  #tellFailure(entry: Entry, { A }: AddressAnswers, state: LookedUp): void {
+  /** Logs the first of a series of failures, with k8gb's message. A name can keep failing for a long time. */
+  #logFailure(entry: Entry, { A }: AddressAnswers, state: LookedUp): void {
     const failed = "verdict" in A ? A : state.state === "failed" ? state : undefined;
     if (failed !== undefined && !entry.isFailing)
       this.#runtime.log.warn("Dig error", { name: entry.name, verdict: failed.verdict });
@@ -118,24 +120,27 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
   }
 }
 
-/** Asks edge servers once for a name's addresses of both families, following aliases. An answer without any is an answer. */
+/** Resolves a name's A and AAAA records once, without caching, following CNAMEs. An empty answer is not a failure. */
 export async function lookUpAddresses(
   name: string,
-  question: AddressQuestion,
+  options: AddressLookupOptions,
 ): Promise<Exclude<LookedUp, { state: "pending" }>> {
-  return merged({ state: "pending" }, await askAddresses(name, question));
+  return merged({ state: "pending" }, await queryAddresses(name, options));
 }
 
-/** The answers, and for a family that failed what was known of it before. That nobody answers is never an empty answer. */
+/**
+ * Merges new answers with the previous state. A family whose query failed keeps its addresses and never becomes empty.
+ */
 function merged(before: LookedUp, { A, AAAA }: AddressAnswers): Exclude<LookedUp, { state: "pending" }> {
   const known = knownBefore(before);
   const v4 = "addresses" in A ? A.addresses : known.A;
   const v6 = "addresses" in AAAA ? AAAA.addresses : known.AAAA;
-  // A name whose IPv4 addresses were never known is not known; a server that only fails for AAAA is one of old.
+  // The name counts as failed until its A query succeeds. A failure of AAAA alone is tolerated, as old servers cause
+  // it.
   if (v4 === undefined) return { state: "failed", verdict: "verdict" in A ? A.verdict : "no answer" };
   if (v6 !== undefined) return { state: "known", targets: { A: v4, AAAA: v6 } };
   if (v4.length > 0) return { state: "known", targets: { A: v4, AAAA: [] }, unknownFamily: "AAAA" };
-  // All addresses of the name may be of the family that nobody tells of.
+  // The name has no IPv4 address and may be IPv6-only, so an empty result would be wrong.
   return { state: "failed", verdict: "verdict" in AAAA ? AAAA.verdict : "no answer" };
 }
 

@@ -32,39 +32,42 @@ interface Case {
   readonly conditions?: readonly Condition[];
   readonly published?: readonly string[];
   readonly graceMs?: number;
-  /** Until when they are kept; absent: they are not. */
+  /** The end of the grace period. Absent if the addresses are not kept. */
   readonly keptUntil?: string;
 }
 
 const cases: readonly Case[] = [
   {
-    name: "kept from now on",
+    name: "kept for the grace period",
     before: { source: objectSource, targets: last },
     keptUntil: "2026-01-01T00:15:00Z",
   },
   {
-    name: "kept to the end that was set first",
+    name: "kept until the original deadline",
     before: { ...empty, targets: last, kept: keptFor(60_000) },
     keptUntil: "2026-01-01T00:11:00Z",
   },
   {
-    name: "after a restart kept to the end that the condition tells",
+    name: "kept after a restart until the deadline that the condition implies",
     conditions: [missing("2026-01-01T00:07:00Z")],
     keptUntil: "2026-01-01T00:12:00Z",
   },
-  { name: "after a restart, when it happened while nobody looked", keptUntil: "2026-01-01T00:15:00Z" },
-  { name: "no longer than the grace", before: { ...empty, targets: last, kept: keptFor(0) } },
-  { name: "not with a grace of 0", before: { source: objectSource, targets: last }, graceMs: 0 },
-  { name: "not where none was published", published: [] },
+  { name: "kept if they were removed during a restart", keptUntil: "2026-01-01T00:15:00Z" },
+  { name: "not kept beyond the grace period", before: { ...empty, targets: last, kept: keptFor(0) } },
+  { name: "not kept with a grace period of 0", before: { source: objectSource, targets: last }, graceMs: 0 },
+  { name: "not kept if none was published", published: [] },
   {
-    name: "not where an annotation gave them that was taken away",
+    name: "not kept if they came from an annotation that was removed",
     before: { source: "annotation x", targets: last },
   },
-  { name: "not where what is wrong is known", exposed: { ...empty, problem: "the Gateway is gone" } },
-  { name: "not where an annotation says so", exposed: { source: "annotation x", targets: noTargets } },
+  { name: "not kept if there is a known problem", exposed: { ...empty, problem: "the Gateway is gone" } },
+  {
+    name: "not kept if the source is an annotation",
+    exposed: { source: "annotation x", targets: noTargets },
+  },
 ];
 
-test("F-08: where no address is kept, what is lacking is the problem, and told while they are kept", () => {
+test("the reason for missing addresses is reported both during and after the grace period", () => {
   const lacking = "Gateway demo/edge is not programmed";
   const kept = (exposedIps: readonly string[]): string | undefined => {
     const status = { geoTag: "eu", healthyRecords: {}, serviceHealth: {}, loadBalancer: { exposedIps } };
@@ -87,7 +90,7 @@ for (const {
   graceMs = 300_000,
   keptUntil,
 } of cases)
-  test(`F-08: addresses that an object shows no more are ${name}`, () => {
+  test(`addresses removed from an object are ${name}`, () => {
     const status = {
       geoTag: "eu",
       healthyRecords: {},
@@ -101,16 +104,20 @@ for (const {
     assert.match(kept.problem ?? "", new RegExp(`keeping the last known addresses until ${keptUntil}`));
   });
 
-test("F-08: a wall clock that jumps neither prolongs nor shortens how long addresses are kept", () => {
+test("a wall clock jump neither extends nor shortens the grace period", () => {
   const status = {
-    ...{ geoTag: "eu", healthyRecords: {}, serviceHealth: {} },
+    geoTag: "eu",
+    healthyRecords: {},
+    serviceHealth: {},
     loadBalancer: { exposedIps: [...last.A, ...last.AAAA] },
   };
   const before: ExposedOutcome = { ...empty, targets: last, kept: keptFor(60_000) };
   for (const jumpMs of [-3_600_000, 3_600_000]) {
     const after = (passedMs: number): ExposedOutcome =>
       keepAddresses(empty, {
-        ...{ before, status, graceMs: 300_000 },
+        before,
+        status,
+        graceMs: 300_000,
         clock: { now: () => now + jumpMs + passedMs, monotonicMs: () => 5_000 + passedMs },
       });
     assert.deepEqual([after(59_999).targets, after(59_999).kept?.forMs], [last, 1]);

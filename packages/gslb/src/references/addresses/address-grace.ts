@@ -5,9 +5,9 @@ import type { ExposedOutcome, KeptAddresses } from "../../decide/gslb-snapshot.t
 import type { GslbStatus } from "../../resources/gslb.ts";
 import { objectSource } from "./exposed-addresses.ts";
 
-/** What is known of the addresses of before. */
+/** The previous addresses of a Gslb, and how long to keep them. */
 export interface AddressGrace {
-  /** What the last reconcile of this process saw. */
+  /** The outcome of the previous reconcile in this process. */
   readonly before: ExposedOutcome | undefined;
   readonly status: GslbStatus | undefined;
   /** The addresses to keep. Default: those in the status. */
@@ -17,9 +17,10 @@ export interface AddressGrace {
 }
 
 /**
- * Keeps the last addresses for a while when an object that is there does not show any more: a controller that is upgraded,
- * or whose API server is throttled, empties the status for a moment and fills it again. What the user took away (the
- * object, its type, an annotation) is not kept. Where none is kept, what is lacking becomes the problem.
+ * Keeps the last known addresses for a grace period when an existing object stops reporting any. A controller that is
+ * being upgraded or throttled by the API server can clear the status briefly. Addresses that the user removed, by
+ * deleting the object or changing its type or an annotation, are not kept. If none are kept, `lacking` is reported as
+ * the problem.
  */
 export function keepAddresses(exposed: ExposedOutcome, grace: AddressGrace): ExposedOutcome {
   const { before, status } = grace;
@@ -43,7 +44,7 @@ export function keepAddresses(exposed: ExposedOutcome, grace: AddressGrace): Exp
   return { ...rest, targets: last, problem, kept };
 }
 
-/** Over a restart it hangs on the wall clock, within a process on the one that only rises. */
+/** Computes the grace period. It uses the monotonic clock within a process, and the wall clock across restarts. */
 function keptAddresses({ before, status, graceMs, clock }: AddressGrace): KeptAddresses {
   const monotonicMs = clock.monotonicMs();
   if (before?.kept !== undefined)
@@ -59,7 +60,7 @@ function withoutGrace(exposed: ExposedOutcome): ExposedOutcome {
   return lacking === undefined || problem === undefined ? exposed : { ...exposed, problem };
 }
 
-/** After a restart only the condition tells. */
+/** When the addresses disappeared. After a restart, only the ResolvedRefs condition records this. */
 function missingSince(status: GslbStatus | undefined): number | undefined {
   const condition = findCondition(status?.conditions, "ResolvedRefs");
   if (condition?.reason !== "AddressesMissing") return undefined;

@@ -3,16 +3,16 @@ import { test } from "node:test";
 import { Authority, DnsClient, parseZoneFile, serveDns } from "@meridian/dns";
 import type { Endpoint } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
-import { askAddresses, type AddressAnswers, type FamilyAnswer } from "./address-lookup.ts";
+import { queryAddresses, type AddressAnswers, type FamilyAnswer } from "./address-lookup.ts";
 
-// k8gb's table "Dig": host names asked at edge servers over the wire.
+// k8gb's "Dig" test table: host names are resolved by querying edge DNS servers.
 
 const at = (address: string): Endpoint => ({ address, port: 53 });
 const good = at("10.0.0.53");
 const silent = at("10.0.0.54");
 const refusing = at("10.0.0.55");
 
-/** Two zones, so that an alias from one into the other leads out of the reply. */
+/** Two zones, so that the reply to a cross-zone CNAME does not include its target. */
 const zones = [
   `$ORIGIN one.test.
 @ 60 SOA ns hostmaster 1 7200 1800 86400 30
@@ -54,26 +54,26 @@ const cases: readonly Case[] = [
   { name: "an alias", host: "alias.one.test", ...both },
   { name: "a chain of two aliases, the second in another zone", host: "twice.one.test", ...both },
   {
-    name: "a chain that does not end",
+    name: "a CNAME chain that is too long",
     host: "step0.one.test",
     A: /CNAME chain is incomplete or too long/,
     AAAA: /too long/,
   },
   {
-    name: "a chain that comes back",
+    name: "a CNAME loop",
     host: "loop.one.test",
     A: /CNAME chain is incomplete or too long/,
     AAAA: /too long/,
   },
-  { name: "an alias to nothing is no address", host: "astray.one.test", A: [], AAAA: [] },
-  { name: "a name that is not there is no address", host: "none.one.test", A: [], AAAA: [] },
+  { name: "a dangling CNAME has no addresses", host: "astray.one.test", A: [], AAAA: [] },
+  { name: "a nonexistent name has no addresses", host: "none.one.test", A: [], AAAA: [] },
   { name: "an empty name", host: "", A: /is not a valid host name: the name is empty/ },
-  { name: "what is no name", host: "lb..test", A: /is not a valid host name: the name has an empty label/ },
+  { name: "an invalid name", host: "lb..test", A: /is not a valid host name: the name has an empty label/ },
   { name: "a name without addresses", host: "text.one.test", A: [], AAAA: [] },
   { name: "IPv6 alone", host: "v6.one.test", A: [], AAAA: ["2001:db8::6"] },
   { name: "one good server among bad ones", host: "lb.one.test", servers: [refusing, silent, good], ...both },
   { name: "all servers bad", host: "lb.one.test", servers: [refusing, silent], A: /REFUSED|reply/ },
-  { name: "all servers silent", host: "lb.one.test", servers: [silent], A: /query timed out/ },
+  { name: "all servers time out", host: "lb.one.test", servers: [silent], A: /query timed out/ },
   {
     name: "no server",
     host: "lb.one.test",
@@ -93,8 +93,10 @@ for (const { name, host, servers = [good], A, AAAA = A } of cases)
     }
     const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
     const answers = await simulation.complete(
-      askAddresses(host, {
-        ...{ dnsClient: new DnsClient(runtime), servers, deadlineMs: 2000 },
+      queryAddresses(host, {
+        dnsClient: new DnsClient(runtime),
+        servers,
+        deadlineMs: 2000,
         signal: new AbortController().signal,
       }),
     );
@@ -108,12 +110,14 @@ for (const { name, host, servers = [good], A, AAAA = A } of cases)
     if (host === "lb.one.test" && servers.includes(good)) assert.equal(answers.ttlSeconds, 20);
   });
 
-test("a name that is not there has no IPv6 either, whoever cannot say; that it has none of IPv6 says nothing of IPv4", async () => {
+test("NXDOMAIN for A also covers a failed AAAA query, but NXDOMAIN for AAAA says nothing about A", async () => {
   const server = good;
   const told = { authoritative: false, records: [], authority: [], additional: [], server };
   const asked = (deniedFor: string, outcome: "nxdomain" | "nodata"): Promise<AddressAnswers> =>
-    askAddresses("lb.one.test", {
-      ...{ servers: [server], deadlineMs: 2000, signal: new AbortController().signal },
+    queryAddresses("lb.one.test", {
+      servers: [server],
+      deadlineMs: 2000,
+      signal: new AbortController().signal,
       dnsClient: {
         query: async ({ type }) =>
           type === deniedFor
@@ -123,7 +127,9 @@ test("a name that is not there has no IPv6 either, whoever cannot say; that it h
     });
   const [addresses, verdict] = [[], "SERVFAIL"];
   assert.deepEqual(await asked("A", "nxdomain"), {
-    ...{ A: { addresses }, AAAA: { addresses }, ttlSeconds: 0 },
+    A: { addresses },
+    AAAA: { addresses },
+    ttlSeconds: 0,
   });
   assert.deepEqual(await asked("A", "nodata"), { A: { addresses }, AAAA: { verdict }, ttlSeconds: 0 });
   assert.deepEqual(await asked("AAAA", "nxdomain"), { A: { verdict }, AAAA: { addresses }, ttlSeconds: 0 });

@@ -3,60 +3,65 @@ import type { Endpoint } from "@meridian/runtime";
 import type { AddressFamily } from "../../decide/address-family.ts";
 import { hostNameProblem } from "../../decide/dns-name.ts";
 
-/** Whom to ask, and for how long. */
-export interface AddressQuestion {
+export interface AddressLookupOptions {
   readonly dnsClient: Pick<DnsClient, "query">;
-  /** Asked in this order. */
+  /** The servers to query, in order. */
   readonly servers: readonly Endpoint[];
   readonly deadlineMs: number;
   readonly signal: AbortSignal;
 }
 
-/** What edge servers say of a name: addresses by family, or why there are none to be had of one. */
+/** The results of a name's A and AAAA queries. */
 export interface AddressAnswers {
   readonly A: FamilyAnswer;
   readonly AAAA: FamilyAnswer;
-  /** How long it is true; 0 where a family has failed. */
+  /** The lowest TTL of the answers. 0 if either query failed. */
   readonly ttlSeconds: number;
 }
 
-/** The addresses of one family, or why nobody could tell. */
+/** The addresses of one family, or why the query failed. */
 export type FamilyAnswer = { readonly addresses: readonly string[] } | { readonly verdict: string };
 
-/** Asks edge servers for a name's addresses of both families, following aliases. An answer without any is an answer. */
-export async function askAddresses(name: string, options: AddressQuestion): Promise<AddressAnswers> {
+/** Queries the edge DNS servers for a name's A and AAAA records, following CNAMEs. An empty answer is not a failure. */
+export async function queryAddresses(name: string, options: AddressLookupOptions): Promise<AddressAnswers> {
   const { dnsClient, servers, deadlineMs, signal } = options;
-  const unasked = questionProblem(name, servers);
-  if (unasked !== undefined) return { A: { verdict: unasked }, AAAA: { verdict: unasked }, ttlSeconds: 0 };
+  const invalid = queryProblem(name, servers);
+  if (invalid !== undefined) return { A: { verdict: invalid }, AAAA: { verdict: invalid }, ttlSeconds: 0 };
   const ttls: number[] = [];
-  let isNoName = false;
-  const ask = async (family: AddressFamily): Promise<FamilyAnswer> => {
+  let isNxdomain = false;
+  const query = async (family: AddressFamily): Promise<FamilyAnswer> => {
     const verdict = await dnsClient.query({
-      ...{ name, type: family, servers, deadlineMs, signal },
+      name,
+      type: family,
+      servers,
+      deadlineMs,
+      signal,
       recursionDesired: true,
     });
     ttls.push(verdict.state === "answered" ? Math.min(...verdict.records.map(({ ttl }) => ttl)) : 0);
     if (verdict.state === "unreachable") return { verdict: verdict.reason };
     if (verdict.state === "refused") return { verdict: verdict.rcode };
     if (verdict.outcome === "referral") return { verdict: "got a referral instead of an answer" };
-    if (family === "A" && verdict.outcome === "nxdomain") isNoName = true;
+    if (family === "A" && verdict.outcome === "nxdomain") isNxdomain = true;
     const found = verdict.records.filter((record) => record.type === family).map(({ data }) => data);
-    // Who has looked for what an alias stands for says by an SOA record that there is nothing (RFC 2308 §2.2).
+    // A server that followed the CNAME chain to its end marks a negative answer with an SOA record (RFC 2308 §2.2).
     const isAlias = verdict.records.some(({ type }) => type === "CNAME");
-    const isWhole = verdict.outcome !== "nodata" || verdict.authority.some(({ type }) => type === "SOA");
-    if (found.length === 0 && isAlias && !isWhole)
+    const isComplete = verdict.outcome !== "nodata" || verdict.authority.some(({ type }) => type === "SOA");
+    if (found.length === 0 && isAlias && !isComplete)
       return { verdict: "CNAME chain is incomplete or too long" };
     return { addresses: found.sort() };
   };
-  const [A, AAAA] = await Promise.all([ask("A"), ask("AAAA")]);
+  const [A, AAAA] = await Promise.all([query("A"), query("AAAA")]);
   const ttlSeconds = Math.min(...ttls);
-  // A name that is not there has nothing of any type (RFC 8020 §2). Only A tells so: there are balancers that deny a name to
-  // who asks for AAAA because it has none (RFC 4074 §4.2).
-  return isNoName && "verdict" in AAAA ? { A, AAAA: { addresses: [] }, ttlSeconds } : { A, AAAA, ttlSeconds };
+  // NXDOMAIN applies to every type (RFC 8020 §2), but is trusted only for the A query: some load balancers return
+  // NXDOMAIN for AAAA when the name merely has no IPv6 address (RFC 4074 §4.2).
+  return isNxdomain && "verdict" in AAAA
+    ? { A, AAAA: { addresses: [] }, ttlSeconds }
+    : { A, AAAA, ttlSeconds };
 }
 
-/** Why nobody is asked at all. Names come from objects of the cluster, which may hold anything. */
-function questionProblem(name: string, servers: readonly Endpoint[]): string | undefined {
+/** Why the name cannot be queried. Names come from Kubernetes objects and are not validated there. */
+function queryProblem(name: string, servers: readonly Endpoint[]): string | undefined {
   if (servers.length === 0) return "no edge DNS server is available; set EDGE_DNS_SERVERS";
   const problem = hostNameProblem(name);
   return problem === undefined ? undefined : `${JSON.stringify(name)} is not a valid host name: ${problem}`;

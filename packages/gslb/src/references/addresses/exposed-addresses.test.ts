@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { LoadBalancerIngress } from "@meridian/kube";
 import type { Gslb } from "../../resources/gslb.ts";
 import { exposedAddresses, type ExposedSources, type LookedUp } from "./exposed-addresses.ts";
-import type { ReachedAt } from "../kinds/reference-kind.ts";
+import type { ObjectAddresses } from "../kinds/reference-kind.ts";
 
 const hostnames = "k8gb.io/exposed-hostnames";
 const addresses = "k8gb.io/exposed-ip-addresses";
@@ -23,21 +23,21 @@ interface Case {
   readonly sources?: Partial<Pick<ExposedSources, "override">> & {
     readonly addresses?: readonly LoadBalancerIngress[];
   };
-  /** Addresses of both families, or the start of what is wrong, or `unknown`. */
-  /** The addresses that count despite a problem. */
+  /** Addresses of both families, the start of the problem message, or `unknown`. */
+  /** The addresses that are used despite a problem. */
   readonly remaining?: readonly string[];
   readonly expect: readonly string[] | RegExp | "unknown";
 }
 
 const cases: readonly Case[] = [
-  { name: "nothing known is no error", expect: [] },
+  { name: "having no addresses is not an error", expect: [] },
   {
     name: "the object's addresses",
     sources: { addresses: [{ ip: "192.0.2.1" }, { ip: "192.0.2.2" }] },
     expect: ["192.0.2.1", "192.0.2.2"],
   },
   {
-    name: "both families of the object, each once",
+    name: "both families of the object, without duplicates",
     sources: { addresses: [{ ip: "192.0.2.1" }, { ip: "2001:db8::9" }, { ip: "192.0.2.1" }] },
     expect: ["192.0.2.1", "2001:db8::9"],
   },
@@ -57,7 +57,7 @@ const cases: readonly Case[] = [
     expect: ["192.0.2.1", "198.51.100.1", "198.51.100.2", "2001:db8::1"],
   },
   {
-    name: "an object's name without addresses is none",
+    name: "an object's host name that has no addresses",
     sources: { addresses: [{ hostname: "empty.test" }] },
     expect: [],
   },
@@ -72,12 +72,12 @@ const cases: readonly Case[] = [
     expect: /dead.test .* cannot be resolved: no reply/,
   },
   {
-    name: "the configuration before the object",
+    name: "the configuration overrides the object",
     sources: { addresses: [{ ip: "192.0.2.1" }], override: ["203.0.113.1"] },
     expect: ["203.0.113.1"],
   },
   {
-    name: "the addresses annotation before the configuration",
+    name: "the addresses annotation overrides the configuration",
     annotations: { [addresses]: "10.0.0.1" },
     sources: { override: ["203.0.113.1"] },
     expect: ["10.0.0.1"],
@@ -88,7 +88,7 @@ const cases: readonly Case[] = [
     expect: ["10.0.0.1", "10.0.0.2"],
   },
   {
-    name: "the host names annotation before the addresses annotation",
+    name: "the hostnames annotation overrides the addresses annotation",
     annotations: { [hostnames]: "one.test", [addresses]: "10.0.0.1" },
     expect: ["198.51.100.1", "2001:db8::1"],
   },
@@ -108,19 +108,19 @@ const cases: readonly Case[] = [
     expect: /"192.169.0.test" is not an IP address/,
   },
   {
-    name: "a first address that is none",
+    name: "an invalid first address",
     annotations: { [addresses]: "256.256.256.256,10.0.0.1" },
     expect: /"256.256.256.256" is not an IP address/,
   },
-  { name: "a last comma", annotations: { [addresses]: "10.0.0.1," }, expect: ["10.0.0.1"] },
+  { name: "a trailing comma", annotations: { [addresses]: "10.0.0.1," }, expect: ["10.0.0.1"] },
   { name: "a blank host names annotation", annotations: { [hostnames]: " " }, expect: /is empty/ },
   {
-    name: "both annotations, and nobody can be asked for the host name, which wins",
+    name: "the hostnames annotation wins even if its lookup fails",
     annotations: { [hostnames]: "dead.test", [addresses]: "10.0.0.1" },
     expect: /dead.test .* cannot be resolved: no reply/,
   },
   {
-    name: "what is no host name in the annotation",
+    name: "an invalid host name in the annotation",
     annotations: { [hostnames]: "one..test" },
     expect: /one\.\.test .* is not a valid host name: the name has an empty label/,
   },
@@ -136,18 +136,18 @@ const cases: readonly Case[] = [
     expect: /192\.0\.2\.1 .* is an IP address, not a host name; move it to annotation k8gb\.io\/exposed-ip/,
   },
   {
-    name: "a host that is balanced itself would keep alive the addresses of clusters that are dead",
+    name: "a balanced host name is rejected, because it would keep dead clusters' addresses alive",
     annotations: { [hostnames]: "one.test,app.test" },
     expect: /app\.test .* is itself a Gslb host .*; use the host name of this cluster's load balancer/,
     remaining: ["198.51.100.1", "2001:db8::1"],
   },
   {
-    name: "the object's host name that is balanced itself",
+    name: "the object's host name is itself balanced",
     sources: { addresses: [{ hostname: "app.test" }] },
     expect: /app\.test \(the referenced object\) is itself a Gslb host/,
   },
   {
-    name: "the object's address beside a host name that is balanced itself",
+    name: "the object has an address and a host name that is itself balanced",
     sources: { addresses: [{ ip: "192.0.2.1", hostname: "app.test" }] },
     expect: ["192.0.2.1"],
   },
@@ -159,9 +159,9 @@ for (const { name, annotations = {}, sources = {}, expect, remaining } of cases)
     const lookUp = (host: string): LookedUp => names[host] ?? { state: "pending" };
     const isBalanced = (host: string): boolean => host === "app.test";
     const { addresses: entries = [], override = [] } = sources;
-    // Precedence: the object is not even asked where something else says it.
+    // The object is not read if a source with higher precedence gives the addresses.
     const isStated = override.length > 0 || Object.keys(annotations).length > 0;
-    const reachedAt = (): ReachedAt => {
+    const reachedAt = (): ObjectAddresses => {
       assert.ok(!isStated, "the object was asked");
       return { entries, isUnknown: false, problems: [] };
     };
@@ -176,10 +176,11 @@ for (const { name, annotations = {}, sources = {}, expect, remaining } of cases)
   });
 }
 
-test("exposed: a family that is not known of one host name is not known of all, be they named or the object's", () => {
+test("exposed: a family that is unknown for one host name is unknown overall, for the annotation and for the object", () => {
   const gslb: Gslb = { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { name: "g" } };
   const four: LookedUp = {
-    ...{ state: "known", targets: { A: ["198.51.100.2"], AAAA: [] } },
+    state: "known",
+    targets: { A: ["198.51.100.2"], AAAA: [] },
     unknownFamily: "AAAA",
   };
   const sources: ExposedSources = {
@@ -204,7 +205,7 @@ test("exposed: a family that is not known of one host name is not known of all, 
 });
 
 for (const address of ["0.0.0.0", "224.0.0.1", "239.1.1.1", "255.255.255.255", "::", "0::0", "FF02::1"])
-  test(`exposed: ${address} is left out and told, be it annotated or the object's`, () => {
+  test(`exposed: ${address} is dropped and reported, for the annotation and for the object`, () => {
     const given = [address, "223.0.0.1", "ff::1"];
     const sources: ExposedSources = {
       reachedAt: () => ({ entries: given.map((ip) => ({ ip })), isUnknown: false, problems: [] }),

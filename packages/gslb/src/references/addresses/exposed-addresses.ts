@@ -12,21 +12,21 @@ import { hostNameProblem } from "../../decide/dns-name.ts";
 import type { ExposedOutcome } from "../../decide/gslb-snapshot.ts";
 import { exposedAddressesAnnotation, exposedHostnamesAnnotation } from "../../resources/gslb-annotations.ts";
 import type { Gslb } from "../../resources/gslb.ts";
-import type { ReachedAt } from "../kinds/reference-kind.ts";
+import type { ObjectAddresses } from "../kinds/reference-kind.ts";
 
-/** What is known of a host name's addresses. */
+/** The state of a host name's address lookup. */
 export type LookedUp =
   | { readonly state: "pending" }
-  /** The last good answer of each family, also where later lookups failed. */
+  /** The last good answer of each family, even if later lookups failed. */
   | {
       readonly state: "known";
       readonly targets: FamilyTargets;
-      /** A family of which there was no answer ever: that `targets` has none of it means nothing. */
+      /** A family whose lookup has never succeeded. Its empty list in `targets` means unknown. */
       readonly unknownFamily?: AddressFamily;
     }
   | { readonly state: "failed"; readonly verdict: string };
 
-/** All addresses of a name, those of IPv4 first, with the family that nobody could tell of. */
+/** Flattens a successful lookup into one list, IPv4 first. */
 export function knownAddresses({ targets, unknownFamily }: Extract<LookedUp, { readonly state: "known" }>): {
   readonly addresses: readonly string[];
   readonly unknownFamily?: AddressFamily;
@@ -37,21 +37,22 @@ export function knownAddresses({ targets, unknownFamily }: Extract<LookedUp, { r
   };
 }
 
-/** Where a Gslb's addresses can come from, beside its annotations. */
+/** The sources of a Gslb's addresses other than its annotations. */
 export interface ExposedSources {
-  /** What the referenced object says; asked last. */
-  readonly reachedAt: () => ReachedAt;
+  /** The referenced object's addresses. They have the lowest precedence. */
+  readonly reachedAt: () => ObjectAddresses;
   /** `CLUSTER_EXPOSED_IPS` */
   readonly override: readonly string[];
-  /** Never waits: a name not looked up yet is pending. */
+  /** Does not block: a name that has not been resolved yet is pending. */
   readonly lookUp: (hostname: string) => LookedUp;
-  /** Whether a Gslb of this cluster balances it: what such a name stands for are other clusters' addresses, too. */
+  /** Whether a local Gslb balances the name, in which case it can resolve to other clusters' addresses. */
   readonly isBalanced: (hostname: string) => boolean;
 }
 
 /**
- * Where this cluster serves a Gslb's hosts: the hostnames annotation before the addresses annotation before the
- * configuration before the referenced object. Addresses that nobody can connect to are left out, and told.
+ * Finds this cluster's addresses for a Gslb's hosts. In order of precedence, they come from the hostnames annotation,
+ * the addresses annotation, `CLUSTER_EXPOSED_IPS` or the referenced object. Addresses that clients cannot connect to
+ * are dropped and reported.
  */
 export function exposedAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
   const given = givenAddresses(gslb, sources);
@@ -110,7 +111,7 @@ function givenAddresses(gslb: Gslb, sources: ExposedSources): ExposedOutcome {
   return fromObject(sources);
 }
 
-/** Where addresses come from that the referenced object gives. */
+/** The `source` of addresses that come from the referenced object. */
 export const objectSource = "the referenced object";
 
 function fromObject(sources: ExposedSources): ExposedOutcome {
@@ -136,7 +137,10 @@ interface NameSource extends Pick<ExposedSources, "lookUp" | "isBalanced"> {
   readonly mustResolve: boolean;
 }
 
-/** Adds the addresses of names. A name that fails takes no other address away; if none is left, the last known ones stay. */
+/**
+ * Adds the addresses that the names resolve to. A failed lookup does not remove other addresses. If no address is left,
+ * `targets` is omitted so that the last known ones are used.
+ */
 function withNames(plain: FamilyTargets, names: readonly string[], from: NameSource): ExposedOutcome {
   const { source } = from;
   const addresses = [...plain.A, ...plain.AAAA];

@@ -5,7 +5,7 @@ import { fakeSource } from "../../testdata/fake-source.ts";
 import { endpointSlice, node, nodePort, referTo } from "../../testdata/foreign-objects.ts";
 import { resolveReference } from "../resolve-reference.ts";
 
-// Where a Service of type NodePort is reached.
+// The addresses of a NodePort Service.
 
 interface NodeCase {
   readonly name: string;
@@ -26,7 +26,7 @@ const three = [
 const cases: readonly NodeCase[] = [
   { name: "every ready node", objects: three, expect: "10.0.0.1 10.0.0.2 10.0.0.3" },
   {
-    name: "not one that is not ready, nor one of which nothing is known",
+    name: "no node that is not ready or has no status",
     objects: [
       ...three.slice(0, 1),
       node("b", { InternalIP: ["10.0.0.2"] }, { ready: "False" }),
@@ -35,7 +35,7 @@ const cases: readonly NodeCase[] = [
     expect: "10.0.0.1",
   },
   {
-    name: "not one that Kubernetes keeps from traffic from outside",
+    name: "no node that is excluded from external load balancers",
     objects: [
       ...three.slice(0, 1),
       node(
@@ -47,7 +47,7 @@ const cases: readonly NodeCase[] = [
     expect: "10.0.0.1",
   },
   {
-    name: "external addresses before internal ones, over all nodes",
+    name: "external addresses in preference to internal ones, across all nodes",
     objects: [
       node("a", { InternalIP: ["10.0.0.1"], ExternalIP: ["192.0.2.1"] }),
       node("b", { InternalIP: ["10.0.0.2"] }),
@@ -96,13 +96,13 @@ const cases: readonly NodeCase[] = [
     told: /^NodePort Service demo\/s has no address: no ready node has an IPv4 or IPv6 address$/,
   },
   {
-    name: "nodes that are not read yet",
+    name: "the node cache has not synced",
     objects: [],
     states: { "nodes.": { is: "waiting" } },
     expect: "?",
   },
   {
-    name: "nodes that may not be read",
+    name: "listing nodes is forbidden",
     objects: [],
     states: { "nodes.": { is: "unreadable", message: "forbidden" } },
     expect: "?",
@@ -111,7 +111,7 @@ const cases: readonly NodeCase[] = [
 ];
 
 for (const { name, service = {}, objects, states, expect, told } of cases)
-  test(`F-04: a Service of type NodePort is reached at: ${name}`, () => {
+  test(`NodePort Service addresses: ${name}`, () => {
     const target = nodePort("s", service);
     const gslb = referTo(target, { "k8gb.io/hostname": "app.x" });
     const reached = resolveReference(gslb, fakeSource([target, ...objects], states)).reachedAt();

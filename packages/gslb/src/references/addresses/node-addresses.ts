@@ -2,19 +2,19 @@ import { labelSelectorFromSpec, objectKey, type Service } from "@meridian/kube";
 import { readyNodes } from "../../decide/health.ts";
 import { exposedAddressesAnnotation } from "../../resources/gslb-annotations.ts";
 import { excludedLabel, nodeObjects, type Node } from "../../resources/node.ts";
-import { unreadKind } from "../find-object.ts";
-import { reachedBy, unread, type ReachedAt } from "../kinds/reference-kind.ts";
+import { unavailableKind } from "../find-object.ts";
+import { addressesFrom, addressesOfMissing, type ObjectAddresses } from "../kinds/reference-kind.ts";
 import type { RecordedReads } from "../reference-source.ts";
 
 /**
- * Where a Service of type NodePort is reached: at the nodes that are ready, or with `externalTrafficPolicy: Local` at those
- * of them that have a ready endpoint, since others drop what comes in. By their external addresses, or the internal ones
- * where no such node has an external one; of the families that the Service has.
+ * The addresses of a NodePort Service: those of the ready nodes, in the Service's IP families. With
+ * `externalTrafficPolicy: Local`, only nodes with a ready endpoint count, because the others drop the traffic. Internal
+ * addresses are used only if none of these nodes has an external one.
  */
-export function reachedAtNodes(service: Service, reads: RecordedReads): ReachedAt {
-  const notThere = unreadKind(reads, nodeObjects);
-  if (notThere !== undefined) {
-    const reached = unread(notThere);
+export function nodeAddresses(service: Service, reads: RecordedReads): ObjectAddresses {
+  const unavailable = unavailableKind(reads, nodeObjects);
+  if (unavailable !== undefined) {
+    const reached = addressesOfMissing(unavailable);
     const advice = `list the addresses of Service ${objectKey(service.metadata)} in the Gslb's annotation ${exposedAddressesAnnotation}`;
     return { ...reached, problems: reached.problems.map((problem) => `${problem}; ${advice}`) };
   }
@@ -30,10 +30,10 @@ export function reachedAtNodes(service: Service, reads: RecordedReads): ReachedA
       .map(({ address }) => address);
   const external = addressesOf("ExternalIP");
   const addresses = external.length > 0 ? external : addressesOf("InternalIP");
-  if (addresses.length > 0) return reachedBy(addresses.map((ip) => ({ ip })));
+  if (addresses.length > 0) return addressesFrom(addresses.map((ip) => ({ ip })));
   const which = isLocal ? " with a ready endpoint (externalTrafficPolicy is Local)" : "";
   const lacking = `NodePort Service ${objectKey(metadata)} has no address: no ready node${which} has an ${families.join(" or ")} address`;
-  return { ...reachedBy([]), lacking };
+  return { ...addressesFrom([]), lacking };
 }
 
 const everyNode = labelSelectorFromSpec({});

@@ -15,7 +15,7 @@ import {
 } from "../../testdata/foreign-objects.ts";
 import { resolveReference } from "../resolve-reference.ts";
 
-// Where referenced objects are reached: k8gb's table "Exposed IPs", and what it gets wrong.
+// The addresses of referenced objects: k8gb's "Exposed IPs" test table, plus cases that k8gb gets wrong.
 
 const hostname = { "k8gb.io/hostname": "app.x" };
 
@@ -24,9 +24,9 @@ interface ReachedCase {
   readonly target: KubeObject;
   readonly objects: readonly KubeObject[];
   readonly states?: Parameters<typeof fakeSource>[1];
-  /** Addresses and names, `?` where the last known ones stand in, and the start of each problem. */
+  /** Addresses and host names, `?` if they are unknown, and the start of each problem message. */
   readonly expect: readonly (string | RegExp)[];
-  /** Why there may be none for a moment. */
+  /** The expected reason for a temporary lack of addresses. */
   readonly lacking?: RegExp;
 }
 
@@ -35,8 +35,8 @@ const attached = (...parentRefs: readonly object[]): KubeObject =>
   route("HTTPRoute", { hostnames: ["app.x"], parentRefs });
 const viaIstio = (...gateways: readonly string[]): KubeObject =>
   virtualService({ hosts: ["app.x"], gateways });
-/** A Gateway with the address 192.0.2.`last` that says whether it is programmed. */
-const saying = (name: string, last: number, status: string): KubeObject =>
+/** A Gateway with the address 192.0.2.`last` and a Programmed condition. */
+const programmedGateway = (name: string, last: number, status: string): KubeObject =>
   gateway(name, [], {
     status: {
       addresses: [ip(`192.0.2.${last}`)],
@@ -47,32 +47,32 @@ const selecting = istioGateway("edge", { app: "ingress" });
 
 const reached: readonly ReachedCase[] = [
   {
-    name: "no status is no error",
+    name: "a missing status is not an error",
     target: web,
     objects: [object(`${gatewayApi}/v1`, "Gateway", { name: "edge" })],
     expect: [],
   },
   { name: "one address", target: web, objects: [gateway("edge", [ip("192.0.2.1")])], expect: ["192.0.2.1"] },
   {
-    name: "two, of which one says no type",
+    name: "two addresses, one without a type",
     target: web,
     objects: [gateway("edge", [ip("192.0.2.1"), { value: "2001:db8::1" }])],
     expect: ["192.0.2.1", "2001:db8::1"],
   },
   {
-    name: "F-05: one of type Hostname",
+    name: "an address of type Hostname",
     target: web,
     objects: [gateway("edge", [{ type: "Hostname", value: "lb.test" }])],
     expect: ["lb.test"],
   },
   {
-    name: "one of another type is told, and the others count",
+    name: "an address of an unsupported type is reported, and the others are used",
     target: web,
     objects: [gateway("edge", [{ type: "NamedAddress", value: "pool" }, ip("192.0.2.1")])],
     expect: ["192.0.2.1", /demo\/edge has address pool of unsupported type NamedAddress/],
   },
   {
-    name: "D17: a Gateway that is gone",
+    name: "a deleted Gateway",
     target: web,
     objects: [],
     expect: [/Gateway demo\/edge \(referenced by demo\/app\) does not exist/],
@@ -84,7 +84,7 @@ const reached: readonly ReachedCase[] = [
     expect: ["192.0.2.9"],
   },
   {
-    name: "a parent that is no Gateway is skipped",
+    name: "a parent that is not a Gateway is skipped",
     target: attached({ kind: "Service", group: "", name: "mesh" }, { name: "edge" }),
     objects: [gateway("edge", [ip("192.0.2.1")])],
     expect: ["192.0.2.1"],
@@ -96,32 +96,32 @@ const reached: readonly ReachedCase[] = [
     expect: [/has no Gateway in spec.parentRefs/],
   },
   {
-    name: "F-05: the addresses of all parents",
+    name: "the addresses of all parents",
     target: attached({ name: "a" }, { name: "b" }),
     objects: [gateway("a", [ip("192.0.2.1")]), gateway("b", [ip("192.0.2.2")])],
     expect: ["192.0.2.1", "192.0.2.2"],
   },
   {
-    name: "F-05: of several Gateways one that is not programmed is left out",
+    name: "a Gateway that is not programmed is skipped",
     target: attached({ name: "a" }, { name: "b" }, { name: "c" }, { name: "d" }),
     objects: [
-      saying("a", 1, "False"),
-      saying("b", 2, "True"),
-      saying("c", 3, "Unknown"),
+      programmedGateway("a", 1, "False"),
+      programmedGateway("b", 2, "True"),
+      programmedGateway("c", 3, "Unknown"),
       gateway("d", [ip("192.0.2.4")]),
     ],
     expect: ["192.0.2.2", "192.0.2.3", "192.0.2.4"],
     lacking: /^Gateway demo\/a is not programmed: AddressNotAssigned$/,
   },
   {
-    name: "F-05: a lone Gateway that is not programmed gives none",
+    name: "a single Gateway that is not programmed gives no addresses",
     target: web,
-    objects: [saying("edge", 1, "False")],
+    objects: [programmedGateway("edge", 1, "False")],
     expect: [],
     lacking: /^Gateway demo\/edge is not programmed/,
   },
   {
-    name: "of two Gateways one is gone: the other's count, and it is told",
+    name: "one of two Gateways is deleted: it is reported, and the other is used",
     target: attached({ name: "a" }, { name: "b" }),
     objects: [gateway("b", [ip("192.0.2.2")])],
     expect: ["192.0.2.2", /Gateway demo\/a/],
@@ -136,21 +136,21 @@ const reached: readonly ReachedCase[] = [
     expect: ["192.0.2.1"],
   },
   {
-    name: "no kind Gateway in the cluster",
+    name: "the Gateway CRD is not installed",
     target: web,
     objects: [],
     states: { "gateways.gateway.networking.k8s.io": { is: "absent" } },
     expect: [/kind Gateway is not available/],
   },
   {
-    name: "Gateways that are not read yet",
+    name: "the Gateway cache has not synced",
     target: web,
     objects: [],
     states: { "gateways.gateway.networking.k8s.io": { is: "waiting" } },
     expect: ["?"],
   },
   {
-    name: "Gateways that may not be read",
+    name: "listing Gateways is forbidden",
     target: web,
     objects: [],
     states: { "gateways.gateway.networking.k8s.io": { is: "unreadable", message: "forbidden" } },
@@ -170,13 +170,13 @@ const reached: readonly ReachedCase[] = [
     expect: ["192.0.2.1"],
   },
   {
-    name: "D26: a Gateway without namespace is in the VirtualService's",
+    name: "Istio: a Gateway's namespace defaults to the VirtualService's",
     target: viaIstio("edge"),
     objects: [selecting, service("in")],
     expect: ["192.0.2.1"],
   },
   {
-    name: "D26: a Gateway in ./, or by the name of a Service",
+    name: "Istio: a Gateway written as ./name or as a Service host name",
     target: viaIstio("./edge", "edge.demo.svc.cluster.local"),
     objects: [selecting, service("in")],
     expect: ["192.0.2.1"],
@@ -200,13 +200,13 @@ const reached: readonly ReachedCase[] = [
     expect: ["?", /exactly one Service .* but demo\/a, demo\/b do/],
   },
   {
-    name: "Istio: of two Services the one of type LoadBalancer",
+    name: "Istio: a LoadBalancer Service is preferred",
     target: viaIstio("edge"),
     objects: [selecting, service("a", { type: "ClusterIP" }), service("b", { ips: ["192.0.2.2"] })],
     expect: ["192.0.2.2"],
   },
   {
-    name: "Istio: a Service without address is no error",
+    name: "Istio: a Service without an address is not an error",
     target: viaIstio("edge"),
     objects: [selecting, service("a", { ips: [] })],
     expect: [],

@@ -27,6 +27,6 @@ const cases: readonly (readonly [listener: string | undefined, route: string, co
   ];
 
 for (const [listener, route, common] of cases)
-  test(`F-05: a listener for ${listener ?? "every name"} and a route for ${route} have ${common ?? "nothing"} in common`, () => {
+  test(`a listener for ${listener ?? "every name"} and a route for ${route} have ${common ?? "nothing"} in common`, () => {
     assert.equal(commonHost(listener, route), common);
   });

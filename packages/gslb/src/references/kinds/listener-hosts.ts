@@ -1,8 +1,8 @@
 import { canonicalName } from "../../decide/dns-name.ts";
 
 /**
- * Intersects the host names of a listener and a route, as the Gateway API does: of two names that match, the
- * narrower counts, in its own spelling. A wildcard stands for one label or more.
+ * Intersects the host names of a listener and a route, as the Gateway API does. If they match, the more specific one is
+ * returned unchanged. A wildcard matches one or more labels.
  *
  * @returns `undefined` if no request matches both
  */
@@ -12,7 +12,7 @@ export function commonHost(listenerHost: string | undefined, routeHost: string):
   return covers(routeHost, listenerHost) ? listenerHost : undefined;
 }
 
-/** The same for Istio, where either name may also be `*`. */
+/** Like `commonHost`, but for Istio, where either name may also be `*`. */
 export function commonIstioHost(serverHost: string, routeHost: string): string | undefined {
   if (serverHost === "*") return routeHost;
   return routeHost === "*" ? serverHost : commonHost(serverHost, routeHost);

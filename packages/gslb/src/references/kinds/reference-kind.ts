@@ -38,15 +38,15 @@ export interface RoutedHosts {
 /** The hosts that an object routes, or why they are unknown. */
 export type Routing = RoutedHosts | NotFound;
 
-/** At which addresses an object is reached from outside. */
-export interface ReachedAt {
+/** The external addresses of an object. */
+export interface ObjectAddresses {
   readonly entries: readonly LoadBalancerIngress[];
-  /** Somebody who gives addresses cannot be read now, so that the last known ones stand in. */
+  /** True if a source of addresses cannot be read, in which case the last known addresses are used. */
   readonly isUnknown: boolean;
-  /** What is wrong and what to do about it; what else gives addresses counts nevertheless. */
+  /** Error messages, with advice. Addresses from the other sources are still used. */
   readonly problems: readonly string[];
-  /** Why somebody gives no address, where that may be for a moment only. */
-  readonly lacking?: string;
+  /** Why a source has no address, if the cause may be temporary. */
+  readonly lacking?: string | undefined;
 }
 
 /** Which of an object's addresses are wanted. */
@@ -64,10 +64,9 @@ export interface ReferenceKind {
   /** Other objects must be read through `reads`, so that their changes trigger a reconcile. */
   routing(object: KubeObject, gslb: Gslb, reads: RecordedReads): Routing;
   /** Called only if neither the Gslb nor the configuration lists the addresses. */
-  reachedAt(object: KubeObject, query: AddressQuery): ReachedAt;
+  reachedAt(object: KubeObject, query: AddressQuery): ObjectAddresses;
 }
 
-/** All that an object routes. */
 export function routed(
   hosts: readonly HostRouting[],
   problems: readonly ReferenceProblem[] = [],
@@ -101,27 +100,27 @@ export function absenceOf(found: NotFound): string | undefined {
   return found.is === "missing" && found.why.reason === "NotFound" ? found.why.message : undefined;
 }
 
-/** Addresses that an object has in its status. */
-export function reachedBy(entries: readonly LoadBalancerIngress[] | undefined): ReachedAt {
+/** Wraps the addresses from an object's status. */
+export function addressesFrom(entries: readonly LoadBalancerIngress[] | undefined): ObjectAddresses {
   return { entries: entries ?? [], isUnknown: false, problems: [] };
 }
 
-/** No address at all, and why. */
-export function reachedNowhere(problem: string): ReachedAt {
+/** No addresses, because of the given problem. */
+export function addressProblem(problem: string): ObjectAddresses {
   return { entries: [], isUnknown: false, problems: [problem] };
 }
 
-/** Who would give addresses was not found: where it is gone there are none, else they are not known. */
-export function unread(found: NotFound): ReachedAt {
+/** The addresses of an object that was not found: none if it does not exist, and otherwise unknown. */
+export function addressesOfMissing(found: NotFound): ObjectAddresses {
   if (found.is === "pending") return { entries: [], isUnknown: true, problems: [] };
   return { entries: [], isUnknown: !found.why.gone, problems: [found.why.message] };
 }
 
-/** What several that serve the same give together. */
-export function reachedByAll(parts: readonly ReachedAt[]): ReachedAt {
+/** Merges the addresses of several sources, such as the Gateways of one route. */
+export function mergeAddresses(parts: readonly ObjectAddresses[]): ObjectAddresses {
   const lacking = parts.flatMap((part) => part.lacking ?? []);
   return {
-    ...(lacking.length === 0 ? {} : { lacking: lacking.join("; ") }),
+    lacking: lacking.length === 0 ? undefined : lacking.join("; "),
     entries: parts.flatMap(({ entries }) => entries),
     isUnknown: parts.some(({ isUnknown }) => isUnknown),
     problems: parts.flatMap(({ problems }) => problems),

@@ -6,7 +6,7 @@ import { routeKinds } from "./gateway-api/route-kinds.ts";
 import { serviceKind } from "./service-kind.ts";
 import { virtualServiceKind } from "./istio/virtual-service-kind.ts";
 
-/** Every kind that a Gslb may refer to. A new kind is one more entry. */
+/** Every kind that a Gslb may refer to. To support a new kind, add it here. */
 export const referenceKinds: readonly ReferenceKind[] = [
   ingressKind,
   serviceKind,
@@ -14,14 +14,14 @@ export const referenceKinds: readonly ReferenceKind[] = [
   ...routeKinds,
 ];
 
-/** The kind that a reference means by any version of it, whichever the cluster serves now. */
+/** Finds the kind of a reference. Any known API version matches, regardless of which one the cluster serves. */
 export function referenceKindOf({ apiVersion, kind }: ResourceReference): ReferenceKind | undefined {
   return referenceKinds.find(
     ({ objects }) => objects.kind === kind && apiVersionsOf(objects).includes(apiVersion ?? ""),
   );
 }
 
-/** What a reference that means none of them should say: the versions of its kind, or else every kind. */
+/** Advice for an unsupported reference: the supported versions of its kind, or else all supported kinds. */
 export function supportedText({ kind }: ResourceReference): string {
   const same = referenceKinds.find(({ objects }) => objects.kind === kind);
   if (same !== undefined)

@@ -2,14 +2,14 @@ import { objectKey, type Service } from "@meridian/kube";
 import { serviceObjects } from "../../resources/core-kinds.ts";
 import { exposedAddressesAnnotation } from "../../resources/gslb-annotations.ts";
 import { externalAddresses } from "../exposed-services.ts";
-import { reachedAtNodes } from "../addresses/node-addresses.ts";
+import { nodeAddresses } from "../addresses/node-addresses.ts";
 import {
   annotatedHost,
-  reachedBy,
-  reachedNowhere,
+  addressesFrom,
+  addressProblem,
   routed,
   teardownOf,
-  type ReachedAt,
+  type ObjectAddresses,
   type ReferenceKind,
 } from "./reference-kind.ts";
 import type { RecordedReads } from "../reference-source.ts";
@@ -24,15 +24,15 @@ export const serviceKind: ReferenceKind = {
     const frontend = { outage: teardownOf(service, externalAddresses(service)) };
     return routed([{ host: host.object, frontend, backends: [{ is: "service", namespace, name }] }]);
   },
-  reachedAt: (object, { reads }) => reachedAtService(object, reads),
+  reachedAt: (object, { reads }) => serviceAddresses(object, reads),
 };
 
-function reachedAtService(service: Service, reads: RecordedReads): ReachedAt {
+function serviceAddresses(service: Service, reads: RecordedReads): ObjectAddresses {
   const { type = "ClusterIP" } = service.spec ?? {};
   const addresses = externalAddresses(service);
-  if (addresses.length > 0 || type === "LoadBalancer") return reachedBy(addresses);
-  if (type === "NodePort") return reachedAtNodes(service, reads);
-  return reachedNowhere(
+  if (addresses.length > 0 || type === "LoadBalancer") return addressesFrom(addresses);
+  if (type === "NodePort") return nodeAddresses(service, reads);
+  return addressProblem(
     `Service ${objectKey(service.metadata)} is of type ${type}; it must be LoadBalancer or NodePort, or the annotation ${exposedAddressesAnnotation} or spec.externalIPs must list its addresses`,
   );
 }

@@ -5,19 +5,19 @@ import { exposedAddressesAnnotation } from "../../../resources/gslb-annotations.
 import { proxyState } from "../../exposed-services.ts";
 import { conditionText, gatewayFailure } from "./gateway-status.ts";
 import {
-  reachedBy,
-  reachedByAll,
-  reachedNowhere,
+  addressesFrom,
+  mergeAddresses,
+  addressProblem,
   teardownOf,
-  unread,
+  addressesOfMissing,
   type AddressQuery,
   type Frontend,
-  type ReachedAt,
+  type ObjectAddresses,
 } from "../reference-kind.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 import { gatewayOf, parentName, parentsOf, refusalOf } from "./route-parents.ts";
 
-/** Whether a Gateway serves, by its conditions and by the Service at its addresses. Without a status it does, as in k8gb. */
+/** Checks a Gateway's conditions and the Service at its addresses. As in k8gb, a Gateway without a status is up. */
 export function gatewayState(
   gateway: Gateway,
   { name, gslb, reads }: { readonly name: string; readonly gslb: Gslb; readonly reads: RecordedReads },
@@ -31,23 +31,26 @@ export function gatewayState(
   return { ...proxy, outage: teardownOf(gateway, addresses) ?? proxy.outage, unready };
 }
 
-/** The addresses of the Gateways that a route attaches to. One that is not programmed gives none. */
-export function reachedAtGateways(route: Route, { reads, gateways, ignoresStatus }: AddressQuery): ReachedAt {
+/** The addresses of the Gateways that a route attaches to. A Gateway that is not programmed contributes none. */
+export function gatewayAddresses(
+  route: Route,
+  { reads, gateways, ignoresStatus }: AddressQuery,
+): ObjectAddresses {
   const parents = parentsOf(route);
   if (parents.length === 0)
-    return reachedNowhere(
+    return addressProblem(
       `${route.kind} ${objectKey(route.metadata)} has no Gateway in spec.parentRefs; add one, or annotate the Gslb with ${exposedAddressesAnnotation}`,
     );
   const serving = parents.filter(
     (parent) => gateways?.includes(parentName(parent, route)) ?? refusalOf(parent, route) === undefined,
   );
   // A route that no parent accepts has no backends, so its addresses are only reported, never published.
-  return reachedByAll(
+  return mergeAddresses(
     (serving.length > 0 ? serving : parents).map((parent) => {
       const found = gatewayOf(parent, route, reads);
-      if (found.is !== "found") return unread(found);
+      if (found.is !== "found") return addressesOfMissing(found);
       const lacking = ignoresStatus ? undefined : notProgrammed(found.object);
-      return lacking === undefined ? addressesOf(found.object) : { ...reachedBy([]), lacking };
+      return lacking === undefined ? addressesOf(found.object) : { ...addressesFrom([]), lacking };
     }),
   );
 }
@@ -57,7 +60,7 @@ function notProgrammed(gateway: Gateway): string | undefined {
   return failure && `Gateway ${objectKey(gateway.metadata)} is not programmed: ${conditionText(failure)}`;
 }
 
-function addressesOf(gateway: Gateway): ReachedAt {
+function addressesOf(gateway: Gateway): ObjectAddresses {
   const entries: LoadBalancerIngress[] = [];
   const problems: string[] = [];
   for (const { type = "IPAddress", value } of gateway.status?.addresses ?? []) {
@@ -68,5 +71,5 @@ function addressesOf(gateway: Gateway): ReachedAt {
         `Gateway ${objectKey(gateway.metadata)} has address ${value} of unsupported type ${type}; annotate the Gslb with ${exposedAddressesAnnotation}`,
       );
   }
-  return { ...reachedBy(entries), problems };
+  return { ...addressesFrom(entries), problems };
 }

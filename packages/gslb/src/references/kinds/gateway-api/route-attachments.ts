@@ -15,17 +15,16 @@ export interface Attachment {
   /** The listeners that the route attaches to. A parent whose listeners are unknown has one for every host. */
   readonly listeners: readonly { readonly hostname?: string | undefined; readonly frontend: Frontend }[];
   /** Why the parent cannot be read. */
-  readonly notFound?: NotFound;
+  readonly notFound?: NotFound | undefined;
 }
 
-/** What a route is resolved for, and with. */
 export interface RouteContext {
   readonly gslb: Gslb;
   readonly reads: RecordedReads;
 }
 
 /** The standard listener protocols that each kind cannot use. Other protocols are implementation-specific. */
-const foreignProtocols: Readonly<Record<string, readonly string[]>> = {
+const incompatibleProtocols: Readonly<Record<string, readonly string[]>> = {
   HTTPRoute: ["TLS", "TCP", "UDP"],
   GRPCRoute: ["TLS", "TCP", "UDP"],
   TLSRoute: ["HTTP", "HTTPS", "TCP", "UDP"],
@@ -64,7 +63,7 @@ export function attachmentOf(
   const frontend = { ...state, gateway: name, outage };
 
   const selected = selectedListeners(owner, parent, route);
-  // A controller that accepts the route knows better than this check.
+  // If the route's status says that it is accepted, that overrides the allowedRoutes check.
   const isAccepted = acceptanceOf(parent, route)?.status === "True";
   const allowed = selected.filter((listener) => allowsRoute(listener, owner, route));
   const listeners = (allowed.length > 0 ? allowed : selected).map(({ name: listener, hostname }) => {
@@ -82,7 +81,7 @@ export function attachmentOf(
         ? `the listeners of ${name} do not allow its namespace or kind (allowedRoutes)`
         : undefined),
     listeners: (owner.spec?.listeners ?? []).length === 0 ? [{ frontend }] : listeners,
-    ...(gateway.is === "pending" ? { notFound: gateway } : {}),
+    notFound: gateway.is === "pending" ? gateway : undefined,
   };
 }
 
@@ -95,7 +94,9 @@ function selectedListeners(
   const named = (spec?.listeners ?? [])
     .filter(({ name }) => sectionName === undefined || name === sectionName)
     .filter((listener) => port === undefined || listener.port === port);
-  const usable = named.filter(({ protocol = "" }) => foreignProtocols[kind]?.includes(protocol) !== true);
+  const usable = named.filter(
+    ({ protocol = "" }) => incompatibleProtocols[kind]?.includes(protocol) !== true,
+  );
   // Implementations may support more combinations, so the route's status decides if no protocol fits.
   return usable.length > 0 ? usable : named;
 }

@@ -13,7 +13,7 @@ import {
   type Backend,
 } from "../../../testdata/foreign-objects.ts";
 
-// Which backends of a route count: those in its namespace, and what the grants of others let through.
+// A route may use backends in its own namespace, and those that a ReferenceGrant allows.
 
 const edge = gateway("edge", [ip("192.0.2.1")], { spec: { listeners: [{ name: "any" }] } });
 const grant = (from: object, granted: object, fields: { readonly namespace?: string } = {}): KubeObject =>
@@ -65,32 +65,32 @@ const grantCases: readonly GrantCase[] = [
     expect: "app.x=-o/t RefNotPermitted",
   },
   {
-    name: "a grant that stands in another namespace than the backend",
+    name: "a grant outside the backend's namespace",
     objects: [grant(httpFromDemo, services, { namespace: "demo" })],
     expect: "app.x=-o/t RefNotPermitted",
   },
   {
-    name: "an own backend needs none, named with its namespace or without",
+    name: "a backend in the route's namespace needs no grant, even with an explicit namespace",
     backends: [{ name: "s" }, { name: "u", namespace: "demo" }],
     expect: "app.x=demo/s+demo/u",
   },
   {
-    name: "an own backend and one that is not granted",
+    name: "one backend in the route's namespace and one without a grant",
     backends: [{ name: "s" }, far],
     expect: "app.x=demo/s+-o/t RefNotPermitted",
   },
-  { name: "one that is sent nothing needs none", backends: [{ ...far, weight: 0 }], expect: "app.x=" },
+  { name: "a backend with weight 0 needs no grant", backends: [{ ...far, weight: 0 }], expect: "app.x=" },
   {
-    name: "no such kind in the cluster: as with k8gb every backend counts",
+    name: "without the ReferenceGrant CRD every backend is allowed, as in k8gb",
     states: { [noGrants]: { is: "absent" } },
     expect: "app.x=o/t",
   },
   {
-    name: "grants that nobody may read: every backend counts, and it is told",
+    name: "if listing grants is forbidden, that is reported and every backend is allowed",
     states: { [noGrants]: { is: "unreadable", message: "forbidden" } },
     expect: "app.x=o/t KindUnreadable",
   },
-  { name: "grants that are not read yet", states: { [noGrants]: { is: "waiting" } }, expect: "pending" },
+  { name: "the grant cache has not synced", states: { [noGrants]: { is: "waiting" } }, expect: "pending" },
   { name: "a TCPRoute without grant", kind: "TCPRoute", expect: "app.x=-o/t RefNotPermitted" },
   {
     name: "a TCPRoute with one",
@@ -101,7 +101,7 @@ const grantCases: readonly GrantCase[] = [
 ];
 
 for (const { name, backends = [far], kind = "HTTPRoute", objects = [], states, expect } of grantCases)
-  test(`F-05: a backend in another namespace: ${name}`, () => {
+  test(`cross-namespace backend: ${name}`, () => {
     const target = route(kind, { hostnames: ["app.x"], ...to(...backends) });
     assert.equal(counted(target, [edge, ...objects], states), expect);
   });

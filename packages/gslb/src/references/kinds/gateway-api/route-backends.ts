@@ -8,7 +8,7 @@ import {
   type RouteRule,
 } from "../../../resources/gateway-api.ts";
 import { failure, isAcmeChallenge, redirect, type Backend } from "../../backend.ts";
-import { unreadKind, type Found } from "../../find-object.ts";
+import { unavailableKind, type Found } from "../../find-object.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 
 /** Where a route sends requests, and which references it may not use. */
@@ -31,19 +31,20 @@ export function routeBackends(route: Route, reads: RecordedReads): Found<RouteBa
     .flatMap(({ backendRefs = [] }) => backendRefs)
     .filter(({ name, weight }) => weight !== 0 && name !== "")
     .map((reference) => ({ group: "", kind: "Service", namespace, ...reference }));
-  const foreign = targets.filter((target) => target.namespace !== namespace);
-  const unread = foreign.length === 0 ? undefined : unreadKind(reads, referenceGrantObjects);
-  if (unread?.is === "pending") return unread;
+  const crossNamespace = targets.filter((target) => target.namespace !== namespace);
+  const unavailable = crossNamespace.length === 0 ? undefined : unavailableKind(reads, referenceGrantObjects);
+  if (unavailable?.is === "pending") return unavailable;
 
-  const refused = unread === undefined ? foreign.filter((target) => !isGranted(target, route, reads)) : [];
+  const refused =
+    unavailable === undefined ? crossNamespace.filter((target) => !isGranted(target, route, reads)) : [];
   const problems: ReferenceProblem[] = [...new Set(refused.map(objectKey))].map((key) => ({
     reason: "RefNotPermitted",
     message: `no ReferenceGrant in the namespace of ${key} allows ${route.kind} ${objectKey(route.metadata)} to reference it; create one, or remove the backend`,
   }));
-  if (unread?.why.reason === "KindUnreadable")
+  if (unavailable?.why.reason === "KindUnreadable")
     problems.push({
       reason: "KindUnreadable",
-      message: `${unread.why.message}; assuming that backends in other namespaces are permitted`,
+      message: `${unavailable.why.message}; assuming that backends in other namespaces are permitted`,
     });
   const backends = [
     ...targets.map((target) => backendOf(target, { isRefused: refused.includes(target) })),
@@ -52,7 +53,7 @@ export function routeBackends(route: Route, reads: RecordedReads): Found<RouteBa
   return { is: "found", object: { backends, problems } };
 }
 
-/** Without ACME challenges, and without HTTP and gRPC rules that only repeat earlier matches: the first rule wins. */
+/** Drops ACME challenge rules, and HTTP and gRPC rules that only repeat earlier matches, since the first match wins. */
 function applicationRules({ kind, spec }: Route): readonly RouteRule[] {
   const rules = spec?.rules ?? [];
   if (kind !== "HTTPRoute" && kind !== "GRPCRoute") return rules;

@@ -9,7 +9,7 @@ import {
   type Route,
 } from "../../../resources/gateway-api.ts";
 import type { ObjectKind } from "../../../resources/object-kind.ts";
-import { reachedAtGateways } from "./gateways.ts";
+import { gatewayAddresses } from "./gateways.ts";
 import { commonHost } from "../listener-hosts.ts";
 import { annotatedHost, routed, type Frontend, type ReferenceKind, type Routing } from "../reference-kind.ts";
 import { attachmentOf, type Attachment, type RouteContext } from "./route-attachments.ts";
@@ -33,7 +33,7 @@ function routeKind(objects: ObjectKind, { namesHosts }: { readonly namesHosts: b
       const host = annotatedHost(gslb, objects.kind);
       return host.is === "found" ? routeRouting(route, [host.object], { gslb, reads }) : host;
     },
-    reachedAt: reachedAtGateways,
+    reachedAt: gatewayAddresses,
   };
 }
 

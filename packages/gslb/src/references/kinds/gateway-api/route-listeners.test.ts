@@ -14,7 +14,7 @@ import {
 } from "../../../testdata/foreign-objects.ts";
 import { resolveReference } from "../../resolve-reference.ts";
 
-// Which hosts of a route count: what its listeners and its parents let through.
+// A route serves the hosts that its listeners match, on the parents that accept it.
 
 const web = { name: "web", port: 80, protocol: "HTTP", hostname: "web.x" };
 const wild = { name: "wild", port: 443, protocol: "HTTPS", hostname: "*.apps.x" };
@@ -35,31 +35,31 @@ interface HostCase {
   readonly parentRefs?: readonly object[];
   readonly objects: readonly KubeObject[];
   readonly states?: Parameters<typeof fakeSource>[1];
-  /** Each host with its Service, or without one where nothing takes requests for it; then reasons. */
+  /** Each host with its Service, or without one if no listener matches it, followed by the problem reasons. */
   readonly expect: string;
 }
 
 const hostCases: readonly HostCase[] = [
   {
-    name: "a listener for every name takes all",
+    name: "a listener without a hostname matches every host",
     hostnames: ["a.x"],
     objects: [listening(any)],
     expect: "a.x=demo/s",
   },
   {
-    name: "a wildcard listener takes names below it",
+    name: "a wildcard listener matches its subdomains",
     hostnames: ["a.apps.x", "b.a.apps.x"],
     objects: [listening(wild)],
     expect: "a.apps.x=demo/s b.a.apps.x=demo/s",
   },
   {
-    name: "a host that no listener takes has no Service and is told, and the others go on",
+    name: "a host that matches no listener has no Service and is reported, without affecting the others",
     hostnames: ["a.apps.x", "apps.x"],
     objects: [listening(web, wild)],
     expect: "a.apps.x=demo/s apps.x= NoMatchingListenerHostname",
   },
   {
-    name: "of a wildcard route and a listener the narrower name counts",
+    name: "a wildcard route is narrowed to the listener's hostname",
     hostnames: ["*.x"],
     objects: [listening(web, wild)],
     expect: "web.x=demo/s *.apps.x=demo/s",
@@ -71,34 +71,34 @@ const hostCases: readonly HostCase[] = [
     expect: "WEB.X=demo/s",
   },
   {
-    name: "one host of two listeners is one",
+    name: "a host that matches two listeners appears once",
     hostnames: ["web.x"],
     objects: [listening(web, { ...web, name: "web-tls", port: 443, protocol: "HTTPS" }, any)],
     expect: "web.x=demo/s",
   },
   {
-    name: "a sectionName leaves one listener",
+    name: "sectionName selects one listener",
     hostnames: ["web.x"],
     parentRefs: [{ name: "edge", sectionName: "wild" }],
     objects: [listening(web, wild)],
     expect: "web.x= NoMatchingListenerHostname",
   },
   {
-    name: "a sectionName that is none of the listeners'",
+    name: "a sectionName that matches no listener",
     hostnames: ["web.x"],
     parentRefs: [{ name: "edge", sectionName: "wbe" }],
     objects: [listening(web)],
     expect: "web.x= NoMatchingListenerHostname",
   },
   {
-    name: "a port leaves those of the port",
+    name: "port selects the listeners on that port",
     hostnames: ["web.x", "a.apps.x"],
     parentRefs: [{ name: "edge", port: 443 }],
     objects: [listening(web, wild)],
     expect: "a.apps.x=demo/s web.x= NoMatchingListenerHostname",
   },
   {
-    name: "two parents take what either takes",
+    name: "a route with two parents serves the hosts that either matches",
     hostnames: ["web.x", "a.apps.x"],
     parentRefs: [
       { name: "edge", sectionName: "web" },
@@ -114,61 +114,61 @@ const hostCases: readonly HostCase[] = [
   },
   { name: "neither names a host", objects: [listening(any)], expect: "" },
   {
-    name: "an HTTPRoute has no names of a TLS listener",
+    name: "an HTTPRoute does not inherit hostnames from a TLS listener",
     objects: [listening(web, tls)],
     expect: "web.x=demo/s",
   },
   {
-    name: "a TLSRoute has names of TLS listeners only",
+    name: "a TLSRoute inherits hostnames only from TLS listeners",
     kind: "TLSRoute",
     objects: [listening(web, tls)],
     expect: "*.tls.x=demo/s",
   },
   {
-    name: "a protocol that only its controller knows may be for any route",
+    name: "an implementation-specific protocol matches any route kind",
     objects: [listening({ name: "own", protocol: "example.com/own", hostname: "a.x" })],
     expect: "a.x=demo/s",
   },
   {
-    name: "the listeners of a ListenerSet, not of its Gateway",
+    name: "a ListenerSet parent uses its own listeners, not its Gateway's",
     hostnames: ["a.set.x", "web.x"],
     parentRefs: [{ kind: "ListenerSet", name: "set" }],
     objects: [listenerSet({ ...wild, hostname: "*.set.x" }), listening(web)],
     expect: "a.set.x=demo/s web.x= NoMatchingListenerHostname",
   },
   {
-    name: "a Gateway that is gone takes no own host away",
+    name: "a route keeps its hostnames if its Gateway is deleted",
     hostnames: ["a.x"],
     objects: [],
     expect: "a.x=demo/s",
   },
   {
-    name: "nor does one that nobody may read",
+    name: "a route keeps its hostnames if its Gateway is unreadable",
     hostnames: ["a.x"],
     objects: [],
     states: { "gateways.gateway.networking.k8s.io": { is: "unreadable", message: "forbidden" } },
     expect: "a.x=demo/s",
   },
   {
-    name: "without own hosts and its Gateway the last known stand, without own targets",
+    name: "a route without hostnames fails as gone if its Gateway is deleted",
     objects: [],
     expect: "NotFound gone",
   },
   {
-    name: "without own hosts and a Gateway that nobody may read the last known stand",
+    name: "a route without hostnames keeps its last known state if its Gateway is unreadable",
     objects: [],
     states: { "gateways.gateway.networking.k8s.io": { is: "unreadable", message: "forbidden" } },
     expect: "KindUnreadable",
   },
   {
-    name: "nothing is decided before Gateways are read",
+    name: "resolution is pending until the Gateway cache has synced",
     hostnames: ["a.x"],
     objects: [],
     states: { "gateways.gateway.networking.k8s.io": { is: "waiting" } },
     expect: "pending",
   },
   {
-    name: "a route of a mesh only has its own hosts",
+    name: "a mesh-only route keeps its hostnames",
     hostnames: ["a.x"],
     parentRefs: [{ group: "", kind: "Service", name: "mesh" }],
     objects: [],
@@ -177,12 +177,12 @@ const hostCases: readonly HostCase[] = [
 ];
 
 for (const { name, kind = "HTTPRoute", hostnames, parentRefs, objects, states, expect } of hostCases)
-  test(`F-05: ${name}`, () => {
+  test(`${name}`, () => {
     const spec = { ...to({ name: "s" }), ...(hostnames && { hostnames }), ...(parentRefs && { parentRefs }) };
     assert.equal(counted(route(kind, spec), objects, states), expect);
   });
 
-test("F-05: what no listener takes is told with the route, the parent and the host", () => {
+test("the message for an unmatched host names the route, the parent and the host", () => {
   const target = route("HTTPRoute", { hostnames: ["b.x"], ...to({ name: "s" }) });
   const { outcome } = resolveReference(referTo(target), fakeSource([target, listening(web)]));
   assert.match(
@@ -207,7 +207,11 @@ interface AcceptedCase {
 }
 
 const acceptedCases: readonly AcceptedCase[] = [
-  { name: "nobody says anything", expect: "a.x=demo/s b.x=demo/s", reached: "192.0.2.1 192.0.2.2" },
+  {
+    name: "no parent has reported a status",
+    expect: "a.x=demo/s b.x=demo/s",
+    reached: "192.0.2.1 192.0.2.2",
+  },
   {
     name: "all accept it",
     parents: [says({ name: "edge" }, "True"), says({ name: "other" }, "True")],
@@ -215,36 +219,36 @@ const acceptedCases: readonly AcceptedCase[] = [
     reached: "192.0.2.1 192.0.2.2",
   },
   {
-    name: "one does not: neither its listeners nor its addresses count",
+    name: "the listeners and addresses of a parent that rejects it are ignored",
     parents: [says({ name: "edge" }, "False"), says({ name: "other" }, "True")],
     expect: "b.x=demo/s a.x= NoMatchingListenerHostname",
     reached: "192.0.2.2",
   },
   {
-    name: "none does: no host has a Service, and it is told once",
+    name: "if all parents reject it, no host has a Service and one problem is reported",
     parents: [says({ name: "edge" }, "False"), says({ name: "other" }, "False")],
     expect: "a.x= b.x= RouteNotAccepted",
   },
   {
-    name: "a parent is meant by all that the reference says",
+    name: "a status entry must match every field of the parent reference",
     parentRefs: [{ name: "edge", sectionName: "any" }],
     parents: [says({ name: "edge" }, "False"), says({ name: "edge", sectionName: "any" }, "True")],
     expect: "a.x=demo/s b.x=demo/s",
   },
   {
-    name: "with what is left out filled in",
+    name: "defaults are applied when matching a status entry",
     parentRefs: [{ name: "edge" }],
     parents: [says({ group: gatewayApi, kind: "Gateway", namespace: "demo", name: "edge" }, "False")],
     expect: "a.x= b.x= RouteNotAccepted",
   },
   {
-    name: "of two controllers one does",
+    name: "one of two controllers accepts it",
     parentRefs: [{ name: "edge" }],
     parents: [says({ name: "edge" }, "False"), says({ name: "edge" }, "True")],
     expect: "a.x=demo/s b.x=demo/s",
   },
   {
-    name: "one cannot tell yet",
+    name: "a parent's status is Unknown",
     parentRefs: [{ name: "edge" }],
     parents: [says({ name: "edge" }, "Unknown")],
     expect: "a.x=demo/s b.x=demo/s",
@@ -252,7 +256,7 @@ const acceptedCases: readonly AcceptedCase[] = [
 ];
 
 for (const { name, parents, parentRefs = twoParents, expect, reached } of acceptedCases)
-  test(`F-05: a route and who accepts it: ${name}`, () => {
+  test(`route acceptance: ${name}`, () => {
     const spec = { hostnames: ["a.x", "b.x"], parentRefs, ...to({ name: "s" }) };
     const target = { ...route("HTTPRoute", spec), ...(parents && { status: { parents } }) };
     assert.equal(counted(target, [listening(any), other]), expect);
@@ -264,7 +268,7 @@ for (const { name, parents, parentRefs = twoParents, expect, reached } of accept
     assert.equal(entries.map((entry) => entry.ip).join(" "), reached);
   });
 
-test("F-05: a TCPRoute that its only Gateway does not accept serves nothing", () => {
+test("a TCPRoute that its only Gateway rejects serves nothing", () => {
   const target = {
     ...route("TCPRoute", to({ name: "s" })),
     status: { parents: [says({ name: "edge" }, "False")] },

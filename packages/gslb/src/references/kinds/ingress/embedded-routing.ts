@@ -18,7 +18,7 @@ export function embeddedRouting(gslb: Gslb, stored: Ingress | undefined, reads: 
   const kept = wanted.filter(({ host }) => admitted.has(canonicalName(host)));
   if (stored === undefined) return admitted.size === 0 ? { is: "pending" } : routed(kept);
 
-  // Somebody else owns the Ingress. It is what the data plane serves, so it decides for the hosts that both name.
+  // The Ingress has another owner. The data plane serves it, so it determines the backends of hosts that both list.
   const wantedNames = new Set(wanted.map(({ host }) => canonicalName(host)));
   const actual = ingressRouting(stored, gslb, reads);
   const hosts = [

@@ -13,7 +13,7 @@ import {
   redirectsEverything,
 } from "./ingress-annotations.ts";
 import {
-  reachedBy,
+  addressesFrom,
   teardownOf,
   type Frontend,
   type ReferenceKind,
@@ -25,7 +25,7 @@ import type { RecordedReads } from "../../reference-source.ts";
 export const ingressKind: ReferenceKind = {
   objects: ingressObjects,
   routing: ingressRouting,
-  reachedAt: (object) => reachedBy((object as Ingress).status?.loadBalancer?.ingress),
+  reachedAt: (object) => addressesFrom((object as Ingress).status?.loadBalancer?.ingress),
 };
 
 /** The hosts of an Ingress, in the order of its rules. */
@@ -43,7 +43,7 @@ export function ingressRouting(ingress: Ingress, gslb: Gslb, reads: RecordedRead
       .filter(({ path }) => !isAcmeChallenge(path))
       .flatMap(({ backend }) => resolve(backend)),
   }));
-  // Beside a path to an application, the default backend is usually an error page, which must not hide an outage.
+  // If a host has a path to an application, the default backend is usually an error page and must not hide an outage.
   const hostsWithApplication = new Set(
     rules
       .filter(({ backends }) => backends.some(({ is }) => is !== "response"))

@@ -9,7 +9,7 @@ import {
 } from "../../../resources/istio.ts";
 import { externalAddresses, serviceOutage, servicesWithAnyLabel } from "../../exposed-services.ts";
 import { findObject, type Found } from "../../find-object.ts";
-import { reachedBy, reachedNowhere, teardownOf, type ReachedAt } from "../reference-kind.ts";
+import { addressesFrom, addressProblem, teardownOf, type ObjectAddresses } from "../reference-kind.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 
 type Labels = Readonly<Record<string, string>>;
@@ -72,15 +72,15 @@ export function gatewayServices({ spec }: IstioGateway, reads: RecordedReads): r
 }
 
 /** The addresses of a Gateway: those of its one Service. */
-export function reachedAtIstioGateway(gateway: IstioGateway, reads: RecordedReads): ReachedAt {
+export function istioGatewayAddresses(gateway: IstioGateway, reads: RecordedReads): ObjectAddresses {
   const matching = gatewayServices(gateway, reads);
   const withAddresses = matching.filter((service) => externalAddresses(service).length > 0);
-  if (withAddresses.length === 1) return reachedBy(externalAddresses(withAddresses[0]!));
-  if (withAddresses.length === 0 && matching.some(isLoadBalancer)) return reachedBy([]);
+  if (withAddresses.length === 1) return addressesFrom(externalAddresses(withAddresses[0]!));
+  if (withAddresses.length === 0 && matching.some(isLoadBalancer)) return addressesFrom([]);
   const names = withAddresses.map(({ metadata }) => objectKey(metadata)).join(", ");
   const problem = `exactly one Service with a load balancer or externalIPs must match spec.selector of Gateway ${objectKey(gateway.metadata)}, but ${names === "" ? "none does" : `${names} do`}; correct the selector or the Service, or annotate the Gslb with ${exposedAddressesAnnotation}`;
   // Adding a second Service must not withdraw the addresses of the first.
-  return { ...reachedNowhere(problem), isUnknown: withAddresses.length > 1 };
+  return { ...addressProblem(problem), isUnknown: withAddresses.length > 1 };
 }
 
 /** Why a server of a Gateway gets no traffic through any of these Services, or `undefined` if it may. */

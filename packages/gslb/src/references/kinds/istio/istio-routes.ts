@@ -17,7 +17,7 @@ export interface Traffic {
   /** `namespace/name`, or `mesh`. */
   readonly gateway: string;
   readonly server: IstioServer;
-  /** What is known of the Gateway's Pods. */
+  /** The namespace and labels of the Gateway's Pods, as far as they are known. */
   readonly workload: {
     readonly namespace?: string | undefined;
     readonly labels: Readonly<Record<string, string>>;

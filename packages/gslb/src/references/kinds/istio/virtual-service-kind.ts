@@ -7,17 +7,17 @@ import {
   findGateway,
   gatewayServices,
   meshGateway,
-  reachedAtIstioGateway,
+  istioGatewayAddresses,
   serverOutage,
 } from "./istio-gateways.ts";
 import { IstioRoutes, type FindDelegate, type Traffic } from "./istio-routes.ts";
 import { commonIstioHost } from "../listener-hosts.ts";
 import {
   absenceOf,
-  reachedByAll,
-  reachedNowhere,
+  mergeAddresses,
+  addressProblem,
   routed,
-  unread,
+  addressesOfMissing,
   type Frontend,
   type HostRouting,
   type ReferenceKind,
@@ -31,13 +31,13 @@ export const virtualServiceKind: ReferenceKind = {
   routing: (object, _gslb, reads) => virtualServiceRouting(object, reads),
   reachedAt(object, { reads, gateways = boundGateways(object) }) {
     if (gateways.length === 0)
-      return reachedNowhere(
+      return addressProblem(
         `VirtualService ${objectKey(object.metadata)} has no Gateway in spec.gateways; add one, or annotate the Gslb with ${exposedAddressesAnnotation}`,
       );
-    return reachedByAll(
+    return mergeAddresses(
       gateways.map((key) => {
         const found = findGateway(key, object, reads);
-        return found.is === "found" ? reachedAtIstioGateway(found.object, reads) : unread(found);
+        return found.is === "found" ? istioGatewayAddresses(found.object, reads) : addressesOfMissing(found);
       }),
     );
   },
@@ -49,7 +49,7 @@ interface Binding extends Pick<Traffic, "gateway" | "workload"> {
   readonly frontendOf: (server: IstioServer) => Frontend;
 }
 
-/** Stands in for servers that are unknown. */
+/** A placeholder for a Gateway whose servers are unknown. */
 const anyServer: IstioServer = { hosts: ["*"] };
 const meshBinding: Binding = {
   gateway: meshGateway,
@@ -110,7 +110,7 @@ function bindingOf(
   };
 }
 
-/** The servers of a Gateway that accept a host. Of a wildcard and a name that it matches, the name counts. */
+/** The servers of a Gateway that accept a host. If a wildcard matches a specific name, the specific name is used. */
 function trafficOf(
   host: string,
   { servers, frontendOf, ...binding }: Binding,
