@@ -30,5 +30,5 @@ export type {
   LabRefusalCode,
 } from "./lab-commands.ts";
 
-/** The folder of the built page: what `startLabServer` is given the files of. */
+/** The folder of the built page. Pass its files to `startLabServer` as `page`. */
 export const pageFolder: URL = new URL("./site/", import.meta.url);

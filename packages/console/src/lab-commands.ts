@@ -1,43 +1,45 @@
 import { labLimits } from "./lab-state.ts";
 
-/** What the page asks the lab to do: the body of `POST /lab/commands`. */
+/** A command from the page to the lab: the body of `POST /lab/commands`. */
 export type LabCommand =
-  /** Without a name: `web-N`, with the number after the highest that the truth or a copy has. */
+  /** The name defaults to `web-N`, where N is one more than the highest number in the truth or any copy. */
   | { readonly do: "create"; readonly name?: string }
   | { readonly do: "change" | "delete"; readonly name: string }
-  /** `break` (default): connections break and none comes through. `silence`: the connection stays, and nothing comes. */
+  /**
+   * `break` (default) closes connections and blocks new ones. `silence` keeps the connection but holds all data back.
+   */
   | { readonly do: "cut"; readonly copy: string; readonly how?: "break" | "silence" }
   | { readonly do: "connect"; readonly copy: string }
-  /** Forgets the history but for the newest `keep` records (default 0). */
+  /** Compacts the history, keeping the newest `keep` records (default 0). */
   | { readonly do: "compact"; readonly keep?: number }
   | { readonly do: "setHistory"; readonly records: number }
   | { readonly do: "addCopy" }
   | { readonly do: "removeCopy"; readonly copy: string }
-  /** Reads the whole copy so often (default 100). */
+  /** Lists the copy's Pods `times` times (default 100). */
   | { readonly do: "readCopy"; readonly copy: string; readonly times?: number }
-  /** Changes a Pod as this copy has it, and sends that: refused with 409 if the copy is stale. */
+  /** Updates a Pod based on this copy's version of it. The API server returns 409 if that version is stale. */
   | { readonly do: "staleWrite"; readonly copy: string; readonly name: string }
   /**
-   * The connection breaks while the next event is under way: the way that networks lose events. With `silently` the event
-   * is taken out of the stream and nobody notices, which only a faulty proxy can do.
+   * Breaks the connection while the next event is in flight, which is how networks lose events. With `silently`, the
+   * event is dropped from the stream without any error, which only a faulty proxy can do.
    */
   | { readonly do: "loseEvent"; readonly copy: string; readonly silently?: boolean }
   | { readonly do: "doubleEvent"; readonly copy: string }
-  /** The next event, and what follows it, comes so much later (default 5,000). */
+  /** Delays the next event, and those after it, by `ms` (default 5,000). */
   | { readonly do: "delayEvent"; readonly copy: string; readonly ms?: number }
-  /** Starts the small controller, or changes which copy it trusts and how many Pods it wants (default 3). */
+  /** Starts the small controller, or changes the copy that it reads and its desired number of Pods (default 3). */
   | { readonly do: "startController"; readonly copy: string; readonly desired?: number }
   | { readonly do: "stopController" }
-  /** Back to the start: two Pods, one copy, four records, no controller, an empty log. */
+  /** Restores the initial state: two Pods, one copy, a history of four records, no controller and an empty log. */
   | { readonly do: "reset" };
 
-/** The word of a command. */
+/** The name of a command. */
 export type LabCommandName = LabCommand["do"];
 
-/** Why a command was not carried out. */
+/** Why a command was refused. */
 export interface LabRefusal {
   readonly code: LabRefusalCode;
-  /** The field, the name or the bound that it is about. */
+  /** The field, name or limit that caused the refusal. */
   readonly about: string;
 }
 
@@ -52,10 +54,10 @@ export type LabRefusalCode =
   /** The server could not be asked, or too many commands wait (`busy`). */
   | "Unavailable";
 
-/** The answer to a command: 200 with `counter`, else `refusal` with 400 (BadCommand), 404, 409 (TooMany) or 503. */
+/** The response to a command: status 200 with `counter`, or 400, 404, 409 or 503 with `refusal`. */
 export type LabCommandAnswer = { readonly counter: number } | { readonly refusal: LabRefusal };
 
-/** Reads a command out of JSON. Unknown fields are refused, so that a typing error does not go unnoticed. Pure. */
+/** Validates a parsed JSON value as a command. Unknown fields are refused, so that typos do not go unnoticed. */
 export function parseLabCommand(
   value: unknown,
 ): { readonly command: LabCommand } | { readonly refusal: LabRefusal } {
@@ -87,7 +89,7 @@ const wholeNumber =
   (value: unknown): boolean =>
     Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max;
 
-/** A DNS label, as names of Pods here. */
+/** A DNS label, as used for the names of Pods and copies. */
 const label: FieldRule = {
   fits: (value) =>
     typeof value === "string" && value.length <= 40 && /^[a-z0-9]([a-z0-9-]*[a-z0-9])?$/.test(value),

@@ -1,12 +1,12 @@
 /**
- * What the informer lab shows, as one whole snapshot. Plain JSON: the server half sends it, the page draws it, and neither
- * keeps anything else. Versions are counted from the start of the lab, so that they are small; `resourceVersion` is
- * the text that the API server uses for the same moment.
+ * A complete snapshot of the informer lab, as plain JSON. The server sends it and the page renders it, with no other
+ * shared state. Versions are counted from the start of the lab to keep them small, and `resourceVersion` is the API
+ * server's value for the same revision.
  */
 export interface LabState {
-  /** Rises with each snapshot. A command answers with the counter of the first snapshot that shows what it did. */
+  /** Increases with each snapshot. A command returns the counter of the first snapshot that shows its effect. */
   readonly counter: number;
-  /** Another one after a restart of the server: counters and log begin anew. */
+  /** Changes when the server restarts, which also resets the counters and the log. */
   readonly instance: string;
   readonly truth: TruthState;
   readonly copies: readonly CopyState[];
@@ -15,27 +15,27 @@ export interface LabState {
   readonly log: readonly LabLogEntry[];
 }
 
-/** The API server's side. */
+/** The state of the API server. */
 export interface TruthState {
   readonly version: number;
   readonly resourceVersion: string;
   readonly pods: readonly PodRow[];
-  /** Records of the history that are kept at most; older ones are forgotten. */
+  /** The maximum number of history records. Older ones are compacted. */
   readonly historyMax: number;
-  /** What the history still holds, oldest first. */
+  /** The retained history, oldest first. */
   readonly history: readonly HistoryRecord[];
-  /** The oldest version from which a copy can still be caught up by differences. */
+  /** The oldest version from which a watch can resume without a relist. */
   readonly oldestResumable: number;
-  /** Requests of all copies, those removed as well, counted by the server. The lab's own looking is not among them. */
+  /** The API server's request counts for all copies, including removed ones. The lab's own requests are excluded. */
   readonly counters: ServerCounters;
 }
 
-/** One Pod, as the truth or a copy has it. */
+/** One Pod in the truth or in a copy. */
 export interface PodRow {
   readonly name: string;
-  /** What the button "change" changes: the image of the only container. */
+  /** The image of the Pod's only container, which the "change" button updates. */
   readonly value: string;
-  /** The version at which it was written last. */
+  /** The version of the Pod's last write. */
   readonly version: number;
 }
 
@@ -44,7 +44,7 @@ export interface CopiedPodRow extends PodRow {
   readonly mark: "same" | "older" | "gone";
 }
 
-/** One write that the server still remembers. */
+/** One write in the API server's history. */
 export interface HistoryRecord {
   readonly version: number;
   readonly change: "created" | "changed" | "deleted";
@@ -52,39 +52,39 @@ export interface HistoryRecord {
   readonly by: Writer;
 }
 
-/** Who wrote: whoever uses the page, the lab itself when it begins, the small controller, or a program that came in by the API. */
+/** The origin of a write: the page's user, the lab's initial setup, the small controller or another API client. */
 export interface Writer {
   readonly who: "page" | "lab" | "controller" | "other";
-  /** As the server knows them; `manager` is empty where the request named none. */
+  /** The user and field manager that the API server recorded. `manager` is empty if the request had none. */
   readonly user: string;
   readonly manager: string;
 }
 
-/** Requests as the server counted them. */
+/** Request counts as recorded by the API server. */
 export interface ServerCounters {
-  /** Lists: all objects of the collection. */
+  /** List requests. */
   readonly fullReads: number;
-  /** Watches that were opened. */
+  /** Watch requests. */
   readonly watches: number;
   readonly watchesOpen: number;
 }
 
-/** What a copy's informer has counted. */
+/** The counters of a copy's informer. */
 export interface CopyCounters {
   readonly fullReads: number;
-  /** Full reads after the first one. */
+  /** Lists after the initial one. */
   readonly resyncs: number;
   readonly watches: number;
-  /** Times that the server said that the history was gone. */
+  /** Number of 410 Gone responses. */
   readonly expired: number;
   readonly events: number;
   readonly failures: number;
 }
 
-/** What the wire does with the next event: see the commands. */
+/** A fault to inject into a copy's next watch event. See `LabCommand`. */
 export interface ArmedFault {
   readonly fault: "lose" | "loseSilently" | "double" | "delay";
-  /** For `delay`; else 0. */
+  /** The delay for `delay`, and otherwise 0. */
   readonly ms: number;
 }
 
@@ -92,55 +92,55 @@ export interface ArmedFault {
 export interface CopyState {
   /** `copy-1` and so on. */
   readonly name: string;
-  /** `cut`: connections break and none comes through. `silent`: the connection stays and nothing comes through it. */
+  /** `cut`: connections are closed and new ones blocked. `silent`: the connection stays open but delivers no data. */
   readonly wire: "open" | "cut" | "silent";
-  /** Whether the informer believes that its watch is open. On a silent wire it does, and is wrong. */
+  /** Whether the informer considers its watch open. This stays true on a silent wire. */
   readonly connected: boolean;
-  /** What the copy is complete up to; `null` before the first full read. */
+  /** The last version that the copy has seen, or `null` before the initial list. */
   readonly version: number | null;
   readonly resourceVersion: string;
   /** Writes to Pods that the copy has not seen. */
   readonly behind: number;
-  /** Whole seconds since the server last confirmed the copy; `null` before the first time. */
+  /** Whole seconds since the API server last confirmed that the copy was current, or `null` if it never has. */
   readonly lagSeconds: number | null;
-  /** Behind, or different from the truth: what is read here may be wrong. */
+  /** Whether the copy is behind or differs from the truth, so that reads from it may be wrong. */
   readonly stale: boolean;
   readonly pods: readonly CopiedPodRow[];
   /** Pods of the truth that the copy does not have. */
   readonly missing: readonly string[];
   readonly counters: CopyCounters;
   readonly server: ServerCounters;
-  /** Times that this copy was read by the button: none of them reached the server. */
+  /** Number of reads through the "read" button. None of them reaches the API server. */
   readonly reads: number;
   readonly armed: ArmedFault | null;
-  /** Events that the wire holds back now. */
+  /** Number of events that the wire is currently holding back. */
   readonly heldBack: number;
 }
 
-/** The small controller: it keeps Pods at a number, counting in one copy. */
+/** The small controller, which maintains a desired number of Pods based on one copy. */
 export interface SmallControllerState {
   readonly running: boolean;
-  /** The copy that it trusts. */
+  /** The copy that the controller reads. */
   readonly copy: string | null;
   readonly desired: number;
-  /** Times that it counted. */
+  /** Number of reconciles. */
   readonly counts: number;
   readonly writes: number;
   readonly refusals: number;
-  /** What it saw when it counted last. */
+  /** What the last reconcile observed. */
   readonly last: { readonly seen: number; readonly version: number; readonly behind: number } | null;
 }
 
-/** One line of "what happened". The page turns codes into sentences. */
+/** One entry in the lab's log. The page renders event codes as sentences. */
 export interface LabLogEntry {
-  /** Rises by one. */
+  /** The sequence number, which increases by one per entry. */
   readonly number: number;
   /** Milliseconds since the Unix epoch. */
   readonly atMs: number;
   readonly event: LabEvent;
 }
 
-/** Everything that the log can tell. */
+/** An event in the lab's log. */
 export type LabEvent =
   | { readonly code: "started"; readonly historyMax: number }
   | {
@@ -149,7 +149,7 @@ export type LabEvent =
       readonly version: number;
       readonly by: Writer;
     }
-  /** A write of the page that the server refused, for example a name that exists. */
+  /** The API server rejected a write from the page, for example because the name exists. */
   | {
       readonly code: "pageRefused";
       readonly action: "create" | "change" | "delete";
@@ -158,7 +158,7 @@ export type LabEvent =
       readonly reason: string;
     }
   | { readonly code: "copyAdded" | "copyRemoved"; readonly copy: string }
-  /** `first`: to have a start. `tooOld`: the history did not reach back. `other`: the informer wanted to be sure. */
+  /** A list request. `first`: the initial one. `tooOld`: the history was compacted. `other`: any other relist. */
   | {
       readonly code: "everythingRead";
       readonly copy: string;
@@ -172,7 +172,7 @@ export type LabEvent =
       readonly version: number | null;
     }
   | { readonly code: "wireConnected"; readonly copy: string; readonly behind: number }
-  /** After a gap, the differences were enough. */
+  /** The watch caught up after an interruption, without a relist. */
   | {
       readonly code: "caughtUp";
       readonly copy: string;
@@ -180,7 +180,7 @@ export type LabEvent =
       readonly toVersion: number;
       readonly changes: number;
     }
-  /** The server said 410 Gone: what comes after `version` is not remembered any more. */
+  /** The API server returned 410 Gone, because the history after `version` was compacted. */
   | {
       readonly code: "tooOld";
       readonly copy: string;
@@ -189,7 +189,7 @@ export type LabEvent =
     }
   | { readonly code: "compacted"; readonly keep: number; readonly oldestResumable: number }
   | { readonly code: "historyMaxSet"; readonly historyMax: number }
-  /** `times` reads; the server's counters before and after. */
+  /** The copy was read `times` times. Includes the API server's counters before and after. */
   | {
       readonly code: "copyRead";
       readonly copy: string;
@@ -204,7 +204,7 @@ export type LabEvent =
       readonly name: string;
       readonly status: number;
       readonly reason: string;
-      /** The version that the write named, and the one that the Pod is at; `null`: there is no such Pod any more. */
+      /** The version sent with the write, and the Pod's current version, which is `null` if it was deleted. */
       readonly sentVersion: number;
       readonly currentVersion: number | null;
     }
@@ -221,7 +221,9 @@ export type LabEvent =
       readonly fault: ArmedFault["fault"];
       readonly ms: number;
     }
-  /** The wire did it. `lost`: with its connection, so it is asked for again. `lostSilently`: nobody will notice. */
+  /**
+   * An injected fault. `eventLost` breaks the connection, so the event is resent. `eventLostSilently` goes undetected.
+   */
   | {
       readonly code: "eventLost" | "eventLostSilently" | "eventDoubled" | "eventDelayed" | "eventDelivered";
       readonly copy: string;
@@ -232,7 +234,7 @@ export type LabEvent =
     }
   | { readonly code: "controllerStarted"; readonly copy: string; readonly desired: number }
   | { readonly code: "controllerStopped" }
-  /** It counted in its copy and did something about it. */
+  /** The controller created or deleted a Pod, based on the count in its copy. */
   | {
       readonly code: "controllerActed";
       readonly action: "create" | "delete";
@@ -242,7 +244,7 @@ export type LabEvent =
       readonly desired: number;
       readonly behind: number;
     }
-  /** It acted on a stale copy, and the server refused. */
+  /** The API server rejected a write that the controller based on a stale copy. */
   | {
       readonly code: "controllerRefused";
       readonly action: "create" | "delete";
@@ -253,10 +255,10 @@ export type LabEvent =
       readonly behind: number;
     };
 
-/** The code of a log line. */
+/** The code of a log entry. */
 export type LabEventCode = LabEvent["code"];
 
-/** Bounds of the lab. At each of them a command is refused. */
+/** The lab's limits. A command that would exceed one is refused. */
 export const labLimits: {
   readonly copies: number;
   readonly pods: number;

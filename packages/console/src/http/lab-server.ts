@@ -9,20 +9,20 @@ import { checkCommand, checkHost, checkSameOrigin } from "./request-checks.ts";
 import { respondJson, respondText } from "./respond-text.ts";
 import { StateStreams } from "./state-stream.ts";
 
-/** Largest body of a command, for `serveHttp`. */
+/** The maximum size of a command's request body, to pass to `serveHttp`. */
 export const labBodyBytesMax: number = 4 * 1024;
 
-/** What the lab is made of, and who may ask for its page. */
+/** Options of `startLabServer`. */
 export interface LabServerOptions {
-  /** It must know a token of each of `labUsers`, and keep no other writer. */
+  /** The API server must accept a token for each of `labUsers`, and must have no other permanent writer. */
   readonly apiServer: LabApiServer;
   /** The files of `pageFolder`. */
   readonly page: PageFiles;
-  /** Names that the page may be asked for by, besides addresses and `localhost`. */
+  /** Host names that are allowed in the `Host` header, in addition to IP addresses and `localhost`. */
   readonly hostNames?: readonly string[];
 }
 
-/** The lab with its page: a function from request to response, and what runs behind it. */
+/** A running lab and the HTTP handler that serves its page. */
 export interface LabServer extends AsyncDisposable {
   readonly handler: HttpHandler;
 }
@@ -48,24 +48,24 @@ export interface LabServer extends AsyncDisposable {
 export async function startLabServer(runtime: Runtime, options: LabServerOptions): Promise<LabServer> {
   const lab = await Lab.open(runtime, options);
   const streams = new StateStreams(runtime.clock, lab);
-  const door: Door = { lab, streams, page: options.page, hostNames: options.hostNames ?? [] };
+  const context: ServerContext = { lab, streams, page: options.page, hostNames: options.hostNames ?? [] };
   return {
     async handler(request) {
-      const response = await answer(door, request);
+      const response = await answer(context, request);
       return { ...response, headers: { ...securityHeaders, ...response.headers } };
     },
     [Symbol.asyncDispose]: () => lab[Symbol.asyncDispose](),
   };
 }
 
-interface Door {
+interface ServerContext {
   readonly lab: Lab;
   readonly streams: StateStreams;
   readonly page: PageFiles;
   readonly hostNames: readonly string[];
 }
 
-/** Nothing but what this server sends runs, is shown, or is asked; nothing is kept; nobody frames it. */
+/** Restricts the page to resources from this server, and forbids caching and framing. */
 const securityHeaders: Readonly<Record<string, string>> = {
   "content-security-policy": [
     "default-src 'none'",
@@ -89,29 +89,29 @@ const securityHeaders: Readonly<Record<string, string>> = {
   "permissions-policy": "camera=(), geolocation=(), microphone=()",
 };
 
-async function answer(door: Door, request: HttpRequest): Promise<HttpResponse> {
-  const stranger = checkHost(request, door.hostNames);
-  if (stranger !== undefined) return respondText(stranger.status, stranger.message);
+async function answer(context: ServerContext, request: HttpRequest): Promise<HttpResponse> {
+  const badHost = checkHost(request, context.hostNames);
+  if (badHost !== undefined) return respondText(badHost.status, badHost.message);
   const [path = ""] = request.target.split(/[?#]/, 1);
-  if (!path.startsWith("/lab/")) return servePageFile(door.page, request);
+  if (!path.startsWith("/lab/")) return servePageFile(context.page, request);
 
   if (path === "/lab/commands") {
     const refused = checkCommand(request);
     return refused === undefined
-      ? answerCommand(door.lab, request)
+      ? answerCommand(context.lab, request)
       : respondText(refused.status, refused.message);
   }
   if (request.method !== "GET") return respondText(405, "method not allowed; use GET");
   const refused = checkSameOrigin(request);
   if (refused !== undefined) return respondText(refused.status, refused.message);
-  if (path === "/lab/events") return door.streams.respond(request.signal);
-  if (path === "/lab/state") return answerState(door.lab);
+  if (path === "/lab/events") return context.streams.respond(request.signal);
+  if (path === "/lab/state") return answerState(context.lab);
   return respondText(404, "not found");
 }
 
 async function answerState(lab: Lab): Promise<HttpResponse> {
   try {
-    return respondJson(200, await lab.look());
+    return respondJson(200, await lab.refresh());
   } catch {
     return respondText(503, "the API server did not respond");
   }

@@ -8,7 +8,10 @@ const files = new Map([
 ]);
 const ask = (method: string, target: string, from: ReadonlyMap<string, Uint8Array> = files) =>
   servePageFile(from, {
-    ...{ method, target, headers: {}, body: new Uint8Array(0) },
+    method,
+    target,
+    headers: {},
+    body: new Uint8Array(0),
     client: { address: "127.0.0.1", port: 1 },
     signal: new AbortController().signal,
   });
@@ -25,7 +28,7 @@ const cases: readonly (readonly [method: string, target: string, status: number,
   ["POST", "/", 405, "text/plain; charset=utf-8"],
 ];
 for (const [method, target, status, type] of cases) {
-  test(`${method} ${target} is answered ${status}`, () => {
+  test(`${method} ${target} returns ${status}`, () => {
     const response = ask(method, target);
     assert.equal(response.status, status);
     assert.equal(response.headers["content-type"], type);
@@ -33,7 +36,7 @@ for (const [method, target, status, type] of cases) {
   });
 }
 
-test("a page that was not built says what to do", () => {
+test("the response for an unbuilt page says how to build it", () => {
   const response = ask("GET", "/", new Map());
   assert.equal(response.status, 503);
   assert.match(new TextDecoder().decode(response.body as Uint8Array), /npm run build/);

@@ -1,10 +1,10 @@
 import type { HttpRequest, HttpResponse } from "@meridian/runtime";
 import { respondText } from "./respond-text.ts";
 
-/** The files of the built page by their path below its folder: `index.html`, `assets/….js`. */
+/** The files of the built page by relative path, such as `index.html` and `assets/….js`. */
 export type PageFiles = ReadonlyMap<string, Uint8Array>;
 
-/** Serves the page's files, and nothing that is not one of them: no path is ever looked up on a disk. */
+/** Serves the page's files from memory. Request paths never reach the file system. */
 export function servePageFile(files: PageFiles, request: HttpRequest): HttpResponse {
   if (request.method !== "GET" && request.method !== "HEAD")
     return respondText(405, "method not allowed; use GET");

@@ -1,14 +1,14 @@
 import type { HttpRequest } from "@meridian/runtime";
 
-/** Why a request is not answered. */
+/** Why a request is rejected. */
 export interface Refused {
   readonly status: 400 | 403 | 405 | 415;
   readonly message: string;
 }
 
 /**
- * Checks that the page is asked for by its own address. A name in the `Host` header that somebody else's DNS points here would make
- * their page one of the same origin (DNS rebinding); an address cannot be pointed anywhere, and `localhost` is nobody's. Pure.
+ * Checks the `Host` header to prevent DNS rebinding, in which an attacker points a name at this server to make their
+ * page same-origin. IP addresses and `localhost` cannot be rebound, so they are always allowed.
  */
 export function checkHost(
   request: Pick<HttpRequest, "headers">,
@@ -25,8 +25,8 @@ export function checkHost(
 }
 
 /**
- * Checks that a request came from the page itself, if it came from a browser. Programs that are no browser send neither header and
- * act for nobody else. Pure.
+ * Rejects cross-origin browser requests. Other clients send neither `Origin` nor `Sec-Fetch-Site`, and are allowed
+ * because they are not subject to CSRF.
  */
 export function checkSameOrigin(request: Pick<HttpRequest, "headers">): Refused | undefined {
   const { origin, host = "" } = request.headers;
@@ -37,9 +37,7 @@ export function checkSameOrigin(request: Pick<HttpRequest, "headers">): Refused 
   return foreign ? { status: 403, message: "cross-origin requests are not allowed" } : undefined;
 }
 
-/**
- * Checks a request that makes something happen: from the page itself, and with a body that no form can send. Pure.
- */
+/** Protects commands against CSRF: they must be same-origin POSTs with a JSON body, which an HTML form cannot send. */
 export function checkCommand(request: Pick<HttpRequest, "method" | "headers">): Refused | undefined {
   if (request.method !== "POST")
     return { status: 405, message: "method not allowed; send commands with POST" };

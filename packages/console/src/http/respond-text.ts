@@ -2,7 +2,7 @@ import type { HttpResponse } from "@meridian/runtime";
 
 const encoder = new TextEncoder();
 
-/** An answer of one line. */
+/** A one-line plain text response. */
 export function respondText(status: number, text: string): HttpResponse {
   return {
     status,
@@ -11,7 +11,6 @@ export function respondText(status: number, text: string): HttpResponse {
   };
 }
 
-/** An answer in JSON. */
 export function respondJson(status: number, value: unknown): HttpResponse {
   return {
     status,

@@ -5,7 +5,7 @@ import { Simulation } from "@meridian/runtime/sim";
 import type { LabState } from "../lab-state.ts";
 import { StateStreams } from "./state-stream.ts";
 
-/** A source of states that are nothing but their counter. */
+/** A source of snapshots that contain only a counter. */
 class Counter {
   state = { counter: 1 } as unknown as LabState;
   readonly listeners = new Set<(state: LabState) => void>();
@@ -21,7 +21,7 @@ class Counter {
   }
 }
 
-function bench() {
+function fixture() {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "lab", addresses: ["10.0.0.1"] });
   const source = new Counter();
@@ -33,7 +33,7 @@ function bench() {
   return { source, streams, settle };
 }
 
-/** Reads a stream; each entry is the counter of a state, the last one says that it has ended. */
+/** Collects the counter of each snapshot in a stream, followed by an end marker. */
 function read(response: HttpResponse): string[] {
   const seen: string[] = [];
   const run = async (): Promise<void> => {
@@ -48,8 +48,8 @@ function read(response: HttpResponse): string[] {
   return seen;
 }
 
-test("a stream begins with the newest state and goes on with each new one", async () => {
-  const { settle, source, streams } = bench();
+test("a stream starts with the latest snapshot and continues with each new one", async () => {
+  const { settle, source, streams } = fixture();
   const response = streams.respond(new AbortController().signal);
   assert.equal(response.headers["content-type"], "text/event-stream");
   const seen = read(response);
@@ -59,8 +59,8 @@ test("a stream begins with the newest state and goes on with each new one", asyn
   assert.deepEqual(seen, ["retry: 1000\n\n", "1", "2"]);
 });
 
-test("what comes faster than the stream is sent is left out, but for the last", async () => {
-  const { settle, source, streams } = bench();
+test("snapshots that arrive faster than they can be sent are skipped, except for the last", async () => {
+  const { settle, source, streams } = fixture();
   const seen = read(streams.respond(new AbortController().signal));
   await settle(100);
   for (let move = 0; move < 50; move++) source.move();
@@ -68,8 +68,8 @@ test("what comes faster than the stream is sent is left out, but for the last", 
   assert.deepEqual(seen.slice(1), ["1", "51"]);
 });
 
-test("a stream ends with its reader, and leaves nothing behind", async () => {
-  const { settle, source, streams } = bench();
+test("a stream ends and cleans up when its reader disconnects", async () => {
+  const { settle, source, streams } = fixture();
   const leaving = new AbortController();
   const seen = read(streams.respond(leaving.signal));
   await settle(100);
@@ -80,8 +80,8 @@ test("a stream ends with its reader, and leaves nothing behind", async () => {
   assert.equal(source.listeners.size, 0);
 });
 
-test("streams are bounded, and one that ended makes room", async () => {
-  const { settle, streams } = bench();
+test("the number of streams is limited, and closing one frees a slot", async () => {
+  const { settle, streams } = fixture();
   const leaving = new AbortController();
   for (let open = 0; open < 32; open++) {
     read(streams.respond(open === 0 ? leaving.signal : new AbortController().signal));

@@ -1,20 +1,21 @@
+import { Wakeup } from "@meridian/runtime";
 import type { Clock, HttpResponse } from "@meridian/runtime";
 import type { LabState } from "../lab-state.ts";
 import { respondText } from "./respond-text.ts";
 
-/** Whoever has states to tell. */
+/** Publishes snapshots of the lab. */
 export interface StateSource {
   readonly state: LabState;
   subscribe(listener: (state: LabState) => void): () => void;
 }
 
-/** Streams at once: a page has one, and a browser opens six connections to a server at most. */
+/** The limit on concurrent streams. Each page uses one, and a browser opens at most six connections to a server. */
 const streamsMax = 32;
-/** Between two states of one stream. */
+/** The minimum interval between two snapshots on a stream. */
 const intervalMs = 30;
 
 /**
- * Sends states as server-sent events named `state`, whole and newest first: a reader that is slow misses some, never the last.
+ * Sends full snapshots as server-sent events named `state`. A slow reader may skip some, but always gets the latest.
  */
 export class StateStreams {
   readonly #clock: Clock;
@@ -26,7 +27,7 @@ export class StateStreams {
     this.#source = source;
   }
 
-  /** A stream that goes on until the signal aborts; 503 when there are too many. */
+  /** Opens a stream that lasts until the signal aborts, or responds with 503 if too many are open. */
   respond(signal: AbortSignal): HttpResponse {
     if (this.#open >= streamsMax) {
       const busy = respondText(503, `too many open lab pages (limit ${streamsMax})`);
@@ -37,10 +38,8 @@ export class StateStreams {
 
   async *#states(signal: AbortSignal): AsyncGenerator<Uint8Array, void> {
     let sent = 0;
-    let wake = (): void => {};
-    const stop = (): void => wake();
-    const unsubscribe = this.#source.subscribe(() => wake());
-    signal.addEventListener("abort", stop, { once: true });
+    const wakeup = new Wakeup();
+    const unsubscribe = this.#source.subscribe(() => wakeup.wake());
     this.#open++;
     try {
       yield encoder.encode("retry: 1000\n\n");
@@ -51,16 +50,12 @@ export class StateStreams {
           yield encoder.encode(`event: state\nid: ${state.counter}\ndata: ${JSON.stringify(state)}\n\n`);
           await this.#clock.sleep(intervalMs, signal).catch(() => {});
         } else {
-          await new Promise<void>((resolve) => {
-            wake = resolve;
-            if (signal.aborted) resolve();
-          });
+          await wakeup.wait(signal);
         }
       }
     } finally {
       this.#open--;
       unsubscribe();
-      signal.removeEventListener("abort", stop);
     }
   }
 }

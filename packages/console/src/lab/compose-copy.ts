@@ -3,7 +3,7 @@ import type { CopiedPodRow, PodRow } from "../lab-state.ts";
 import { valueOf } from "./lab-pods.ts";
 import type { VersionLine } from "./version-line.ts";
 
-/** Pods as rows, by name. */
+/** Converts Pods to rows, sorted by name. */
 export function podRows(pods: readonly Pod[], line: VersionLine): readonly PodRow[] {
   return pods
     .map((pod) => ({
@@ -14,7 +14,7 @@ export function podRows(pods: readonly Pod[], line: VersionLine): readonly PodRo
     .toSorted((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
 }
 
-/** A copy beside the truth. */
+/** How a copy differs from the truth. */
 export interface Comparison {
   readonly pods: readonly CopiedPodRow[];
   readonly missing: readonly string[];
@@ -24,8 +24,8 @@ export interface Comparison {
 }
 
 /**
- * Marks what a copy has that the truth has not. A copy may be stale without being behind: when an event was taken out of its stream,
- * its version is the newest and its content is not. Pure.
+ * Compares a copy with the truth. A copy can be stale without being behind: after an event is dropped from its stream,
+ * it has the latest version but not the latest content.
  */
 export function compareWithTruth(
   copy: { readonly version: number | null; readonly pods: readonly PodRow[] },

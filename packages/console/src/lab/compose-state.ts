@@ -11,11 +11,11 @@ import type {
 } from "../lab-state.ts";
 import { compareWithTruth, podRows } from "./compose-copy.ts";
 import type { LabCopy } from "./lab-copy.ts";
-import { beginningManager, controllerUser, pageUser } from "./lab-users.ts";
+import { setupManager, controllerUser, pageUser } from "./lab-users.ts";
 import type { TruthChange, TruthReading } from "./truth.ts";
 import type { VersionLine } from "./version-line.ts";
 
-/** Everything that a snapshot is made of. */
+/** The inputs of a snapshot. */
 export interface StateParts {
   readonly instance: string;
   readonly line: VersionLine;
@@ -23,14 +23,14 @@ export interface StateParts {
   /** Versions of writes to Pods that a copy may not have seen. */
   readonly writes: readonly number[];
   readonly historyMax: number;
-  /** What the server had counted, over all copies, when the lab began. */
+  /** The API server's total counters for all copies when the lab started. */
   readonly countedBefore: ServerCounters;
   readonly copies: readonly LabCopy[];
   readonly controller: SmallControllerState;
   readonly log: readonly LabLogEntry[];
 }
 
-/** The snapshot, but for its counter. */
+/** Builds a snapshot, except for its counter. */
 export function composeState(parts: StateParts): Omit<LabState, "counter"> {
   const truth = composeTruth(parts);
   return {
@@ -57,7 +57,6 @@ function composeTruth(parts: StateParts): TruthState {
   };
 }
 
-/** One write of the history with its writer. */
 export function historyRecord(change: TruthChange, line: VersionLine): HistoryRecord {
   return {
     version: line.versionOf(change.resourceVersion),
@@ -74,7 +73,7 @@ function writerOf({ user, fieldManager }: TruthChange): Writer {
 function whoWrote(user: string, fieldManager: string): Writer["who"] {
   if (user === controllerUser) return "controller";
   if (user !== pageUser) return "other";
-  return fieldManager === beginningManager ? "lab" : "page";
+  return fieldManager === setupManager ? "lab" : "page";
 }
 
 function composeCopy(copy: LabCopy, parts: StateParts, truth: TruthState): CopyState {
@@ -102,10 +101,8 @@ function composeCopy(copy: LabCopy, parts: StateParts, truth: TruthState): CopyS
   };
 }
 
-/** Nothing counted yet. */
 export const noCounters: ServerCounters = { fullReads: 0, watches: 0, watchesOpen: 0 };
 
-/** What all copies asked for together. */
 export function sumOfCounters(all: Iterable<ServerCounters>): ServerCounters {
   let sum = noCounters;
   for (const counters of all) {
@@ -118,7 +115,7 @@ export function sumOfCounters(all: Iterable<ServerCounters>): ServerCounters {
   return sum;
 }
 
-/** What was counted since; what is open now is open now. */
+/** The difference between two counter readings. `watchesOpen` is a gauge, so it keeps its current value. */
 export function countersSince(before: ServerCounters, now: ServerCounters): ServerCounters {
   return {
     fullReads: now.fullReads - before.fullReads,

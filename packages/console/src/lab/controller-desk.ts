@@ -6,18 +6,18 @@ import type { LabView } from "./lab-view.ts";
 import { SmallController } from "./small-controller.ts";
 import type { ControllerAct } from "./small-controller.ts";
 
-/** How many Pods the small controller wants unless it is told. */
+/** The small controller's default number of Pods. */
 export const desiredDefault = 3;
 
-/** Starts and stops the small controller, and keeps the books of it. */
-export class ControllerDesk {
+/** Starts and stops the small controller, and tracks its state. */
+export class ControllerRunner {
   readonly #runtime: Runtime;
   readonly #client: KubeClient;
   readonly #view: LabView;
   #controller: SmallController | undefined;
   #state: SmallControllerState = idle;
-  /** It tries again and again; once is enough to be told. */
-  #toldRefusal = "";
+  /** The last rejection that was logged. The controller keeps retrying, so repeats are suppressed. */
+  #lastLoggedRefusal = "";
 
   constructor(runtime: Runtime, parts: { readonly client: KubeClient; readonly view: LabView }) {
     this.#runtime = runtime;
@@ -29,11 +29,11 @@ export class ControllerDesk {
     return this.#state;
   }
 
-  /** Starts it, or lets it trust another copy or want another number. */
+  /** Starts the controller, or restarts it with another copy or desired count. */
   async start(copy: LabCopy, desired: number): Promise<void> {
     await this.#end();
-    this.#view.tell({ code: "controllerStarted", copy: copy.name, desired });
-    this.#toldRefusal = "";
+    this.#view.log({ code: "controllerStarted", copy: copy.name, desired });
+    this.#lastLoggedRefusal = "";
     this.#state = { ...this.#state, running: true, copy: copy.name, desired, last: null };
     this.#controller = new SmallController(this.#runtime, {
       copy,
@@ -44,15 +44,15 @@ export class ControllerDesk {
     });
   }
 
-  /** Stops it; with a copy, only if it trusts this one. */
+  /** Stops the controller. If `copy` is given, only a controller that reads that copy is stopped. */
   async stop(copy?: LabCopy): Promise<void> {
     if (this.#controller === undefined || (copy !== undefined && this.#controller.copy !== copy)) return;
     await this.#end();
     this.#state = { ...this.#state, running: false };
-    this.#view.tell({ code: "controllerStopped" });
+    this.#view.log({ code: "controllerStopped" });
   }
 
-  /** As if it had never run. */
+  /** Stops the controller and clears its counters. */
   async reset(): Promise<void> {
     await this.#end();
     this.#state = idle;
@@ -67,7 +67,7 @@ export class ControllerDesk {
     const version = this.#view.line.versionOf(resourceVersion);
     const last = { seen, version, behind: this.#view.behind(resourceVersion) };
     this.#state = { ...this.#state, counts: this.#state.counts + 1, last };
-    this.#view.lookSoon();
+    this.#view.scheduleRefresh();
   }
 
   #acted(copy: LabCopy, act: ControllerAct): void {
@@ -75,17 +75,17 @@ export class ControllerDesk {
     const { desired, refusals, writes } = this.#state;
     const about = { action, name, copy: copy.name, behind: this.#view.behind(resourceVersion) };
     if (refusal === undefined) {
-      this.#toldRefusal = "";
+      this.#lastLoggedRefusal = "";
       this.#state = { ...this.#state, writes: writes + 1 };
-      this.#view.tellInOrder({ code: "controllerActed", ...about, seen, desired });
+      this.#view.logWithWrite({ code: "controllerActed", ...about, seen, desired });
       return;
     }
     this.#state = { ...this.#state, refusals: refusals + 1 };
-    const told = [action, name, refusal.reason, resourceVersion].join(" ");
-    if (told !== this.#toldRefusal)
-      this.#view.tellInOrder({ code: "controllerRefused", ...about, ...refusal });
-    this.#toldRefusal = told;
-    this.#view.lookSoon();
+    const refusalKey = [action, name, refusal.reason, resourceVersion].join(" ");
+    if (refusalKey !== this.#lastLoggedRefusal)
+      this.#view.logWithWrite({ code: "controllerRefused", ...about, ...refusal });
+    this.#lastLoggedRefusal = refusalKey;
+    this.#view.scheduleRefresh();
   }
 }
 

@@ -7,7 +7,7 @@ import { noCounters } from "./compose-state.ts";
 import { LabCopy } from "./lab-copy.ts";
 import { newPod } from "./lab-pods.ts";
 
-test("a fault befalls one event, in place of the one that was armed before", async () => {
+test("an armed fault affects one event and replaces the previously armed fault", async () => {
   const { clock, runtime, truth } = testApi({ types: [podType] });
   const incidents: string[] = [];
   await using copy = new LabCopy(runtime, {

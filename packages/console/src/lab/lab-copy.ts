@@ -11,7 +11,7 @@ import type { WireIncident } from "../wire/wire-incident.ts";
 import { labNamespace } from "./lab-pods.ts";
 import type { VersionLine } from "./version-line.ts";
 
-/** Where the API server is, and as whom to come to it. */
+/** The API server's address and the lab's credentials. */
 export interface LabApiServer {
   /** `http://127.0.0.1:8001`, for example. */
   readonly origin: string;
@@ -19,14 +19,13 @@ export interface LabApiServer {
   readonly tokenOf: (user: string) => string;
 }
 
-/** A cut wire lets requests wait; the client must not take that for a server that does not answer. */
-const patienceMs = 24 * 60 * 60_000;
+/** Effectively no timeout: a cut wire blocks requests, and the client must not treat that as a server failure. */
+const requestTimeoutMs = 24 * 60 * 60_000;
 
-/** Whose copy it is, and who hears of it. */
 export interface LabCopyOptions {
   readonly name: string;
   readonly apiServer: LabApiServer;
-  /** What the server has counted for a copy of this name before. */
+  /** The API server's counters for earlier copies with this name. */
   readonly countedBefore: ServerCounters;
   readonly onChange: () => void;
   readonly onIncident: (copy: LabCopy, incident: WireIncident) => void;
@@ -38,15 +37,15 @@ export class LabCopy implements AsyncDisposable {
   readonly wire: FaultyHttp;
   readonly informer: Informer<Pod>;
   readonly countedBefore: ServerCounters;
-  /** Times that it was read by the button. */
+  /** Number of reads through the "read" button. */
   reads = 0;
   readonly #client: KubeClient;
   readonly #stopping = new AbortController();
   readonly #running: Promise<void>;
   #armed: { readonly fault: ArmedFault; readonly asEventFault: EventFault } | undefined;
-  #told = { fullReads: 0, expired: 0 };
+  #reported = { fullReads: 0, expired: 0 };
   #tooOld = false;
-  /** The version at which the copy was left behind, until it is told that it has caught up. */
+  /** The version at which the copy was interrupted. Cleared once it is reported as caught up. */
   #gap: { readonly version: number; readonly watchesMin: number } | undefined;
 
   constructor(runtime: Runtime, options: LabCopyOptions) {
@@ -57,9 +56,9 @@ export class LabCopy implements AsyncDisposable {
       chunks: "whole",
       observer: {
         onChange,
-        onEventFault: (befallen) => {
-          if (befallen.fault === this.#armed?.asEventFault) this.#armed = undefined;
-          const incident = wireIncident(befallen);
+        onEventFault: (injected) => {
+          if (injected.fault === this.#armed?.asEventFault) this.#armed = undefined;
+          const incident = wireIncident(injected);
           if (incident !== undefined) options.onIncident(this, incident);
         },
       },
@@ -67,9 +66,9 @@ export class LabCopy implements AsyncDisposable {
     this.#client = new KubeClient(this.wire.inFrontOf(runtime), {
       origin: apiServer.origin,
       token: apiServer.tokenOf(options.name),
-      deadlineMs: patienceMs,
+      deadlineMs: requestTimeoutMs,
     });
-    // What goes wrong is told by the lab's own log: a person has just done it.
+    // The informer's errors are caused deliberately by the user, and the lab's log already reports them.
     this.informer = new Informer<Pod>(
       { ...runtime, log: silentLogger },
       { client: this.#client, type: podType, namespace: labNamespace },
@@ -78,17 +77,17 @@ export class LabCopy implements AsyncDisposable {
     this.#running = this.informer.run(this.#stopping.signal);
   }
 
-  /** Everything in the copy. Reads memory, never the server. */
+  /** Lists the copy's Pods from memory, without a request to the API server. */
   read(): readonly Pod[] {
     return this.informer.lister.list(labNamespace);
   }
 
-  /** The fault that waits for an event. */
+  /** The fault that will be injected into the next event, if any. */
   get armed(): ArmedFault | undefined {
     return this.#armed?.fault;
   }
 
-  /** The next event of the watch meets this fault, and no other that was armed before. */
+  /** Injects a fault into the next watch event, replacing any fault that was armed before. */
   arm(fault: ArmedFault): void {
     this.#armed = { fault, asEventFault: eventFault(fault) };
     this.wire.spareEvents();
@@ -101,8 +100,8 @@ export class LabCopy implements AsyncDisposable {
   }
 
   /**
-   * From now on changes may pass this copy by. Where the connection broke, another watch is needed to catch up; on a silent
-   * wire the old one goes on.
+   * Records that the copy may miss changes from now on. After a broken connection it needs a new watch to catch up. On
+   * a silent wire the existing watch continues.
    */
   beginGap(line: VersionLine, how: "broken" | "silent"): void {
     const version = this.#gap?.version ?? line.versionOf(this.informer.version);
@@ -110,8 +109,8 @@ export class LabCopy implements AsyncDisposable {
     this.#gap = { version, watchesMin };
   }
 
-  /** What has happened to the copy since it was asked last. */
-  news(about: {
+  /** Returns the log events for the copy since the last call. */
+  newEvents(about: {
     readonly line: VersionLine;
     readonly writes: readonly number[];
     readonly behind: number;
@@ -121,28 +120,28 @@ export class LabCopy implements AsyncDisposable {
     const { fullReads, expired, watches } = this.counters;
     const version = line.versionOf(this.informer.version);
     const copy = this.name;
-    const news: LabEvent[] = [];
+    const newEvents: LabEvent[] = [];
 
-    if (expired > this.#told.expired) {
+    if (expired > this.#reported.expired) {
       this.#tooOld = true;
-      news.push({ code: "tooOld", copy, version: this.#gap?.version ?? version, oldestResumable });
+      newEvents.push({ code: "tooOld", copy, version: this.#gap?.version ?? version, oldestResumable });
     }
-    if (fullReads > this.#told.fullReads) {
-      const why = this.#told.fullReads === 0 ? "first" : this.#tooOld ? "tooOld" : "other";
-      news.push({ code: "everythingRead", copy, why, version, pods: this.read().length });
+    if (fullReads > this.#reported.fullReads) {
+      const why = this.#reported.fullReads === 0 ? "first" : this.#tooOld ? "tooOld" : "other";
+      newEvents.push({ code: "everythingRead", copy, why, version, pods: this.read().length });
       this.#tooOld = false;
       this.#gap = undefined;
     }
-    this.#told = { fullReads, expired };
+    this.#reported = { fullReads, expired };
 
     const gap = this.#gap;
-    if (gap === undefined || this.wire.mode !== "open" || this.wire.heldEvents > 0) return news;
-    if (!this.informer.connected || about.behind > 0) return news;
-    if (watches < gap.watchesMin) return news;
+    if (gap === undefined || this.wire.mode !== "open" || this.wire.heldEvents > 0) return newEvents;
+    if (!this.informer.connected || about.behind > 0) return newEvents;
+    if (watches < gap.watchesMin) return newEvents;
     const changes = about.writes.filter((write) => write > gap.version && write <= version).length;
-    news.push({ code: "caughtUp", copy, fromVersion: gap.version, toVersion: version, changes });
+    newEvents.push({ code: "caughtUp", copy, fromVersion: gap.version, toVersion: version, changes });
     this.#gap = undefined;
-    return news;
+    return newEvents;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -2,7 +2,7 @@ import type { Clock } from "@meridian/runtime";
 import { labLimits } from "../lab-state.ts";
 import type { LabEvent, LabLogEntry } from "../lab-state.ts";
 
-/** What happened, the newest of it. */
+/** The most recent log entries of the lab. */
 export class LabLog {
   readonly #clock: Pick<Clock, "now">;
   #entries: readonly LabLogEntry[] = [];

@@ -21,7 +21,7 @@ for (const [before, after] of [
   });
 }
 
-test("changing a Pod leaves everything else of it", () => {
+test("changing a Pod's value keeps its other fields", () => {
   const pod = newPod("web-1");
   const more: Pod = {
     ...pod,
@@ -43,7 +43,7 @@ test("the controller fills the lowest name that is free", () => {
   assert.equal(lowestFreeName(new Set(["web-1", "web-3", "other"])), "web-2");
 });
 
-test("versions are counted from where the lab began, also where they are long", () => {
+test("versions are counted from the start of the lab, even for very large resourceVersions", () => {
   const line = new VersionLine("1795972747000001");
   assert.equal(line.versionOf("1795972747000003"), 2);
   assert.equal(line.versionOf(""), 0);

@@ -1,12 +1,12 @@
 import type { Pod } from "@meridian/kube";
 
-/** Where all Pods of the lab are; it has no other kind. */
+/** The namespace of the lab's Pods, which are its only objects. */
 export const labNamespace = "default";
 
-/** What its Pods are called: `web-1` and so on. */
+/** The prefix of Pod names, as in `web-1`. */
 export const podPrefix = "web";
 
-/** A Pod that a real API server takes as well. */
+/** Builds a minimal Pod that a real API server would also accept. */
 export function newPod(name: string): Pod {
   return {
     apiVersion: "v1",
@@ -16,7 +16,7 @@ export function newPod(name: string): Pod {
   };
 }
 
-/** What the page shows of a Pod: the image of its first container. */
+/** The value that the page shows for a Pod: the image of its first container. */
 export function valueOf(pod: Pod): string {
   return pod.spec?.containers?.[0]?.image ?? "";
 }
@@ -30,7 +30,7 @@ export function withNextValue(pod: Pod): Pod {
   return { ...pod, spec: { ...pod.spec, containers: [changed, ...others] } };
 }
 
-/** `web-N` with the number after the highest that is taken, so that it is taken for no other Pod, past or present. */
+/** `web-N`, where N is one more than the highest number taken, so that it cannot be confused with an earlier Pod. */
 export function nextName(taken: Iterable<string>): string {
   const numbers = Array.from(taken, (name) => Number(/^web-(\d{1,6})$/.exec(name)?.[1] ?? 0));
   return `${podPrefix}-${Math.max(0, ...numbers) + 1}`;

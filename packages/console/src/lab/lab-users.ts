@@ -1,34 +1,34 @@
 import { labLimits } from "../lab-state.ts";
 
-/** Somebody who comes to the API server out of the lab, and what the lab needs them to be allowed. */
+/** A user as which the lab accesses the API server, and the permissions that it needs. */
 export interface LabUser {
   readonly name: string;
   /**
-   * `write pods`: create, update, patch and delete Pods. `copy pods`: list and watch them. `look`: list and watch them, the paths
-   * below `/meridian/`, compaction included.
+   * `write pods`: create, update, patch and delete Pods. `copy pods`: list and watch Pods. `look`: list and watch Pods,
+   * and use the paths under `/meridian/`, including compaction.
    */
   readonly may: "write pods" | "copy pods" | "look";
 }
 
-/** Whoever sits before the page. */
+/** The user for writes made through the page. */
 export const pageUser = "lab-page";
-/** The field manager of the Pods that the lab begins with: nobody has pressed a button for them. */
-export const beginningManager = "lab-beginning";
-/** The small controller: its name in the history is what marks its writes. */
+/** The field manager of the initial Pods, which distinguishes them from those that the user created. */
+export const setupManager = "lab-beginning";
+/** The small controller's user, which identifies its writes in the history. */
 export const controllerUser = "small-controller";
-/** The lab itself, which shows the truth. What it asks is left out of the counters. */
-export const lookerUser = "lab";
+/** The user that reads the truth for display. Its requests are excluded from the counters. */
+export const observerUser = "lab";
 
-/** The names of copies, and of the users that they are to the server, so that it can tell them apart. */
+/** The names of the copies. Each is also a user, so that the API server counts its requests separately. */
 export const copyNames: readonly string[] = Array.from(
   { length: labLimits.copies },
   (_, index) => `copy-${index + 1}`,
 );
 
-/** All of them: the API server must know a token of each. */
+/** All of the lab's users. The API server must accept a token for each. */
 export const labUsers: readonly LabUser[] = [
   { name: pageUser, may: "write pods" },
   { name: controllerUser, may: "write pods" },
-  { name: lookerUser, may: "look" },
+  { name: observerUser, may: "look" },
   ...copyNames.map((name): LabUser => ({ name, may: "copy pods" })),
 ];

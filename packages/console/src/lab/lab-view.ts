@@ -4,40 +4,42 @@ import type { LabEvent, LabState, ServerCounters, SmallControllerState } from ".
 import { composeState, historyRecord, noCounters } from "./compose-state.ts";
 import type { LabCopy } from "./lab-copy.ts";
 import { LabLog } from "./lab-log.ts";
-import { PendingNews } from "./pending-news.ts";
+import { PendingEvents } from "./pending-news.ts";
 import type { Truth, TruthReading } from "./truth.ts";
 import { VersionLine } from "./version-line.ts";
 
-/** Changes that come together are shown together. */
+/** Changes within this interval are batched into one snapshot. */
 const settleMs = 15;
-/** Lag and the like move without an event. */
+/** The interval for republishing values that change without an event, such as lag. */
 const tickMs = 250;
-/** While somebody watches, the server is looked at this often, too: its counters move a little later than its answers. */
-const lookEveryTicks = 4;
-/** Writes that are remembered to count how far a copy is behind. */
+/**
+ * While there are subscribers, the API server is also polled every few ticks, because its counters lag its responses.
+ */
+const refreshEveryTicks = 4;
+/** Number of writes retained to compute how far a copy is behind. */
 const writesMax = 1_000;
-/** A copy may hear of a write that comes just after the truth was read: then it is read again, so often. */
+/** The limit on reads per refresh. The truth is read again if a copy has already seen a newer write. */
 const readingsMax = 5;
 
-/** What is there to be seen besides the truth. */
+/** The part of the lab's state that does not come from the API server. */
 export interface LabScene {
   readonly copies: readonly LabCopy[];
   readonly controller: SmallControllerState;
   readonly historyMax: number;
 }
 
-/** Looks at the truth and at the copies, tells the log what is new, and hands out states. */
+/** Reads the truth and the copies, logs their changes, and publishes snapshots. */
 export class LabView {
   readonly #runtime: Runtime;
   readonly #truth: Truth;
   readonly #scene: () => LabScene;
-  readonly #inTurn: <T>(work: () => Promise<T>) => Promise<T>;
+  readonly #serialize: <T>(work: () => Promise<T>) => Promise<T>;
   readonly #signal: AbortSignal;
   readonly #instance: string;
   readonly #log: LabLog;
   readonly #listeners = new Set<(state: LabState) => void>();
-  readonly #pending = new PendingNews();
-  #lookIsDue = false;
+  readonly #pending = new PendingEvents();
+  #isRefreshScheduled = false;
   #line = new VersionLine("0");
   #reading: TruthReading | undefined;
   #seenVersion = 0;
@@ -51,15 +53,15 @@ export class LabView {
     options: {
       readonly truth: Truth;
       readonly scene: () => LabScene;
-      /** Runs one after another what must not mix. */
-      readonly inTurn: <T>(work: () => Promise<T>) => Promise<T>;
+      /** Runs `work` exclusively of commands and other refreshes. */
+      readonly serialize: <T>(work: () => Promise<T>) => Promise<T>;
       readonly signal: AbortSignal;
     },
   ) {
     this.#runtime = runtime;
     this.#truth = options.truth;
     this.#scene = options.scene;
-    this.#inTurn = options.inTurn;
+    this.#serialize = options.serialize;
     this.#signal = options.signal;
     this.#instance = runtime.random.uuid();
     this.#log = new LabLog(runtime.clock);
@@ -69,12 +71,12 @@ export class LabView {
     return this.#line;
   }
 
-  /** The truth as it was looked at last. */
+  /** The most recent reading of the truth. */
   get reading(): TruthReading | undefined {
     return this.#reading;
   }
 
-  /** What the server had counted when the lab began. */
+  /** The API server's counters when the lab started. */
   get countedBefore(): ServerCounters {
     return this.#countedBefore;
   }
@@ -91,7 +93,7 @@ export class LabView {
     return () => this.#listeners.delete(listener);
   }
 
-  /** Begins anew: versions and counters are counted from here, and the log is empty. */
+  /** Clears the log, and counts versions and requests from the given baseline. */
   begin(zero: string, countedBefore: ServerCounters): void {
     this.#line = new VersionLine(zero);
     this.#countedBefore = countedBefore;
@@ -101,31 +103,31 @@ export class LabView {
     this.#log.clear();
   }
 
-  tell(event: LabEvent): void {
+  log(event: LabEvent): void {
     this.#log.add(event);
   }
 
-  /** Tells of what has to do with a write, when that write has been told of. */
-  tellInOrder(event: LabEvent): void {
+  /** Logs an event that belongs to a write, once that write has been seen in the history. */
+  logWithWrite(event: LabEvent): void {
     this.#pending.add(event);
-    this.lookSoon();
+    this.scheduleRefresh();
   }
 
-  /** Writes to Pods after a version, as far as they have been seen. */
+  /** Number of known Pod writes after a version. */
   behind(resourceVersion: string): number {
     const version = this.#line.versionOf(resourceVersion);
     return this.#writes.filter((write) => write > version).length;
   }
 
-  /** Looks within a moment, once for whatever happens until then. */
-  lookSoon(): void {
-    if (this.#lookIsDue || this.#signal.aborted) return;
-    this.#lookIsDue = true;
+  /** Schedules a refresh. Calls made before it starts are coalesced. */
+  scheduleRefresh(): void {
+    if (this.#isRefreshScheduled || this.#signal.aborted) return;
+    this.#isRefreshScheduled = true;
     this.#runtime.clock.after(settleMs, () => {
-      void this.#inTurn(async () => {
-        this.#lookIsDue = false;
+      void this.#serialize(async () => {
+        this.#isRefreshScheduled = false;
         try {
-          await this.look();
+          await this.refresh();
         } catch (error) {
           if (!this.#signal.aborted)
             this.#runtime.log.warn("failed to read lab state from the API server", { error });
@@ -134,23 +136,23 @@ export class LabView {
     });
   }
 
-  /** Looks at the copies every now and then, until the signal aborts. */
-  watchTheClock(): void {
+  /** Republishes the state periodically until the signal aborts. */
+  startTicker(): void {
     let cancel = (): void => {};
     let ticks = 0;
     const tick = (): void => {
       const reading = this.#reading;
-      const isDue = ++ticks % lookEveryTicks === 0 && this.#listeners.size > 0;
-      if (reading !== undefined && (isDue || this.#isAhead(reading))) this.lookSoon();
-      else if (reading !== undefined && !this.#lookIsDue) this.#publish(reading);
+      const isDue = ++ticks % refreshEveryTicks === 0 && this.#listeners.size > 0;
+      if (reading !== undefined && (isDue || this.#isAhead(reading))) this.scheduleRefresh();
+      else if (reading !== undefined && !this.#isRefreshScheduled) this.#publish(reading);
       cancel = this.#runtime.clock.after(tickMs, tick);
     };
     tick();
     this.#signal.addEventListener("abort", () => cancel(), { once: true });
   }
 
-  /** Reads the truth, keeps the history at its length, and hands out what is there now. */
-  async look(): Promise<void> {
+  /** Reads the truth, compacts the history to its limit, and publishes a snapshot. */
+  async refresh(): Promise<void> {
     const signal = this.#signal;
     for (let readings = 1; !signal.aborted; readings++) {
       let reading = await this.#truth.read();
@@ -173,7 +175,7 @@ export class LabView {
     return this.#scene().copies.some(({ informer }) => this.#line.versionOf(informer.version) > version);
   }
 
-  /** Tells of writes that have not been told of, each with what belongs to it. */
+  /** Logs the new writes in the history, each together with its pending events. */
   #noteWrites(reading: TruthReading): void {
     for (const event of this.#pending.takeIncidents(this.#seenVersion)) this.#log.add(event);
     for (const change of reading.changes) {
@@ -196,7 +198,7 @@ export class LabView {
     for (const copy of copies) {
       const behind = this.behind(copy.informer.version);
       const about = { line: this.#line, writes: this.#writes, behind, oldestResumable };
-      for (const event of copy.news(about)) this.#log.add(event);
+      for (const event of copy.newEvents(about)) this.#log.add(event);
     }
     const state = composeState({
       instance: this.#instance,

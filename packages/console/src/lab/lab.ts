@@ -7,24 +7,23 @@ import type { LabCommand, LabCommandAnswer, LabRefusal } from "../lab-commands.t
 import { labLimits } from "../lab-state.ts";
 import type { LabState } from "../lab-state.ts";
 import { sumOfCounters } from "./compose-state.ts";
-import { ControllerDesk, desiredDefault } from "./controller-desk.ts";
-import { CopyDesk } from "./copy-desk.ts";
+import { ControllerRunner, desiredDefault } from "./controller-desk.ts";
+import { CopyManager } from "./copy-desk.ts";
 import type { LabApiServer, LabCopy } from "./lab-copy.ts";
 import { labNamespace, nextName } from "./lab-pods.ts";
-import { beginningManager, controllerUser, lookerUser, pageUser } from "./lab-users.ts";
+import { setupManager, controllerUser, observerUser, pageUser } from "./lab-users.ts";
 import { LabView } from "./lab-view.ts";
 import { PageWriter } from "./page-writer.ts";
 import { Truth } from "./truth.ts";
-import { Turns } from "./turns.ts";
+import { SerialQueue } from "./turns.ts";
 
 const requestMs = 10_000;
 const historyMaxDefault = 4;
 const readsDefault = 100;
 const delayMsDefault = 5_000;
-/** Commands that may wait for their turn: many more than people press buttons, few enough to be carried out in moments. */
+/** The limit on queued commands: far more than users can click, but few enough to run quickly. */
 const waitingMax = 64;
 
-/** What the lab is about. */
 export interface LabOptions {
   readonly apiServer: LabApiServer;
 }
@@ -32,8 +31,8 @@ export interface LabOptions {
 type RefusalOrNothing = LabRefusal | undefined;
 
 /**
- * The lab: one API server, which it knows by its address, copies of its Pods, and what is done to them. Commands are carried out
- * one after another; whoever subscribes gets each new state.
+ * The informer lab: an API server, informer copies of its Pods, and the commands that act on them. Commands run one at
+ * a time, and subscribers receive each new snapshot.
  */
 export class Lab implements AsyncDisposable {
   readonly #runtime: Runtime;
@@ -42,27 +41,27 @@ export class Lab implements AsyncDisposable {
   readonly #small: KubeClient;
   readonly #view: LabView;
   readonly #writer: PageWriter;
-  readonly #copies: CopyDesk;
-  readonly #controller: ControllerDesk;
+  readonly #copies: CopyManager;
+  readonly #controller: ControllerRunner;
   readonly #closing = new AbortController();
   readonly #following: Promise<void>;
-  /** Looks and commands: each waits for the one before. */
-  readonly #turns = new Turns();
-  /** Commands that are carried out or wait for that. */
+  /** Serializes refreshes and commands. */
+  readonly #queue = new SerialQueue();
+  /** Number of commands that are running or queued. */
   #waiting = 0;
-  /** The look that has not begun: all who ask until then share it. */
-  #nextLook: Promise<void> | undefined;
+  /** The queued refresh, which all callers share until it starts. */
+  #nextRefresh: Promise<void> | undefined;
   #historyMax = historyMaxDefault;
 
-  /** Empties the namespace `default` of Pods and begins. @throws what the API server answers */
+  /** Deletes all Pods in the `default` namespace and starts the lab. Rejects if an API request fails. */
   static async open(runtime: Runtime, options: LabOptions): Promise<Lab> {
     const lab = new Lab(runtime, options);
     try {
-      await lab.#turns.run(async () => {
+      await lab.#queue.run(async () => {
         await lab.#reset();
-        await lab.#view.look();
+        await lab.#view.refresh();
       });
-      lab.#view.watchTheClock();
+      lab.#view.startTicker();
       return lab;
     } catch (error) {
       await lab[Symbol.asyncDispose]();
@@ -82,9 +81,9 @@ export class Lab implements AsyncDisposable {
         userAgent: user,
       });
     this.#truth = new Truth(runtime.clock, {
-      client: clientOf(lookerUser),
+      client: clientOf(observerUser),
       http: runtime.network.httpClient({ origin }),
-      token: apiServer.tokenOf(lookerUser),
+      token: apiServer.tokenOf(observerUser),
     });
     this.#page = clientOf(pageUser);
     this.#small = clientOf(controllerUser);
@@ -95,24 +94,24 @@ export class Lab implements AsyncDisposable {
         controller: this.#controller.state,
         historyMax: this.#historyMax,
       }),
-      inTurn: (work) => this.#turns.run(work),
+      serialize: (work) => this.#queue.run(work),
       signal: this.#closing.signal,
     });
     this.#writer = new PageWriter(this.#page, this.#view);
-    this.#copies = new CopyDesk(runtime, {
+    this.#copies = new CopyManager(runtime, {
       apiServer,
       truth: this.#truth,
       view: this.#view,
       signal: this.#closing.signal,
     });
-    this.#controller = new ControllerDesk(runtime, { client: this.#small, view: this.#view });
-    // It only says when to look: other programs may write as well.
+    this.#controller = new ControllerRunner(runtime, { client: this.#small, view: this.#view });
+    // This informer only triggers refreshes, so that writes by other clients show up too.
     const follower = new Informer<Pod>(
       { ...runtime, log: silentLogger },
       { client: this.#truth.client, type: podType, namespace: labNamespace },
     );
-    const look = (): void => this.#view.lookSoon();
-    follower.addHandler({ onAdd: look, onUpdate: look, onDelete: look });
+    const refresh = (): void => this.#view.scheduleRefresh();
+    follower.addHandler({ onAdd: refresh, onUpdate: refresh, onDelete: refresh });
     this.#following = follower.run(this.#closing.signal);
   }
 
@@ -126,25 +125,25 @@ export class Lab implements AsyncDisposable {
     return this.#view.subscribe(listener);
   }
 
-  /** The state as it is right now. @throws what the API server answers */
-  async look(): Promise<LabState> {
-    this.#nextLook ??= this.#turns.run(() => {
-      this.#nextLook = undefined;
-      return this.#view.look();
+  /** Refreshes and returns the state. Rejects if an API request fails. */
+  async refresh(): Promise<LabState> {
+    this.#nextRefresh ??= this.#queue.run(() => {
+      this.#nextRefresh = undefined;
+      return this.#view.refresh();
     });
-    await this.#nextLook;
+    await this.#nextRefresh;
     return this.state;
   }
 
   /**
-   * Carries a command out. The state that shows what it did has at least the counter of the answer. Where too many wait it is
-   * refused: one connection can send thousands without waiting for an answer.
+   * Runs a command. Snapshots from the returned counter onward show its effect. The command is refused if the queue is
+   * full, because one connection can send thousands without waiting for a response.
    */
   async do(command: LabCommand): Promise<LabCommandAnswer> {
     if (this.#waiting >= waitingMax) return { refusal: { code: "Unavailable", about: "busy" } };
     this.#waiting++;
     try {
-      return await this.#turns.run(() => this.#doNow(command));
+      return await this.#queue.run(() => this.#doNow(command));
     } finally {
       this.#waiting--;
     }
@@ -153,7 +152,7 @@ export class Lab implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closing.abort(closed());
     this.#truth.stop(closed());
-    await this.#turns.settled();
+    await this.#queue.settled();
     await this.#controller.reset();
     await this.#copies.reset();
     await this.#following;
@@ -162,8 +161,8 @@ export class Lab implements AsyncDisposable {
 
   async #doNow(command: LabCommand): Promise<LabCommandAnswer> {
     try {
-      const refusal = await this.#carryOut(command);
-      await this.#view.look();
+      const refusal = await this.#execute(command);
+      await this.#view.refresh();
       return refusal === undefined ? { counter: this.state.counter } : { refusal };
     } catch (error) {
       if (this.#closing.signal.aborted) return { refusal: { code: "Unavailable", about: "closing" } };
@@ -172,7 +171,7 @@ export class Lab implements AsyncDisposable {
     }
   }
 
-  async #carryOut(command: LabCommand): Promise<RefusalOrNothing> {
+  async #execute(command: LabCommand): Promise<RefusalOrNothing> {
     switch (command.do) {
       case "create":
         return this.#createPod(command.name);
@@ -187,7 +186,7 @@ export class Lab implements AsyncDisposable {
         return undefined;
       case "setHistory":
         this.#historyMax = command.records;
-        this.#view.tell({ code: "historyMaxSet", historyMax: command.records });
+        this.#view.log({ code: "historyMaxSet", historyMax: command.records });
         return undefined;
       case "addCopy":
         return this.#copies.add();
@@ -207,12 +206,12 @@ export class Lab implements AsyncDisposable {
       case "startController": {
         const copy = this.#copies.copies.find(({ name }) => name === command.copy);
         if (copy === undefined) return { code: "NoSuchCopy", about: command.copy };
-        return this.#carryOutOn(copy, command);
+        return this.#executeOnCopy(copy, command);
       }
     }
   }
 
-  async #carryOutOn(
+  async #executeOnCopy(
     copy: LabCopy,
     command: Extract<LabCommand, { readonly copy: string }>,
   ): Promise<RefusalOrNothing> {
@@ -259,15 +258,14 @@ export class Lab implements AsyncDisposable {
   }
 
   async #compact(keep: number): Promise<void> {
-    // What is about to be forgotten is to be seen first.
-    await this.#view.look();
+    // Log the pending writes before they are compacted away.
+    await this.#view.refresh();
     await this.#truth.compact({ keep });
-    await this.#view.look();
+    await this.#view.refresh();
     const oldestResumable = this.#view.line.versionOf(this.#view.reading?.compactedResourceVersion ?? "");
-    this.#view.tell({ code: "compacted", keep, oldestResumable });
+    this.#view.log({ code: "compacted", keep, oldestResumable });
   }
 
-  /** Back to the start. */
   async #reset(): Promise<RefusalOrNothing> {
     await this.#controller.reset();
     await this.#copies.reset();
@@ -278,9 +276,9 @@ export class Lab implements AsyncDisposable {
     const { counters, resourceVersion } = await this.#truth.read();
     await this.#truth.compact({ resourceVersion });
     this.#view.begin(resourceVersion, sumOfCounters(counters.values()));
-    this.#view.tell({ code: "started", historyMax: historyMaxDefault });
-    for (const name of ["web-1", "web-2"]) await this.#writer.create(name, beginningManager);
-    await this.#view.look();
+    this.#view.log({ code: "started", historyMax: historyMaxDefault });
+    for (const name of ["web-1", "web-2"]) await this.#writer.create(name, setupManager);
+    await this.#view.refresh();
     return this.#copies.add();
   }
 }

@@ -6,7 +6,9 @@ import { labNamespace, newPod, withNextValue } from "./lab-pods.ts";
 import { pageUser } from "./lab-users.ts";
 import type { LabView } from "./lab-view.ts";
 
-/** What the user of the page writes. What the server refuses is a line of the log, since that is what the lab is about. */
+/**
+ * Performs the user's writes. API server rejections are logged instead of thrown, because the lab exists to show them.
+ */
 export class PageWriter {
   readonly #client: KubeClient;
   readonly #view: LabView;
@@ -16,7 +18,6 @@ export class PageWriter {
     this.#view = view;
   }
 
-  /** `fieldManager`: who it is for, if not the user of the page. */
   async create(name: string, fieldManager: string = pageUser): Promise<void> {
     await this.#write("create", name, () => this.#client.create(podType, newPod(name), { fieldManager }));
   }
@@ -33,7 +34,7 @@ export class PageWriter {
     await this.#write("delete", name, () => this.#client.delete(podType, ref, { gracePeriodSeconds: 0 }));
   }
 
-  /** Changes a Pod as a copy has it, naming the version that the copy has. False: the copy has no such Pod. */
+  /** Updates a Pod based on a copy's version of it. Returns false if the copy does not have the Pod. */
   async changeAsSeenBy(copy: LabCopy, name: string): Promise<boolean> {
     const pod = copy.informer.lister.get(`${labNamespace}/${name}`);
     if (pod === undefined) return false;
@@ -43,13 +44,13 @@ export class PageWriter {
     try {
       const { metadata } = await this.#client.update(podType, withNextValue(pod), asPage);
       const version = line.versionOf(metadata.resourceVersion ?? "");
-      this.#view.tell({ code: "staleWriteAccepted", ...about, version });
+      this.#view.log({ code: "staleWriteAccepted", ...about, version });
     } catch (error) {
       if (!isStatusError(error)) throw error;
-      await this.#view.look();
+      await this.#view.refresh();
       const pods = this.#view.reading?.pods ?? [];
       const current = pods.find(({ metadata }) => metadata.name === name)?.metadata.resourceVersion;
-      this.#view.tell({
+      this.#view.log({
         code: "staleWriteRefused",
         ...about,
         status: error.code,
@@ -69,7 +70,7 @@ export class PageWriter {
       await write();
     } catch (error) {
       if (!isStatusError(error)) throw error;
-      this.#view.tell({ code: "pageRefused", action, name, status: error.code, reason: error.reason ?? "" });
+      this.#view.log({ code: "pageRefused", action, name, status: error.code, reason: error.reason ?? "" });
     }
   }
 }

@@ -1,10 +1,10 @@
 import type { HistoryRecord, LabEvent } from "../lab-state.ts";
 
 /**
- * What happened around writes that the lab has not seen in the history yet: a copy may hear of a write before the lab does. Told
- * with its write, the log reads as it happened: what the controller did, the write, what the wire made of its event.
+ * Buffers log events for writes that the lab has not seen in the history yet, since a copy may see a write first.
+ * Logging them with their write keeps the causal order: the controller's action, the write, then any injected fault.
  */
-export class PendingNews {
+export class PendingEvents {
   #events: readonly LabEvent[] = [];
 
   add(event: LabEvent): void {
@@ -15,7 +15,7 @@ export class PendingNews {
     this.#events = [];
   }
 
-  /** What the controller did that became this write. */
+  /** Takes the controller actions that caused this write. */
   takeActs(write: Pick<HistoryRecord, "change" | "name">): readonly LabEvent[] {
     return this.#take(
       (event) =>
@@ -25,7 +25,7 @@ export class PendingNews {
     );
   }
 
-  /** What befell the events of writes up to this version. */
+  /** Takes the fault events for writes up to this version. */
   takeIncidents(version: number): readonly LabEvent[] {
     return this.#take(
       (event) => event.code !== "controllerActed" && "version" in event && (event.version ?? 0) <= version,

@@ -7,27 +7,26 @@ import type { LabCopy } from "./lab-copy.ts";
 import { labNamespace, lowestFreeName, newPod, podPrefix } from "./lab-pods.ts";
 import { controllerUser } from "./lab-users.ts";
 
-/** It counts again this often, whether or not an event has woken it. */
+/** The resync interval, which applies whether or not there are events. */
 const recountMs = 3_000;
 
-/** So long it waits for its own write to come back; then it trusts its copy again, as it is. */
+/** How long to wait for the controller's own write to appear in the copy before it uses the copy as it is. */
 const ownWriteMs = 1_000;
 const ownWriteStepMs = 20;
 
-/** A copy on a cut wire may take any time to be complete. */
-const patienceMs = 24 * 60 * 60_000;
+/** Effectively no timeout, because a copy on a cut wire may never sync. */
+const syncTimeoutMs = 24 * 60 * 60_000;
 
-/** What the small controller did, or tried to. */
+/** A write that the small controller attempted. */
 export interface ControllerAct {
   readonly action: "create" | "delete";
   readonly name: string;
   readonly seen: number;
   readonly resourceVersion: string;
-  /** Absent when the server did it. */
+  /** Absent if the write succeeded. */
   readonly refusal?: { readonly status: number; readonly reason: string };
 }
 
-/** What it trusts and wants, and who hears of what it does. */
 export interface SmallControllerOptions {
   readonly copy: LabCopy;
   readonly client: KubeClient;
@@ -37,9 +36,9 @@ export interface SmallControllerOptions {
 }
 
 /**
- * Keeps Pods `web-1`, `web-2` and so on at a number. It knows what its copy says and nothing else: each time it counts what is
- * there now, and no event tells it what to do. So it does the wrong thing while its copy is stale, and the right
- * thing as soon as it is not, whatever was lost, doubled or late in between.
+ * Maintains a desired number of Pods named `web-1`, `web-2` and so on. It is level-triggered: each reconcile counts the
+ * Pods in its copy and ignores the content of events. So it acts wrongly while the copy is stale, and recovers once the
+ * copy is current, even if events were lost, duplicated or delayed.
  */
 export class SmallController implements AsyncDisposable {
   readonly copy: LabCopy;
@@ -59,11 +58,11 @@ export class SmallController implements AsyncDisposable {
       {
         name: controllerUser,
         sources: [watchMapped(this.copy.informer, { keysOf: () => [podPrefix] })],
-        syncMs: patienceMs,
+        syncMs: syncTimeoutMs,
         reconcile: (_key, signal) => this.#reconcile(signal),
       },
     );
-    // Where there is no Pod at all, none wakes it.
+    // If there are no Pods, no event triggers the first reconcile.
     controller.enqueue(podPrefix);
     this.#running = controller.run(this.#stopping.signal);
   }
@@ -73,7 +72,7 @@ export class SmallController implements AsyncDisposable {
     await this.#running;
   }
 
-  /** One count, and at most one write: after it there is something else to count. */
+  /** Makes at most one write per reconcile, because each write changes the count. */
   async #reconcile(signal: AbortSignal): Promise<{ readonly requeueAfterMs: number }> {
     const { copy, desired, onCount } = this.#options;
     const pods = copy.read().filter((pod) => pod.metadata.labels?.["app"] === podPrefix);
@@ -99,7 +98,7 @@ export class SmallController implements AsyncDisposable {
       if (act.action === "create") {
         await client.create(podType, newPod(act.name), { fieldManager: controllerUser, signal });
       } else {
-        // It deletes what it saw: an object that has changed since is another one.
+        // The preconditions ensure that only the observed version of the Pod is deleted.
         const { uid, resourceVersion } = lister.get(key)?.metadata ?? {};
         await client.delete(
           podType,

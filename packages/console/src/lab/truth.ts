@@ -6,7 +6,7 @@ import type { ServerCounters } from "../lab-state.ts";
 import { labNamespace } from "./lab-pods.ts";
 import { copyNames } from "./lab-users.ts";
 
-/** One write, as the server's history tells it. */
+/** One write in the API server's history. */
 export interface TruthChange {
   readonly resourceVersion: string;
   readonly type: "created" | "changed" | "deleted";
@@ -26,14 +26,14 @@ export interface TruthReading {
   readonly counters: ReadonlyMap<string, ServerCounters>;
 }
 
-const patienceMs = 10_000;
+const requestTimeoutMs = 10_000;
 
-/** More than any history here is long: nothing may be forgotten before it was seen. */
+/** Longer than any history in the lab, so that no write is missed. */
 const changesMax = 1_000;
 
 /**
- * Reads the truth, and forgets its past: by the Kubernetes API as far as that goes, and by the admin paths of Meridian's API server
- * (packages/apiserver, "Outside the Kubernetes API").
+ * Reads the API server's state and compacts its history. It uses the Kubernetes API where possible, and otherwise the
+ * admin paths of Meridian's API server (packages/apiserver, "Outside the Kubernetes API").
  */
 export class Truth implements AsyncDisposable {
   readonly client: KubeClient;
@@ -53,20 +53,20 @@ export class Truth implements AsyncDisposable {
   }
 
   read(): Promise<TruthReading> {
-    return this.#bounded((signal) => this.#read(signal));
+    return this.#withTimeout((signal) => this.#read(signal));
   }
 
-  /** How often each copy asked for something, as the server counted it. */
+  /** The API server's request counts for each copy. */
   counters(): Promise<ReadonlyMap<string, ServerCounters>> {
-    return this.#bounded((signal) => this.#counters(signal));
+    return this.#withTimeout((signal) => this.#counters(signal));
   }
 
-  /** Forgets all but the newest `keep` writes, or everything up to a version. */
+  /** Compacts all but the newest `keep` writes, or everything up to a version. */
   async compact(what: { readonly keep: number } | { readonly resourceVersion: string }): Promise<void> {
-    await this.#bounded((signal) => this.#ask("POST", "/meridian/compact", { body: what, signal }));
+    await this.#withTimeout((signal) => this.#request("POST", "/meridian/compact", { body: what, signal }));
   }
 
-  /** Ends what is under way with this reason. */
+  /** Aborts the requests in flight. */
   stop(reason: unknown): void {
     for (const each of this.#open) each.abort(reason);
   }
@@ -75,16 +75,16 @@ export class Truth implements AsyncDisposable {
     await Promise.all([this.client[Symbol.asyncDispose](), this.#http[Symbol.asyncDispose]()]);
   }
 
-  async #bounded<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const bounds = new AbortController();
-    const late = new Error(`the API server did not respond within ${patienceMs} ms`);
-    const cancel = this.#clock.after(patienceMs, () => bounds.abort(late));
-    this.#open.add(bounds);
+  async #withTimeout<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const abort = new AbortController();
+    const timeout = new Error(`the API server did not respond within ${requestTimeoutMs} ms`);
+    const cancel = this.#clock.after(requestTimeoutMs, () => abort.abort(timeout));
+    this.#open.add(abort);
     try {
-      return await work(bounds.signal);
+      return await work(abort.signal);
     } finally {
       cancel();
-      this.#open.delete(bounds);
+      this.#open.delete(abort);
     }
   }
 
@@ -94,8 +94,8 @@ export class Truth implements AsyncDisposable {
       this.#counters(signal),
     ]);
     const resourceVersion = list.metadata.resourceVersion ?? "";
-    // After the list, so that it tells of everything in the list; what came in between is for the next reading.
-    const history = await this.#ask<HistoryAnswer>("GET", `/meridian/history?limit=${changesMax}`, {
+    // Fetched after the list, so that it covers every listed write. Later writes are left for the next read.
+    const history = await this.#request<HistoryAnswer>("GET", `/meridian/history?limit=${changesMax}`, {
       signal,
     });
     return {
@@ -110,7 +110,7 @@ export class Truth implements AsyncDisposable {
   }
 
   async #counters(signal: AbortSignal): Promise<ReadonlyMap<string, ServerCounters>> {
-    const { requests } = await this.#ask<RequestsAnswer>("GET", "/meridian/requests", { signal });
+    const { requests } = await this.#request<RequestsAnswer>("GET", "/meridian/requests", { signal });
     const counters = new Map<string, ServerCounters>();
     for (const user of copyNames) {
       const of = (verb: string): RequestsAnswer["requests"][number] | undefined =>
@@ -126,15 +126,15 @@ export class Truth implements AsyncDisposable {
     return counters;
   }
 
-  /** Twice where a kept connection turns out to be closed: all of these may be repeated. */
-  async #ask<T>(
+  /** Retries once if a reused connection turns out to be closed. All of these requests are idempotent. */
+  async #request<T>(
     method: "GET" | "POST",
     target: string,
     options: { readonly body?: object; readonly signal: AbortSignal },
   ): Promise<T> {
     for (let attempt = 1; ; attempt++) {
       try {
-        return await this.#askOnce<T>(method, target, options);
+        return await this.#requestOnce<T>(method, target, options);
       } catch (error) {
         const { code } = error as { readonly code?: unknown };
         if (attempt > 1 || options.signal.aborted || (code !== "Broken" && code !== "Closed")) throw error;
@@ -142,7 +142,7 @@ export class Truth implements AsyncDisposable {
     }
   }
 
-  async #askOnce<T>(
+  async #requestOnce<T>(
     method: "GET" | "POST",
     target: string,
     options: { readonly body?: object; readonly signal: AbortSignal },

@@ -1,6 +1,6 @@
 /**
- * The versions that the page shows: counted from the start of the lab, so that they are as small as in a book. Kubernetes allows
- * resourceVersions to be compared as decimal numbers since 1.35; nothing but the page's numbers depends on it here.
+ * Converts resourceVersions to the small numbers that the page shows, counted from the start of the lab. Kubernetes
+ * allows comparing resourceVersions as decimal numbers since 1.35. Only the display depends on that here.
  */
 export class VersionLine {
   readonly #zero: bigint;
@@ -14,7 +14,7 @@ export class VersionLine {
     return /^\d+$/.test(resourceVersion) ? Number(BigInt(resourceVersion) - this.#zero) : 0;
   }
 
-  /** `versionOf`, and `null` for the empty text of a copy that has none yet. */
+  /** Like `versionOf`, but returns `null` for the empty resourceVersion of a copy that has not synced. */
   versionIfAny(resourceVersion: string): number | null {
     return resourceVersion === "" ? null : this.versionOf(resourceVersion);
   }

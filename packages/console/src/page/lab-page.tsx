@@ -11,7 +11,7 @@ import { Story } from "./panels/story.tsx";
 import { TopBar } from "./panels/top-bar.tsx";
 import { Truth } from "./panels/truth.tsx";
 import { VersionScore } from "./panels/version-score.tsx";
-import { LabDeskProvider } from "./stream/lab-desk.tsx";
+import { CommandSenderProvider } from "./stream/lab-desk.tsx";
 import { useLabStream } from "./stream/use-lab-stream.ts";
 import { preferredLanguage } from "./text/language.ts";
 import type { Language } from "./text/language.ts";
@@ -42,7 +42,7 @@ export function LabPage(): ReactNode {
 
   return (
     <MessagesContext value={text}>
-      <LabDeskProvider>
+      <CommandSenderProvider>
         <div className="page" ref={root} data-link={link}>
           <a className="skip" href="#lab">
             {text.skipToLab}
@@ -57,7 +57,7 @@ export function LabPage(): ReactNode {
             <p>{text.footer}</p>
           </footer>
         </div>
-      </LabDeskProvider>
+      </CommandSenderProvider>
     </MessagesContext>
   );
 }

@@ -17,7 +17,7 @@ const lines: readonly (readonly [line: string, change: string | undefined])[] = 
   ['{"type":"ADD', undefined],
 ];
 for (const [line, change] of lines) {
-  test(`${line} tells ${change ?? "no event"}`, () => {
+  test(`${line} is parsed as ${change ?? "no event"}`, () => {
     const event = parseEventLine(octets(`${line}\n`));
     assert.deepEqual(
       event,

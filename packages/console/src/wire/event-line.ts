@@ -1,11 +1,11 @@
-/** What a line of a watch's stream tells: an event about an object, or something else. */
+/** An object event in a watch stream. */
 export interface EventLine {
   readonly change: "created" | "changed" | "deleted";
   readonly name: string;
   readonly resourceVersion: string;
 }
 
-/** Reads one line of a watch's stream; `undefined` for bookmarks, errors and what is no event at all. Pure. */
+/** Parses one line of a watch stream. Returns `undefined` for bookmarks, errors and malformed lines. */
 export function parseEventLine(line: Uint8Array): EventLine | undefined {
   let event: unknown;
   try {

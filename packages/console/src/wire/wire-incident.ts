@@ -3,14 +3,14 @@ import type { ArmedFault, LabEvent } from "../lab-state.ts";
 import { parseEventLine } from "./event-line.ts";
 import type { EventLine } from "./event-line.ts";
 
-/** What the wire did to an event, by the code that it has in the log. */
+/** A fault that was injected into a watch event, with its log code. */
 export interface WireIncident {
   readonly code: Extract<LabEvent, { readonly version: number; readonly ms: number }>["code"];
   readonly event: EventLine;
   readonly ms: number;
 }
 
-/** What the log tells of a fault; `undefined` where the line cannot be read. Pure. */
+/** Describes an injected fault for the log. Returns `undefined` if the line is not an object event. */
 export function wireIncident({ fault, line, over }: BefallenEvent): WireIncident | undefined {
   const event = parseEventLine(line);
   if (event === undefined) return undefined;
@@ -26,7 +26,7 @@ export function wireIncident({ fault, line, over }: BefallenEvent): WireIncident
   }
 }
 
-/** What has to befall an event for a fault that was armed. Pure. */
+/** Converts an armed fault to the form that `FaultyHttp` takes. */
 export function eventFault({ fault, ms }: ArmedFault): EventFault {
   switch (fault) {
     case "lose":

@@ -1,6 +1,7 @@
 /**
- * Keeps the keyboard where it was when what had the focus goes away: on the same button of the next row, else of the one before, else on
- * the first that can have it in what surrounded it. Without that a browser begins at the top of the page. Returns what ends it.
+ * Moves keyboard focus when the focused element is removed, since the browser would otherwise restart at the top of the
+ * page. Focus goes to the same button in the next row, then the previous row, then the first focusable element of the
+ * enclosing section. Returns a cleanup function.
  */
 export function keepFocus(root: HTMLElement): () => void {
   let focused: HTMLElement | undefined;
@@ -13,7 +14,7 @@ export function keepFocus(root: HTMLElement): () => void {
     const record = records.find(({ removedNodes }) => [...removedNodes].some((node) => node.contains(lost)));
     if (record === undefined) return;
     focused = undefined;
-    heirOf(lost, record)?.focus();
+    nextFocusTarget(lost, record)?.focus();
   });
   root.addEventListener("focusin", onFocus);
   observer.observe(root, { childList: true, subtree: true });
@@ -23,7 +24,7 @@ export function keepFocus(root: HTMLElement): () => void {
   };
 }
 
-function heirOf(lost: HTMLElement, record: MutationRecord): HTMLElement | undefined {
+function nextFocusTarget(lost: HTMLElement, record: MutationRecord): HTMLElement | undefined {
   const action = lost.dataset["action"];
   const same = (node: Element): HTMLElement | null =>
     action === undefined ? null : node.querySelector<HTMLElement>(`[data-action="${action}"]`);

@@ -1,6 +1,6 @@
 import { useCallback, useState } from "react";
 
-/** A choice of the user that the browser remembers. Without storage it lasts as long as the page. */
+/** A user preference kept in `localStorage`. If storage is disabled, it lasts until the page is reloaded. */
 export function useChoice<T extends string>(
   name: string,
   options: { readonly among: readonly T[]; readonly first: () => T },

@@ -4,7 +4,7 @@ import type { StoryPlace } from "../view/story-steps.ts";
 
 const key = "informer-lab.story";
 
-/** Where one is in the story. The tab remembers it, so that a reload does not begin the story anew. */
+/** The user's position in the story, kept in `sessionStorage` so that it survives a reload. */
 export function useStoryPlace(): readonly [
   StoryPlace | undefined,
   (next: (place: StoryPlace | undefined) => StoryPlace | undefined) => void,

@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
 import { useMessages } from "../text/messages-context.ts";
 
-/** What one sees on the page, and what to take home. */
+/** The introduction to the page and its main lessons. */
 export function About(): ReactNode {
   const text = useMessages();
   return (

@@ -4,7 +4,7 @@ import { ActionButton } from "../parts/action-button.tsx";
 import { useMessages } from "../text/messages-context.ts";
 import { Copy } from "./copy.tsx";
 
-/** All copies, beside each other where there is room. */
+/** All copies, side by side if there is room. */
 export function Copies({ state }: { readonly state: LabState }): ReactNode {
   const text = useMessages();
   return (

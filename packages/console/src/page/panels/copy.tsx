@@ -12,13 +12,12 @@ import { copyOutlook } from "../view/copy-outlook.ts";
 const readTimes = 100;
 const delayMs = 5_000;
 
-/** A copy, and the lab that it is compared with. */
 interface CopyProps {
   readonly copy: CopyState;
   readonly state: LabState;
 }
 
-/** One informer: what it has, how far that is from the truth, and what can be done to its wire. */
+/** One informer: its Pods, how far it is behind the truth, and the controls for its wire. */
 export function Copy({ copy, state }: CopyProps): ReactNode {
   const text = useMessages();
   const { name, version, wire } = copy;

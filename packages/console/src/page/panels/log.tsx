@@ -6,7 +6,7 @@ import { timeOfDay } from "../text/time-of-day.ts";
 import { logKind } from "../view/log-kind.ts";
 import type { LogKind } from "../view/log-kind.ts";
 
-/** What happened, in words, the newest first. It is not read out as it grows: the announcer does that, in few words. */
+/** The log, newest entry first. It is not a live region, because `Announcer` reads out a short summary instead. */
 export function Log({ entries }: { readonly entries: readonly LabLogEntry[] }): ReactNode {
   const text = useMessages();
   const time = useMemo(() => timeOfDay(text.language), [text.language]);
@@ -34,7 +34,7 @@ export function Log({ entries }: { readonly entries: readonly LabLogEntry[] }): 
   );
 }
 
-/** The newest line, at the foot of a window that has no room for the log. Who hears the page has heard it. */
+/** The newest entry, pinned to the bottom of small windows. Hidden from screen readers, which have announced it. */
 export function NewestLine({ entries }: { readonly entries: readonly LabLogEntry[] }): ReactNode {
   const text = useMessages();
   const newest = entries.at(-1);

@@ -6,24 +6,24 @@ import { ActionButton } from "../parts/action-button.tsx";
 import { CounterList } from "../parts/counter-list.tsx";
 import { NumberField } from "../parts/number-field.tsx";
 import { Thought } from "../parts/thought.tsx";
-import { useLabDesk } from "../stream/lab-desk.tsx";
+import { useCommandSender } from "../stream/lab-desk.tsx";
 import { useMessages } from "../text/messages-context.ts";
 
-/** The only other writer: what it trusts, what it wants, and what it makes of that. */
+/** The small controller's panel: the copy that it reads, its desired count and its current assessment. */
 export function SmallController({ state }: { readonly state: LabState }): ReactNode {
   const text = useMessages();
-  const { send } = useLabDesk();
+  const { send } = useCommandSender();
   const { controller, copies } = state;
   const { running } = controller;
-  const [wish, setWish] = useState<{ readonly copy?: string; readonly desired?: number }>({});
+  const [draft, setDraft] = useState<{ readonly copy?: string; readonly desired?: number }>({});
   const selectId = useId();
 
   const names = copies.map(({ name }) => name);
-  const trusted = running ? controller.copy : (wish.copy ?? controller.copy);
+  const trusted = running ? controller.copy : (draft.copy ?? controller.copy);
   const copy = trusted !== null && names.includes(trusted) ? trusted : (names[0] ?? "");
-  const desired = running ? controller.desired : (wish.desired ?? controller.desired);
+  const desired = running ? controller.desired : (draft.desired ?? controller.desired);
   const choose = (next: { readonly copy?: string; readonly desired?: number }): void => {
-    setWish({ ...wish, ...next });
+    setDraft({ ...draft, ...next });
     if (running) void send([{ do: "startController", copy, desired, ...next }]);
   };
   return (

@@ -8,13 +8,12 @@ import { Thought } from "../parts/thought.tsx";
 import { useMessages } from "../text/messages-context.ts";
 import type { StoryEvidence as Evidence } from "../view/story-steps.ts";
 
-/** The lab, and what of it a step is about. */
 interface EvidenceProps {
   readonly state: LabState;
   readonly shows: readonly Evidence[];
 }
 
-/** What a step of the story is about, as the panels below show it: one need not look for it there. */
+/** Repeats the parts of the panels that a story step is about, so that the user need not scroll to them. */
 export function StoryEvidence({ shows, state }: EvidenceProps): ReactNode {
   const text = useMessages();
   const refusal = state.log.map(({ event }) => event).findLast(({ code }) => code === "staleWriteRefused");

@@ -7,7 +7,6 @@ import { connectAgain, isMoveDue, stepSeen, storySteps } from "../view/story-ste
 import type { StoryMoveId, StoryPlace, StoryStep as StepOfStory } from "../view/story-steps.ts";
 import { StoryEvidence } from "./story-evidence.tsx";
 
-/** A step, what was done of it, and who hears of more. */
 interface StepProps {
   readonly step: StepOfStory;
   readonly place: StoryPlace;
@@ -16,17 +15,17 @@ interface StepProps {
   readonly onAgain: () => void;
 }
 
-/** One step: what to do, in its order, and what is to be seen of it. */
+/** One step of the story: its actions in order, and their result. */
 export function StoryStep(props: StepProps): ReactNode {
   const { onAgain, place, state, step } = props;
   const { story } = useMessages();
   const text = story.steps[step.id];
   const title = useRef<HTMLHeadingElement>(null);
-  // A new step is read from its title on; its buttons come next.
+  // Focus the title of a new step, so that screen readers start there and its buttons are next in tab order.
   useEffect(() => {
     title.current?.focus({ preventScroll: true });
     const panel = title.current?.closest(".story");
-    // What is to be seen needs room below it.
+    // Leave room for the result below the step.
     if (panel && panel.getBoundingClientRect().bottom > innerHeight * 0.7) panel.scrollIntoView();
   }, []);
   const seen = stepSeen(step, state.log);
@@ -86,7 +85,7 @@ function Moves({ onTried, place, state, step }: StepProps): ReactNode {
   );
 }
 
-/** Once all was done there may be something to wait for, or something else was done in between. */
+/** Shown if all actions are done but the result is missing, because it is delayed or another action interfered. */
 function Waiting({ onAgain, place, state, step }: StepProps): ReactNode {
   const { story } = useMessages();
   if (step.moves.some(({ id }) => !place.tried.includes(id))) return undefined;

@@ -6,15 +6,14 @@ import { stepSeen, storySteps } from "../view/story-steps.ts";
 import type { StoryPlace } from "../view/story-steps.ts";
 import { StoryStep } from "./story-step.tsx";
 
-/** The lab that the story is told with, and how far it has come. */
 export interface StoryProps {
   readonly state: LabState;
-  /** Where in the story one is; `undefined` while it is not told. */
+  /** The user's position in the story, or `undefined` while the story is closed. */
   readonly place: StoryPlace | undefined;
   readonly onPlace: (next: (place: StoryPlace | undefined) => StoryPlace | undefined) => void;
 }
 
-/** A guided way through the lab, one step after the other. It has no other means than the buttons of the page have. */
+/** A step-by-step tour of the lab. It uses only the commands that the page's buttons also send. */
 export function Story({ onPlace, place, state }: StoryProps): ReactNode {
   const { story } = useMessages();
   const step = place === undefined ? undefined : storySteps[place.index];
@@ -47,12 +46,12 @@ export function Story({ onPlace, place, state }: StoryProps): ReactNode {
             onAgain={() => onIndex(place.index)}
           />
           <p className="story-ways">
-            <Way to={place.index - 1} onGo={onIndex}>
+            <StepButton to={place.index - 1} onGo={onIndex}>
               {story.back}
-            </Way>
-            <Way to={place.index + 1} onGo={onIndex} isDue={stepSeen(step, state.log)}>
+            </StepButton>
+            <StepButton to={place.index + 1} onGo={onIndex} isDue={stepSeen(step, state.log)}>
               {story.next}
-            </Way>
+            </StepButton>
             <button type="button" className="button button-quiet" onClick={() => onPlace(() => undefined)}>
               {story.hide}
             </button>
@@ -63,11 +62,11 @@ export function Story({ onPlace, place, state }: StoryProps): ReactNode {
   );
 }
 
-/** At either end it stays where it is, so that the focus does. */
-function Way(props: {
+/** A back or next button. At either end of the story it is only marked as disabled, so that it keeps focus. */
+function StepButton(props: {
   readonly to: number;
   readonly onGo: (index: number) => void;
-  /** It is what comes next. */
+  /** Highlights the button as the next action. */
   readonly isDue?: boolean;
   readonly children: string;
 }): ReactNode {

@@ -6,14 +6,14 @@ import { useMessages } from "../text/messages-context.ts";
 import { themes } from "../browser/theme.ts";
 import type { Theme } from "../browser/theme.ts";
 
-/** How the page looks, and who hears of another wish. The language is that of the words around. */
+/** The current language is not a prop, because it comes from `MessagesContext`. */
 export interface TopBarProps {
   readonly onLanguage: (language: Language) => void;
   readonly theme: Theme;
   readonly onTheme: (theme: Theme) => void;
 }
 
-/** The name of the page, and how one wants to have it. */
+/** The page title, with the language and theme selectors. */
 export function TopBar({ onLanguage, onTheme, theme }: TopBarProps): ReactNode {
   const text = useMessages();
   const languages = (Object.keys(languageNames) as Language[]).map((value) => ({

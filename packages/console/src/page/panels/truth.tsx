@@ -6,10 +6,10 @@ import { CounterList } from "../parts/counter-list.tsx";
 import { NumberField } from "../parts/number-field.tsx";
 import { PodLine } from "../parts/pod-line.tsx";
 import { ResourceVersion } from "../parts/resource-version.tsx";
-import { useLabDesk } from "../stream/lab-desk.tsx";
+import { useCommandSender } from "../stream/lab-desk.tsx";
 import { useMessages } from "../text/messages-context.ts";
 
-/** The API server's side, with its history. */
+/** The API server's panel, with its Pods and history. */
 export function Truth({ truth }: { readonly truth: TruthState }): ReactNode {
   const text = useMessages();
   const { counterNames } = text;
@@ -75,7 +75,7 @@ function TruthPods({ truth }: { readonly truth: TruthState }): ReactNode {
 
 function History({ truth }: { readonly truth: TruthState }): ReactNode {
   const text = useMessages();
-  const { send } = useLabDesk();
+  const { send } = useCommandSender();
   return (
     <div className="block">
       <h3>{text.history}</h3>

@@ -6,7 +6,7 @@ import { useMessages } from "../text/messages-context.ts";
 import { versionScore } from "../view/version-score.ts";
 import type { ScoreMark } from "../view/version-score.ts";
 
-/** The truth and its copies over the newest versions, one line each. */
+/** A timeline of the latest versions, with one row for the truth and one per copy. */
 export function VersionScore({ state }: { readonly state: LabState }): ReactNode {
   const text = useMessages();
   const { score } = text;

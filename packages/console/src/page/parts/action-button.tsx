@@ -1,26 +1,25 @@
 import { useState } from "react";
 import type { ReactNode } from "react";
 import type { LabCommand } from "../../lab-commands.ts";
-import { useLabDesk } from "../stream/lab-desk.tsx";
+import { useCommandSender } from "../stream/lab-desk.tsx";
 
-/** What a button says and asks for. */
 export interface ActionButtonProps {
-  /** What it is in the page's code: the focus goes on to another button of the same action. */
+  /** Identifies the action. If the button is removed, focus moves to another button with the same action. */
   readonly action: string;
   readonly commands: readonly LabCommand[] | (() => readonly LabCommand[]);
   readonly children: string;
-  /** The whole name, where the words on the button do not say what it acts on. It has to contain them. */
+  /** The accessible name, if the visible text does not identify the target. It must contain the visible text. */
   readonly label?: string;
   readonly tone?: "plain" | "primary" | "quiet" | "danger";
-  /** It is not its turn. It can have the focus all the same. */
+  /** Disables the button but leaves it focusable. */
   readonly blocked?: boolean;
   readonly onDone?: () => void;
 }
 
-/** A button that asks the lab to do something. It can be pressed again while it waits, and keeps the focus. */
+/** A button that sends commands to the lab. It stays enabled and keeps focus while they are pending. */
 export function ActionButton(props: ActionButtonProps): ReactNode {
   const { action, blocked = false, children, commands, label, onDone, tone = "plain" } = props;
-  const { send } = useLabDesk();
+  const { send } = useCommandSender();
   const [waiting, setWaiting] = useState(0);
   const press = async (): Promise<void> => {
     setWaiting((before) => before + 1);

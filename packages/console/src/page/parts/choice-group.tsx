@@ -1,7 +1,6 @@
 import { useId } from "react";
 import type { ReactNode } from "react";
 
-/** The choices, the one that is taken, and who hears of another. */
 export interface ChoiceGroupProps<T extends string> {
   readonly label: string;
   readonly options: readonly { readonly value: T; readonly text: string; readonly lang?: string }[];
@@ -9,7 +8,7 @@ export interface ChoiceGroupProps<T extends string> {
   readonly onChoose: (value: T) => void;
 }
 
-/** A few choices beside each other, one of them taken. */
+/** A row of radio buttons. */
 export function ChoiceGroup<T extends string>(props: ChoiceGroupProps<T>): ReactNode {
   const { label, onChoose, options, value } = props;
   const name = useId();

@@ -3,7 +3,7 @@ import type { CopiedPodRow, CopyState } from "../../lab-state.ts";
 import { useMessages } from "../text/messages-context.ts";
 import { PodLine } from "./pod-line.tsx";
 
-/** What a copy has, and what it lacks, in one list by name. */
+/** A copy's Pods and those that it is missing, in one list sorted by name. */
 export function CopyPodLines(props: {
   readonly copy: CopyState;
   readonly actionsOf?: (pod: CopiedPodRow) => ReactNode;

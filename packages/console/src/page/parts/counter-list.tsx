@@ -1,6 +1,5 @@
 import type { ReactNode } from "react";
 
-/** Numbers with their names. */
 export function CounterList({
   counters,
 }: {

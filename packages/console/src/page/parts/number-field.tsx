@@ -2,10 +2,9 @@ import { useEffect, useId, useState } from "react";
 import type { ReactNode } from "react";
 import { useMessages } from "../text/messages-context.ts";
 
-/** Typing is over after this. */
+/** The debounce delay after the last keystroke. */
 const settleMs = 600;
 
-/** The number that holds, its bounds (both may be chosen), and who hears of another. */
 export interface NumberFieldProps {
   readonly label: string;
   readonly value: number;
@@ -14,7 +13,9 @@ export interface NumberFieldProps {
   readonly onChoose: (value: number) => void;
 }
 
-/** A whole number. It counts when typing is over: as the nearest within the bounds, and not at all where it is no number. */
+/**
+ * An integer input. The value is committed when typing stops, clamped to `min` and `max`. Non-numeric input is ignored.
+ */
 export function NumberField({ label, max, min, onChoose, value }: NumberFieldProps): ReactNode {
   const text = useMessages();
   const id = useId();

@@ -5,17 +5,16 @@ import { StaleSign } from "./stale-sign.tsx";
 /** How a Pod of a copy differs from the truth; `missing` is only in the truth. */
 export type PodMark = "same" | "older" | "gone" | "missing";
 
-/** A Pod, and how it stands to the truth. */
 export interface PodLineProps {
   readonly name: string;
-  /** Without it there is only the name: the copy has no such Pod. */
+  /** Absent if the copy does not have the Pod, in which case only the name is shown. */
   readonly held?: { readonly value: string; readonly version: number };
   readonly mark?: PodMark;
-  /** What can be done with it. */
+  /** The Pod's action buttons. */
   readonly children?: ReactNode;
 }
 
-/** One Pod in a list, as the truth or a copy has it. */
+/** One Pod in the list of the truth or of a copy. */
 export function PodLine({ children, held, mark = "same", name }: PodLineProps): ReactNode {
   const text = useMessages();
   return (

@@ -1,6 +1,6 @@
 import type { ReactNode } from "react";
 
-/** What the API server calls the version that stands above it. The word is Kubernetes', in every language. */
+/** The API server's resourceVersion for the version shown above it. The Kubernetes term is not translated. */
 export function ResourceVersion({ of }: { readonly of: string }): ReactNode {
   if (of === "") return undefined;
   return (

@@ -1,6 +1,6 @@
 import type { ReactNode } from "react";
 
-/** The sign of what is old. Words stand beside it. */
+/** A decorative icon for stale data. It is always accompanied by text. */
 export function StaleSign(): ReactNode {
   return (
     <span className="stale-sign" aria-hidden="true">

@@ -4,7 +4,7 @@ import { useMessages } from "../text/messages-context.ts";
 import { controllerThought } from "../view/controller-thought.ts";
 import { StaleSign } from "./stale-sign.tsx";
 
-/** What the small controller makes of what it sees. */
+/** The small controller's current assessment, as a sentence. */
 export function Thought({ state }: { readonly state: LabState }): ReactNode {
   const text = useMessages();
   const thought = controllerThought(state);

@@ -1,6 +1,6 @@
 import type { ReactNode } from "react";
 
-/** A picture of a wire: whole, broken, or with nothing in it. The words beside it say the same. */
+/** A decorative icon of an open, cut or silent wire. It is always accompanied by text. */
 export function WireSign({ wire }: { readonly wire: "open" | "cut" | "silent" }): ReactNode {
   return (
     <svg className="wire-sign" data-wire={wire} viewBox="0 0 40 12" aria-hidden="true" focusable="false">

@@ -3,46 +3,44 @@ import type { ReactNode } from "react";
 import type { LabCommand, LabRefusal } from "../../lab-commands.ts";
 import { sendCommand } from "./send-command.ts";
 
-/** Why the newest command was not carried out. */
-export type Complaint =
+/** Why the last command failed. */
+export type CommandError =
   { readonly kind: "refused"; readonly refusal: LabRefusal } | { readonly kind: "away" };
 
-/** Where the buttons of the page bring their commands. */
-export interface LabDesk {
-  /** Sends commands one after another; false when one of them was not carried out, and those after it were not sent. */
+/** Sends the page's commands and holds the last error. */
+export interface CommandSender {
+  /** Sends commands in order. Stops and returns false at the first one that fails. */
   readonly send: (commands: readonly LabCommand[]) => Promise<boolean>;
-  readonly complaint: Complaint | undefined;
+  readonly commandError: CommandError | undefined;
   readonly dismiss: () => void;
 }
 
-const DeskContext = createContext<LabDesk>({
+const CommandSenderContext = createContext<CommandSender>({
   send: () => Promise.resolve(false),
-  complaint: undefined,
+  commandError: undefined,
   dismiss: () => {},
 });
 
-/** The desk of the page around. */
-export function useLabDesk(): LabDesk {
-  return useContext(DeskContext);
+export function useCommandSender(): CommandSender {
+  return useContext(CommandSenderContext);
 }
 
-/** Gives everything in it a desk, and remembers the last complaint. */
-export function LabDeskProvider({ children }: { readonly children: ReactNode }): ReactNode {
-  const [complaint, setComplaint] = useState<Complaint>();
+export function CommandSenderProvider({ children }: { readonly children: ReactNode }): ReactNode {
+  const [commandError, setCommandError] = useState<CommandError>();
   const send = useCallback(async (commands: readonly LabCommand[]): Promise<boolean> => {
     for (const command of commands) {
-      const failed = await complaintAbout(command);
-      setComplaint(failed);
+      const failed = await trySend(command);
+      setCommandError(failed);
       if (failed !== undefined) return false;
     }
     return true;
   }, []);
-  const dismiss = useCallback(() => setComplaint(undefined), []);
-  const desk = useMemo(() => ({ send, complaint, dismiss }), [send, complaint, dismiss]);
-  return <DeskContext value={desk}>{children}</DeskContext>;
+  const dismiss = useCallback(() => setCommandError(undefined), []);
+  const sender = useMemo(() => ({ send, commandError, dismiss }), [send, commandError, dismiss]);
+  return <CommandSenderContext value={sender}>{children}</CommandSenderContext>;
 }
 
-async function complaintAbout(command: LabCommand): Promise<Complaint | undefined> {
+async function trySend(command: LabCommand): Promise<CommandError | undefined> {
   try {
     const answer = await sendCommand(command);
     return "refusal" in answer ? { kind: "refused", refusal: answer.refusal } : undefined;

@@ -1,6 +1,6 @@
 import type { LabCommand, LabCommandAnswer } from "../../lab-commands.ts";
 
-/** Asks the lab to do something. Resolves with its answer, a refusal included; rejects when the server is away. */
+/** Sends a command to the lab. Resolves with the response, even a refusal, and rejects if the server is unreachable. */
 export async function sendCommand(command: LabCommand): Promise<LabCommandAnswer> {
   const response = await fetch("/lab/commands", {
     method: "POST",

@@ -1,24 +1,24 @@
 import { useEffect, useState } from "react";
 import type { LabState } from "../../lab-state.ts";
 
-/** A browser gives a stream up for good when it is answered with an error; then another one is tried after this. */
+/** An EventSource does not reconnect after an HTTP error, so a new one is opened after this delay. */
 const retryMs = 2_000;
-/** The lab says something every second while it has a copy. One that says nothing for so long may be gone without a word. */
-const silenceMs = 15_000;
+/** The lab sends a snapshot every second while it has a copy. A stream that is idle for this long may be dead. */
+const idleTimeoutMs = 15_000;
 
-/** What the server has said, and whether it still says something. */
+/** The latest snapshot and the state of the connection. */
 export interface LabStream {
   /** The newest state; `undefined` before the first. */
   readonly state: LabState | undefined;
-  /** `away`: the server does not answer, and what is shown is as old as `sinceMs`. */
+  /** `away`: the server is unreachable, and `state` dates from `sinceMs`. */
   readonly link: "connecting" | "live" | "away";
-  /** When the server went away, in milliseconds since the epoch. */
+  /** When the connection was lost, in milliseconds since the epoch. */
   readonly sinceMs: number;
 }
 
 /**
- * Follows the lab. It connects again by itself, for as long as the page is open. While nobody can see it the page has no stream: a browser
- * opens six connections to a server at most, and a seventh tab could not even load.
+ * Subscribes to the lab's snapshots and reconnects automatically. The stream is closed while the page is hidden: a
+ * browser opens at most six connections to a server, so a seventh tab could otherwise not load.
  */
 export function useLabStream(): LabStream {
   const [stream, setStream] = useState<LabStream>({ state: undefined, link: "connecting", sinceMs: 0 });
@@ -29,16 +29,16 @@ export function useLabStream(): LabStream {
 function followLab(update: (change: (before: LabStream) => LabStream) => void): () => void {
   let source: EventSource | undefined;
   let retry: ReturnType<typeof setTimeout> | undefined;
-  let silence: ReturnType<typeof setTimeout> | undefined;
+  let idleTimer: ReturnType<typeof setTimeout> | undefined;
 
   const open = (): void => {
     clearTimeout(retry);
     source?.close();
     const opened = new EventSource("/lab/events");
     source = opened;
-    listen();
+    resetIdleTimer();
     opened.addEventListener("state", (event: MessageEvent<string>) => {
-      listen();
+      resetIdleTimer();
       const state = JSON.parse(event.data) as LabState;
       update(() => ({ state, link: "live", sinceMs: 0 }));
     });
@@ -49,25 +49,25 @@ function followLab(update: (change: (before: LabStream) => LabStream) => void): 
       if (opened.readyState === EventSource.CLOSED) retry = setTimeout(open, retryMs);
     });
   };
-  const listen = (): void => {
-    clearTimeout(silence);
-    silence = setTimeout(open, silenceMs);
+  const resetIdleTimer = (): void => {
+    clearTimeout(idleTimer);
+    idleTimer = setTimeout(open, idleTimeoutMs);
   };
 
   const close = (): void => {
     clearTimeout(retry);
-    clearTimeout(silence);
+    clearTimeout(idleTimer);
     source?.close();
   };
-  const look = (): void => {
+  const onVisibilityChange = (): void => {
     if (document.hidden) close();
     else open();
   };
 
-  look();
-  document.addEventListener("visibilitychange", look);
+  onVisibilityChange();
+  document.addEventListener("visibilitychange", onVisibilityChange);
   return () => {
-    document.removeEventListener("visibilitychange", look);
+    document.removeEventListener("visibilitychange", onVisibilityChange);
     close();
   };
 }

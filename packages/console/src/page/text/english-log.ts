@@ -66,15 +66,15 @@ export function englishSentence(event: LabEvent): string {
         delay: `The next event for ${event.copy} will be delayed by ${seconds(event.ms)}.`,
       }[event.fault];
     case "eventLost":
-      return `${capital(news(event))} was dropped and the connection to ${event.copy} broke, so the informer knows to reconnect.`;
+      return `${capital(eventText(event))} was dropped and the connection to ${event.copy} broke, so the informer knows to reconnect.`;
     case "eventLostSilently":
-      return `${capital(news(event))} was dropped silently on its way to ${event.copy}. Neither side can detect this.`;
+      return `${capital(eventText(event))} was dropped silently on its way to ${event.copy}. Neither side can detect this.`;
     case "eventDoubled":
-      return `${capital(news(event))} reached ${event.copy} twice. The duplicate has no effect.`;
+      return `${capital(eventText(event))} reached ${event.copy} twice. The duplicate has no effect.`;
     case "eventDelayed":
-      return `${capital(news(event))} is delayed by ${seconds(event.ms)} on its way to ${event.copy}.`;
+      return `${capital(eventText(event))} is delayed by ${seconds(event.ms)} on its way to ${event.copy}.`;
     case "eventDelivered":
-      return `${capital(news(event))} reached ${event.copy}, ${seconds(event.ms)} late.`;
+      return `${capital(eventText(event))} reached ${event.copy}, ${seconds(event.ms)} late.`;
     case "controllerStarted":
       return `The controller now reads from ${event.copy} and wants ${count(event.desired, "Pod")}.`;
     case "controllerStopped":
@@ -106,7 +106,11 @@ function stale({ behind, copy }: { readonly behind: number; readonly copy: strin
   return behind === 0 ? "" : ` ${copy} was ${count(behind, "version")} behind.`;
 }
 
-function news(event: { readonly name: string; readonly change: string; readonly version: number }): string {
+function eventText(event: {
+  readonly name: string;
+  readonly change: string;
+  readonly version: number;
+}): string {
   return `the event “${event.name} ${event.change === "changed" ? "updated" : event.change}” (version ${event.version})`;
 }
 

@@ -16,7 +16,7 @@ export const english: Messages = {
   connecting: "Connecting to the lab…",
   away: (since) => `The lab server is unreachable. Showing the state as of ${since}. Reconnecting…`,
   reset: "Start over",
-  complaintTitle: "Command failed.",
+  commandErrorTitle: "Command failed.",
   dismiss: "Close",
   serverAway: "The server is not responding. Nothing was changed.",
   refusal: ({ about, code }) => {

@@ -6,7 +6,7 @@ export function japaneseSentence(event: LabEvent): string {
   return withBoundNumbers(sentenceOf(event));
 }
 
-/** A number stays on the line of the word that it counts, or numbers: Japanese breaks lines wherever there is a space. */
+/** Keeps a number on the same line as its noun. Japanese text can otherwise wrap at any space. */
 export function withBoundNumbers(text: string): string {
   return text.replaceAll(/(?<=版) (?=\d)|(?<=\d) (?=[版個件回秒行])/g, "\u00a0");
 }
@@ -75,15 +75,15 @@ function sentenceOf(event: LabEvent): string {
         delay: `${event.copy} への次のイベントは、${seconds(event.ms)}遅れて届きます。`,
       }[event.fault];
     case "eventLost":
-      return `${event.copy} へ向かう${news(event)}が接続ごと失われました。切れたと分かるので、写しは聞き直せます。`;
+      return `${event.copy} へ向かう${eventText(event)}が接続ごと失われました。切れたと分かるので、写しは聞き直せます。`;
     case "eventLostSilently":
-      return `${event.copy} へ向かう${news(event)}が抜き取られました。どちらの側も気づけません。`;
+      return `${event.copy} へ向かう${eventText(event)}が抜き取られました。どちらの側も気づけません。`;
     case "eventDoubled":
-      return `${event.copy} に${news(event)}が二度届きました。二度目は何も変えません。`;
+      return `${event.copy} に${eventText(event)}が二度届きました。二度目は何も変えません。`;
     case "eventDelayed":
-      return `${event.copy} へ向かう${news(event)}が ${seconds(event.ms)}のあいだ止められています。`;
+      return `${event.copy} へ向かう${eventText(event)}が ${seconds(event.ms)}のあいだ止められています。`;
     case "eventDelivered":
-      return `${event.copy} に${news(event)}が ${seconds(event.ms)}遅れて届きました。`;
+      return `${event.copy} に${eventText(event)}が ${seconds(event.ms)}遅れて届きました。`;
     case "controllerStarted":
       return `小さなコントローラーは、これから ${event.copy} を信じて Pod を ${event.desired} 個に保ちます。`;
     case "controllerStopped":
@@ -118,7 +118,7 @@ function stale({ behind, copy }: { readonly behind: number; readonly copy: strin
   return behind === 0 ? "" : `${copy} は ${behind} 版遅れていました。`;
 }
 
-function news(event: {
+function eventText(event: {
   readonly name: string;
   readonly change: keyof typeof changes;
   readonly version: number;

@@ -16,7 +16,7 @@ export const japanese: Messages = {
   connecting: "実験室につないでいます…",
   away: (since) => `サーバーから返事がありません。見えているのは ${since} の状態です。自動でつなぎ直します。`,
   reset: "最初から",
-  complaintTitle: "できませんでした。",
+  commandErrorTitle: "できませんでした。",
   dismiss: "閉じる",
   serverAway: "サーバーから返事がありません。何も変わっていません。",
   refusal: ({ about, code }) => {

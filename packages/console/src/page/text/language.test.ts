@@ -12,7 +12,7 @@ const cases: readonly (readonly [wanted: readonly string[], language: string])[]
   [[], "en"],
 ];
 for (const [wanted, language] of cases) {
-  test(`a browser that wants ${wanted.join(", ") || "nothing"} gets ${language}`, () => {
+  test(`a browser that prefers ${wanted.join(", ") || "nothing"} gets ${language}`, () => {
     assert.equal(preferredLanguage(wanted), language);
   });
 }

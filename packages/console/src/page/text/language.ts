@@ -1,10 +1,9 @@
-/** The languages that the page speaks. */
 export type Language = "en" | "ja";
 
-/** All of them, as they call themselves. */
+/** Each language's name in that language. */
 export const languageNames: Readonly<Record<Language, string>> = { en: "English", ja: "日本語" };
 
-/** The first language of a browser's list that the page speaks; English if it speaks none of them. Pure. */
+/** The first supported language in the browser's list, or English if there is none. */
 export function preferredLanguage(wanted: readonly string[]): Language {
   for (const tag of wanted) {
     const primary = tag.split("-")[0]?.toLowerCase();

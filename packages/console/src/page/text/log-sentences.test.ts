@@ -15,19 +15,26 @@ const refused = { status: 409, reason: "Conflict" };
 const eventOf = { copy, name, change: "created", version: 5, ms: 5_000 } as const;
 const act = { copy, name, seen: 2, desired: 3, behind: 1 };
 
-/** At least one of each code, so that a code that is added is a failure to compile here. */
+/** At least one event per code, so that adding a code without a sample fails to compile. */
 const events: Readonly<Record<LabEventCode, readonly LabEvent[]>> = {
   started: [{ code: "started", historyMax: 4 }],
   podCreated: [page, lab, controller, other].map((by) => ({ code: "podCreated", name, version: 5, by })),
   podChanged: [{ code: "podChanged", name, version: 5, by: page }],
   podDeleted: [{ code: "podDeleted", name, version: 5, by: page }],
   pageRefused: (["create", "change", "delete"] as const).map((action) => ({
-    ...{ code: "pageRefused", action, name, ...refused },
+    code: "pageRefused",
+    action,
+    name,
+    ...refused,
   })),
   copyAdded: [{ code: "copyAdded", copy }],
   copyRemoved: [{ code: "copyRemoved", copy }],
   everythingRead: (["first", "tooOld", "other"] as const).map((why) => ({
-    ...{ code: "everythingRead", copy, why, version: 5, pods: 3 },
+    code: "everythingRead",
+    copy,
+    why,
+    version: 5,
+    pods: 3,
   })),
   wireCut: [5, null].map((version) => ({ code: "wireCut", copy, version })),
   wireSilent: [5, null].map((version) => ({ code: "wireSilent", copy, version })),
@@ -37,14 +44,27 @@ const events: Readonly<Record<LabEventCode, readonly LabEvent[]>> = {
   compacted: [{ code: "compacted", keep: 0, oldestResumable: 5 }],
   historyMaxSet: [1, 9].map((historyMax) => ({ code: "historyMaxSet", historyMax })),
   copyRead: [counted, { ...counted, watches: 3 }].map((after) => ({
-    ...{ code: "copyRead", copy, times: 100, pods: 3, before: counted, after },
+    code: "copyRead",
+    copy,
+    times: 100,
+    pods: 3,
+    before: counted,
+    after,
   })),
   staleWriteRefused: [7, null].map((currentVersion) => ({
-    ...{ code: "staleWriteRefused", copy, name, ...refused, sentVersion: 2, currentVersion },
+    code: "staleWriteRefused",
+    copy,
+    name,
+    ...refused,
+    sentVersion: 2,
+    currentVersion,
   })),
   staleWriteAccepted: [{ code: "staleWriteAccepted", copy, name, sentVersion: 2, version: 5 }],
   faultArmed: (["lose", "loseSilently", "double", "delay"] as const).map((fault) => ({
-    ...{ code: "faultArmed", copy, fault, ms: 5_000 },
+    code: "faultArmed",
+    copy,
+    fault,
+    ms: 5_000,
   })),
   eventLost: [{ code: "eventLost", ...eventOf }],
   eventLostSilently: [{ code: "eventLostSilently", ...eventOf }],
@@ -54,15 +74,20 @@ const events: Readonly<Record<LabEventCode, readonly LabEvent[]>> = {
   controllerStarted: [{ code: "controllerStarted", copy, desired: 3 }],
   controllerStopped: [{ code: "controllerStopped" }],
   controllerActed: (["create", "delete"] as const).map((action) => ({
-    ...{ code: "controllerActed", action, ...act },
+    code: "controllerActed",
+    action,
+    ...act,
   })),
   controllerRefused: (["create", "delete"] as const).map((action) => ({
-    ...{ code: "controllerRefused", action, ...act, ...refused },
+    code: "controllerRefused",
+    action,
+    ...act,
+    ...refused,
   })),
 };
 
 for (const [code, cases] of Object.entries(events)) {
-  test(`each ${code} is a sentence of its own in both languages, with its names and numbers`, () => {
+  test(`each ${code} event has a distinct sentence in both languages, with its names and numbers`, () => {
     for (const { sentence, language } of [english, japanese]) {
       const sentences = cases.map((event) => sentence(event));
       assert.equal(new Set(sentences).size, cases.length, `${language}: two events read alike`);
@@ -72,7 +97,7 @@ for (const [code, cases] of Object.entries(events)) {
         assert.doesNotMatch(text, /undefined|null|NaN|\[object/);
         for (const field of ["copy", "name", "version", "status", "reason"] as const) {
           const value = (event as Readonly<Record<string, unknown>>)[field];
-          // A full read for the first time names what the copy came to; all else names what it is about.
+          // The initial list reports only the copy's resulting state. Every other sentence names its subject.
           if (typeof value === "string" || typeof value === "number")
             assert.ok(text.includes(String(value)), `${language}: ${text} does not name ${value}`);
         }
@@ -81,7 +106,7 @@ for (const [code, cases] of Object.entries(events)) {
   });
 }
 
-test("one is not many", () => {
+test("a count of one uses the singular", () => {
   assert.match(english.sentence({ code: "wireConnected", copy, behind: 1 }), /1 version behind/);
   assert.match(english.sentence({ code: "wireConnected", copy, behind: 2 }), /2 versions behind/);
 });

@@ -6,7 +6,7 @@ import type { StoryMoveId, StoryStepId } from "../view/story-steps.ts";
 import type { ScoreMark } from "../view/version-score.ts";
 import type { Language } from "./language.ts";
 
-/** What is read to see that reading costs nothing. */
+/** The result of reading a copy, which shows that the API server's counters did not change. */
 export interface ReadResult {
   readonly times: number;
   readonly pods: number;
@@ -14,16 +14,16 @@ export interface ReadResult {
   readonly watches: readonly [before: number, after: number];
 }
 
-/** What is told of a step of the story. */
+/** The text of one story step. */
 export interface StepText {
   readonly title: string;
-  /** What happens here, before it was tried. */
+  /** The explanation shown before the user acts. */
   readonly text: string;
-  /** What was to be seen. */
+  /** The result shown afterwards. */
   readonly seen: string;
 }
 
-/** Every word of the page, in one language. Functions where a number or a name is in the middle. */
+/** All text of the page in one language. Messages that contain a number or a name are functions. */
 export interface Messages {
   readonly language: Language;
   readonly title: string;
@@ -37,7 +37,7 @@ export interface Messages {
   /** `since`: the time of day. */
   readonly away: (since: string) => string;
   readonly reset: string;
-  readonly complaintTitle: string;
+  readonly commandErrorTitle: string;
   readonly dismiss: string;
   readonly serverAway: string;
   readonly refusal: (refusal: LabRefusal) => string;
@@ -60,9 +60,9 @@ export interface Messages {
     readonly back: string;
     readonly next: string;
     readonly seenLabel: string;
-    /** While an event is held back that the step waits for. */
+    /** Shown while the step waits for a delayed event. */
     readonly late: string;
-    /** All was done, and what is to be seen has not come. */
+    /** Shown if all actions are done but the expected result has not appeared. */
     readonly waiting: string;
     readonly again: string;
     /** What to try after the last step. */
@@ -124,7 +124,7 @@ export interface Messages {
   readonly read: (times: number) => string;
   readonly readResult: (result: ReadResult) => string;
   readonly copyPods: string;
-  /** A change that is sent as a copy has the Pod, be that old or not. */
+  /** The button that updates a Pod based on a copy's possibly stale version. */
   readonly sendChange: string;
   readonly sendChangeLabel: (name: string, copy: string) => string;
   readonly actionOn: (action: string, copy: string) => string;
@@ -149,6 +149,5 @@ export interface Messages {
   readonly footer: string;
 }
 
-/** A number that somebody counts. */
 export type CounterName =
   "fullReads" | "watches" | "watchesOpen" | "resyncs" | "expired" | "events" | "reads";

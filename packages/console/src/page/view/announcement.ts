@@ -1,9 +1,9 @@
 import type { LabLogEntry } from "../../lab-state.ts";
 
-/** Sentences that are read out at once; who wants more goes to the log. */
+/** The maximum number of entries per announcement. The rest are only in the log. */
 const sentencesMax = 2;
 
-/** What a screen reader is told of lines that the log has got: the last few, and how many there were. Pure. */
+/** The screen reader announcement for new log entries: the last few, preceded by the number omitted. */
 export function announcement(
   entries: readonly LabLogEntry[],
   text: {
@@ -11,7 +11,7 @@ export function announcement(
     readonly more: (sentences: number) => string;
   },
 ): string {
-  const told = entries.slice(-sentencesMax).map(({ event }) => text.sentence(event));
-  const left = entries.length - told.length;
-  return [...(left > 0 ? [text.more(left)] : []), ...told].join(" ");
+  const announced = entries.slice(-sentencesMax).map(({ event }) => text.sentence(event));
+  const left = entries.length - announced.length;
+  return [...(left > 0 ? [text.more(left)] : []), ...announced].join(" ");
 }

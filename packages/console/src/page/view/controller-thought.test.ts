@@ -19,45 +19,68 @@ const cases: readonly Case[] = [
   {
     name: "stopped",
     running: false,
-    ...{ seen: 3, pods: 3, behind: 0, stale: false },
+    seen: 3,
+    pods: 3,
+    behind: 0,
+    stale: false,
     english: "The controller is not running.",
   },
   {
     name: "just started",
-    ...{ seen: null, pods: 3, behind: 0, stale: false },
+    seen: null,
+    pods: 3,
+    behind: 0,
+    stale: false,
     english: "Waiting for the first reconcile.",
   },
   {
     name: "right",
-    ...{ seen: 3, pods: 3, behind: 0, stale: false },
+    seen: 3,
+    pods: 3,
+    behind: 0,
+    stale: false,
     english:
       "It counts 3 Pods in copy-1 (version 6) and wants 3, so it does nothing. Its cache is up to date.",
   },
   {
-    name: "content while Pods are missing",
-    ...{ seen: 3, pods: 1, behind: 2, stale: true },
+    name: "idle although Pods are missing",
+    seen: 3,
+    pods: 1,
+    behind: 2,
+    stale: true,
     english:
       "It counts 3 Pods in copy-1 (version 6) and wants 3, so it does nothing. Its cache is 2 versions behind: the server has 1 Pod.",
   },
   {
-    name: "eager while there are enough",
-    ...{ seen: 2, pods: 3, behind: 1, stale: true },
+    name: "creating a Pod although there are enough",
+    seen: 2,
+    pods: 3,
+    behind: 1,
+    stale: true,
     english:
       "It counts 2 Pods in copy-1 (version 6) and wants 3, so it creates one. Its cache is 1 version behind: the server has 3 Pods.",
   },
   {
-    name: "wrong at the newest version",
-    ...{ seen: 4, pods: 3, behind: 0, stale: true },
+    name: "stale at the latest version",
+    seen: 4,
+    pods: 3,
+    behind: 0,
+    stale: true,
     english:
       "It counts 4 Pods in copy-1 (version 6) and wants 3, so it deletes one. Its cache is out of sync: the server has 3 Pods.",
   },
 ];
 
 for (const { behind, english: expected, name, pods, running = true, seen, stale } of cases) {
-  test(`what the controller thinks: ${name}`, () => {
+  test(`the controller's assessment: ${name}`, () => {
     const thought = controllerThought({
       controller: {
-        ...{ running, copy: "copy-1", desired: 3, counts: 1, writes: 0, refusals: 0 },
+        running,
+        copy: "copy-1",
+        desired: 3,
+        counts: 1,
+        writes: 0,
+        refusals: 0,
         last: seen === null ? null : { seen, version: 6, behind: 0 },
       },
       copies: [{ name: "copy-1", behind, stale }],

@@ -1,20 +1,19 @@
 import type { LabState } from "../../lab-state.ts";
 
-/** What the small controller believes, and how that is in truth. */
+/** What the small controller observes in its copy, compared with the truth. */
 export interface ControllerThought {
   readonly state: "never" | "stopped" | "right" | "wrong";
   readonly copy: string;
   readonly seen: number;
   readonly version: number;
   readonly desired: number;
-  /** Pods that there really are. */
+  /** The actual number of Pods. */
   readonly actual: number;
-  /** Writes that its copy has not seen now. */
+  /** Number of writes that the controller's copy has not seen. */
   readonly behind: number;
   readonly decides: "create" | "delete" | "nothing";
 }
 
-/** What the controller thinks now. Pure. */
 export function controllerThought(
   state: Pick<LabState, "controller" | "copies" | "truth">,
 ): ControllerThought {

@@ -2,12 +2,18 @@ import type { CopyState, LabLogEntry, TruthState } from "../../lab-state.ts";
 import { takenOutVersions } from "./taken-out.ts";
 
 /**
- * What will become of a copy: `fresh` now; `differences` are enough once it is connected; it has to read `everything`; `heldBack`
- * events come when the wire is open; it `differs` and nobody knows; it is `catchingUp` just now.
+ * How a copy will recover.
+ *
+ * - `fresh`: it is up to date.
+ * - `differences`: its watch can resume once it is connected.
+ * - `everything`: it must relist.
+ * - `heldBack`: its events arrive once the wire releases them.
+ * - `differs`: it missed an event and cannot detect that.
+ * - `catchingUp`: it is receiving the missed events now.
  */
 export type CopyOutlook = "fresh" | "differences" | "everything" | "heldBack" | "differs" | "catchingUp";
 
-/** What a copy would meet if it were connected now. Pure. */
+/** Predicts how a copy would recover if it were connected now. */
 export function copyOutlook(
   copy: Pick<CopyState, "name" | "stale" | "behind" | "wire" | "version" | "heldBack">,
   lab: { readonly truth: Pick<TruthState, "oldestResumable">; readonly log: readonly LabLogEntry[] },

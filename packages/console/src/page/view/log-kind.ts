@@ -1,9 +1,8 @@
 import type { LabEvent } from "../../lab-state.ts";
 
-/** What a line of the log is about; each has a sign of its own. */
+/** The category of a log entry, which determines its icon. */
 export type LogKind = "lab" | "write" | "controller" | "wire" | "recovery" | "refusal" | "reading";
 
-/** Sorts the lines of the log. Pure. */
 export function logKind(event: LabEvent): LogKind {
   switch (event.code) {
     case "podCreated":

@@ -20,7 +20,7 @@ const cases: readonly (readonly [name: string, codes: readonly LabEventCode[], s
   ["another order", ["caughtUp", "podDeleted", "wireCut"], false],
 ];
 for (const [name, codes, seen] of cases) {
-  test(`a step of the story is ${seen ? "" : "not "}seen: ${name}`, () => {
+  test(`a story step is ${seen ? "" : "not "}complete: ${name}`, () => {
     assert.equal(stepSeen(step, logOf(...codes)), seen);
   });
 }
@@ -36,7 +36,7 @@ const lab = (pods: readonly string[], copies: readonly (readonly string[])[]): L
     controller: { running: false },
   }) as unknown as LabState;
 
-test("every move finds something to do, whatever the lab was left as", () => {
+test("every move produces commands from any state of the lab", () => {
   const left = [
     lab([], []),
     lab([], [["web-1"]]),
@@ -56,7 +56,7 @@ test("every move finds something to do, whatever the lab was left as", () => {
   }
 });
 
-test("the moves of a step come one after the other, and can be done again", () => {
+test("the moves of a step are enabled in order and can be repeated", () => {
   const cutStep = storySteps.find(({ id }) => id === "cut")!;
   const due = (...tried: readonly StoryMoveId[]): string =>
     cutStep.moves
@@ -69,7 +69,7 @@ test("the moves of a step come one after the other, and can be done again", () =
   assert.equal(due("deleteFirst"), "cut");
 });
 
-test("connecting again finds something to catch up with, and takes what there is", () => {
+test("the catch-up move uses existing missed writes, or creates one", () => {
   const connect = storySteps.find(({ id }) => id === "caughtUp")!.moves[0]!;
   const state = lab(["web-1"], [["web-1"]]);
   const missed = { ...state.copies[0]!, wire: "cut", stale: true, behind: 1, version: 3 } as const;
@@ -84,7 +84,7 @@ test("connecting again finds something to catch up with, and takes what there is
   assert.equal(asked({ ...cut, copies: [{ ...missed, version: 1 }] }), "connect cut change connect");
 });
 
-test("more is written than the history holds", () => {
+test("the overflow move writes more records than the history holds", () => {
   const overflow = storySteps.flatMap(({ moves }) => moves).find(({ id }) => id === "overflow")!;
   assert.equal(overflow.commands(lab(["web-1"], [["web-1"]])).length, 5);
 });

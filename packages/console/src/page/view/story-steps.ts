@@ -2,11 +2,11 @@ import type { LabCommand } from "../../lab-commands.ts";
 import type { LabEvent, LabEventCode, LabLogEntry, LabState } from "../../lab-state.ts";
 import { copyOutlook } from "./copy-outlook.ts";
 
-/** The steps, in the order of the telling. */
+/** The steps of the story, in order. */
 export type StoryStepId =
   "differences" | "reading" | "cut" | "caughtUp" | "tooOld" | "staleWrite" | "controller" | "faults";
 
-/** What one does in them. */
+/** The actions that the user takes in the steps. */
 export type StoryMoveId =
   | "create"
   | "read"
@@ -25,41 +25,41 @@ export type StoryMoveId =
 /** One button of the story. */
 export interface StoryMove {
   readonly id: StoryMoveId;
-  /** What it asks of the lab as it is. Every move finds something to do in whatever state the lab is left. */
+  /** The commands to send. Every move must work from any state of the lab. */
   readonly commands: (state: LabState) => readonly LabCommand[];
 }
 
-/** What of the lab a step shows beside its buttons. */
+/** The parts of the lab's state that a step shows next to its buttons. */
 export type StoryEvidence = "pods" | "counts" | "refusal" | "thought";
 
-/** Where in the story one is, and what one did there. */
+/** The current step, and the moves that the user has made in it. */
 export interface StoryPlace {
   readonly index: number;
   readonly tried: readonly StoryMoveId[];
 }
 
-/** One step: a few moves, and how the log shows that they had their effect. */
+/** One step: its moves, and the log events that show that they took effect. */
 export interface StoryStep {
   readonly id: StoryStepId;
   readonly moves: readonly StoryMove[];
   readonly shows: readonly StoryEvidence[];
-  /** Codes that the log has to show, in this order, with anything between them. */
+  /** The events that the log must contain in this order, not necessarily adjacent. */
   readonly signs: readonly ((event: LabEvent) => boolean)[];
 }
 
-/** Whether the log shows what a step is about. Pure. */
+/** Whether the log contains the step's expected events. */
 export function stepSeen(step: StoryStep, log: readonly LabLogEntry[]): boolean {
   let next = 0;
   for (const { event } of log) if (step.signs[next]?.(event) === true) next++;
   return next >= step.signs.length;
 }
 
-/** Whether a move may be done: all before it are. In another order a step would come to nothing. Pure. */
+/** Whether all earlier moves of the step are done. A step only works if its moves are made in order. */
 export function isMoveDue(step: StoryStep, move: StoryMove, tried: readonly StoryMoveId[]): boolean {
   return step.moves.slice(0, step.moves.indexOf(move)).every(({ id }) => tried.includes(id));
 }
 
-/** What a step begins with when it is begun again. Pure. */
+/** The commands that reconnect the copy, so that a step can be repeated. */
 export function connectAgain(state: LabState): readonly LabCommand[] {
   return withCopy(state, { do: "connect", copy: copyOf(state) });
 }
@@ -74,7 +74,7 @@ const written = code("podCreated", "podChanged", "podDeleted");
 const copyOf = (state: LabState): string => state.copies[0]?.name ?? "copy-1";
 const withCopy = (state: LabState, ...commands: readonly LabCommand[]): readonly LabCommand[] =>
   state.copies.length === 0 ? [{ do: "addCopy" }, ...commands] : commands;
-/** A Pod to be changed: one that the copy has as well, if there is one. */
+/** Picks a Pod to change, preferring one that the copy also has. */
 const podOf = (state: LabState): string | undefined => {
   const held = new Set(state.copies[0]?.pods.map(({ name }) => name));
   return (state.truth.pods.find(({ name }) => held.has(name)) ?? state.truth.pods[0])?.name;
@@ -100,7 +100,7 @@ const connect: StoryMove = {
   id: "connect",
   commands: connectAgain,
 };
-/** Where there is nothing to catch up with, by another order of steps, something is missed first. */
+/** If the steps were taken out of order and the copy has nothing to catch up on, it is first made to miss a write. */
 const catchUp: StoryMove = {
   id: "connect",
   commands: (state) => {
@@ -110,7 +110,7 @@ const catchUp: StoryMove = {
     return [...connectAgain(state), ...missed, { do: "connect", copy: copyOf(state) }];
   },
 };
-/** Faults meet events of an open wire, and somebody has to put the Pod back. */
+/** Faults need an open wire, and the controller must be running to recreate the Pod. */
 const faultAndDelete = (state: LabState, fault: LabCommand): readonly LabCommand[] => [
   ...connectAgain(state),
   ...(state.controller.running ? [] : [startController(state)]),
@@ -123,7 +123,7 @@ const startController = (state: LabState): LabCommand => ({
   desired: 3,
 });
 
-/** The story of the lab: what the copies are good for, how they go wrong, and why that does no harm. */
+/** The guided tour: why copies are useful, how they go stale, and why that is safe. */
 export const storySteps: readonly StoryStep[] = [
   {
     id: "differences",

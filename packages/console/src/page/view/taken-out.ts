@@ -1,8 +1,8 @@
 import type { LabLogEntry } from "../../lab-state.ts";
 
 /**
- * Versions whose events were taken out of the stream of a copy, and that nothing has brought since: neither a full read, nor another
- * watch from a version before them. Pure.
+ * The versions whose events were silently dropped from a copy's stream, and have not been recovered since by a relist
+ * or by a watch from an earlier version.
  */
 export function takenOutVersions(copy: string, log: readonly LabLogEntry[]): ReadonlySet<number> {
   const versions = new Set<number>();

@@ -4,8 +4,16 @@ import type { LabEvent, LabState } from "../../lab-state.ts";
 import { versionScore } from "./version-score.ts";
 
 const signs = {
-  ...{ created: "+", changed: "~", deleted: "-", forgotten: ".", other: "?" },
-  ...{ has: "#", unseen: "o", lost: "x", takenOut: "!", future: "_" },
+  created: "+",
+  changed: "~",
+  deleted: "-",
+  forgotten: ".",
+  other: "?",
+  has: "#",
+  unseen: "o",
+  lost: "x",
+  takenOut: "!",
+  future: "_",
 } as const;
 
 function takenOut(version: number): LabEvent {
@@ -16,12 +24,12 @@ interface Case {
   readonly name: string;
   readonly version: number;
   readonly oldest: number;
-  /** The history from the version after the oldest on, each by its sign; `?` is no write to a Pod. */
+  /** The history after the oldest version, with one character per record. `?` is a write to another resource. */
   readonly history: string;
   readonly copies: readonly (number | null)[];
   readonly wire?: "cut";
   readonly heldBack?: number;
-  /** What befell copy-1. */
+  /** The log events of copy-1. */
   readonly events?: readonly LabEvent[];
   readonly lines: readonly string[];
   readonly near: string;
@@ -29,40 +37,70 @@ interface Case {
 
 const cases: readonly Case[] = [
   {
-    name: "at the beginning there is more future than past",
-    ...{ version: 2, oldest: 0, history: "++", copies: [2], near: "1-8" },
+    name: "at the start most columns are future versions",
+    version: 2,
+    oldest: 0,
+    history: "++",
+    copies: [2],
+    near: "1-8",
     lines: ["++__________", "##__________"],
   },
   {
-    name: "what a copy lacks can still be had, or is forgotten",
-    ...{ version: 8, oldest: 4, history: "~+~-", copies: [3, 6, 8], near: "1-8" },
+    name: "a copy's missing versions are either resumable or compacted",
+    version: 8,
+    oldest: 4,
+    history: "~+~-",
+    copies: [3, 6, 8],
+    near: "1-8",
     lines: ["....~+~-____", "###xoooo____", "######oo____", "########____"],
   },
   {
-    name: "what is held back can still come, forgotten or not",
-    ...{ version: 4, oldest: 3, history: "+", copies: [1], near: "1-8", heldBack: 3 },
+    name: "held-back events can still arrive after compaction",
+    version: 4,
+    oldest: 3,
+    history: "+",
+    copies: [1],
+    near: "1-8",
+    heldBack: 3,
     lines: ["...+________", "#ooo________"],
   },
   {
     name: "later on the newest versions are shown",
-    ...{ version: 30, oldest: 28, history: "?+", copies: [10, 30, null], near: "23-30" },
+    version: 30,
+    oldest: 28,
+    history: "?+",
+    copies: [10, 30, null],
+    near: "23-30",
     lines: ["..........?+", "xxxxxxxxxxoo", "############", "xxxxxxxxxxoo"],
   },
   {
-    name: "what was taken out is not on its way, whether the copy came past it or not",
-    ...{ version: 4, oldest: 0, history: "++++", copies: [3, 4], near: "1-8" },
+    name: "a dropped event is marked as dropped, whether or not the copy has passed its version",
+    version: 4,
+    oldest: 0,
+    history: "++++",
+    copies: [3, 4],
+    near: "1-8",
     events: [takenOut(2), takenOut(4)],
     lines: ["++++________", "#!#!________", "####________"],
   },
   {
-    name: "while the wire is cut, another watch will bring it, unless the copy came past it",
-    ...{ version: 4, oldest: 0, history: "++++", copies: [3], near: "1-8", wire: "cut" },
+    name: "on a cut wire a dropped event is recoverable, unless the copy has passed its version",
+    version: 4,
+    oldest: 0,
+    history: "++++",
+    copies: [3],
+    near: "1-8",
+    wire: "cut",
     events: [takenOut(2), takenOut(4)],
     lines: ["++++________", "#!#o________"],
   },
   {
-    name: "a full read brings what was taken out, and so does a watch from before it",
-    ...{ version: 4, oldest: 0, history: "++++", copies: [4], near: "1-8" },
+    name: "a relist, or a watch from an earlier version, recovers a dropped event",
+    version: 4,
+    oldest: 0,
+    history: "++++",
+    copies: [4],
+    near: "1-8",
     events: [
       takenOut(1),
       { code: "everythingRead", copy: "copy-1", why: "other", version: 1, pods: 1 },

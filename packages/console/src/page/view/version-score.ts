@@ -1,11 +1,11 @@
 import type { CopyState, LabLogEntry, LabState, TruthState } from "../../lab-state.ts";
 import { takenOutVersions } from "./taken-out.ts";
 
-/** Versions that are shown beside each other: where there is room, and on a phone. */
+/** Number of versions shown on a wide screen, and on a phone. */
 const columnsMax = 12;
 const columnsNear = 8;
 
-/** What a cell of the score shows. */
+/** The state of one cell in the timeline. */
 export type ScoreMark =
   | "created"
   | "changed"
@@ -32,8 +32,8 @@ export interface ScoreRow {
 }
 
 /**
- * The newest versions as a score: above, what was written and is still remembered; below, how far each copy has come, and whether
- * what it lacks can still be had by differences, or was taken out of its stream. Pure.
+ * Builds the timeline of the latest versions. The first row shows the writes that are still in the history. Each copy's
+ * row shows which versions it has seen, and whether a missing one can still be watched or was dropped from its stream.
  */
 export function versionScore(state: Pick<LabState, "truth" | "copies" | "log">): {
   readonly versions: readonly number[];
@@ -85,10 +85,10 @@ function markInCopy(
   const takenOut: ReadonlySet<number> = copy.stale ? takenOutVersions(copy.name, log) : new Set();
   return (version) => {
     const passed = copy.version !== null && version <= copy.version;
-    // Another watch begins after the version of the copy, and brings what was taken out behind it.
+    // A new watch starts after the copy's version, so it recovers dropped events that are newer than that.
     if (takenOut.has(version) && (passed || copy.wire !== "cut")) return "takenOut";
     if (passed) return "has";
-    // What a wire holds back is on its way, remembered or not.
+    // Events that the wire holds back will still arrive, even if they were compacted.
     return version > truth.oldestResumable || copy.heldBack > 0 ? "unseen" : "lost";
   };
 }
