@@ -4,7 +4,7 @@ import type { LabEvent, LabState, ServerCounters, SmallControllerState } from ".
 import { composeState, historyRecord, noCounters } from "./compose-state.ts";
 import type { LabCopy } from "./lab-copy.ts";
 import { LabLog } from "./lab-log.ts";
-import { PendingEvents } from "./pending-news.ts";
+import { PendingEvents } from "./pending-events.ts";
 import type { Truth, TruthReading } from "./truth.ts";
 import { VersionLine } from "./version-line.ts";
 

@@ -7,15 +7,15 @@ import type { LabCommand, LabCommandAnswer, LabRefusal } from "../lab-commands.t
 import { labLimits } from "../lab-state.ts";
 import type { LabState } from "../lab-state.ts";
 import { sumOfCounters } from "./compose-state.ts";
-import { ControllerRunner, desiredDefault } from "./controller-desk.ts";
-import { CopyManager } from "./copy-desk.ts";
+import { ControllerRunner, desiredDefault } from "./controller-runner.ts";
+import { CopyManager } from "./copy-manager.ts";
 import type { LabApiServer, LabCopy } from "./lab-copy.ts";
 import { labNamespace, nextName } from "./lab-pods.ts";
 import { setupManager, controllerUser, observerUser, pageUser } from "./lab-users.ts";
 import { LabView } from "./lab-view.ts";
 import { PageWriter } from "./page-writer.ts";
 import { Truth } from "./truth.ts";
-import { SerialQueue } from "./turns.ts";
+import { SerialQueue } from "./serial-queue.ts";
 
 const requestMs = 10_000;
 const historyMaxDefault = 4;

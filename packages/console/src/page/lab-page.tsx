@@ -11,7 +11,7 @@ import { Story } from "./panels/story.tsx";
 import { TopBar } from "./panels/top-bar.tsx";
 import { Truth } from "./panels/truth.tsx";
 import { VersionScore } from "./panels/version-score.tsx";
-import { CommandSenderProvider } from "./stream/lab-desk.tsx";
+import { CommandSenderProvider } from "./stream/command-sender.tsx";
 import { useLabStream } from "./stream/use-lab-stream.ts";
 import { preferredLanguage } from "./text/language.ts";
 import type { Language } from "./text/language.ts";

@@ -1,5 +1,5 @@
 import type { ReactNode } from "react";
-import { useCommandSender } from "../stream/lab-desk.tsx";
+import { useCommandSender } from "../stream/command-sender.tsx";
 import type { LabStream } from "../stream/use-lab-stream.ts";
 import { useMessages } from "../text/messages-context.ts";
 import { timeOfDay } from "../text/time-of-day.ts";

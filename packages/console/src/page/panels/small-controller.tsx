@@ -6,7 +6,7 @@ import { ActionButton } from "../parts/action-button.tsx";
 import { CounterList } from "../parts/counter-list.tsx";
 import { NumberField } from "../parts/number-field.tsx";
 import { Thought } from "../parts/thought.tsx";
-import { useCommandSender } from "../stream/lab-desk.tsx";
+import { useCommandSender } from "../stream/command-sender.tsx";
 import { useMessages } from "../text/messages-context.ts";
 
 /** The small controller's panel: the copy that it reads, its desired count and its current assessment. */

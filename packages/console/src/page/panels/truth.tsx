@@ -6,7 +6,7 @@ import { CounterList } from "../parts/counter-list.tsx";
 import { NumberField } from "../parts/number-field.tsx";
 import { PodLine } from "../parts/pod-line.tsx";
 import { ResourceVersion } from "../parts/resource-version.tsx";
-import { useCommandSender } from "../stream/lab-desk.tsx";
+import { useCommandSender } from "../stream/command-sender.tsx";
 import { useMessages } from "../text/messages-context.ts";
 
 /** The API server's panel, with its Pods and history. */

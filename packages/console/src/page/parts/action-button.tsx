@@ -1,7 +1,7 @@
 import { useState } from "react";
 import type { ReactNode } from "react";
 import type { LabCommand } from "../../lab-commands.ts";
-import { useCommandSender } from "../stream/lab-desk.tsx";
+import { useCommandSender } from "../stream/command-sender.tsx";
 
 export interface ActionButtonProps {
   /** Identifies the action. If the button is removed, focus moves to another button with the same action. */

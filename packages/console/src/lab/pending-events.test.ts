@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LabEvent } from "../lab-state.ts";
-import { PendingEvents } from "./pending-news.ts";
+import { PendingEvents } from "./pending-events.ts";
 
 const act = (action: "create" | "delete", name: string): LabEvent => ({
   code: "controllerActed",
