@@ -40,10 +40,10 @@ export interface LabServer extends AsyncDisposable {
  *
  * - `GET /` serves the page.
  * - `GET /lab/state` returns the current snapshot.
- * - `GET /lab/events` streams full snapshots as server-sent events named `state`. A slow reader may skip snapshots but always
- *   gets the latest. Beyond 32 open streams it returns 503 with `Retry-After`.
- * - `POST /lab/commands` runs a `LabCommand` and returns a `LabCommandAnswer`. Snapshots from its `counter` onward show the effect.
- *   A write that the API server rejects appears in the lab's log and is not a command error.
+ * - `GET /lab/events` streams full snapshots as server-sent events named `state`. A slow reader may skip snapshots but
+ *   always gets the latest. Beyond 32 open streams it returns 503 with `Retry-After`.
+ * - `POST /lab/commands` runs a `LabCommand` and returns a `LabCommandAnswer`. Snapshots from its `counter` onward
+ *   show the effect. A write that the API server rejects appears in the lab's log and is not a command error.
  */
 export async function startLabServer(runtime: Runtime, options: LabServerOptions): Promise<LabServer> {
   const lab = await Lab.open(runtime, options);

@@ -118,7 +118,7 @@ export function parseOperatorConfig(
       `be a comma-separated list of geo tags (${geoTagRule(tag)}), for example eu,us`,
       tag,
     );
-  // Tags that differ only in case have the same name server, so they are one cluster. Peers know it by the list's spelling.
+  // Tags that differ only in case share a name server, so they are one cluster. Use the list's spelling, as peers do.
   const geoTag = tags.includes(givenTag) ? givenTag : (parseChoice(givenTag, tags) ?? givenTag);
   const peerGeoTags = tags
     .filter((tag) => isGeoTag(tag) && tag !== geoTag && parseChoice(tag, [geoTag, ...tags]) === tag)

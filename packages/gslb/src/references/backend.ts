@@ -34,7 +34,9 @@ export function fixedResponse(status: number): readonly Backend[] {
   return status < 400 ? [{ is: "response" }] : [];
 }
 
-/** Whether a path or path pattern is for ACME HTTP-01 challenges. A solver is ready even while the application is down. */
+/**
+ * Whether a path or path pattern is for ACME HTTP-01 challenges. A solver is ready even while the application is down.
+ */
 export function isAcmeChallenge(path: string | undefined): boolean {
   return /^\^?\/\\?\.well-known\/acme-challenge(?![\w-])/.test(path ?? "");
 }

@@ -44,8 +44,8 @@ export interface ProxyAddresses {
 }
 
 /**
- * Finds the Services of a proxy, and whether all are down. Controllers publish the addresses of their own Service. When their
- * last Pod stops, some leave the addresses and others clear them, so the Gslb's status remembers the Services.
+ * Finds the Services of a proxy, and whether all are down. Controllers publish the addresses of their own Service. When
+ * their last Pod stops, some leave the addresses and others clear them, so the Gslb's status remembers the Services.
  */
 export function proxyState(
   { gateway, addresses, ports }: ProxyAddresses,

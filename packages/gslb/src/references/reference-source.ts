@@ -36,7 +36,9 @@ export function readObject(kind: ObjectKind, key: string): string {
   return `${kindName(kind)} ${key}`;
 }
 
-/** What a reader depends on in a Service's EndpointSlices: the nodes of ready endpoints, or only whether there are any. */
+/**
+ * What a reader depends on in a Service's EndpointSlices: the nodes of ready endpoints, or only whether there are any.
+ */
 export type SlicePart = "nodes" | "readiness";
 
 /** The dependency key for a Service's EndpointSlices. */

@@ -120,17 +120,17 @@ const virtualServices: readonly (readonly [name: string, spec: object, expect: s
     "a.x=demo/s+demo/t",
   ],
   [
-    "D26: a destination by its full name is the Service that it names",
+    "a destination with a fully qualified name resolves to that Service",
     { hosts: ["a.x"], ...toHosts("s.other.svc.cluster.local", "t.other.svc", "u.other", "v") },
     "a.x=other/s+other/t+other/u+demo/v",
   ],
   [
-    "D26: a name outside the cluster is no Service of it",
+    "a host outside the cluster is not a Service",
     { hosts: ["a.x"], ...toHosts("api.example.org") },
     "a.x=demo/api.example.org",
   ],
   [
-    "D26: a route without destination is none",
+    "a route without a destination has no backends",
     { hosts: ["a.x"], http: [{ redirect: {} }, { route: [{}] }] },
     "a.x=",
   ],

@@ -85,7 +85,9 @@ export interface GslbStatus {
   readonly observedGeneration?: number;
 }
 
-/** The Service of an ingress controller or Gateway, recorded so that it is still known once the addresses are cleared. */
+/**
+ * The Service of an ingress controller or Gateway, recorded so that it is still known once the addresses are cleared.
+ */
 export interface GslbProxy {
   /** `namespace/name` */
   readonly service: string;

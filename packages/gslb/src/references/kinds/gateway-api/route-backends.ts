@@ -21,8 +21,8 @@ export interface RouteBackends {
 type Target = BackendReference & Required<Pick<BackendReference, "group" | "kind" | "namespace">>;
 
 /**
- * The backends of a route. One in another namespace needs a ReferenceGrant there. If grants cannot be read, or the cluster
- * has no such kind, every backend counts, as in k8gb.
+ * The backends of a route. One in another namespace needs a ReferenceGrant there. If grants cannot be read, or the
+ * cluster has no such kind, every backend counts, as in k8gb.
  */
 export function routeBackends(route: Route, reads: RecordedReads): Found<RouteBackends> {
   const { namespace = "" } = route.metadata;

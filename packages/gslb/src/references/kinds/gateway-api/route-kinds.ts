@@ -44,8 +44,8 @@ interface ListenerHost {
 }
 
 /**
- * Intersects a route's host names with those of its listeners. A host that no listener serves stays in the result without
- * backends, so that it is still answered with the other clusters.
+ * Intersects a route's host names with those of its listeners. A host that no listener serves stays in the result
+ * without backends, so that it is still answered with the other clusters.
  */
 function routeRouting(route: Route, hostnames: readonly string[], context: RouteContext): Routing {
   const attachments = parentsOf(route).map((parent) => attachmentOf(parent, route, context));

@@ -7,8 +7,9 @@ import { routed, type Routing } from "../reference-kind.ts";
 import type { RecordedReads } from "../../reference-source.ts";
 
 /**
- * The hosts of a Gslb with `spec.ingress`. They come from the stored Ingress, because admission rules for Ingresses often
- * decide who may use a host, and embedding one must not bypass them. Hosts that were admitted before stay claimed.
+ * The hosts of a Gslb with `spec.ingress`. They come from the stored Ingress, because admission rules for Ingresses
+ * often decide who may use a host, and embedding one must not bypass them. Hosts that were admitted before stay
+ * claimed.
  */
 export function embeddedRouting(gslb: Gslb, stored: Ingress | undefined, reads: RecordedReads): Routing {
   if (stored !== undefined && isEmbeddedBy(stored, gslb)) return ingressRouting(stored, gslb, reads);
