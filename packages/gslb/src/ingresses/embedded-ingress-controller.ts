@@ -1,18 +1,22 @@
-import type { Controller, ReconcileResult } from "@meridian/controller";
+import type { Controller, KubeClient, Lister, ReconcileResult } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
 import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import { writeEmbeddedIngress, type IngressCache } from "./embedded-ingress-writer.ts";
-import type { GslbWriterOptions } from "../status/gslb-writer.ts";
+import type { Gslb } from "../resources/gslb.ts";
 import { rejectedRetryMs } from "../status/write-rejection.ts";
-import { writingController } from "../status/writing-controller.ts";
+import { writingController, type WritingObservers } from "../status/writing-controller.ts";
 
-/** What embedded Ingresses are written with. */
-export interface EmbeddedIngressOptions extends Omit<GslbWriterOptions, "events"> {
-  readonly cache: GslbWriterOptions["cache"] & IngressCache;
+export interface EmbeddedIngressOptions extends WritingObservers {
+  readonly client: Pick<KubeClient, "get" | "create" | "update">;
+  readonly cache: IngressCache & { readonly gslbs: { readonly lister: Pick<Lister<Gslb>, "get"> } };
+  /** Only the leader writes to the API server. */
+  readonly isWriting: () => boolean;
+  /** Called when the API server rejects a Gslb's Ingress, or an earlier rejection no longer applies. */
+  readonly onRejectionChange: (key: string) => void;
 }
 
-interface Refusal {
-  /** Which spec of which Gslb it was. */
+interface Rejection {
+  /** The UID and generation of the Gslb whose Ingress was rejected. */
   readonly spec: string;
   readonly outcome: ReferenceOutcome;
   readonly retryAtMs: number;
@@ -20,12 +24,12 @@ interface Refusal {
 
 const concurrency = 4;
 
-/** Keeps the Ingresses that Gslbs embed as their specs say, and remembers those that the API server refuses. */
+/** Creates and updates the Ingresses that Gslbs embed in `spec.ingress`, and remembers rejected writes. */
 export class EmbeddedIngressController {
   readonly controller: Controller;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: EmbeddedIngressOptions;
-  readonly #refusals = new Map<string, Refusal>();
+  readonly #rejections = new Map<string, Rejection>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: EmbeddedIngressOptions) {
     this.#runtime = runtime;
@@ -37,34 +41,36 @@ export class EmbeddedIngressController {
     });
   }
 
-  /** Why the API server did not take the Ingress of a Gslb's present spec. */
-  refusal(key: string): ReferenceOutcome | undefined {
-    const refusal = this.#refusals.get(key);
-    return refusal !== undefined && refusal.spec === this.#specOf(key) ? refusal.outcome : undefined;
+  /** Why the API server rejected the Ingress for the Gslb's current spec, if it did. */
+  rejection(key: string): ReferenceOutcome | undefined {
+    const rejection = this.#rejections.get(key);
+    return rejection !== undefined && rejection.spec === this.#specVersion(key)
+      ? rejection.outcome
+      : undefined;
   }
 
   async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
     const { clock, log } = this.#runtime;
-    const { client, cache, isWriting, onRefusal } = this.#options;
+    const { client, cache, isWriting, onRejectionChange } = this.#options;
     const gslb = cache.gslbs.lister.get(key);
-    const spec = this.#specOf(key);
-    const before = this.#refusals.get(key);
-    const restMs = before?.spec === spec ? before.retryAtMs - clock.monotonicMs() : 0;
-    if (restMs > 0) return { requeueAfterMs: restMs };
+    const spec = this.#specVersion(key);
+    const before = this.#rejections.get(key);
+    const delayMs = before?.spec === spec ? before.retryAtMs - clock.monotonicMs() : 0;
+    if (delayMs > 0) return { requeueAfterMs: delayMs };
     const outcome =
-      gslb === undefined || isWriting?.() === false
+      gslb === undefined || !isWriting()
         ? undefined
         : await writeEmbeddedIngress(gslb, { client, cache, log, signal });
     if (outcome === undefined) {
-      if (this.#refusals.delete(key)) onRefusal(key);
+      if (this.#rejections.delete(key)) onRejectionChange(key);
       return undefined;
     }
-    this.#refusals.set(key, { spec, outcome, retryAtMs: clock.monotonicMs() + rejectedRetryMs });
-    onRefusal(key);
+    this.#rejections.set(key, { spec, outcome, retryAtMs: clock.monotonicMs() + rejectedRetryMs });
+    onRejectionChange(key);
     return { requeueAfterMs: rejectedRetryMs };
   }
 
-  #specOf(key: string): string {
+  #specVersion(key: string): string {
     const { uid, generation } = this.#options.cache.gslbs.lister.get(key)?.metadata ?? {};
     return `${uid} ${generation}`;
   }

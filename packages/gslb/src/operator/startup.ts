@@ -1,6 +1,5 @@
 import { isForbidden } from "@meridian/kube";
-import { whileWaiting } from "@meridian/runtime";
-import type { Runtime } from "@meridian/runtime";
+import { whileWaiting, type Runtime } from "@meridian/runtime";
 import type { OperatorConfig } from "../config/operator-config.ts";
 import { watchCluster } from "../reconcile/triggers.ts";
 import { registerInitialClaims } from "../reconcile/initial-claims.ts";
@@ -12,18 +11,19 @@ import { waitAtMost } from "../tasks/wait-at-most.ts";
 import type { OperatorOptions } from "./options.ts";
 import type { OperatorParts } from "./wiring.ts";
 
-/** How long the zones wait for what the first round of reconciles needs from elsewhere. */
-const firstRoundMs = 15_000;
-/** How often a start-up step is retried while RBAC forbids it. */
+/** The longest that a startup step waits for keys, peers, informers or the first reconciles. */
+const stepTimeoutMs = 15_000;
+/** The longest delay between retries of a step that RBAC forbids. */
 const forbiddenRetryMs = 15_000;
 /** An API server answers 403 until it has loaded its roles. That must not make a signed zone start unsigned. */
 const forbiddenGraceMs = 2_000;
-/** After so long a configured ZoneDelegation that was deleted is made again; its zone is answered meanwhile. */
+/** The delay before a deleted ZoneDelegation from the settings is recreated. Its zone is served meanwhile. */
 const restoreAfterMs = 1_000;
+const pollIntervalMs = 20;
 
 /**
- * Starts an operator's parts in the order in which they need each other, and resolves when its zones answer. Rejects with the
- * signal's reason when the operator is stopped before that.
+ * Starts the operator's parts in dependency order, and resolves when its zones are served. Rejects with the signal's
+ * reason if the operator is stopped first.
  */
 export async function startUp(
   runtime: Runtime,
@@ -31,52 +31,45 @@ export async function startUp(
   options: OperatorOptions,
 ): Promise<void> {
   const { config } = options;
-  const { tasks, cache, publisher } = parts;
-  const { keyExchanges } = parts.signing;
   for (const message of config.deprecations)
     runtime.log.warn("a deprecated setting is in use", { setting: message });
-  await readCluster(runtime, parts, options);
-  await readKeys(runtime, parts, config);
+  await syncCaches(runtime, parts, options);
+  await loadKeys(runtime, parts, config);
   if (config.peerProof === "required" && parts.peers.key === undefined)
     runtime.log.warn(
       "MERIDIAN_PEER_PROOF=required has no effect until a Secret holds the key meridian-peers",
     );
-  await observeCluster(runtime, parts, options);
-  startReconciling(runtime, parts, options);
-  await untilDecided(runtime, parts, config);
-  for (const key of cache.endpoints.lister.keys()) if (!parts.gslbs.plans.has(key)) publisher.touch(key);
-  publisher.flush();
-  publisher.open();
-  tasks.start("lease", (signal) => parts.lease.run(signal));
-  parts.delegation.start();
-  if (keyExchanges !== undefined) tasks.start("DNSSEC key exchange", (signal) => keyExchanges.run(signal));
+  await registerZonesAndHosts(runtime, parts, options);
+  startControllers(runtime, parts, options);
+  await waitForFirstPlans(runtime, parts, config);
+  startServing(parts);
   runtime.log.info("the operator is ready", {
     geoTag: config.geoTag,
-    gslbs: cache.gslbs.lister.size,
+    gslbs: parts.cache.gslbs.lister.size,
     zones: parts.servedZones.zones,
   });
 }
 
-/** Copies the cluster, and reads what was kept over the restart. */
-async function readCluster(
+/** Syncs the informer caches and loads the persisted peer state. */
+async function syncCaches(
   runtime: Runtime,
   { tasks, cache, events, geo, viewStore }: OperatorParts,
   { client, config }: OperatorOptions,
 ): Promise<void> {
   const { signal } = tasks;
-  tasks.start("events", (ending) => events.run(ending));
-  tasks.start("geo sources", (ending) => geo.run(ending));
+  tasks.start("events", () => events.run(signal));
+  tasks.start("geo sources", () => geo.run(signal));
   await whileWaiting(cache.start(tasks), signal);
-  await retrying(runtime, signal, () => ensureNamespace(client, config.podNamespace, signal));
-  await retrying(runtime, signal, () => viewStore.load(signal).catch(ignoreForbidden));
-  tasks.start("persist peer state", (ending) => viewStore.run(ending));
+  await retry(runtime, signal, () => ensureNamespace(client, config.podNamespace, signal));
+  await retry(runtime, signal, () => viewStore.load(signal).catch(ignoreForbidden));
+  tasks.start("persist peer state", () => viewStore.run(signal));
 }
 
 /**
  * Reads the keys in Secrets before any peer is queried, so that a peer with the key costs one transfer and not a query per
  * host. If RBAC forbids it, the operator starts without keys and picks them up once it is allowed to.
  */
-async function readKeys(
+async function loadKeys(
   runtime: Runtime,
   { tasks, keys, signing: { knownKeys } }: OperatorParts,
   { peerProof }: OperatorConfig,
@@ -85,7 +78,7 @@ async function readKeys(
   const loading = new Promise<"loaded" | "forbidden">((resolve) => {
     tasks.start("watch key Secrets", async () => {
       // Loaded first, so that a zone is never signed without the known keys of its peers.
-      await retrying(runtime, signal, () =>
+      await retry(runtime, signal, () =>
         knownKeys.load(signal).catch((error: unknown) => {
           if (isForbidden(error)) resolve("forbidden");
           throw error;
@@ -98,12 +91,12 @@ async function readKeys(
   // Starting without the peer key would trust peers that do not authenticate.
   if (peerProof === "required") return whileWaiting(keys.synced, signal);
   if ((await whileWaiting(loading, signal)) === "loaded")
-    await waitAtMost(runtime, { ms: firstRoundMs, signal }, Promise.race([keys.synced, keys.forbidden]));
+    await waitAtMost(runtime, { ms: stepTimeoutMs, signal }, Promise.race([keys.synced, keys.forbidden]));
   await waitAtMost(runtime, { ms: forbiddenGraceMs, signal }, keys.synced);
 }
 
-/** Takes note of every zone and every claim before the first reconcile: what is decided must not depend on the order. */
-async function observeCluster(
+/** Registers every zone and host claim before the first reconcile, so that plans do not depend on reconcile order. */
+async function registerZonesAndHosts(
   runtime: Runtime,
   parts: OperatorParts,
   { client, config, authority }: OperatorOptions,
@@ -113,27 +106,28 @@ async function observeCluster(
   const { signal } = tasks;
   await parts.edgeServers.open(signal);
   await createZones(runtime, parts, { client, config });
-  await untilZonesAreThere(runtime, parts, config);
-  // Before any peer is asked: what changes after its answer is told only once.
-  if (config.notify) authority.onNotify = (hint) => notifyRelay.take(hint);
+  // Until the cache has the new ZoneDelegations, their hosts would appear to be outside every zone.
+  await pollUntil(runtime, { signal, timeoutMs: stepTimeoutMs }, () => configuredZonesExist(cache, config));
+  // Listen before any peer is queried, because a peer sends a NOTIFY only once for each later change.
+  if (config.notify) authority.onNotify = (notify) => notifyRelay.take(notify);
   for (const zone of cache.zones.lister.list()) zones.observe(zone);
   viewStore.retainPeers((zone) => parts.members.of(zone));
-  const observed = registerInitialClaims(cache, gslbs);
-  await waitAtMost(runtime, { ms: firstRoundMs, signal }, observed);
+  const registered = registerInitialClaims(cache, gslbs);
+  await waitAtMost(runtime, { ms: stepTimeoutMs, signal }, registered);
   peerOnlyHosts.load();
-  // However long that takes: until all claims are known, any host may be a Gslb's.
+  // No timeout: until all claims are known, any host may belong to a Gslb.
   tasks.start("prune persisted peer state", async () => {
-    await whileWaiting(observed, signal);
+    await whileWaiting(registered, signal);
     viewStore.retain((host) => gslbs.claims.holder(host) !== undefined || peerOnlyHosts.has(host));
   });
 }
 
-function startReconciling(runtime: Runtime, parts: OperatorParts, options: OperatorOptions): void {
+function startControllers(runtime: Runtime, parts: OperatorParts, options: OperatorOptions): void {
   const { tasks, cache, gslbs, peerOnlyHosts, publisher } = parts;
   const { zones } = parts.delegation;
   parts.instrumentation.watch(cache, gslbs);
   watchCluster({ tasks, cache, gslbs, zones, publisher }, async () => {
-    // Not at once: kubectl waits for ever for an object to be gone that is there again before it looks.
+    // Delayed, because `kubectl delete` hangs if the object is recreated before it sees the deletion.
     await runtime.clock.sleep(restoreAfterMs, tasks.signal);
     await createZones(runtime, parts, options);
   });
@@ -155,14 +149,34 @@ function startReconciling(runtime: Runtime, parts: OperatorParts, options: Opera
   tasks.start("annotated ingresses", (signal) => parts.annotatedIngresses.controller.run(signal));
 }
 
-/** Until everything was decided once, so that nothing known dead is answered; peers, keys and places are not waited for without end. */
-async function untilDecided(runtime: Runtime, parts: OperatorParts, config: OperatorConfig): Promise<void> {
-  const known = Promise.all([parts.geo.opened, firstKeys(runtime, parts, config)]);
-  const decided = known.then(() => parts.gslbs.controller.idle());
-  await waitAtMost(runtime, { ms: firstRoundMs, signal: parts.tasks.signal }, decided);
-  // However long it takes, since it waits for nobody: the hosts of a Gslb without plan and DNSEndpoint would be denied.
-  for (const key of [...parts.cache.gslbs.lister.keys()])
-    while (parts.gslbs.isUnseen(key)) await runtime.clock.sleep(20, parts.tasks.signal);
+/**
+ * Waits until every Gslb has been planned, so that no target known to be down is served. The wait for peers, their keys
+ * and GeoIP data has a timeout.
+ */
+async function waitForFirstPlans(
+  runtime: Runtime,
+  parts: OperatorParts,
+  config: OperatorConfig,
+): Promise<void> {
+  const { tasks, cache, geo, gslbs } = parts;
+  const { signal } = tasks;
+  const inputsLoaded = Promise.all([geo.opened, waitForPeers(runtime, parts, config)]);
+  const planned = inputsLoaded.then(() => gslbs.controller.idle());
+  await waitAtMost(runtime, { ms: stepTimeoutMs, signal }, planned);
+  // No timeout: planning needs no I/O, and the hosts of a Gslb with neither plan nor DNSEndpoint would get NXDOMAIN.
+  for (const key of [...cache.gslbs.lister.keys()])
+    await pollUntil(runtime, { signal }, () => !gslbs.awaitsFirstReconcile(key));
+}
+
+/** Loads the DNSEndpoints that have no plan, starts answering, and only then delegates the zones. */
+function startServing({ tasks, cache, gslbs, publisher, lease, delegation, signing }: OperatorParts): void {
+  for (const key of cache.endpoints.lister.keys()) if (!gslbs.plans.has(key)) publisher.touch(key);
+  publisher.flush();
+  publisher.open();
+  tasks.start("lease", (signal) => lease.run(signal));
+  delegation.start();
+  const { keyExchanges } = signing;
+  if (keyExchanges !== undefined) tasks.start("DNSSEC key exchange", (signal) => keyExchanges.run(signal));
 }
 
 function createZones(
@@ -176,7 +190,7 @@ function createZones(
       config.zones,
       present().map(({ spec }) => spec?.loadBalancedZone ?? ""),
     );
-  return retrying(runtime, signal, () =>
+  return retry(runtime, signal, () =>
     applyConfiguredZones({ client, zones: zones(), present, log: runtime.log, signal }).catch(
       (error: unknown) => {
         // A ZoneDelegation that may not be updated is served as it is.
@@ -187,27 +201,25 @@ function createZones(
 }
 
 /** Waits until peers have reported their signing keys and their hosts. */
-async function firstKeys(
+async function waitForPeers(
   { clock }: Pick<Runtime, "clock">,
   { tasks: { signal }, signing: { keyExchanges }, peers }: OperatorParts,
   { peerDeadlineMs }: OperatorConfig,
 ): Promise<void> {
   await Promise.all([
     keyExchanges?.round(signal),
-    // A name that peers carry must not be denied before they could tell of it.
+    // A host that only peers declare must not get NXDOMAIN before they have had time to report it.
     Promise.race([peers.heard(), clock.sleep(2 * peerDeadlineMs, signal).catch(() => {})]),
   ]);
 }
 
-/** Waits until the copy shows the ZoneDelegations that were just created, so that no host looks homeless meanwhile. */
-async function untilZonesAreThere(
-  runtime: Runtime,
-  { cache, tasks }: OperatorParts,
-  config: OperatorConfig,
+async function pollUntil(
+  { clock }: Pick<Runtime, "clock">,
+  { signal, timeoutMs = Infinity }: { readonly signal: AbortSignal; readonly timeoutMs?: number },
+  isDone: () => boolean,
 ): Promise<void> {
-  for (let waitedMs = 0; waitedMs < firstRoundMs && !configuredZonesExist(cache, config); waitedMs += 20) {
-    await runtime.clock.sleep(20, tasks.signal);
-  }
+  for (let waitedMs = 0; waitedMs < timeoutMs && !isDone(); waitedMs += pollIntervalMs)
+    await clock.sleep(pollIntervalMs, signal);
 }
 
 function configuredZonesExist(cache: OperatorParts["cache"], config: OperatorConfig): boolean {
@@ -221,8 +233,10 @@ function ignoreForbidden(error: unknown): void {
   if (!isForbidden(error)) throw error;
 }
 
-/** Runs what an API server that is not up yet makes fail, until it succeeds or the signal aborts. */
-async function retrying(runtime: Runtime, signal: AbortSignal, attempt: () => Promise<void>): Promise<void> {
+/**
+ * Retries with exponential backoff until the attempt succeeds or the signal aborts. The API server may still be down.
+ */
+async function retry(runtime: Runtime, signal: AbortSignal, attempt: () => Promise<void>): Promise<void> {
   for (let failures = 0; ; failures += 1) {
     try {
       return await attempt();

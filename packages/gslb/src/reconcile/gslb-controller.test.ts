@@ -6,19 +6,32 @@ import { Simulation } from "@meridian/runtime/sim";
 import { embeddedIngress } from "../ingresses/embedded-ingress.ts";
 import type { Gslb } from "../resources/gslb.ts";
 import { GslbController, type GslbControllerOptions } from "./gslb-controller.ts";
+import { SnapshotBuilder, type SnapshotSources } from "./snapshot-builder.ts";
 
 const echo = async <T extends KubeObject>(_type: unknown, object: T): Promise<T> => object;
 
-/** A controller of one Gslb, alone in its fleet. */
-function controllerOver(
+/** A controller with one Gslb and no peers. */
+function controllerFixture(
   runtime: Runtime,
   parts: {
-    readonly copy: () => Gslb;
+    readonly cached: () => Gslb;
     readonly updateStatus: GslbControllerOptions["client"]["updateStatus"];
     readonly onPlan: () => void;
     readonly onEvent?: (reason: string) => void;
   },
 ): GslbController {
+  const cache: GslbControllerOptions["cache"] & SnapshotSources["cache"] = {
+    gslbs: { lister: { get: parts.cached, keys: () => [].values(), list: () => [] } },
+    endpoints: { lister: { get: () => undefined } },
+    ingresses: { lister: { get: () => undefined } },
+    state: () => ({ is: "complete" }),
+    get: ({ kind }) => (kind === "Ingress" ? embeddedIngress(parts.cached()) : undefined) as never,
+    list: () => [],
+    slicesOf: () => [],
+    exposedServices: () => [],
+    backend: () => ({ state: "healthy", readyEndpoints: 1 }),
+  };
+  const zones = () => ["cloud.example.com"];
   return new GslbController(runtime, {
     client: {
       create: echo,
@@ -28,36 +41,30 @@ function controllerOver(
         throw notFound(type, name);
       },
     },
-    cache: {
-      gslbs: { lister: { get: parts.copy, keys: () => [].values(), list: () => [] } },
-      endpoints: { lister: { get: () => undefined } },
-      ingresses: { lister: { get: () => undefined } },
-      state: () => ({ is: "complete" }),
-      get: ({ kind }) => (kind === "Ingress" ? embeddedIngress(parts.copy()) : undefined) as never,
-      list: () => [],
-      slicesOf: () => [],
-      exposedServices: () => [],
-      backend: () => ({ state: "healthy", readyEndpoints: 1 }),
-    },
+    cache,
+    zones,
     peers: { addHost() {}, removeHost() {} },
-    views: { of: () => [] },
-    addresses: {
-      forget() {},
-      reading: (_key, read) => {
-        parts.onPlan();
-        return read(() => ({ state: "pending" }));
-      },
-    },
     events: { record: (_about, { reason }) => parts.onEvent?.(reason) },
-    geoTag: "eu",
-    geoTags: () => ["eu"],
-    exposedOverride: ["192.0.2.1"],
-    addressGraceSeconds: 300,
-    zones: () => ["cloud.example.com"],
+    snapshots: new SnapshotBuilder(runtime.clock, {
+      cache,
+      zones,
+      views: { of: () => [] },
+      addresses: {
+        forget() {},
+        reading: (_key, read) => {
+          parts.onPlan();
+          return read(() => ({ state: "pending" }));
+        },
+      },
+      geoTag: "eu",
+      geoTags: () => ["eu"],
+      exposedOverride: ["192.0.2.1"],
+      addressGraceSeconds: 300,
+    }),
   });
 }
 
-/** How often a Gslb of so many hosts is planned while 1,000 answers of peers come in a second. */
+/** How often a Gslb with this many hosts is planned while 1,000 peer answers arrive in one second. */
 async function plansInASecond(hostCount: number): Promise<number> {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
@@ -72,8 +79,8 @@ async function plansInASecond(hostCount: number): Promise<number> {
     spec: { strategy: { type: "roundRobin" }, ingress: { rules } },
   };
   let plans = 0;
-  const gslbs = controllerOver(runtime, {
-    copy: () => gslb,
+  const gslbs = controllerFixture(runtime, {
+    cached: () => gslb,
     updateStatus: echo,
     onPlan: () => (plans += 1),
   });
@@ -89,33 +96,33 @@ async function plansInASecond(hostCount: number): Promise<number> {
   return plans;
 }
 
-test("a Gslb of few hosts follows each change at once", async () => {
+test("a Gslb with few hosts is reconciled after every change", async () => {
   assert.ok((await plansInASecond(1)) >= 1000);
 });
 
-test("one of thousands of hosts leaves time to the others, whatever comes in", async () => {
+test("a Gslb with thousands of hosts is throttled", async () => {
   assert.equal(await plansInASecond(1120), 2);
   assert.equal(await plansInASecond(2520), 1);
 });
 
-for (const order of ["the watch event comes before the answer", "the answer comes before the watch event"]) {
-  test(`an annotation set after a status write counts at once, where ${order}`, async () => {
+for (const order of ["the watch event precedes the response", "the response precedes the watch event"]) {
+  test(`an annotation set after a status write takes effect immediately when ${order}`, async () => {
     const simulation = new Simulation({ seed: 1 });
     const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
     const ingress = { rules: [{ host: "app.cloud.example.com", http: { paths: [] } }] };
-    let copy: Gslb = {
+    let cached: Gslb = {
       apiVersion: "k8gb.io/v1beta1",
       kind: "Gslb",
       metadata: { namespace: "demo", name: "app", uid: "1", generation: 1, resourceVersion: "1" },
       spec: { strategy: { type: "roundRobin" }, ingress },
     };
     let version = 1;
-    const gslbs = controllerOver(runtime, {
-      copy: () => copy,
+    const gslbs = controllerFixture(runtime, {
+      cached: () => cached,
       async updateStatus(_type, object) {
         version += 1;
         const written = { ...object, metadata: { ...object.metadata, resourceVersion: String(version) } };
-        if (order.startsWith("the watch event")) copy = written;
+        if (order.startsWith("the watch event")) cached = written;
         return written;
       },
       onPlan() {},
@@ -127,7 +134,7 @@ for (const order of ["the watch event comes before the answer", "the answer come
 
     const annotations = { "k8gb.io/exposed-ip-addresses": "192.0.2.9" };
     version += 1;
-    copy = { ...copy, metadata: { ...copy.metadata, annotations, resourceVersion: String(version) } };
+    cached = { ...cached, metadata: { ...cached.metadata, annotations, resourceVersion: String(version) } };
     gslbs.controller.enqueue("demo/app");
     await simulation.complete(runtime.clock.sleep(10));
     assert.deepEqual(gslbs.latest("demo/app")?.exposed.targets?.A, ["192.0.2.9"]);
@@ -136,7 +143,7 @@ for (const order of ["the watch event comes before the answer", "the answer come
   });
 }
 
-test("where k8gb's own CRD prunes conditions, a status is written once and told by events once", async () => {
+test("when k8gb's CRD prunes conditions, the status is written once and each event is recorded once", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   let gslb: Gslb = {
@@ -150,8 +157,8 @@ test("where k8gb's own CRD prunes conditions, a status is written once and told 
   };
   let [plans, writes] = [0, 0];
   const reasons: string[] = [];
-  const gslbs = controllerOver(runtime, {
-    copy: () => gslb,
+  const gslbs = controllerFixture(runtime, {
+    cached: () => gslb,
     updateStatus: async <T extends KubeObject>(_type: unknown, object: T): Promise<T> => {
       writes += 1;
       const { conditions: _pruned, observedGeneration: _too, ...status } = (object as Gslb).status!;

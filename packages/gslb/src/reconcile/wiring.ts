@@ -8,6 +8,7 @@ import type { Sources } from "../operator/sources.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { GslbController } from "./gslb-controller.ts";
 import { PeerOnlyHosts } from "./peer-only-hosts.ts";
+import { SnapshotBuilder } from "./snapshot-builder.ts";
 
 /** The controllers that plan records: one for this cluster's Gslbs, and one for hosts that only peers declare. */
 export interface Reconcilers {
@@ -46,10 +47,8 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     isWriting,
     meter,
   });
-  const gslbs = new GslbController(runtime, {
-    client,
+  const snapshots = new SnapshotBuilder(runtime.clock, {
     cache,
-    peers: peerOnlyHosts,
     views,
     addresses: inputs.addresses,
     geoTag: config.geoTag,
@@ -60,7 +59,14 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     zones,
     geo: () => geo.knowledge && { ...geo.knowledge, isLocated: (address) => geo.isLocated(address) },
     recordRefusals: (key) => recordProblems.of(key),
+  });
+  const gslbs = new GslbController(runtime, {
+    client,
+    cache,
     events: inputs.gslbEvents,
+    snapshots,
+    peers: peerOnlyHosts,
+    zones,
     isWriting,
     observer: inputs.instrumentation,
     tracer,

@@ -11,69 +11,64 @@ import { GslbObjects, type GslbObjectsOptions } from "./gslb-objects.ts";
 import { isWriteRejected } from "./write-rejection.ts";
 import { writingController, type WritingObservers } from "./writing-controller.ts";
 
-/** What plans are written with. */
 export interface GslbWriterOptions extends GslbObjectsOptions, WritingObservers {
   readonly cache: EndpointCache;
-  /** Whether what is decided is written here: of several replicas only one does. Default: it is. */
-  readonly isWriting?: () => boolean;
-  /** The API server refuses what is written for a Gslb, or takes it after all: its status is to say so. */
-  readonly onRefusal: (key: string) => void;
+  /** Only the leader writes to the API server. */
+  readonly isWriting: () => boolean;
+  /** Whether any Gslb is queued for planning. */
+  readonly isPlanning: () => boolean;
+  /** Called when the API server starts or stops rejecting a Gslb's writes, so that its status can report it. */
+  readonly onRejectionChange: (key: string) => void;
 }
 
-/** A plan, the Gslb as it was made of it, and the span of that pass. */
+/** A plan, the Gslb that it was made from, and the span of that reconcile. */
 export interface PlannedGslb {
   readonly gslb: Gslb;
   readonly plan: GslbPlan;
   readonly span: Span;
 }
 
-interface Unwritten extends PlannedGslb {
-  /** From when on it waits for no calm any more, by the clock that only rises. */
+interface PendingWrite extends PlannedGslb {
+  /** When the write stops waiting for a quiet period, in monotonic milliseconds. */
   readonly dueMs: number;
-  /** What is still to be told of the plans until this one: a failover is an event also where it was over before it was written. */
+  /** Unrecorded events of this and earlier plans. A failover gets an event even if it ended before the write. */
   readonly notes: EventNote[];
 }
 
-/** Gslbs that are written at once: what takes time is the API server. */
+/** Writes spend most of their time waiting for the API server, so several run in parallel. */
 const concurrency = 8;
 /**
- * Writing waits until nothing was decided for so long. Answers and peers come first, and what holds only until a peer's next
- * word, which follows within a tenth of a second, is never written.
+ * Writes wait until no plan has changed for this long. That gives DNS answers and peer traffic priority, and skips
+ * transient plans that a peer's next update replaces within about 100 ms.
  */
-const calmMs = 150;
-/** Where no calm comes, each of the writers goes on after this: a few changes are written soon, and a burst in a trickle. */
+const quietMs = 150;
+/** Without a quiet period, each worker proceeds after this long: a few changes are written soon, and a burst slowly. */
 const trickleMs = 1_000;
-/** What has waited for so long is written as fast as the API server takes it, while no Gslb waits to be planned. */
+/** Plans that have waited this long are written at full speed, provided that no Gslb is queued for planning. */
 const waitMsMax = 10_000;
-/** Of a Gslb that changes on and on while nothing can be written, the last events are kept. */
+/** How many earlier events are kept for a Gslb that keeps changing while nothing can be written. */
 const earlierNotesMax = 16;
 
 /**
- * Writes what was decided for Gslbs into the API server, behind the answers (ADR 22): the DNSEndpoint, the status
- * and events, in this order and only where they differ. Of several plans for one Gslb the last is written.
+ * Writes plans to the API server after the DNS answers have changed: first the DNSEndpoint, then the status, then
+ * events, each only if it differs. Only the latest plan of a Gslb is written.
  */
 export class GslbWriter {
   readonly controller: Controller;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: GslbWriterOptions;
-  readonly #isDeciding: () => boolean;
   readonly #objects: GslbObjects;
   readonly #lag = new CacheLag();
-  readonly #unwritten = new Map<string, Unwritten>();
-  readonly #refusals = new Map<string, string>();
-  #calmAtMs = 0;
+  readonly #pending = new Map<string, PendingWrite>();
+  readonly #rejections = new Map<string, string>();
+  #quietAtMs = 0;
   #isDraining = false;
 
-  /** @param isDeciding whether Gslbs wait to be planned */
-  constructor(
-    runtime: Pick<Runtime, "clock" | "log">,
-    options: GslbWriterOptions,
-    isDeciding: () => boolean,
-  ) {
-    this.#isDeciding = isDeciding;
+  constructor(runtime: Pick<Runtime, "clock" | "log">, options: GslbWriterOptions) {
+    const { client, cache, events } = options;
     this.#runtime = runtime;
     this.#options = options;
-    this.#objects = new GslbObjects(options);
+    this.#objects = new GslbObjects({ client, cache, events });
     this.controller = writingController(runtime, options, {
       name: "gslb-writer",
       concurrency,
@@ -81,58 +76,54 @@ export class GslbWriter {
     });
   }
 
-  /** A Gslb as it will be once everything is written; `undefined` where it is gone. */
+  /** Returns a Gslb with its pending status applied, or `undefined` if it has been deleted. */
   get(key: string): Gslb | undefined {
     const gslb = this.#objects.get(key);
-    const unwritten = this.#unwritten.get(key);
+    const pending = this.#pending.get(key);
     const isAhead =
-      gslb !== undefined && unwritten !== undefined && gslb.metadata.uid === unwritten.gslb.metadata.uid;
-    return isAhead ? { ...gslb, status: unwritten.plan.status } : gslb;
+      gslb !== undefined && pending !== undefined && gslb.metadata.uid === pending.gslb.metadata.uid;
+    return isAhead ? { ...gslb, status: pending.plan.status } : gslb;
   }
 
-  /** What the API server said when it began to refuse a Gslb's DNSEndpoint; `undefined` while it takes it. */
-  refusal(key: string): string | undefined {
-    return this.#refusals.get(key);
+  /** The API server's message when it first rejected the Gslb's DNSEndpoint, or `undefined` if writes succeed. */
+  rejection(key: string): string | undefined {
+    return this.#rejections.get(key);
   }
 
-  /** Has a plan written soon, in place of any earlier one that is not yet. */
+  /** Queues a plan for writing, replacing any pending plan of the same Gslb. */
   write(planned: PlannedGslb, before: GslbPlan | undefined): void {
     const key = objectKey(planned.gslb.metadata);
-    if (!this.#isWriting) return this.forget(key);
+    if (!this.#options.isWriting()) return this.forget(key);
     const nowMs = this.#runtime.clock.monotonicMs();
-    // Most passes change nothing, as for one Pod more or less, and a large cluster has no end of them.
-    if (!isSamePlan(planned.plan, before)) this.#calmAtMs = nowMs + calmMs;
-    const { dueMs = nowMs + waitMsMax, notes = [] } = this.#unwritten.get(key) ?? {};
-    const untold = [...notes.slice(-earlierNotesMax), ...pickNotes(before, planned.plan)];
-    this.#unwritten.set(key, { dueMs, notes: untold, ...planned });
+    // Most reconciles change nothing, such as after a Pod is added, and a large cluster has a steady stream of them.
+    if (!isSamePlan(planned.plan, before)) this.#quietAtMs = nowMs + quietMs;
+    const { dueMs = nowMs + waitMsMax, notes = [] } = this.#pending.get(key) ?? {};
+    const unrecorded = [...notes.slice(-earlierNotesMax), ...pickNotes(before, planned.plan)];
+    this.#pending.set(key, { dueMs, notes: unrecorded, ...planned });
     this.controller.enqueue(key);
   }
 
-  /** Waits for no calm from now on; resolves when nothing is left to write but what has failed. */
+  /** Stops waiting for quiet periods. Resolves when only failed writes are left. */
   drain(): Promise<void> {
     this.#isDraining = true;
     return this.controller.idle();
   }
 
-  /** The Gslb is gone, or another replica's to write. */
+  /** Drops the state of a Gslb that was deleted, or that another replica now writes. */
   forget(key: string): void {
-    this.#unwritten.delete(key);
-    this.#refusals.delete(key);
+    this.#pending.delete(key);
+    this.#rejections.delete(key);
     this.#lag.caughtUp(key);
     this.#objects.forget(key);
   }
 
-  get #isWriting(): boolean {
-    return this.#options.isWriting?.() ?? true;
-  }
-
   async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
-    await this.#untilCalm(key, signal);
-    const planned = this.#unwritten.get(key);
+    await this.#waitForQuiet(key, signal);
+    const planned = this.#pending.get(key);
     const gslb = this.#objects.get(key);
-    // For one that is gone, or has another spec by now, a pass is due.
+    // If the Gslb was deleted or its spec has changed, another reconcile will follow.
     if (planned === undefined || gslb === undefined || !isSameSpec(gslb, planned.gslb)) return undefined;
-    if (!this.#isWriting) return this.forget(key);
+    if (!this.#options.isWriting()) return this.forget(key);
     try {
       return await this.#write(gslb, planned, signal);
     } finally {
@@ -140,39 +131,39 @@ export class GslbWriter {
     }
   }
 
-  /** Always waits a turn: thousands of plans that need no write must not keep sockets waiting. */
-  async #untilCalm(key: string, signal: AbortSignal): Promise<void> {
+  /** Always yields to the event loop, so that thousands of plans that need no write do not delay network I/O. */
+  async #waitForQuiet(key: string, signal: AbortSignal): Promise<void> {
     const { clock } = this.#runtime;
-    const dueMs = this.#unwritten.get(key)?.dueMs ?? 0;
+    const dueMs = this.#pending.get(key)?.dueMs ?? 0;
     const latestMs = clock.monotonicMs() + trickleMs;
-    const restMs = (): number => {
+    const remainingMs = (): number => {
       if (this.#isDraining) return 0;
       const nowMs = clock.monotonicMs();
-      const untilMs = this.#isDeciding() ? nowMs + calmMs : Math.min(this.#calmAtMs, dueMs);
+      const untilMs = this.#options.isPlanning() ? nowMs + quietMs : Math.min(this.#quietAtMs, dueMs);
       return Math.max(0, Math.round(Math.min(untilMs, latestMs) - nowMs));
     };
-    do await clock.sleep(restMs(), signal);
-    while (restMs() > 0);
+    do await clock.sleep(remainingMs(), signal);
+    while (remainingMs() > 0);
   }
 
-  async #write(gslb: Gslb, planned: Unwritten, signal: AbortSignal): Promise<ReconcileResult> {
+  async #write(gslb: Gslb, planned: PendingWrite, signal: AbortSignal): Promise<ReconcileResult> {
     const key = objectKey(gslb.metadata);
     const { plan } = planned;
     await this.#writeEndpoint(gslb, planned, signal);
-    if (this.#refusals.delete(key)) return this.#options.onRefusal(key);
+    if (this.#rejections.delete(key)) return this.#options.onRejectionChange(key);
     const isWritten = await this.#writeStatus(gslb, plan, signal);
     if (!isWritten) return this.#lag.behind(key);
     this.#lag.caughtUp(key);
-    const next = this.#unwritten.get(key);
-    if (next === planned || next === undefined) this.#unwritten.delete(key);
-    else this.#unwritten.set(key, { ...next, dueMs: this.#runtime.clock.monotonicMs() + waitMsMax });
+    const next = this.#pending.get(key);
+    if (next === planned || next === undefined) this.#pending.delete(key);
+    else this.#pending.set(key, { ...next, dueMs: this.#runtime.clock.monotonicMs() + waitMsMax });
     return undefined;
   }
 
-  /** Writes a plan's status, and the events that are due. @returns false where somebody else wrote the Gslb first */
+  /** Writes a plan's status and records pending events. @returns false if the Gslb was changed or deleted meanwhile */
   async #writeStatus(gslb: Gslb, { status }: GslbPlan, signal: AbortSignal): Promise<boolean> {
     const isWritten = await this.#objects.writeStatus(gslb, status, signal);
-    const notes = this.#unwritten.get(objectKey(gslb.metadata))?.notes.splice(0) ?? [];
+    const notes = this.#pending.get(objectKey(gslb.metadata))?.notes.splice(0) ?? [];
     for (const note of notes) this.#options.events.record(gslb, note);
     return isWritten;
   }
@@ -191,11 +182,11 @@ export class GslbWriter {
     } catch (error) {
       if (!signal.aborted) log.warn("Failed to update DNSEndpoint", { gslb: key, error });
       if (!isWriteRejected(error)) throw error;
-      // Trying again will hardly help, so the Gslb's user is told, by the next plan.
-      if (this.#refusals.has(key)) await this.#writeStatus(gslb, plan, signal);
+      // A retry is unlikely to succeed, so the next plan reports the rejection in the status.
+      if (this.#rejections.has(key)) await this.#writeStatus(gslb, plan, signal);
       else {
-        this.#refusals.set(key, error.status.message ?? error.message);
-        this.#options.onRefusal(key);
+        this.#rejections.set(key, error.status.message ?? error.message);
+        this.#options.onRejectionChange(key);
       }
       throw error;
     }

@@ -12,37 +12,37 @@ import { ClusterCache } from "../cache/cluster-cache.ts";
 import { watchCluster } from "../reconcile/triggers.ts";
 import { GslbController } from "../reconcile/gslb-controller.ts";
 import { registerInitialClaims } from "../reconcile/initial-claims.ts";
+import { SnapshotBuilder } from "../reconcile/snapshot-builder.ts";
 import type { LookedUp } from "../references/addresses/exposed-addresses.ts";
 import { dnsEndpointType, gslbType, zoneDelegationType } from "../resources/resource-types.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
 
-/** The Gslbs of one cluster that is alone, over an API in memory. */
+/** The Gslb controller of a cluster without peers, on an in-memory API server. */
 export interface GslbWorld extends TestApi {
   readonly gslbs: GslbController;
   readonly cache: ClusterCache;
-  /** The Gslb of each reconcile since they were last taken. */
+  /** Returns and clears the keys of the Gslbs that were reconciled. */
   readonly takeReconciled: () => readonly string[];
-  /** Hosts for which peers were begun to be asked (`+host`) and no longer asked (`-host`) since they were last taken. */
+  /** Returns and clears the hosts that were added to (`+host`) or removed from (`-host`) peer tracking. */
   readonly takeAsked: () => readonly string[];
-  /** The reasons of the events that were told. */
+  /** The reasons of the recorded events. */
   readonly reasons: string[];
-  /** What host names are known as; one that is not in it is pending. */
+  /** Lookup results by hostname. A hostname without an entry is pending. */
   readonly names: Map<string, LookedUp>;
-  /** Follows everything; resolves when each Gslb was looked at once. */
+  /** Starts the informers and the controller. Resolves when each Gslb has been reconciled once. */
   readonly start: () => Promise<void>;
-  /** Serves a kind in a version, as after `kubectl apply` of its definition. */
+  /** Installs a CRD that serves the kind in these versions. */
   readonly define: (kind: ObjectKind, ...versions: readonly string[]) => void;
-  /** Serves it no more, as after `kubectl delete` of its definition, which takes its objects along. */
+  /** Deletes the kind's CRD and its objects. */
   readonly undefine: (kind: ObjectKind) => void;
   readonly close: () => Promise<void>;
 }
 
-/** Opens a world whose only zone is `cloud.example.com`. */
+/** Creates a fixture whose only zone is `cloud.example.com`. */
 export function openGslbWorld(): GslbWorld {
   const types: ResourceType[] = [
-    ...[gslbType, zoneDelegationType, dnsEndpointType, customResourceDefinitionType],
-    ...[ingressType, serviceType, endpointSliceType, configMapType],
+gslbType, zoneDelegationType, dnsEndpointType, customResourceDefinitionType, ingressType, serviceType, endpointSliceType, configMapType,
   ];
   const api = testApi({ types });
   const tasks = new TaskScope(api.runtime.log);
@@ -51,18 +51,22 @@ export function openGslbWorld(): GslbWorld {
   const reasons: string[] = [];
   let reconciled: string[] = [];
   const hosts = new Set<string>();
-  let asked: string[] = [];
+  let trackingChanges: string[] = [];
+  const servedZones = () => ["cloud.example.com"];
   const gslbs = new GslbController(api.runtime, {
-    ...{ client: api.client, cache, geoTag: "eu", geoTags: () => ["eu"] },
+    client: api.client, cache, zones: servedZones,
+    events: { record: (_about, { reason }) => void reasons.push(reason) },
     peers: {
       addHost(host) {
-        if (!hosts.has(host)) asked.push(`+${host}`);
+        if (!hosts.has(host)) trackingChanges.push(`+${host}`);
         hosts.add(host);
       },
       removeHost(host) {
-        if (hosts.delete(host)) asked.push(`-${host}`);
+        if (hosts.delete(host)) trackingChanges.push(`-${host}`);
       },
     },
+    snapshots: new SnapshotBuilder(api.runtime.clock, {
+    cache, zones: servedZones, geoTag: "eu", geoTags: () => ["eu"], exposedOverride: [], addressGraceSeconds: 300,
     views: { of: () => [] },
     addresses: {
       forget() {},
@@ -71,8 +75,7 @@ export function openGslbWorld(): GslbWorld {
         return read((name) => names.get(name) ?? { state: "pending" });
       },
     },
-    events: { record: (_about, { reason }) => void reasons.push(reason) },
-    ...{ exposedOverride: [], addressGraceSeconds: 300, zones: () => ["cloud.example.com"] },
+}),
   });
   const definition = (kind: ObjectKind, served: readonly string[]): KubeObject =>
     ({
@@ -83,15 +86,15 @@ export function openGslbWorld(): GslbWorld {
       status: { conditions: [{ type: "Established", status: "True" }] },
     }) as KubeObject;
   return {
-    ...{ ...api, gslbs, cache, reasons, names },
+...api, gslbs, cache, reasons, names,
     takeReconciled() {
       const taken = reconciled.toSorted();
       reconciled = [];
       return taken;
     },
     takeAsked() {
-      const taken = asked;
-      asked = [];
+      const taken = trackingChanges;
+      trackingChanges = [];
       return taken;
     },
     async start() {

@@ -1,0 +1,89 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ReconcileScheduler } from "./reconcile-scheduler.ts";
+
+/** A scheduler on a manual clock. `calls` lists what it did, in order. */
+function schedulerFixture(hostCount: number) {
+  const state = { nowMs: 1000, isQueueEmpty: false, exists: true };
+  const calls: string[] = [];
+  const clock = { monotonicMs: () => state.nowMs, sleep: async () => void calls.push("yield") };
+  const scheduler = new ReconcileScheduler(clock, {
+    isQueueEmpty: () => state.isQueueEmpty,
+    enqueueAfter: (key, ms) => calls.push(`requeue ${key} ${ms}`),
+    exists: () => state.exists,
+    hostCount: () => hostCount,
+    publish: (key) => calls.push(`publish ${key}`),
+  });
+  const reconcile = (key: string, durationMs = 0): Promise<void> =>
+    scheduler.run(key, () => {
+      scheduler.addToBatch(key);
+      scheduler.throttle(key, hostCount);
+      state.nowMs += durationMs;
+    });
+  return { scheduler, state, calls, reconcile };
+}
+
+test("a batch is published without yielding when the queue is empty, with each Gslb once", async () => {
+  const { state, calls, reconcile } = schedulerFixture(1);
+  await reconcile("a");
+  await reconcile("b");
+  assert.equal(calls.length, 0);
+  state.isQueueEmpty = true;
+  await reconcile("a");
+  assert.deepEqual(calls, ["publish a", "publish b"]);
+});
+
+test("a batch ends at 100 hosts, and the next one starts empty", async () => {
+  const { calls, reconcile } = schedulerFixture(50);
+  for (const key of ["a", "b", "c"]) await reconcile(key);
+  assert.deepEqual(calls, ["publish a", "publish b", "yield"]);
+});
+
+test("a Gslb without hosts counts as one host", async () => {
+  const { calls, reconcile } = schedulerFixture(0);
+  for (let count = 0; count < 99; count += 1) await reconcile("a");
+  assert.equal(calls.length, 0);
+  await reconcile("a");
+  assert.deepEqual(calls, ["publish a", "yield"]);
+});
+
+test("a batch ends 20 ms after its first reconcile began", async () => {
+  const { calls, reconcile } = schedulerFixture(1);
+  await reconcile("a", 19);
+  await reconcile("b", 1);
+  await reconcile("c", 19);
+  assert.deepEqual(calls, ["publish a", "publish b", "yield"]);
+});
+
+test("a reconcile that throws still publishes the batch", async () => {
+  const { scheduler, state, calls, reconcile } = schedulerFixture(1);
+  await reconcile("a");
+  state.isQueueEmpty = true;
+  await assert.rejects(
+    scheduler.run("b", () => assert.fail("planning failed")),
+    /planning failed/,
+  );
+  assert.deepEqual(calls, ["publish a"]);
+});
+
+test("a Gslb is throttled by 0.5 ms for each host beyond 20, and requeued for the remaining time", async () => {
+  const { scheduler, state, calls } = schedulerFixture(1);
+  scheduler.throttle("small", 20);
+  scheduler.throttle("large", 2020);
+  assert.equal(scheduler.isThrottled("small"), false);
+  state.nowMs += 400;
+  await scheduler.run("large", () => assert.fail("reconciled while throttled"));
+  assert.deepEqual(calls, ["requeue large 600"]);
+  state.nowMs += 600;
+  assert.equal(scheduler.isThrottled("large"), false);
+});
+
+test("a deleted Gslb is reconciled immediately, and forgetting it clears its throttle", async () => {
+  const { scheduler, state } = schedulerFixture(1);
+  scheduler.throttle("large", 2020);
+  assert.equal(scheduler.hasReconciled("large"), true);
+  state.exists = false;
+  await scheduler.run("large", () => scheduler.forget("large"));
+  assert.equal(scheduler.hasReconciled("large"), false);
+  assert.equal(scheduler.isThrottled("large"), false);
+});

@@ -1,0 +1,118 @@
+import { objectKey } from "@meridian/kube";
+import type { Clock } from "@meridian/runtime";
+import type { ClusterCache } from "../cache/cluster-cache.ts";
+import type { GeoAvailability } from "../decide/geo-availability.ts";
+import type { ExposedOutcome, GslbSnapshot, RecordRefusal } from "../decide/gslb-snapshot.ts";
+import { storedHosts, type StoredHost } from "../decide/host-records.ts";
+import type { PeerViews } from "../peers/peer-views.ts";
+import type { EndpointCache } from "../publish/indexed-endpoint.ts";
+import type { AddressCache } from "../references/addresses/address-cache.ts";
+import { exposedAddresses } from "../references/addresses/exposed-addresses.ts";
+import { hostAddresses } from "../references/addresses/host-addresses.ts";
+import type { ResolvedReference } from "../references/resolve-reference.ts";
+import type { Gslb } from "../resources/gslb.ts";
+import { endpointProblem } from "../status/endpoint-object.ts";
+import type { HostClaims } from "./host-claims.ts";
+
+export interface SnapshotSources {
+  readonly cache: Pick<EndpointCache, "endpoints"> & Pick<ClusterCache, "backend">;
+  readonly views: Pick<PeerViews, "of">;
+  readonly addresses: Pick<AddressCache, "reading" | "forget">;
+  readonly geoTag: string;
+  readonly geoTags: () => readonly string[];
+  /** Whether clusters that are not in `geoTags` may join. */
+  readonly isFleetOpen?: boolean;
+  /** `CLUSTER_EXPOSED_IPS` */
+  readonly exposedOverride: readonly string[];
+  /** `MERIDIAN_ADDRESS_GRACE_SECONDS` */
+  readonly addressGraceSeconds: number;
+  /** The load-balanced zones that are currently served. */
+  readonly zones: () => readonly string[];
+  /** The records of a Gslb that the DNS server does not serve. */
+  readonly recordRefusals?: (key: string) => readonly RecordRefusal[];
+  /** The location data that the DNS server has loaded. */
+  readonly geo?: () => GeoAvailability | undefined;
+}
+
+/** A Gslb and the result of resolving its reference. */
+export interface ResolvedGslb {
+  readonly gslb: Gslb;
+  readonly resolved: ResolvedReference;
+}
+
+/** The parts of a snapshot that come from the controller's own state. */
+interface ControllerState extends Pick<GslbSnapshot, "reference" | "stored" | "endpointRefusal"> {
+  readonly claims: Pick<HostClaims, "holder">;
+  readonly previousExposed: ExposedOutcome | undefined;
+}
+
+/** Collects the input of `planGslb` from in-memory state. */
+export class SnapshotBuilder {
+  readonly #clock: Clock;
+  readonly #sources: SnapshotSources;
+
+  constructor(clock: Clock, sources: SnapshotSources) {
+    this.#clock = clock;
+    this.#sources = sources;
+  }
+
+  /** Any objects read to find the exposed addresses are added to `resolved.reads`. */
+  build({ gslb, resolved }: ResolvedGslb, state: ControllerState): GslbSnapshot {
+    const sources = this.#sources;
+    const { claims } = state;
+    const key = objectKey(gslb.metadata);
+    const problem = endpointProblem(sources.cache.endpoints.lister.get(key), gslb);
+    const geo = sources.geo?.();
+    return {
+      gslb,
+      geoTag: sources.geoTag,
+      geoTags: sources.geoTags(),
+      isFleetOpen: sources.isFleetOpen ?? false,
+      reference: state.reference,
+      exposed: this.#exposed({ gslb, resolved }, state),
+      zones: sources.zones(),
+      otherHolder: (host) => (claims.holder(host) === key ? undefined : claims.holder(host)),
+      backend: (service) => sources.cache.backend(service),
+      views: (host) => sources.views.of(host),
+      stored: state.stored,
+      ...(problem === undefined
+        ? {}
+        : { endpointProblem: { reason: "DNSEndpointNotOwned", message: problem } }),
+      endpointRefusal: state.endpointRefusal,
+      recordRefusals: sources.recordRefusals?.(key),
+      ...(geo === undefined ? {} : { geo }),
+      now: this.#clock.now(),
+    };
+  }
+
+  /** Reads the objects that `build` will need, so that their informers start. Sends no DNS queries. */
+  warmUp({ gslb, resolved }: ResolvedGslb): void {
+    exposedAddresses(gslb, {
+      reachedAt: resolved.reachedAt,
+      override: this.#sources.exposedOverride,
+      lookUp: () => ({ state: "pending" }),
+      isBalanced: () => false,
+    });
+  }
+
+  /** Stops resolving the load balancer hostnames of a deleted Gslb. */
+  forget(key: string): void {
+    this.#sources.addresses.forget(key);
+  }
+
+  #exposed({ gslb, resolved }: ResolvedGslb, state: ControllerState): ExposedOutcome {
+    const { addresses, exposedOverride, addressGraceSeconds } = this.#sources;
+    let storedHost: ((host: string) => StoredHost) | undefined;
+    return addresses.reading(objectKey(gslb.metadata), (lookUp) =>
+      hostAddresses(gslb, resolved, {
+        override: exposedOverride,
+        lookUp,
+        isBalanced: (hostname) => state.claims.holder(hostname) !== undefined,
+        before: state.previousExposed,
+        published: (host) => (storedHost ??= storedHosts(state.stored ?? []))(host).published,
+        graceMs: addressGraceSeconds * 1000,
+        clock: this.#clock,
+      }),
+    );
+  }
+}
