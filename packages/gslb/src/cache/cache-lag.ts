@@ -1,22 +1,22 @@
-const firstMs = 50;
-const lagMsMax = 15_000;
+const firstDelayMs = 50;
+const delayMsMax = 15_000;
 
 /**
- * How soon to look again at an object whose copy lags behind a write: in a moment at first, since that is all it mostly takes,
- * then later each time, since a watch may be dead for minutes before anybody notices.
+ * Backoff for retrying an object whose informer cache lags behind a write. The cache usually catches up quickly, so the
+ * first delay is short. It then doubles, because a dead watch can go unnoticed for minutes.
  */
 export class CacheLag {
-  readonly #rounds = new Map<string, number>();
+  readonly #attempts = new Map<string, number>();
 
-  /** The copy did not show the newest. */
+  /** Call when the cached object was stale. */
   behind(key: string): { readonly requeueAfterMs: number } {
-    const rounds = this.#rounds.get(key) ?? 0;
-    this.#rounds.set(key, rounds + 1);
-    return { requeueAfterMs: Math.min(lagMsMax, firstMs * 2 ** rounds) };
+    const attempts = this.#attempts.get(key) ?? 0;
+    this.#attempts.set(key, attempts + 1);
+    return { requeueAfterMs: Math.min(delayMsMax, firstDelayMs * 2 ** attempts) };
   }
 
-  /** It did, or the object is gone. */
+  /** Resets the backoff, once the cache has caught up or the object is deleted. */
   caughtUp(key: string): void {
-    this.#rounds.delete(key);
+    this.#attempts.delete(key);
   }
 }

@@ -1,24 +1,25 @@
 import type { EndpointSlice, ObjectMeta, Service } from "@meridian/kube";
 import { isExposed } from "../references/exposed-services.ts";
 
-/** The label of a slice that names its Service. */
+/** The label that names the Service of an EndpointSlice. */
 export const serviceNameLabel = "kubernetes.io/service-name";
 
-/**
- * What is kept of a Service in the copy: there are many, and few fields of them are read. None is ever written from it.
- */
+/** Drops the Service fields that are never read, since clusters have many Services. Never write the result back. */
 export function trimService({ apiVersion, kind, metadata, spec, status }: Service): Service {
   const { type, clusterIP, clusterIPs, ipFamilies, externalTrafficPolicy, externalIPs, externalName } =
     spec ?? {};
   const { labels, deletionTimestamp } = metadata;
   const { loadBalancer } = status ?? {};
-  const ports = spec?.ports?.map(({ name, port, targetPort }) => ({ port, ...given({ name, targetPort }) }));
+  const ports = spec?.ports?.map(({ name, port, targetPort }) => ({
+    port,
+    ...omitUndefined({ name, targetPort }),
+  }));
   const selector = isExposed(spec) ? spec?.selector : undefined;
   return {
     apiVersion,
     kind,
-    metadata: { ...identity(metadata), ...given({ labels, deletionTimestamp }) },
-    spec: given({
+    metadata: { ...identity(metadata), ...omitUndefined({ labels, deletionTimestamp }) },
+    spec: omitUndefined({
       type,
       clusterIP,
       clusterIPs,
@@ -33,7 +34,7 @@ export function trimService({ apiVersion, kind, metadata, spec, status }: Servic
   };
 }
 
-/** What is kept of an EndpointSlice: which of its endpoints are ready, on which node and at which port. */
+/** Keeps only the readiness, first address and node of each endpoint, and the ports. */
 export function trimEndpointSlice({
   apiVersion,
   kind,
@@ -45,23 +46,25 @@ export function trimEndpointSlice({
   const service = metadata.labels?.[serviceNameLabel];
   const labels = service === undefined ? undefined : { [serviceNameLabel]: service };
   return {
-    ...{ apiVersion, kind, addressType, metadata: { ...identity(metadata), ...given({ labels }) } },
+    apiVersion,
+    kind,
+    addressType,
+    metadata: { ...identity(metadata), ...omitUndefined({ labels }) },
     endpoints: (endpoints ?? []).map(({ addresses, conditions, nodeName }) => ({
-      // Kubernetes says of more than one that nobody reads them.
+      // The Kubernetes API gives no meaning to addresses after the first.
       addresses: (addresses ?? []).slice(0, 1),
       ...(conditions?.ready === undefined ? {} : { conditions: { ready: conditions.ready } }),
-      ...given({ nodeName }),
+      ...omitUndefined({ nodeName }),
     })),
-    ports: (ports ?? []).map(({ port, protocol }) => given({ port, protocol })),
+    ports: (ports ?? []).map(({ port, protocol }) => omitUndefined({ port, protocol })),
   };
 }
 
 function identity({ name, namespace, uid, resourceVersion, generation }: ObjectMeta): ObjectMeta {
-  return given({ name, namespace, uid, resourceVersion, generation });
+  return omitUndefined({ name, namespace, uid, resourceVersion, generation });
 }
 
-/** Without what is absent. */
-function given<T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
+function omitUndefined<T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } {
   const entries = Object.entries(fields).filter(([, value]) => value !== undefined);
   return Object.fromEntries(entries) as { [K in keyof T]?: Exclude<T[K], undefined> };
 }

@@ -28,9 +28,9 @@ import type { OptionalInformer } from "./optional-informer.ts";
 const byService = "service";
 const byExposure = "exposure";
 
-/** The copies of everything in the own cluster that the balancer reads. */
+/** The informer caches for everything that the operator reads from its cluster. */
 export class ClusterCache implements ReferenceSource {
-  /** Those that are in effect, of both groups. */
+  /** The Gslbs in effect, from both API groups. */
   readonly gslbs: EffectiveGslbs;
   readonly canonicalGslbs: Informer<Gslb>;
   readonly legacyGslbs: OptionalInformer<Gslb>;
@@ -39,7 +39,7 @@ export class ClusterCache implements ReferenceSource {
   readonly ingresses: Informer<Ingress>;
   readonly services: Informer<Service>;
   readonly slices: Informer<EndpointSlice>;
-  /** Those of kinds that the cluster may not have. */
+  /** Informers for kinds that the cluster may not have. */
   readonly optional: OptionalInformers;
 
   constructor(
@@ -80,22 +80,22 @@ export class ClusterCache implements ReferenceSource {
   }
 
   get all(): readonly SourceInformer[] {
-    return [...this.#always, ...this.optional.all];
+    return [...this.#required, ...this.optional.all];
   }
 
-  get #always(): readonly Informer[] {
+  get #required(): readonly Informer[] {
     return [this.canonicalGslbs, this.zones, this.endpoints, this.ingresses, this.services, this.slices];
   }
 
-  /** Follows the API server; resolves when every copy is complete for the first time but for optional ones. */
+  /** Starts the informers, and resolves when all but the optional ones have synced. */
   async start(tasks: TaskScope): Promise<void> {
     this.optional.start();
-    for (const informer of this.#always)
+    for (const informer of this.#required)
       tasks.start(`informer for ${informer.type.plural}`, (signal) => informer.run(signal));
-    await Promise.all(this.#always.map((informer) => informer.synced));
+    await Promise.all(this.#required.map((informer) => informer.synced));
   }
 
-  /** Health of one Service: does it exist, and has any of its slices a ready endpoint. */
+  /** A Service's health: whether it exists, and whether any of its EndpointSlices has a ready endpoint. */
   backend(service: ServiceRef): BackendState {
     const key = `${service.namespace}/${service.name}`;
     if (this.services.lister.get(key) === undefined) return { state: "notFound", readyEndpoints: 0 };
@@ -123,7 +123,7 @@ export class ClusterCache implements ReferenceSource {
     return (this.#core(kind)?.lister ?? this.optional.of(kind)).list(namespace);
   }
 
-  /** The copy of a kind that every cluster has. */
+  /** The informer for a referenced kind that is always watched. */
   #core<T extends KubeObject>(kind: ObjectKind<T>): Informer<T> | undefined {
     const cache: readonly Informer[] = [this.ingresses, this.services];
     return cache.find(({ type }) => kindName(type) === kindName(kind)) as Informer<T> | undefined;

@@ -4,16 +4,16 @@ import type { Gslb } from "../resources/gslb.ts";
 import { isMigrated } from "../resources/legacy-gslb.ts";
 import type { OptionalInformer } from "./optional-informer.ts";
 
-/** The copies of both groups. */
+/** The informers for both API groups. */
 export interface GslbGroups {
   readonly canonical: Pick<Informer<Gslb>, "lister" | "addHandler">;
   readonly legacy: Pick<OptionalInformer<Gslb>, "get" | "list" | "addHandler" | "state">;
 }
 
 /**
- * The Gslbs that are in effect, at most one of a name: those of the present group, and those of the legacy group that were not
- * migrated and have no successor. Who reads them need not care of which group one is. A successor takes over in one
- * step: handlers are told of an update from the one object to the other, and never that the name is gone.
+ * The Gslbs in effect, at most one per name: all `k8gb.io` Gslbs, and the legacy Gslbs that are not marked as migrated
+ * and have no `k8gb.io` successor. Readers need not know a Gslb's group. When a successor takes over, handlers see one
+ * update from the old object to the new one, and no deletion.
  */
 export class EffectiveGslbs {
   readonly lister: Pick<Lister<Gslb>, "get" | "list" | "keys" | "size">;
@@ -39,16 +39,16 @@ export class EffectiveGslbs {
         return canonical.lister.size + legacyInEffect().length;
       },
     };
-    this.#followLegacy();
+    this.#watchLegacy();
   }
 
-  /** Whether it cannot be told which legacy Gslbs there are. */
+  /** True while the legacy informer has not synced or cannot list. */
   get isLegacyUnknown(): boolean {
     const { is } = this.#groups.legacy.state;
     return is === "waiting" || is === "unreadable";
   }
 
-  /** Adds a handler, which is told of what there is first. */
+  /** Adds a handler, which first receives the existing Gslbs. */
   addHandler(handler: InformerHandler<Gslb>): void {
     const { canonical, legacy } = this.#groups;
     for (const gslb of this.#legacy()) void handler.onAdd?.(gslb, { initial: true });
@@ -70,9 +70,9 @@ export class EffectiveGslbs {
     });
   }
 
-  #followLegacy(): void {
+  #watchLegacy(): void {
     const { canonical, legacy } = this.#groups;
-    const tell = async (old: Gslb | undefined, gslb: Gslb | undefined): Promise<void> => {
+    const notify = async (old: Gslb | undefined, gslb: Gslb | undefined): Promise<void> => {
       const about = old ?? gslb;
       if (about === undefined || canonical.lister.get(objectKey(about.metadata)) !== undefined) return;
       for (const handler of this.#handlers) {
@@ -82,9 +82,9 @@ export class EffectiveGslbs {
       }
     };
     legacy.addHandler({
-      onAdd: (gslb) => tell(undefined, inEffect(gslb)),
-      onUpdate: (old, gslb) => tell(inEffect(old), inEffect(gslb)),
-      onDelete: (gslb) => tell(inEffect(gslb), undefined),
+      onAdd: (gslb) => notify(undefined, inEffect(gslb)),
+      onUpdate: (old, gslb) => notify(inEffect(old), inEffect(gslb)),
+      onDelete: (gslb) => notify(inEffect(gslb), undefined),
     });
   }
 

@@ -18,46 +18,45 @@ import type { CacheState } from "../references/reference-source.ts";
 import type { ObjectKind } from "../resources/object-kind.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 
-/** What copies are made with. */
 export interface OptionalInformerOptions {
   readonly client: CollectionClient;
   readonly tasks: TaskScope;
-  /** The state is another now. */
+  /** Called when `state` changes. */
   readonly onState: () => void;
 }
 
-interface Run<T extends KubeObject> {
+interface RunningInformer<T extends KubeObject> {
   readonly version: string;
   readonly informer: Informer<T>;
   readonly tasks: TaskScope;
 }
 
 /**
- * The copy of one optional kind: complete while the kind is served, empty while it is not. When it goes, each handler is
- * told of each object as deleted (`missed`); when the kind moves to another version, the old copy is read until the new one
- * is complete, and handlers hear no more than what differs in time: each object as updated.
+ * The informer for one optional kind. Its cache is empty while the kind is not served. When the CRD is removed,
+ * handlers get a deletion (`missed`) for each object. When the served version changes, the old cache is read until the
+ * new one has synced, and handlers get an update for each object that is in both.
  */
 export class OptionalInformer<T extends KubeObject = KubeObject> {
   readonly kind: ObjectKind<T>;
   readonly #runtime: InformerRuntime;
-  readonly #parts: OptionalInformerOptions;
+  readonly #options: OptionalInformerOptions;
   readonly #handlers: InformerHandler<T>[] = [];
   #state: CacheState = { is: "waiting" };
-  /** What is read, and what shall be read once it is complete. */
-  #current: Run<T> | undefined;
-  #next: Run<T> | undefined;
+  /** The informer that is being read, and the one that replaces it once it has synced. */
+  #current: RunningInformer<T> | undefined;
+  #next: RunningInformer<T> | undefined;
 
-  constructor(runtime: InformerRuntime, kind: ObjectKind<T>, parts: OptionalInformerOptions) {
+  constructor(runtime: InformerRuntime, kind: ObjectKind<T>, options: OptionalInformerOptions) {
     this.#runtime = runtime;
     this.kind = kind;
-    this.#parts = parts;
+    this.#options = options;
   }
 
   get state(): CacheState {
     return this.#state;
   }
 
-  /** The informer that is read now, for metrics. */
+  /** The active informer, for metrics. */
   get informer(): Informer<T> | undefined {
     return this.#current?.informer;
   }
@@ -72,12 +71,12 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
     return this.#current?.informer.lister.list(namespace) ?? [];
   }
 
-  /** Adds a handler; before the kind is followed, so before the first `serve`. */
+  /** Must be called before the first `serve`. */
   addHandler(handler: InformerHandler<T>): void {
     this.#handlers.push(handler);
   }
 
-  /** The kind is served in this version from now on; `undefined`: it is not served at all. */
+  /** Switches to this API version, or stops the informer if the kind is not served (`undefined`). */
   serve(version: string | undefined): void {
     if (version === undefined) return this.#drop();
     if (this.#next !== undefined ? this.#next.version === version : this.#current?.version === version)
@@ -85,90 +84,90 @@ export class OptionalInformer<T extends KubeObject = KubeObject> {
     this.#next?.tasks.abort(new Error("the served API version changed"));
     this.#next = undefined;
     if (this.#current?.version === version) return;
-    const run = this.#follow(version);
+    const run = this.#startInformer(version);
     this.#next = run;
-    if (this.#state.is === "absent") this.#become({ is: "waiting" });
-    void run.informer.synced.then(() => this.#take(run));
+    if (this.#state.is === "absent") this.#setState({ is: "waiting" });
+    void run.informer.synced.then(() => this.#promote(run));
   }
 
-  /** Nobody can tell what there is. A copy that was complete is read on: what it shows is the last that is known. */
+  /** Reports that the kind cannot be listed. A cache that has already synced keeps serving its last known contents. */
   unreadable(message: string): void {
-    if (this.#state.is !== "complete") this.#become({ is: "unreadable", message });
+    if (this.#state.is !== "complete") this.#setState({ is: "unreadable", message });
   }
 
-  #follow(version: string): Run<T> {
+  #startInformer(version: string): RunningInformer<T> {
     const { group, plural, kind, namespaced } = this.kind;
     const type: ResourceType<T> = { group, version, plural, kind, namespaced };
     const informer = new Informer<T>(this.#runtime, {
-      client: this.#parts.client,
+      client: this.#options.client,
       type,
       transform: (object) => dropManagedFields(this.kind.trim?.(object) ?? object),
       onFailure: (error, { failures }) => {
         const isForbidden = isStatusError(error) && (error.code === 401 || error.code === 403);
-        // A kind that was defined a moment ago may not be served yet.
-        const isAnswer = isForbidden || (isNotFound(error) && group === "");
-        const patience = isAnswer ? 0 : isNotFound(error) ? 10 : 3;
-        if (failures >= patience) this.unreadable((error as Error).message);
+        // A new CRD may not be served yet, so a 404 is only conclusive for the core group.
+        const isConclusive = isForbidden || (isNotFound(error) && group === "");
+        const failuresMax = isConclusive ? 0 : isNotFound(error) ? 10 : 3;
+        if (failures >= failuresMax) this.unreadable((error as Error).message);
       },
     });
     const previous = this.#current?.informer;
-    const registration = informer.addHandler(this.#told(previous));
-    const tasks = this.#parts.tasks.child();
+    const registration = informer.addHandler(this.#forwarder(previous));
+    const tasks = this.#options.tasks.child();
     tasks.start(`informer for ${plural} in ${apiVersionOf(type)}`, (signal) => informer.run(signal));
     if (previous !== undefined)
-      void registration.synced.then(() => this.#tellGone(previous, (key) => !informer.lister.has(key)));
+      void registration.synced.then(() => this.#reportDeleted(previous, (key) => !informer.lister.has(key)));
     return { version, informer, tasks };
   }
 
-  /** What handlers are told by one informer; what the previous one had is no news. */
-  #told(previous: Informer<T> | undefined): InformerHandler<T> {
-    const tell = async (call: (handler: InformerHandler<T>) => void | Promise<void>): Promise<void> => {
+  /** Forwards an informer's events to the handlers. Objects that the previous informer had are reported as updates. */
+  #forwarder(previous: Informer<T> | undefined): InformerHandler<T> {
+    const forward = async (call: (handler: InformerHandler<T>) => void | Promise<void>): Promise<void> => {
       for (const handler of this.#handlers) await call(handler);
     };
     return {
       onAdd: (object, about) => {
         const old = about.initial ? previous?.lister.get(objectKey(object.metadata)) : undefined;
-        return tell((handler) =>
+        return forward((handler) =>
           old === undefined
             ? handler.onAdd?.(object, about)
             : handler.onUpdate?.(old, object, { resync: false }),
         );
       },
-      onUpdate: (old, object, about) => tell((handler) => handler.onUpdate?.(old, object, about)),
-      onDelete: (object, about) => tell((handler) => handler.onDelete?.(object, about)),
+      onUpdate: (old, object, about) => forward((handler) => handler.onUpdate?.(old, object, about)),
+      onDelete: (object, about) => forward((handler) => handler.onDelete?.(object, about)),
     };
   }
 
-  #take(run: Run<T>): void {
+  #promote(run: RunningInformer<T>): void {
     if (this.#next !== run) return;
     this.#current?.tasks.abort(new Error("the served API version changed"));
     this.#current = run;
     this.#next = undefined;
-    this.#become({ is: "complete" });
+    this.#setState({ is: "complete" });
   }
 
   #drop(): void {
-    const gone = this.#current;
-    for (const run of [gone, this.#next]) run?.tasks.abort(new Error("the kind is no longer served"));
+    const previous = this.#current;
+    for (const run of [previous, this.#next]) run?.tasks.abort(new Error("the kind is no longer served"));
     this.#current = undefined;
     this.#next = undefined;
-    if (gone !== undefined) this.#tellGone(gone.informer, () => true);
-    this.#become({ is: "absent" });
+    if (previous !== undefined) this.#reportDeleted(previous.informer, () => true);
+    this.#setState({ is: "absent" });
   }
 
-  #tellGone(informer: Informer<T>, isGone: (key: string) => boolean): void {
-    this.#parts.tasks.start("report deleted objects", async () => {
+  #reportDeleted(informer: Informer<T>, isDeleted: (key: string) => boolean): void {
+    this.#options.tasks.start("report deleted objects", async () => {
       for (const key of informer.lister.keys()) {
-        const object = isGone(key) ? informer.lister.get(key) : undefined;
+        const object = isDeleted(key) ? informer.lister.get(key) : undefined;
         if (object !== undefined)
           for (const handler of this.#handlers) await handler.onDelete?.(object, { missed: true });
       }
     });
   }
 
-  #become(state: CacheState): void {
+  #setState(state: CacheState): void {
     if (deepEqual(state, this.#state)) return;
     this.#state = state;
-    this.#parts.onState();
+    this.#options.onState();
   }
 }

@@ -52,35 +52,38 @@ function route(name: string, version: string, labels: Readonly<Record<string, st
   };
 }
 
-interface World extends TestApi {
+interface Fixture extends TestApi {
   readonly cache: OptionalInformers;
   readonly routes: OptionalInformer;
-  readonly told: string[];
+  readonly events: string[];
   readonly close: () => Promise<void>;
-  /** What `kubectl apply` and `delete` of the definition do to what the API server serves. */
+  /** Simulate installing and deleting the CRD. */
   readonly serve: (...versions: readonly string[]) => void;
   readonly removeDefinition: () => void;
 }
 
-function openWorld(): World {
+function createFixture(): Fixture {
   const types: ResourceType[] = [customResourceDefinitionType];
   const api = testApi({ types, unserved: "answer" });
   const tasks = new TaskScope(api.runtime.log);
   const cache = new OptionalInformers(api.runtime, { client: api.client, tasks });
-  const told: string[] = [];
+  const events: string[] = [];
   const routes = cache.of(kind);
   const name = ({ metadata }: KubeObject): string => metadata.name ?? "";
   routes.addHandler({
-    onAdd: (object) => void told.push(`+${name(object)}`),
-    onUpdate: (_old, object) => void told.push(`~${name(object)}`),
-    onDelete: (object) => void told.push(`-${name(object)}`),
+    onAdd: (object) => void events.push(`+${name(object)}`),
+    onUpdate: (_old, object) => void events.push(`~${name(object)}`),
+    onDelete: (object) => void events.push(`-${name(object)}`),
   });
-  cache.onState(() => told.push(routes.state.is));
+  cache.onState(() => events.push(routes.state.is));
   cache.start();
   const isServed = (version: string): boolean =>
     types.some((type) => type.kind === kind.kind && type.version === version);
   return {
-    ...{ ...api, cache, routes, told },
+    ...api,
+    cache,
+    routes,
+    events,
     close: () => tasks.close(),
     serve(...versions) {
       for (const version of versions) if (!isServed(version)) types.push(typeIn(version));
@@ -94,57 +97,57 @@ function openWorld(): World {
   };
 }
 
-test("a kind is absent, complete while its definition is there, and gone with it; again and again", async () => {
-  const world = openWorld();
-  const { clock, truth, routes, told, cache } = world;
+test("an informer follows its CRD through repeated installation and removal", async () => {
+  const fixture = createFixture();
+  const { clock, truth, routes, events, cache } = fixture;
   await clock.outcome(cache.settled());
   assert.deepEqual([routes.state.is, routes.list()], ["absent", []]);
   for (let round = 0; round < 2; round += 1) {
-    told.length = 0;
-    world.serve("v1");
+    events.length = 0;
+    fixture.serve("v1");
     truth.put(route("a", "v1"));
-    await clock.until(() => told.length >= 3);
+    await clock.until(() => events.length >= 3);
     assert.deepEqual([routes.get("demo/a")?.metadata.name, routes.state.is], ["a", "complete"]);
     truth.put(route("a", "v1", { team: "x" }));
     truth.put(route("b", "v1"));
-    await clock.until(() => told.length >= 5);
+    await clock.until(() => events.length >= 5);
     truth.remove(typeIn("v1"), { namespace: "demo", name: "b" });
-    await clock.until(() => told.length >= 6);
-    world.removeDefinition();
-    await clock.until(() => routes.state.is === "absent" && told.length >= 8);
+    await clock.until(() => events.length >= 6);
+    fixture.removeDefinition();
+    await clock.until(() => routes.state.is === "absent" && events.length >= 8);
     assert.deepEqual(
-      [[...told].sort(), routes.list(), routes.get("demo/a")],
+      [[...events].sort(), routes.list(), routes.get("demo/a")],
       [["+a", "+b", "-a", "-b", "absent", "complete", "waiting", "~a"], [], undefined],
     );
   }
-  await clock.outcome(world.close());
+  await clock.outcome(fixture.close());
 });
 
-test("a kind that moves to another version is read without a gap", async () => {
-  const world = openWorld();
-  const { clock, truth, routes, told } = world;
-  world.serve("v1beta1");
+test("a kind stays readable while its served version changes", async () => {
+  const fixture = createFixture();
+  const { clock, truth, routes, events } = fixture;
+  fixture.serve("v1beta1");
   truth.put(route("kept", "v1beta1"));
   await clock.until(() => routes.list().length === 1);
   await clock.advance(1000);
-  told.length = 0;
-  world.serve("v1beta1", "v1");
+  events.length = 0;
+  fixture.serve("v1beta1", "v1");
   const seen = new Set<string>();
   await clock.until(() => {
     seen.add(`${routes.state.is} ${routes.get("demo/kept") === undefined ? "without" : "with"} it`);
-    return routes.informer?.type.version === "v1" && told.length > 0;
+    return routes.informer?.type.version === "v1" && events.length > 0;
   });
   truth.put(route("kept", "v1"));
   await clock.advance(1000);
-  assert.deepEqual([told, [...seen]], [["~kept", "~kept"], ["complete with it"]]);
+  assert.deepEqual([events, [...seen]], [["~kept", "~kept"], ["complete with it"]]);
   assert.equal(routes.get("demo/kept")?.apiVersion, "routes.example/v1");
-  await clock.outcome(world.close());
+  await clock.outcome(fixture.close());
 });
 
-test("what may not be read is said to be so, and read once it may be", async () => {
-  const world = openWorld();
-  const { clock, truth, box, routes, cache } = world;
-  world.serve("v1");
+test("a forbidden kind is unreadable until access is granted", async () => {
+  const fixture = createFixture();
+  const { clock, truth, box, routes, cache } = fixture;
+  fixture.serve("v1");
   truth.put(route("a", "v1"));
   const forbidden = { code: 403, reason: "Forbidden" } as const;
   box.befallRequest(
@@ -155,10 +158,10 @@ test("what may not be read is said to be so, and read once it may be", async () 
   assert.deepEqual([routes.state.is, routes.list()], ["unreadable", []]);
   await clock.until(() => routes.state.is === "complete");
   assert.equal(routes.list().length, 1);
-  await clock.outcome(world.close());
+  await clock.outcome(fixture.close());
 });
 
-test("a kind that nobody asks for is not followed", async () => {
+test("a kind that is never requested is not watched", async () => {
   const { runtime, client, truth, clock } = testApi({
     types: [customResourceDefinitionType, typeIn("v1")],
     unserved: "answer",
@@ -174,17 +177,17 @@ test("a kind that nobody asks for is not followed", async () => {
 });
 
 test("without permission to list CRDs, the served version is found by listing the kind", async () => {
-  const world = openWorld();
-  const { clock, truth, box, routes, cache } = world;
+  const fixture = createFixture();
+  const { clock, truth, box, routes, cache } = fixture;
   box.befallRequest(
     { do: "refuse", with: { code: 403, reason: "Forbidden" } },
     { times: 1_000, only: ({ target }) => target.includes("/customresourcedefinitions") },
   );
   await clock.outcome(cache.settled());
   assert.deepEqual([routes.state.is, cache.all[0]?.hasSynced], ["absent", false]);
-  world.serve("v1beta1");
+  fixture.serve("v1beta1");
   truth.put(route("a", "v1beta1"));
   await clock.until(() => routes.state.is === "complete");
   assert.equal(routes.list().length, 1);
-  await clock.outcome(world.close());
+  await clock.outcome(fixture.close());
 });

@@ -15,35 +15,34 @@ import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 import { OptionalInformer } from "./optional-informer.ts";
 
-/** What the copies are made with. */
 export interface OptionalInformersOptions {
   readonly client: CollectionClient;
   readonly tasks: TaskScope;
 }
 
-/** An object before and after a change; one that came was not there before, one that is gone is not there after it. */
+/** An object before and after a change. `old` is absent for an addition and `now` for a deletion. */
 export interface ObjectPair {
   readonly old?: KubeObject;
   readonly now?: KubeObject;
 }
 
 /**
- * Copies of kinds whose CustomResourceDefinition may be missing, come and go while the operator runs, and of core kinds that
- * few need. A kind is followed from the first time that somebody asks for its copy, in the best version that is served, and costs nothing before.
+ * Informers for kinds whose CRD may be installed or removed while the operator runs, and for core kinds that few Gslbs
+ * need. An informer starts when it is first requested, and watches the most preferred version that is served.
  *
- *     const copies = new OptionalCopies(runtime, { client, tasks });
- *     const routes = copies.of(httpRouteKind);
- *     routes.addHandler({ onDelete: (route) => wake(route) });
- *     copies.onState((kind) => wakeAllOf(kind));
- *     copies.start();
- *     await copies.settled();
- *     routes.state; // { is: "absent" } until somebody installs the Gateway API
+ *     const informers = new OptionalInformers(runtime, { client, tasks });
+ *     const routes = informers.of(httpRouteObjects);
+ *     routes.addHandler({ onDelete: (route) => enqueue(route) });
+ *     informers.onState((kind) => enqueueAllOf(kind));
+ *     informers.start();
+ *     await informers.settled();
+ *     routes.state; // { is: "absent" } until the Gateway API is installed
  */
 export class OptionalInformers {
   readonly #runtime: InformerRuntime;
   readonly #options: OptionalInformersOptions;
-  readonly #definitions: Informer<CustomResourceDefinition>;
-  readonly #cache = new Map<string, OptionalInformer>();
+  readonly #crds: Informer<CustomResourceDefinition>;
+  readonly #informers = new Map<string, OptionalInformer>();
   readonly #listeners: ((kind: ObjectKind) => void)[] = [];
   readonly #watchers: ((kind: ObjectKind, change: ObjectPair) => void)[] = [];
   /** True once the API server has denied a request for the CRDs. */
@@ -53,7 +52,7 @@ export class OptionalInformers {
   constructor(runtime: InformerRuntime, options: OptionalInformersOptions) {
     this.#runtime = runtime;
     this.#options = options;
-    this.#definitions = new Informer<CustomResourceDefinition>(runtime, {
+    this.#crds = new Informer<CustomResourceDefinition>(runtime, {
       client: options.client,
       type: customResourceDefinitionType,
       transform: withoutSchemas,
@@ -61,145 +60,143 @@ export class OptionalInformers {
         if (!isStatusError(error) || (error.code !== 401 && error.code !== 403)) return;
         this.#isDenied = true;
         // The informer keeps retrying, so CRDs that are installed later are found too.
-        for (const copy of this.#cache.values()) this.#tell(copy);
+        for (const informer of this.#informers.values()) this.#selectVersion(informer);
       },
     });
     const changed = ({ metadata: { name = "" } }: CustomResourceDefinition): void => {
-      const copy = this.#cache.get(name);
-      if (copy !== undefined) this.#tell(copy);
+      const informer = this.#informers.get(name);
+      if (informer !== undefined) this.#selectVersion(informer);
     };
-    this.#definitions.addHandler({
+    this.#crds.addHandler({
       onAdd: changed,
-      onUpdate: (_old, definition) => changed(definition),
+      onUpdate: (_old, crd) => changed(crd),
       onDelete: changed,
     });
   }
 
-  /** The copies that there are now, for metrics. */
+  /** The active informers, for metrics. */
   get all(): readonly SourceInformer[] {
-    return [this.#definitions, ...[...this.#cache.values()].flatMap(({ informer }) => informer ?? [])];
+    return [this.#crds, ...[...this.#informers.values()].flatMap((each) => each.informer ?? [])];
   }
 
-  /** How many kinds were asked for. */
+  /** How many kinds have been requested. */
   get kindCount(): number {
-    return this.#cache.size;
+    return this.#informers.size;
   }
 
-  /** The copy of a kind, which is followed from now on. Handlers are added in the same turn. */
+  /** Returns the informer for a kind, and starts it in a microtask if it is new. Add handlers synchronously. */
   of<T extends KubeObject>(kind: ObjectKind<T>): OptionalInformer<T> {
     const name = kindName(kind);
-    const present = this.#cache.get(name);
+    const present = this.#informers.get(name);
     if (present !== undefined) return present as OptionalInformer<T>;
-    const copy = new OptionalInformer<T>(this.#runtime, kind, {
-      ...this.#options,
+    const informer = new OptionalInformer<T>(this.#runtime, kind, {
+      client: this.#options.client,
+      tasks: this.#options.tasks,
       onState: () => {
         for (const listener of this.#listeners) listener(kind);
-        this.#release();
+        this.#notifyWaiters();
       },
     });
     const changed = (change: ObjectPair): void => {
       for (const watcher of this.#watchers) watcher(kind, change);
     };
-    copy.addHandler({
+    informer.addHandler({
       onAdd: (now) => changed({ now }),
       onUpdate: (old, now) => changed({ old, now }),
       onDelete: (old) => changed({ old }),
     });
-    this.#cache.set(name, copy);
-    queueMicrotask(() => this.#tell(copy));
-    return copy;
+    this.#informers.set(name, informer);
+    queueMicrotask(() => this.#selectVersion(informer));
+    return informer;
   }
 
-  /** Calls back whenever the copy of a kind is complete, absent or unreadable, and was not before. */
+  /** Calls the listener whenever a kind's informer changes state. */
   onState(listener: (kind: ObjectKind) => void): void {
     this.#listeners.push(listener);
   }
 
-  /** Calls back for each object of any copy that comes, changes or goes, those included that were there at first. */
+  /** Calls the watcher for every added, updated or deleted object of any kind, including those in the initial list. */
   onChange(watcher: (kind: ObjectKind, change: ObjectPair) => void): void {
     this.#watchers.push(watcher);
   }
 
-  /** Follows the definitions. */
+  /** Starts watching CRDs. */
   start(): void {
-    this.#options.tasks.start("informer for customresourcedefinitions", (signal) =>
-      this.#definitions.run(signal),
-    );
-    void this.#definitions.synced.then(() => {
-      for (const copy of this.#cache.values()) this.#tell(copy);
+    this.#options.tasks.start("informer for customresourcedefinitions", (signal) => this.#crds.run(signal));
+    void this.#crds.synced.then(() => {
+      for (const informer of this.#informers.values()) this.#selectVersion(informer);
     });
   }
 
-  /** Resolves when it is known of each copy asked for what there is, or that it cannot be known. */
+  /** Resolves when every requested informer has synced, or its kind is absent or unreadable. */
   async settled(): Promise<void> {
-    // A copy that was asked for in this turn has not begun yet.
+    // Let informers that were just requested start.
     await Promise.resolve();
-    while ([...this.#cache.values()].some(({ state }) => state.is === "waiting"))
+    while ([...this.#informers.values()].some(({ state }) => state.is === "waiting"))
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }
 
-  #tell(copy: OptionalInformer): void {
-    const [firstVersion] = copy.kind.versions;
-    // The core group has no definitions.
-    if (copy.kind.group === "") return copy.serve(firstVersion);
-    if (!this.#definitions.hasSynced) {
-      if (this.#isDenied) this.#options.tasks.start("version probe", (signal) => this.#probe(copy, signal));
+  #selectVersion(informer: OptionalInformer): void {
+    const [firstVersion] = informer.kind.versions;
+    // The core group has no CRDs.
+    if (informer.kind.group === "") return informer.serve(firstVersion);
+    if (!this.#crds.hasSynced) {
+      if (this.#isDenied)
+        this.#options.tasks.start("version probe", (signal) => this.#probe(informer, signal));
       return;
     }
-    const { kind } = copy;
-    const definition = this.#definitions.lister.get(kindName(kind));
-    if (definition === undefined) return copy.serve(undefined);
-    const refusal = refusalOf(definition);
-    if (refusal !== undefined) return copy.unreadable(refusal);
-    // One that was made a moment ago is served in a moment.
-    if (!hasCondition(definition, "Established", "True")) return;
-    const served = definition.spec.versions.flatMap((version) => (version.served ? [version.name] : []));
+    const { kind } = informer;
+    const crd = this.#crds.lister.get(kindName(kind));
+    if (crd === undefined) return informer.serve(undefined);
+    const rejection = rejectionOf(crd);
+    if (rejection !== undefined) return informer.unreadable(rejection);
+    // A new CRD becomes established shortly, which triggers another update.
+    if (!hasCondition(crd, "Established", "True")) return;
+    const served = crd.spec.versions.flatMap((version) => (version.served ? [version.name] : []));
     const version = kind.versions.find((each) => served.includes(each));
-    if (version !== undefined) return copy.serve(version);
+    if (version !== undefined) return informer.serve(version);
     const texts = [served, kind.versions].map((versions) => versions.join(", "));
-    copy.unreadable(
+    informer.unreadable(
       `${kindName(kind)} has no supported version (served: ${texts[0]}; supported: ${texts[1]})`,
     );
   }
 
   /** Finds the served version by listing the kind, for roles that may not read CRDs, such as k8gb's. */
-  async #probe(copy: OptionalInformer, signal: AbortSignal): Promise<void> {
-    for (const version of copy.kind.versions) {
+  async #probe(informer: OptionalInformer, signal: AbortSignal): Promise<void> {
+    for (const version of informer.kind.versions) {
       try {
-        await this.#options.client.listRaw({ ...copy.kind, version }, { limit: 1, signal }, () => {});
-        return copy.serve(version);
+        await this.#options.client.listRaw({ ...informer.kind, version }, { limit: 1, signal }, () => {});
+        return informer.serve(version);
       } catch (error) {
         signal.throwIfAborted();
-        if (!isNotFound(error)) return copy.unreadable((error as Error).message);
+        if (!isNotFound(error)) return informer.unreadable((error as Error).message);
       }
     }
-    copy.serve(undefined);
+    informer.serve(undefined);
   }
 
-  #release(): void {
+  #notifyWaiters(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const resolve of waiting) resolve();
   }
 }
 
-/** Why a definition will not be served. */
-function refusalOf(definition: CustomResourceDefinition): string | undefined {
-  const refused = (definition.status?.conditions ?? []).find(
+/** Why the API server will not serve a CRD, if it has rejected its names. */
+function rejectionOf(crd: CustomResourceDefinition): string | undefined {
+  const rejected = (crd.status?.conditions ?? []).find(
     ({ type, status }) => type === "NamesAccepted" && status === "False",
   );
-  return (
-    refused && `the CustomResourceDefinition ${definition.metadata.name} is not served: ${refused.message}`
-  );
+  return rejected && `the CustomResourceDefinition ${crd.metadata.name} is not served: ${rejected.message}`;
 }
 
-function hasCondition(definition: CustomResourceDefinition, type: string, status: string): boolean {
-  return (definition.status?.conditions ?? []).some((each) => each.type === type && each.status === status);
+function hasCondition(crd: CustomResourceDefinition, type: string, status: string): boolean {
+  return (crd.status?.conditions ?? []).some((each) => each.type === type && each.status === status);
 }
 
-/** Schemas are most of a definition, and not of interest here. */
-function withoutSchemas(definition: CustomResourceDefinition): CustomResourceDefinition {
-  const { managedFields: _managed, annotations: _annotations, ...metadata } = definition.metadata;
-  const versions = definition.spec.versions.map(({ name, served, storage }) => ({ name, served, storage }));
-  return { ...definition, metadata, spec: { ...definition.spec, versions } };
+/** Schemas make up most of a CRD's size and are not needed here. */
+function withoutSchemas(crd: CustomResourceDefinition): CustomResourceDefinition {
+  const { managedFields: _managed, annotations: _annotations, ...metadata } = crd.metadata;
+  const versions = crd.spec.versions.map(({ name, served, storage }) => ({ name, served, storage }));
+  return { ...crd, metadata, spec: { ...crd.spec, versions } };
 }

@@ -2,23 +2,26 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { notFound, unprocessable, type KubeObject } from "@meridian/kube";
 import { gslbType } from "../resources/resource-types.ts";
-import { openGslbWorld } from "../testdata/gslb-world.ts";
+import { createGslbFixture } from "../testdata/gslb-world.ts";
 import { AnnotatedIngressController } from "./annotated-ingress-controller.ts";
 
-test("a Gslb that the API server refuses is made when it takes it, also where nothing here changes", async () => {
-  const world = openGslbWorld();
-  world.truth.put({
-    ...{ apiVersion: "networking.k8s.io/v1", kind: "Ingress" },
+test("a rejected Gslb is retried without any change to the Ingress", async () => {
+  const fixture = createGslbFixture();
+  fixture.truth.put({
+    apiVersion: "networking.k8s.io/v1",
+    kind: "Ingress",
     metadata: {
-      ...{ namespace: "demo", name: "app", uid: "1" },
+      namespace: "demo",
+      name: "app",
+      uid: "1",
       annotations: { "k8gb.io/strategy": "roundRobin" },
     },
     spec: { rules: [{ host: "app.cloud.example.com" }] },
   });
-  await world.start();
-  const told: string[] = [];
+  await fixture.start();
+  const events: string[] = [];
   let tries = 0;
-  const annotated = new AnnotatedIngressController(world.runtime, {
+  const annotated = new AnnotatedIngressController(fixture.runtime, {
     client: {
       get: async () => {
         throw notFound(gslbType, "app");
@@ -31,17 +34,17 @@ test("a Gslb that the API server refuses is made when it takes it, also where no
       patch: () => assert.fail("no field is removed"),
       delete: async (_type, { name }) => ({ apiVersion: "v1", kind: "Status", metadata: { name } }),
     },
-    cache: world.cache,
-    events: { record: (_about, { reason, message }) => void told.push(`${reason}: ${message}`) },
+    cache: fixture.cache,
+    events: { record: (_about, { reason, message }) => void events.push(`${reason}: ${message}`) },
   });
   const stop = new AbortController();
   const running = annotated.controller.run(stop.signal);
-  await world.clock.advance(1_000);
+  await fixture.clock.advance(1_000);
   assert.equal(tries, 1);
-  assert.match(told.join(), /^AnnotationRefused: the API server rejected the Gslb .*: a quota$/);
-  await world.clock.advance(61_000);
+  assert.match(events.join(), /^AnnotationRefused: the API server rejected the Gslb .*: a quota$/);
+  await fixture.clock.advance(61_000);
   assert.equal(tries, 2);
   stop.abort();
-  await world.clock.outcome(running);
-  await world.close();
+  await fixture.clock.outcome(running);
+  await fixture.close();
 });

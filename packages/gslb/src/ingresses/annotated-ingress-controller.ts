@@ -20,7 +20,6 @@ import { gslbType } from "../resources/resource-types.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { isWriteRejected, rejectedRetryMs } from "../status/write-rejection.ts";
 
-/** What Gslbs are made of and with. */
 export interface AnnotatedIngressOptions {
   readonly client: Pick<KubeClient, "get" | "apply" | "patch" | "delete">;
   readonly cache: Pick<ClusterCache, "ingresses" | "canonicalGslbs">;
@@ -28,15 +27,15 @@ export interface AnnotatedIngressOptions {
   readonly meter?: ControllerMeter | undefined;
 }
 
-type Again = { readonly requeueAfterMs: number } | undefined;
+type Requeue = { readonly requeueAfterMs: number } | undefined;
 
-/** Whose the fields of a Gslb are that annotations stand for. */
+/** The server-side apply manager of the Gslb fields that come from annotations. */
 const fieldManager = "meridian-annotated-ingress";
 
 /**
- * Makes a Gslb of each Ingress with the annotation `k8gb.io/strategy`, as k8gb does, and takes it away with the annotation.
- * Only the fields that the annotations stand for are written, by server-side apply: what users add to the Gslb stays. A Gslb
- * of the same name that a user wrote is left alone.
+ * Creates a Gslb for each Ingress with the annotation `k8gb.io/strategy`, as k8gb does, and deletes it when the
+ * annotation is removed. Server-side apply writes only the fields that come from annotations, so fields that users add
+ * are kept. A user's own Gslb of the same name is left alone.
  */
 export class AnnotatedIngressController {
   readonly controller: Controller;
@@ -56,13 +55,13 @@ export class AnnotatedIngressController {
       sources: [
         watchMapped(cache.ingresses, {
           keysOf: (ingress) => (isAnnotated(ingress) ? [objectKey(ingress.metadata)] : []),
-          predicate: { onUpdate: (old, ingress) => !sameWish(old, ingress) },
+          predicate: { onUpdate: (old, ingress) => !sameAnnotations(old, ingress) },
         }),
         watchMapped(cache.canonicalGslbs, {
           keysOf: (gslb) => {
             const key = objectKey(gslb.metadata);
-            const isMade = controllerOf(gslb)?.kind === "Ingress";
-            return isMade || isAnnotated(cache.ingresses.lister.get(key)) ? [key] : [];
+            const isGenerated = controllerOf(gslb)?.kind === "Ingress";
+            return isGenerated || isAnnotated(cache.ingresses.lister.get(key)) ? [key] : [];
           },
           predicate: { onUpdate: (old, gslb) => old.metadata.generation !== gslb.metadata.generation },
         }),
@@ -71,56 +70,56 @@ export class AnnotatedIngressController {
     });
   }
 
-  async #reconcile(key: string, signal: AbortSignal): Promise<Again> {
+  async #reconcile(key: string, signal: AbortSignal): Promise<Requeue> {
     const { cache, events } = this.#options;
     const ingress = cache.ingresses.lister.get(key);
     const gslb = cache.canonicalGslbs.lister.get(key);
-    // What the collector takes from an Ingress that is gone or going must not be made anew.
+    // Do not recreate a Gslb that was garbage collected because its Ingress is deleted or terminating.
     if (ingress === undefined || ingress.metadata.deletionTimestamp !== undefined) return undefined;
-    const wish = annotatedIngress(ingress);
-    switch (wish.asks) {
+    const parsed = annotatedIngress(ingress);
+    switch (parsed.result) {
       case "nothing":
-        await this.#withdraw(ingress, gslb, signal);
+        await this.#removeGslb(ingress, gslb, signal);
         return undefined;
       case "refused":
-        events.record(ingress, { type: "Warning", reason: "AnnotationRefused", message: wish.problem });
+        events.record(ingress, { type: "Warning", reason: "AnnotationRefused", message: parsed.problem });
         return undefined;
       case "gslb":
-        return this.#make(ingress, { desired: wish.gslb, gslb, signal });
+        return this.#ensureGslb(ingress, { desired: parsed.gslb, gslb, signal });
     }
   }
 
-  async #make(
+  async #ensureGslb(
     ingress: Ingress,
     {
       desired,
       gslb,
       signal,
     }: { readonly desired: Gslb; readonly gslb: Gslb | undefined; readonly signal: AbortSignal },
-  ): Promise<Again> {
+  ): Promise<Requeue> {
     const { client, events } = this.#options;
     const key = objectKey(ingress.metadata);
-    // A copy that lags must not make somebody's own Gslb ours.
-    const current = gslb ?? (await this.#stored(ingress, signal));
+    // Check the API server on a cache miss, so that a stale cache cannot cause a user's Gslb to be overwritten.
+    const current = gslb ?? (await this.#fetchGslb(ingress, signal));
     if (
       current !== undefined &&
       controllerOf(current)?.uid !== ingress.metadata.uid &&
       !isAdoptable(current, desired)
     ) {
-      // That of an Ingress of before is being collected.
+      // The Gslb belongs to a previous Ingress of this name and is about to be garbage collected.
       if (controllerOf(current)?.kind === "Ingress") return undefined;
       const message = `Gslb ${key} already exists and is not owned by this Ingress; delete the Gslb, or remove the annotation ${strategyAnnotation}`;
       events.record(ingress, { type: "Warning", reason: "GslbNotOwned", message });
       return undefined;
     }
-    const withdrawn =
+    const obsolete =
       current === undefined ? [] : await this.#applied(ingress, extraFields(current, desired), signal);
-    if (current !== undefined && matchesDesired(current, desired) && withdrawn.length === 0) return undefined;
+    if (current !== undefined && matchesDesired(current, desired) && obsolete.length === 0) return undefined;
     try {
       if (current !== undefined && controllerOf(current) === undefined)
         await this.#patch(current, { metadata: { annotations: { [adoptedAnnotation]: "true" } } }, signal);
       // Server-side apply alone would keep these fields in an adopted Gslb, where the restoring tool manages them too.
-      if (withdrawn.length > 0) await this.#patch(ingress, removalPatch(withdrawn), signal);
+      if (obsolete.length > 0) await this.#patch(ingress, removalPatch(obsolete), signal);
       await client.apply(gslbType, desired, { fieldManager, force: true, signal });
     } catch (error) {
       if (!isWriteRejected(error)) throw error;
@@ -135,10 +134,10 @@ export class AnnotatedIngressController {
     return undefined;
   }
 
-  /** Takes away what was made from annotations that are no more. What k8gb made, or a user, stays. */
-  async #withdraw(ingress: Ingress, gslb: Gslb | undefined, signal: AbortSignal): Promise<void> {
+  /** Deletes the generated Gslb after the annotation is removed. A Gslb that k8gb or a user created is kept. */
+  async #removeGslb(ingress: Ingress, gslb: Gslb | undefined, signal: AbortSignal): Promise<void> {
     if (gslb === undefined || controllerOf(gslb)?.uid !== ingress.metadata.uid) return;
-    const stored = await this.#stored(ingress, signal);
+    const stored = await this.#fetchGslb(ingress, signal);
     if (stored === undefined || stored.metadata.uid !== gslb.metadata.uid) return;
     if (appliedFields(stored) === undefined) return;
     const { uid = "", resourceVersion = "" } = stored.metadata;
@@ -161,7 +160,7 @@ export class AnnotatedIngressController {
     signal: AbortSignal,
   ): Promise<readonly string[]> {
     if (fields.length === 0) return [];
-    const applied = appliedFields(await this.#stored(ingress, signal)) ?? "";
+    const applied = appliedFields(await this.#fetchGslb(ingress, signal)) ?? "";
     return fields.filter((field) => applied.includes(`"f:${field}"`));
   }
 
@@ -174,7 +173,7 @@ export class AnnotatedIngressController {
     });
   }
 
-  async #stored(ingress: Ingress, signal: AbortSignal): Promise<Gslb | undefined> {
+  async #fetchGslb(ingress: Ingress, signal: AbortSignal): Promise<Gslb | undefined> {
     try {
       return await this.#options.client.get<Gslb>(gslbType, parseObjectKey(objectKey(ingress.metadata)), {
         signal,
@@ -186,7 +185,7 @@ export class AnnotatedIngressController {
   }
 }
 
-/** The fields that were applied from here, as the API server notes them, or `undefined` where none was ever. */
+/** This controller's `managedFields` entry as JSON, or `undefined` if it never applied to the Gslb. */
 function appliedFields(gslb: Gslb | undefined): string | undefined {
   const entries = (gslb?.metadata.managedFields ?? []) as readonly {
     readonly manager?: string;
@@ -196,7 +195,7 @@ function appliedFields(gslb: Gslb | undefined): string | undefined {
   return ours && JSON.stringify(ours.fieldsV1 ?? {});
 }
 
-function sameWish(old: Ingress, ingress: Ingress): boolean {
+function sameAnnotations(old: Ingress, ingress: Ingress): boolean {
   return (
     old.metadata.uid === ingress.metadata.uid &&
     ingressAnnotations.every(

@@ -20,12 +20,12 @@ const ownedBy = (kind: string, apiVersion: string): readonly OwnerReference[] =>
   { apiVersion, kind, name: "app", uid: "g1", controller: true },
 ];
 
-test("Annotated Ingress: the Gslb has the Ingress' name, refers to it and is owned by it", () => {
-  const asked = annotatedIngress(
+test("Annotated Ingress: the Gslb has the Ingress's name, refers to it and is owned by it", () => {
+  const parsed = annotatedIngress(
     ingress({ [strategy]: "roundRobin", app: "x", "k8gb.io/exposed-hostnames": "lb.x" }),
   );
-  assert.ok(asked.asks === "gslb");
-  assert.deepEqual(asked.gslb, {
+  assert.ok(parsed.result === "gslb");
+  assert.deepEqual(parsed.gslb, {
     apiVersion: "k8gb.io/v1beta1",
     kind: "Gslb",
     metadata: {
@@ -33,8 +33,12 @@ test("Annotated Ingress: the Gslb has the Ingress' name, refers to it and is own
       namespace: "demo",
       ownerReferences: [
         {
-          ...{ apiVersion: "networking.k8s.io/v1", kind: "Ingress", name: "app", uid: "i1" },
-          ...{ controller: true, blockOwnerDeletion: true },
+          apiVersion: "networking.k8s.io/v1",
+          kind: "Ingress",
+          name: "app",
+          uid: "i1",
+          controller: true,
+          blockOwnerDeletion: true,
         },
       ],
     },
@@ -45,28 +49,28 @@ test("Annotated Ingress: the Gslb has the Ingress' name, refers to it and is own
   });
 });
 
-test("Annotated Ingress: primary, TTL and exposed addresses are taken over", () => {
+test("Annotated Ingress: the primary, TTL and exposed addresses are copied", () => {
   const annotations = { [strategy]: "failover", [primary]: "eu", [ttl]: "5", [exposed]: "10.0.0.1,10.0.0.2" };
-  const asked = annotatedIngress(ingress(annotations));
-  assert.ok(asked.asks === "gslb");
-  assert.deepEqual(asked.gslb.spec?.strategy, { type: "failover", dnsTtlSeconds: 5, primaryGeoTag: "eu" });
-  assert.deepEqual(asked.gslb.metadata.annotations, { [exposed]: "10.0.0.1,10.0.0.2" });
+  const parsed = annotatedIngress(ingress(annotations));
+  assert.ok(parsed.result === "gslb");
+  assert.deepEqual(parsed.gslb.spec?.strategy, { type: "failover", dnsTtlSeconds: 5, primaryGeoTag: "eu" });
+  assert.deepEqual(parsed.gslb.metadata.annotations, { [exposed]: "10.0.0.1,10.0.0.2" });
 });
 
-const others: readonly (readonly [name: string, ingress: Ingress, asks: string])[] = [
-  ["no annotation asks for nothing", ingress({ [primary]: "eu" }), "nothing"],
+const others: readonly (readonly [name: string, ingress: Ingress, result: string])[] = [
+  ["no Gslb is generated without the strategy annotation", ingress({ [primary]: "eu" }), "nothing"],
   [
-    "one of a Gslb asks for nothing",
+    "an Ingress owned by a Gslb is ignored",
     ingress({ [strategy]: "roundRobin" }, ownedBy("Gslb", "k8gb.io/v1beta1")),
     "nothing",
   ],
   [
-    "one of a legacy Gslb asks for nothing",
+    "an Ingress owned by a legacy Gslb is ignored",
     ingress({ [strategy]: "roundRobin" }, ownedBy("Gslb", "k8gb.absa.oss/v1beta1")),
     "nothing",
   ],
   [
-    "one of somebody else asks",
+    "an Ingress with another owner generates a Gslb",
     ingress({ [strategy]: "roundRobin" }, ownedBy("App", "example.org/v1")),
     "gslb",
   ],
@@ -76,20 +80,21 @@ const others: readonly (readonly [name: string, ingress: Ingress, asks: string])
     ingress({ [strategy]: "failover", [primary]: "" }),
     "refused",
   ],
-  ["a TTL that is no number is refused", ingress({ [strategy]: "roundRobin", [ttl]: "5s" }), "refused"],
+  ["a non-numeric TTL is refused", ingress({ [strategy]: "roundRobin", [ttl]: "5s" }), "refused"],
   ["a negative TTL is refused", ingress({ [strategy]: "roundRobin", [ttl]: "-1" }), "refused"],
-  ["a broken TTL is refused", ingress({ [strategy]: "roundRobin", [ttl]: "1.5" }), "refused"],
+  ["a fractional TTL is refused", ingress({ [strategy]: "roundRobin", [ttl]: "1.5" }), "refused"],
 ];
 
-for (const [name, given, asks] of others)
+for (const [name, given, result] of others)
   test(`Annotated Ingress: ${name}`, () => {
-    const asked = annotatedIngress(given);
-    assert.equal(asked.asks, asks);
-    if (asked.asks === "refused") assert.match(asked.problem, /^annotation k8gb\.io\/.*for example/);
+    const parsed = annotatedIngress(given);
+    assert.equal(parsed.result, result);
+    if (parsed.result === "refused") assert.match(parsed.problem, /^annotation k8gb\.io\/.*for example/);
   });
 
-test("all that is wrong with the annotations is told at once", () => {
-  const asked = annotatedIngress(ingress({ [strategy]: "failover", [ttl]: "5s" }));
-  assert.equal(asked.asks, "refused");
-  if (asked.asks === "refused") assert.match(asked.problem, /primary-geotag.*; .*dns-ttl-seconds is "5s"/);
+test("all annotation errors are reported together", () => {
+  const parsed = annotatedIngress(ingress({ [strategy]: "failover", [ttl]: "5s" }));
+  assert.equal(parsed.result, "refused");
+  if (parsed.result === "refused")
+    assert.match(parsed.problem, /primary-geotag.*; .*dns-ttl-seconds is "5s"/);
 });

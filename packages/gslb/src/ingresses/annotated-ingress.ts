@@ -17,21 +17,21 @@ import { referenceTarget } from "../references/reference-target.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import { gslbType } from "../resources/resource-types.ts";
 
-/** As k8gb has it. */
+/** The same default as in k8gb. */
 const defaultTtlSeconds = 30;
 
-/** What an Ingress' annotations ask for. */
+/** The result of parsing an Ingress's annotations. */
 export type AnnotatedIngress =
-  | { readonly asks: "nothing" }
-  /** Exactly the fields that the annotations stand for; everything else of the Gslb is its user's. */
-  | { readonly asks: "gslb"; readonly gslb: Gslb }
-  | { readonly asks: "refused"; readonly problem: string };
+  | { readonly result: "nothing" }
+  /** Has only the fields that come from annotations. All other fields of the Gslb belong to the user. */
+  | { readonly result: "gslb"; readonly gslb: Gslb }
+  | { readonly result: "refused"; readonly problem: string };
 
-/** Reads the annotations from which a Gslb is made. An Ingress that is itself made from a Gslb asks for nothing. */
+/** Parses the annotations from which a Gslb is generated. They are ignored on an Ingress that a Gslb owns. */
 export function annotatedIngress(ingress: Ingress): AnnotatedIngress {
   const { name = "", namespace = "", annotations = {}, ownerReferences = [] } = ingress.metadata;
   const type = annotations[strategyAnnotation]?.trim();
-  if (type === undefined || ownerReferences.some(isGslbReference)) return { asks: "nothing" };
+  if (type === undefined || ownerReferences.some(isGslbReference)) return { result: "nothing" };
   const primaryGeoTag = annotations[primaryAnnotation]?.trim() ?? "";
   const problems: string[] = [];
   if (type === "failover" && primaryGeoTag === "")
@@ -43,15 +43,16 @@ export function annotatedIngress(ingress: Ingress): AnnotatedIngress {
     problems.push(
       `annotation ${ttlAnnotation} is ${JSON.stringify(ttl)}; it must be a whole number of seconds, for example 30`,
     );
-  if (problems.length > 0) return { asks: "refused", problem: problems.join("; ") };
+  if (problems.length > 0) return { result: "refused", problem: problems.join("; ") };
   const copied = Object.entries(annotations).filter(([key]) => copiedAnnotations.includes(key));
   return {
-    asks: "gslb",
+    result: "gslb",
     gslb: {
       apiVersion: apiVersionOf(gslbType),
       kind: gslbType.kind,
       metadata: {
-        ...{ name, namespace },
+        name,
+        namespace,
         ...(copied.length === 0 ? {} : { annotations: Object.fromEntries(copied) }),
         ownerReferences: [ownerReferenceTo(ingress, ingressType)],
       },
@@ -77,8 +78,9 @@ export function matchesDesired(gslb: Gslb, desired: Gslb): boolean {
 }
 
 /**
- * Whether a Gslb was generated from the Ingress and has lost its owner reference, as in a restore from backup: it refers to
- * the Ingress by name and agrees with the annotations. One that a deployment tool manages never was.
+ * Whether a Gslb was generated from the Ingress and has lost its owner reference, as in a restore from backup: it
+ * refers to the Ingress by name and agrees with the annotations. A Gslb that a deployment tool manages is never
+ * adopted.
  */
 export function isAdoptable(gslb: Gslb, desired: Gslb): boolean {
   const [target, wanted] = [referenceTarget(gslb), referenceTarget(desired)];

@@ -10,7 +10,7 @@ export interface EmbeddedIngressOptions extends WritingObservers {
   readonly client: Pick<KubeClient, "get" | "create" | "update">;
   readonly cache: IngressCache & { readonly gslbs: { readonly lister: Pick<Lister<Gslb>, "get"> } };
   /** Only the leader writes to the API server. */
-  readonly isWriting: () => boolean;
+  readonly isLeader: () => boolean;
   /** Called when the API server rejects a Gslb's Ingress, or an earlier rejection no longer applies. */
   readonly onRejectionChange: (key: string) => void;
 }
@@ -51,14 +51,14 @@ export class EmbeddedIngressController {
 
   async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
     const { clock, log } = this.#runtime;
-    const { client, cache, isWriting, onRejectionChange } = this.#options;
+    const { client, cache, isLeader, onRejectionChange } = this.#options;
     const gslb = cache.gslbs.lister.get(key);
     const spec = this.#specVersion(key);
     const before = this.#rejections.get(key);
     const delayMs = before?.spec === spec ? before.retryAtMs - clock.monotonicMs() : 0;
     if (delayMs > 0) return { requeueAfterMs: delayMs };
     const outcome =
-      gslb === undefined || !isWriting()
+      gslb === undefined || !isLeader()
         ? undefined
         : await writeEmbeddedIngress(gslb, { client, cache, log, signal });
     if (outcome === undefined) {

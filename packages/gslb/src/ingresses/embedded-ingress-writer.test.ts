@@ -58,7 +58,7 @@ test("the Ingress has the spec, one label, no annotation, and the Gslb as its co
   assert.deepEqual(spec, { rules: [rule], defaultBackend: { service: { name: "d" } } });
 });
 
-test("it is written again only where the spec differs, and keeps a class that admission gave it", async () => {
+test("the Ingress is updated only if its spec differs, and keeps a class set by admission", async () => {
   const server = new FakeObjects();
   await write(server);
   const made = stored(server)!;
@@ -76,14 +76,14 @@ test("it is written again only where the spec differs, and keeps a class that ad
   );
 });
 
-test("none is made for a Gslb that is being deleted", async () => {
+test("no Ingress is created for a terminating Gslb", async () => {
   const server = new FakeObjects();
   const metadata = { ...gslb.metadata, deletionTimestamp: "2026-01-01T00:00:00Z" };
   assert.equal(await write(server, { ...gslb, metadata }), undefined);
   assert.equal(server.writes, 0);
 });
 
-test("an Ingress of that name that is somebody else's is left alone", async () => {
+test("an existing Ingress that the Gslb does not own is left alone", async () => {
   const server = new FakeObjects();
   put(server, {
     apiVersion: "networking.k8s.io/v1",
@@ -98,7 +98,7 @@ test("an Ingress of that name that is somebody else's is left alone", async () =
   assert.equal(server.writes, 0);
 });
 
-test("an Ingress that the API server refuses is told, and other failures are tried again", async () => {
+test("a rejected Ingress is reported, and other errors are thrown for a retry", async () => {
   const server = new FakeObjects();
   server.failure = invalid({ group: "networking.k8s.io", kind: "Ingress" }, "app", []);
   assert.match(

@@ -8,7 +8,6 @@ import type { Gslb } from "../resources/gslb.ts";
 import { isEnding } from "../resources/legacy-gslb.ts";
 import { isWriteRejected } from "../status/write-rejection.ts";
 
-/** The copy of the Ingresses. */
 export interface IngressCache {
   readonly ingresses: { readonly lister: Pick<Lister<Ingress>, "get"> };
 }
@@ -16,10 +15,10 @@ export interface IngressCache {
 type IngressClient = Pick<KubeClient, "get" | "create" | "update">;
 
 /**
- * Makes the Ingress of an embedded spec what the spec says; nothing is written where it is already.
- * One of that name that is somebody else's is left alone.
+ * Creates or updates the Ingress for a Gslb's embedded spec, if it differs. An Ingress of the same name that the Gslb
+ * does not own is left alone.
  *
- * @returns a failed outcome where the API server refuses it
+ * @returns a failed outcome if the API server rejects the write
  */
 export async function writeEmbeddedIngress(
   gslb: Gslb,
@@ -31,7 +30,7 @@ export async function writeEmbeddedIngress(
   },
 ): Promise<ReferenceOutcome | undefined> {
   const target = referenceTarget(gslb);
-  // What the collector takes from a Gslb that is being deleted must not be made anew.
+  // Do not recreate an Ingress that was garbage collected from a terminating Gslb.
   if (target.by !== "embedded" || gslb.metadata.deletionTimestamp !== undefined) return undefined;
   const { key } = target;
   const stored = options.cache.ingresses.lister.get(key);

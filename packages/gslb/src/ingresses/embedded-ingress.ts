@@ -27,8 +27,8 @@ export function embeddedIngress(gslb: Gslb): Ingress {
 }
 
 /**
- * The stored Ingress with the embedded spec in it, or the stored one itself where nothing differs. A class that the
- * embedded spec does not name is kept, since admission may have set it.
+ * Applies the embedded spec to a stored Ingress, and returns the same object if nothing differs. If the spec names no
+ * class, the stored one is kept, since admission may have set it.
  */
 export function withEmbeddedSpec(stored: Ingress, desired: Ingress): Ingress {
   const isLabelled = stored.metadata.labels?.[managedByLabel] === "gslb";
@@ -47,7 +47,7 @@ function mergedSpec(stored: Ingress, desired: Ingress): NonNullable<Ingress["spe
   return { ...desired.spec, ...(ingressClassName === undefined ? {} : { ingressClassName }) };
 }
 
-/** Whether an Ingress is controlled by this Gslb or the legacy one that it follows, or by nobody but marked as made by a Gslb. */
+/** Whether this Gslb or its legacy predecessor controls the Ingress, or it has no controller but has the Gslb label. */
 export function isEmbeddedBy(ingress: Ingress, gslb: Gslb): boolean {
   const controller = controllerOf(ingress);
   if (controller !== undefined)

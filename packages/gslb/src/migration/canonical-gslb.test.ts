@@ -12,7 +12,10 @@ const strategy = {
 const ingress = { rules: [{ host: "app.cloud.example.com", http: { paths: [] } }] };
 const resourceRef = { apiVersion: "v1", kind: "Service", name: "app" };
 const toIngress = {
-  ...{ apiVersion: "networking.k8s.io/v1", kind: "Ingress", name: "app", namespace: "shop" },
+  apiVersion: "networking.k8s.io/v1",
+  kind: "Ingress",
+  name: "app",
+  namespace: "shop",
 };
 
 function legacy(spec: GslbSpec | undefined): Gslb {
@@ -20,7 +23,10 @@ function legacy(spec: GslbSpec | undefined): Gslb {
     apiVersion: "k8gb.absa.oss/v1beta1",
     kind: "Gslb",
     metadata: {
-      ...{ name: "app", namespace: "shop", uid: "1", labels: { team: "shop" } },
+      name: "app",
+      namespace: "shop",
+      uid: "1",
+      labels: { team: "shop" },
       annotations: { "k8gb.io/hostname": "app.cloud.example.com" },
     },
     ...(spec === undefined ? {} : { spec }),
@@ -42,19 +48,21 @@ const conversions: readonly (readonly [string, GslbSpec | undefined, GslbSpec | 
 ];
 
 for (const [name, spec, expected] of conversions)
-  test(`conversion of ${name}: annotations are a copy, labels are not copied`, () => {
+  test(`converting ${name} copies annotations but not labels`, () => {
     const given = legacy(spec);
     const made = canonicalGslb(given);
     assert.deepEqual(made.spec, expected);
     assert.deepEqual(made.metadata, {
-      ...{ name: "app", namespace: "shop", annotations: given.metadata.annotations },
+      name: "app",
+      namespace: "shop",
+      annotations: given.metadata.annotations,
     });
     assert.notEqual(made.metadata.annotations, given.metadata.annotations);
     assert.equal(made.apiVersion, "k8gb.io/v1beta1");
     assert.deepEqual(specDifferences(given, made), []);
   });
 
-test("embedded: an Ingress alone is, nothing is not, with a reference it is not", () => {
+test("a Gslb embeds an Ingress only if spec.ingress is not empty and there is no reference", () => {
   const all = [{ ingress }, {}, { ingress, resourceRef }, { ingress: {} }];
   assert.deepEqual(
     all.map((spec) => isEmbedding(legacy({ strategy, ...spec }))),
@@ -66,11 +74,11 @@ const found: readonly (readonly [string, GslbSpec, readonly string[]])[] = [
   ["the defaults that k8gb fills in", { strategy, resourceRef, ingress: {}, serviceHealthPolicy: "Any" }, []],
   ["another strategy", { strategy: { type: "failover" }, resourceRef }, ["spec.strategy"]],
   [
-    "another policy of health",
+    "another health policy",
     { strategy, resourceRef, serviceHealthPolicy: "All" },
     ["spec.serviceHealthPolicy"],
   ],
-  ["an Ingress of its own", { strategy, ingress }, ["spec.resourceRef", "spec.ingress"]],
+  ["an embedded Ingress", { strategy, ingress }, ["spec.resourceRef", "spec.ingress"]],
 ];
 
 for (const [name, spec, fields] of found)

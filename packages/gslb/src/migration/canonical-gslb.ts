@@ -6,8 +6,8 @@ import { referenceTarget } from "../references/reference-target.ts";
 const ttlSecondsDefault = 30;
 
 /**
- * The Gslb of the present group that follows a legacy one: all that it asks for, and its annotations; its labels are about the
- * move. The Ingress of an embedded spec becomes an object of its own, which the new Gslb refers to.
+ * Converts a legacy Gslb to its `k8gb.io` successor. The spec and annotations are copied, but not the labels, which
+ * control the migration. An embedded Ingress becomes a separate object that the new Gslb refers to.
  */
 export function canonicalGslb(legacy: Gslb): Gslb {
   const { name = "", namespace = "", annotations } = legacy.metadata;
@@ -30,21 +30,21 @@ function canonicalSpec(legacy: Gslb, { strategy, resourceRef, ingress }: GslbSpe
   return { ...(strategy === undefined ? {} : { strategy }), ...reference };
 }
 
-/** Whether the Ingress of its name was made from it. */
+/** Whether the Gslb generates an Ingress from `spec.ingress`. */
 export function isEmbedding(gslb: Gslb): boolean {
   return referenceTarget(gslb).by === "embedded" && Object.keys(gslb.spec?.ingress ?? {}).length > 0;
 }
 
-/** In which fields a Gslb asks for something else than the one that would be made of a legacy one. */
+/** The spec fields in which a `k8gb.io` Gslb differs from the conversion of a legacy one. */
 export function specDifferences(legacy: Gslb, canonical: Gslb): readonly string[] {
-  const asked = comparable(canonicalGslb(legacy).spec);
-  const found = comparable(canonical.spec);
-  return Object.keys(found)
-    .filter((field) => !deepEqual(asked[field], found[field]))
+  const expected = comparable(canonicalGslb(legacy).spec);
+  const actual = comparable(canonical.spec);
+  return Object.keys(actual)
+    .filter((field) => !deepEqual(expected[field], actual[field]))
     .map((field) => `spec.${field}`);
 }
 
-/** With what an absent or empty field stands for, as k8gb may have filled it in. */
+/** Fills in defaults, because k8gb may have written them to the spec. */
 function comparable(spec: GslbSpec = {}): Readonly<Record<string, unknown>> {
   const { strategy = {}, serviceHealthPolicy = "Any", resourceRef = {}, ingress = {} } = spec;
   const ttl = strategy.dnsTtlSeconds ?? 0;

@@ -35,7 +35,6 @@ import { gslbType, legacyGslbType } from "../resources/resource-types.ts";
 import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { isWriteRejected, rejectedRetryMs } from "../status/write-rejection.ts";
 
-/** What legacy Gslbs are migrated with. */
 export interface LegacyMigrationOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "patch" | "updateStatus">;
   readonly cache: Pick<
@@ -44,23 +43,23 @@ export interface LegacyMigrationOptions {
   >;
   readonly events: Pick<EventRecorder, "record">;
   readonly meter?: ControllerMeter | undefined;
-  /** Whether this replica writes. Default: it does. */
-  readonly isWriting?: () => boolean;
+  /** Only the leader writes to the API server. Default: this replica is the leader. */
+  readonly isLeader?: () => boolean;
 }
 
 /**
- * Leads legacy Gslbs over to the present group when their users ask for it. Each run takes the next step from what the copies
- * show: what they do not show yet is waited for, and their change comes back here. So a successor is in effect before
- * anything is handed to it, and the legacy object is marked, or let go, only when it owns nothing more that its successor
- * needs. The DNSEndpoint is handed over by the successor's own reconcile, in one write with its records.
+ * Migrates legacy Gslbs to `k8gb.io` on request. Each reconcile takes the next step based on the informer caches, and
+ * the resulting watch event triggers the step after it. So a successor is in effect before anything is handed to it,
+ * and a legacy Gslb is only labelled as migrated, or loses its finalizer, once it owns nothing that the successor
+ * needs. The successor's own reconcile takes over the DNSEndpoint, in the same write as its records.
  */
 export class LegacyMigrationController {
   readonly controller: Controller;
   readonly #options: LegacyMigrationOptions;
   readonly #log: Runtime["log"];
   readonly #clock: Runtime["clock"];
-  /** What users were last told. */
-  readonly #told = new Map<string, string>();
+  /** The deduplication key of the last event for each Gslb. */
+  readonly #lastEvents = new Map<string, string>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: LegacyMigrationOptions) {
     this.#options = options;
@@ -74,27 +73,26 @@ export class LegacyMigrationController {
     });
   }
 
-  /** Looks at every legacy Gslb, and from now on at each that something changes about. */
+  /** Enqueues every legacy Gslb, and subscribes to changes that affect them. */
   start(): void {
     const { canonicalGslbs, legacyGslbs: legacy, endpoints, ingresses, optional } = this.#options.cache;
-    // That one was migrated was told when it was, and is no news at every start.
+    // Do not repeat the event for an already migrated Gslb at every startup.
     for (const gslb of legacy.list())
       if (isMigrated(gslb) && canonicalGslbs.lister.has(objectKey(gslb.metadata)))
-        this.#told.set(objectKey(gslb.metadata), sayingOf("replaced", gslb));
+        this.#lastEvents.set(objectKey(gslb.metadata), eventKeyOf("replaced", gslb));
     this.enqueueAll();
     optional.onChange((kind, { old, now }) => {
       if (kindName(kind) === kindName(legacyGslbs) && !sameRelevantFields(old, now))
         this.controller.enqueue(objectKey((now ?? old)?.metadata ?? {}));
     });
-    for (const copy of [canonicalGslbs, endpoints, ingresses])
-      copy.addHandler({
+    for (const informer of [canonicalGslbs, endpoints, ingresses])
+      informer.addHandler({
         onKey: ({ key, initial }) => {
           if (!initial && legacy.get(key) !== undefined) this.controller.enqueue(key);
         },
       });
   }
 
-  /** Looks at every legacy Gslb again. */
   enqueueAll(): void {
     for (const { metadata } of this.#options.cache.legacyGslbs.list())
       this.controller.enqueue(objectKey(metadata));
@@ -104,25 +102,25 @@ export class LegacyMigrationController {
     key: string,
     signal: AbortSignal,
   ): Promise<{ readonly requeueAfterMs?: number } | undefined> {
-    const { client, cache, isWriting } = this.#options;
+    const { client, cache, isLeader } = this.#options;
     const legacy = cache.legacyGslbs.get(key);
     if (legacy === undefined) {
-      this.#told.delete(key);
+      this.#lastEvents.delete(key);
       return undefined;
     }
-    if (isWriting?.() === false) return undefined;
+    if (isLeader?.() === false) return undefined;
     const successor = cache.canonicalGslbs.lister.get(key);
     const step = decideMigration({
       key,
       isDeleting: legacy.metadata.deletionTimestamp !== undefined,
       isRequested: isMigrationRequested(legacy),
       isMigrated: isMigrated(legacy),
-      ...(successor === undefined ? {} : { successor: { differences: specDifferences(legacy, successor) } }),
+      successor: successor && { differences: specDifferences(legacy, successor) },
     });
     const ours = { object: legacy, finalizer: migrationFinalizer, signal };
     if (step.finalizer === "keep") {
       const kept = await ensureFinalizer(client, legacyGslbType, ours);
-      // Gone or going, which the copy will show.
+      // The Gslb is deleted or terminating. Its watch event triggers another reconcile.
       if (kept?.metadata.deletionTimestamp !== undefined || kept === undefined) return undefined;
     }
     if (step.creates) return this.#create(legacy, signal);
@@ -132,8 +130,8 @@ export class LegacyMigrationController {
       const isWaiting = successor !== undefined && endpoint !== undefined && isOwnedBy(endpoint, legacy);
       if (isWaiting) return undefined;
     }
-    if (step.marksMigrated) await this.#mark(legacy, signal);
-    this.#tell(legacy, step.tells);
+    if (step.marksMigrated) await this.#markMigrated(legacy, signal);
+    this.#recordOnce(legacy, step.event);
     if (step.finalizer === "drop") await removeFinalizer(client, legacyGslbType, ours);
     if (step.handsOver && legacy.metadata.deletionTimestamp === undefined)
       await this.#markIgnored(legacy, signal);
@@ -163,8 +161,9 @@ export class LegacyMigrationController {
   }
 
   /**
-   * Once there is a successor the Ingress must not go with the legacy Gslb, which may be deleted at any moment; and without
-   * one it must. So it is let go right before, when the API server has said that it would take the successor.
+   * The legacy Gslb can be deleted at any time. Its Ingress must be garbage collected with it if there is no successor,
+   * and must survive if there is one. So the Ingress is detached just before the successor is created, after a dry run
+   * succeeds.
    */
   async #create(legacy: Gslb, signal: AbortSignal): Promise<{ readonly requeueAfterMs: number } | undefined> {
     const { client } = this.#options;
@@ -172,31 +171,31 @@ export class LegacyMigrationController {
     const successor = canonicalGslb(legacy);
     try {
       await client.create(gslbType, successor, { dryRun: true, signal });
-      await this.#makeIngress(legacy, signal);
+      await this.#ensureIngress(legacy, signal);
       await this.#detachIngress(legacy, signal);
       await client.create(gslbType, successor, { signal });
       this.#log.info("created a k8gb.io Gslb from a legacy Gslb", { gslb: key });
     } catch (error) {
-      // The copy will show it.
+      // Its watch event triggers the next step.
       if (isAlreadyExists(error)) return undefined;
       if (!isWriteRejected(error)) throw error;
       const message = `the API server rejected the migration to k8gb.io: ${error.status.message ?? error.message}; this Gslb stays in effect with its existing DNSEndpoint`;
       const note: EventNote = { type: "Warning", reason: "LegacyMigrationRefused", message };
-      this.#tell(legacy, { once: message, note });
+      this.#recordOnce(legacy, { once: message, note });
       return { requeueAfterMs: rejectedRetryMs };
     }
     return undefined;
   }
 
-  /** One that was never reconciled has none yet, and its successor will only refer to it. */
-  async #makeIngress(legacy: Gslb, signal: AbortSignal): Promise<void> {
+  /** A legacy Gslb that was never reconciled has no Ingress yet, and its successor only refers to one. */
+  async #ensureIngress(legacy: Gslb, signal: AbortSignal): Promise<void> {
     if (!isEmbedding(legacy) || (await this.#ingress(legacy, signal)) !== undefined) return;
     const { metadata, ...rest } = embeddedIngress(legacy);
-    const { ownerReferences: _nobody, ...ours } = metadata;
+    const { ownerReferences: _owners, ...ours } = metadata;
     await this.#options.client.create<Ingress>(ingressType, { ...rest, metadata: ours }, { signal });
   }
 
-  /** Takes the legacy Gslb off the owners of the Ingress that was made of it, which from now on is its user's. */
+  /** Removes the legacy Gslb's owner reference from its generated Ingress, which then belongs to the user. */
   async #detachIngress(legacy: Gslb, signal: AbortSignal): Promise<void> {
     const ingress = isEmbedding(legacy) ? await this.#ingress(legacy, signal) : undefined;
     if (ingress === undefined || !isOwnedBy(ingress, legacy)) return;
@@ -208,11 +207,11 @@ export class LegacyMigrationController {
     });
   }
 
-  /** The Ingress of its name; one that was made a moment ago is not in the copy yet. */
+  /** Falls back to the API server, because an Ingress that was just created is not in the cache yet. */
   async #ingress(legacy: Gslb, signal: AbortSignal): Promise<Ingress | undefined> {
     const key = objectKey(legacy.metadata);
-    const copied = this.#options.cache.ingresses.lister.get(key);
-    if (copied !== undefined) return copied;
+    const cached = this.#options.cache.ingresses.lister.get(key);
+    if (cached !== undefined) return cached;
     try {
       return await this.#options.client.get<Ingress>(ingressType, parseObjectKey(key), { signal });
     } catch (error) {
@@ -221,7 +220,7 @@ export class LegacyMigrationController {
     }
   }
 
-  async #mark(legacy: Gslb, signal: AbortSignal): Promise<void> {
+  async #markMigrated(legacy: Gslb, signal: AbortSignal): Promise<void> {
     await this.#patch(legacyGslbType, legacy, {
       body: { metadata: { labels: { [migratedLabel]: "true" } } },
       signal,
@@ -236,28 +235,30 @@ export class LegacyMigrationController {
   ): Promise<void> {
     try {
       await this.#options.client.patch(type, parseObjectKey(objectKey(metadata)), {
-        ...{ type: "merge", body, signal },
+        type: "merge",
+        body,
+        signal,
       });
     } catch (error) {
       if (!isNotFound(error)) throw error;
     }
   }
 
-  #tell(
+  #recordOnce(
     legacy: Gslb,
-    tells: MigrationStep["tells"] | { readonly once: string; readonly note: EventNote },
+    event: MigrationStep["event"] | { readonly once: string; readonly note: EventNote },
   ): void {
-    if (tells === undefined) return;
+    if (event === undefined) return;
     const key = objectKey(legacy.metadata);
-    const saying = sayingOf(tells.once, legacy);
-    if (this.#told.get(key) === saying) return;
-    this.#told.set(key, saying);
-    this.#options.events.record(legacy, tells.note);
+    const eventKey = eventKeyOf(event.once, legacy);
+    if (this.#lastEvents.get(key) === eventKey) return;
+    this.#lastEvents.set(key, eventKey);
+    this.#options.events.record(legacy, event.note);
   }
 }
 
-/** The same of a Gslb until its user edits it, which in one that is ignored is worth a word. */
-function sayingOf(once: string, { metadata }: Gslb): string {
+/** Includes the generation, so that editing an ignored Gslb produces another event. */
+function eventKeyOf(once: string, { metadata }: Gslb): string {
   return `${once} ${metadata.uid} ${metadata.generation}`;
 }
 
@@ -265,16 +266,20 @@ function isOwnedBy(object: KubeObject, { metadata }: Gslb): boolean {
   return (object.metadata.ownerReferences ?? []).some(({ uid }) => uid === metadata.uid);
 }
 
-/** Whether a change of a legacy Gslb is none that its migration goes by, as with each write of its status. */
+/** Whether an update leaves the fields that migration depends on unchanged, as a status write does. */
 function sameRelevantFields(old: Gslb | undefined, now: Gslb | undefined): boolean {
   if (old === undefined || now === undefined) return false;
-  return saidBy(old) === saidBy(now);
+  return relevantFields(old) === relevantFields(now);
 }
 
-function saidBy(legacy: Gslb): string {
+function relevantFields(legacy: Gslb): string {
   const { uid, generation, deletionTimestamp, finalizers } = legacy.metadata;
   return JSON.stringify([
-    ...[uid, generation, deletionTimestamp, finalizers?.includes(migrationFinalizer)],
-    ...[isMigrationRequested(legacy), isMigrated(legacy)],
+    uid,
+    generation,
+    deletionTimestamp,
+    finalizers?.includes(migrationFinalizer),
+    isMigrationRequested(legacy),
+    isMigrated(legacy),
   ]);
 }

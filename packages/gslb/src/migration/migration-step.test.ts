@@ -6,37 +6,33 @@ const same = { differences: [] };
 const other = { differences: ["spec.strategy"] };
 const facts = { key: "shop/app", isDeleting: false, isRequested: false, isMigrated: false };
 
-/** `finalizer, what is done, event` for each row of k8gb's table, and those that it does not have. */
+/** The expected finalizer, actions and event for each row of k8gb's decision table, and for cases that it omits. */
 const rows: readonly (readonly [string, Partial<MigrationFacts>, string])[] = [
   ["neither label", {}, "drop LegacyDeprecated"],
   ["requested, no successor", { isRequested: true }, "keep create"],
   [
-    "requested, a successor as asked for",
+    "requested, a matching successor",
     { isRequested: true, successor: same },
     "keep hand-over mark LegacyMigrated",
   ],
   [
-    "requested, another successor",
+    "requested, a differing successor",
     { isRequested: true, successor: other },
     "keep hand-over mark LegacyIgnored",
   ],
   ["done", { isRequested: true, isMigrated: true, successor: same }, "keep hand-over LegacyIgnored"],
   ["done without a request", { isMigrated: true, successor: other }, "keep hand-over LegacyIgnored"],
   [
-    "done, no successor: none is made",
+    "done, no successor: none is created",
     { isRequested: true, isMigrated: true },
     "keep hand-over LegacyIgnored",
   ],
-  [
-    "no label, a successor: the finalizer is not ours to set",
-    { successor: other },
-    "drop hand-over LegacyIgnored",
-  ],
+  ["no label, a successor: no finalizer is added", { successor: other }, "drop hand-over LegacyIgnored"],
   ["deleting, migrated", { isDeleting: true, isMigrated: true, successor: same }, "drop hand-over"],
   ["deleting, migrated, no successor", { isDeleting: true, isMigrated: true }, "drop hand-over"],
   ["deleting, a successor", { isDeleting: true, isRequested: true, successor: other }, "drop hand-over"],
-  ["D39: deleting, never migrated", { isDeleting: true }, "drop"],
-  ["D39: deleting, only requested", { isDeleting: true, isRequested: true }, "drop"],
+  ["deleting, never migrated", { isDeleting: true }, "drop"],
+  ["deleting, only requested", { isDeleting: true, isRequested: true }, "drop"],
 ];
 
 for (const [name, given, expected] of rows)
@@ -47,14 +43,14 @@ for (const [name, given, expected] of rows)
       ...(step.creates ? ["create"] : []),
       ...(step.handsOver ? ["hand-over"] : []),
       ...(step.marksMigrated ? ["mark"] : []),
-      ...(step.tells === undefined ? [] : [step.tells.note.reason]),
+      ...(step.event === undefined ? [] : [step.event.note.reason]),
     ];
     assert.equal(did.join(" "), expected);
   });
 
 test("each event names the Gslb, and what to do", () => {
   const message = (given: Partial<MigrationFacts>): string =>
-    decideMigration({ ...facts, ...given }).tells?.note.message ?? "";
+    decideMigration({ ...facts, ...given }).event?.note.message ?? "";
   assert.match(message({}), /shop\/app .*k8gb\.absa\.oss; .*label it k8gb\.io\/migration-requested=true/);
   assert.match(
     message({ isRequested: true, successor: same }),

@@ -1,35 +1,32 @@
 import type { EventNote } from "@meridian/controller";
 
-/** What a legacy Gslb's migration is decided from. */
+/** The input of `decideMigration`. */
 export interface MigrationFacts {
   /** `namespace/name` */
   readonly key: string;
   readonly isDeleting: boolean;
-  /** The labels of the request and of its end. */
+  /** Whether the `migration-requested` and `migrated-to-k8gb-io` labels are set. */
   readonly isRequested: boolean;
   readonly isMigrated: boolean;
-  /** The Gslb of the present group and of this name, where there is one. */
-  readonly successor?: {
-    /** The fields in which it is not what would have been made of the legacy one. */
-    readonly differences: readonly string[];
-  };
+  /** The `k8gb.io` Gslb of the same name, if it exists, with the fields in which it differs from the converted spec. */
+  readonly successor?: { readonly differences: readonly string[] } | undefined;
 }
 
-/** What to do about a legacy Gslb, in this order. */
+/** The actions to take for a legacy Gslb, in order. */
 export interface MigrationStep {
   readonly finalizer: "keep" | "drop";
-  /** Make its successor; the rest follows when it is there. */
+  /** Create the successor. The remaining steps run once it is in the cache. */
   readonly creates: boolean;
-  /** What is the successor's from now on must not be collected with the legacy one. */
+  /** Release the objects that the successor needs, so that they are not garbage collected with the legacy Gslb. */
   readonly handsOver: boolean;
   readonly marksMigrated: boolean;
-  /** Whom to edit, for its user; `once` says the same for as long as there is nothing new to tell. */
-  readonly tells?: { readonly once: "deprecated" | "replaced" | "orphaned"; readonly note: EventNote };
+  /** An event that tells the user which Gslb to edit. It is not repeated while `once` stays the same. */
+  readonly event?: { readonly once: "deprecated" | "replaced" | "orphaned"; readonly note: EventNote };
 }
 
 /**
- * Decides the next step of a legacy Gslb. Its successor, wherever it comes from, is never changed; the move is one-way. One
- * that is deleted before anything follows it takes its DNSEndpoint and Ingress along, as every Gslb does.
+ * Decides the next migration step for a legacy Gslb. Migration is one-way, and an existing successor is never modified.
+ * A legacy Gslb that is deleted before it has a successor takes its DNSEndpoint and Ingress with it, like any Gslb.
  */
 export function decideMigration(facts: MigrationFacts): MigrationStep {
   const { key, isDeleting, isRequested, isMigrated, successor } = facts;
@@ -37,17 +34,17 @@ export function decideMigration(facts: MigrationFacts): MigrationStep {
   const nothing = { creates: false, handsOver: false, marksMigrated: false } as const;
   if (isDeleting) return { ...nothing, finalizer: "drop", handsOver: hasSuccessor || isMigrated };
   if (isMigrated && !hasSuccessor)
-    return { ...nothing, finalizer: "keep", handsOver: true, tells: orphaned(key) };
+    return { ...nothing, finalizer: "keep", handsOver: true, event: orphaned(key) };
   if (hasSuccessor)
     return {
       finalizer: isRequested || isMigrated ? "keep" : "drop",
       creates: false,
       handsOver: true,
       marksMigrated: isRequested && !isMigrated,
-      tells: { once: "replaced", note: replacedNote(facts, successor.differences) },
+      event: { once: "replaced", note: replacedNote(facts, successor.differences) },
     };
   if (isRequested) return { ...nothing, finalizer: "keep", creates: true };
-  return { ...nothing, finalizer: "drop", tells: { once: "deprecated", note: deprecatedNote(key) } };
+  return { ...nothing, finalizer: "drop", event: { once: "deprecated", note: deprecatedNote(key) } };
 }
 
 function deprecatedNote(key: string): EventNote {
@@ -58,7 +55,7 @@ function deprecatedNote(key: string): EventNote {
   };
 }
 
-function orphaned(key: string): NonNullable<MigrationStep["tells"]> {
+function orphaned(key: string): NonNullable<MigrationStep["event"]> {
   const message = `Gslb ${key} is ignored because it was migrated, but k8gb.io Gslb ${key} no longer exists, so its hosts are not load balanced; recreate the k8gb.io Gslb, or remove the label k8gb.io/migrated-to-k8gb-io from this one`;
   return { once: "orphaned", note: { type: "Warning", reason: "LegacyIgnored", message } };
 }

@@ -32,7 +32,7 @@ export function assembleMigration(runtime: Runtime, options: MigrationOptions): 
     client,
     cache,
     events: migrationEvents,
-    isWriting: () => leadership.isLeading,
+    isLeader: () => leadership.isLeading,
     meter,
   });
   leadership.on("elected", () => migration.enqueueAll());

@@ -5,34 +5,34 @@ import type { PeerContact } from "../peers/peer-session.ts";
 import type { ConvergenceCause } from "./convergence-timer.ts";
 import type { DelegationCounts } from "./delegation-counters.ts";
 
-/** How the talk with one peer about one zone goes. */
+/** The state of the session with one peer for one zone. */
 export interface PeerReading extends Omit<PeerContact, "heardAtMs"> {
   readonly zone: string;
   readonly geoTag: string;
-  /** How long ago it last answered; `undefined`: never since the start. */
+  /** Time since the peer last answered, or `undefined` if it has not answered since startup. */
   readonly ageSeconds: number | undefined;
-  /** The serial of its own view as last transferred. */
+  /** The serial of the last view transferred from the peer. */
   readonly serial: number | undefined;
 }
 
-/** What can be read of a running operator at any time, for metrics. */
+/** The live state of a running operator, for metrics. */
 export interface BalancerReadings {
   readonly geoTag: string;
-  /** Where the operator keeps objects of its own. */
+  /** The namespace of the operator's own objects. */
   readonly namespace: string;
-  /** What was last decided for each Gslb that there is, by `namespace/name`. */
+  /** The latest plan of each existing Gslb, by `namespace/name`. */
   readonly plans: Iterable<readonly [string, LatestPlan]>;
   readonly counts: Iterable<GslbCounts>;
   readonly peers: readonly PeerReading[];
   readonly delegations: Iterable<DelegationCounts>;
-  /** Whether it vouches for what the DNS server says of the cluster. */
+  /** Whether the operator holds its lease on the DNS server. If not, this cluster's targets are withheld from peers. */
   readonly isVouching: boolean;
-  /** Whether it writes what is decided. */
+  /** Whether this replica is the leader, which writes statuses and DNSEndpoints. */
   readonly isLeading: boolean;
-  /** Lets everything else run that waits: who reads a lot calls it now and then. */
+  /** Yields to the event loop. Call it periodically during a long read. */
   pause(): Promise<void>;
-  /** Has each time from a seen change to the answer told. One listener; the last counts. */
+  /** Sets the listener for the time from observing a change to serving it. Replaces any previous listener. */
   onConverged(listener: (cause: ConvergenceCause, seconds: number) => void): void;
-  /** Has each call to an Infoblox grid told. One listener; the last counts. */
+  /** Sets the listener for Infoblox WAPI calls. Replaces any previous listener. */
   onWapiCall(listener: (call: WapiCall) => void): void;
 }

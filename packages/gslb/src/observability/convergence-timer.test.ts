@@ -2,29 +2,29 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConvergenceTimer } from "./convergence-timer.ts";
 
-function timed(): { timer: ConvergenceTimer; pass: (ms: number) => void; told: string[] } {
+function timed(): { timer: ConvergenceTimer; advance: (ms: number) => void; reported: string[] } {
   let nowMs = 0;
-  const told: string[] = [];
+  const reported: string[] = [];
   const timer = new ConvergenceTimer({ monotonicMs: () => nowMs });
-  timer.listener = (cause, seconds) => told.push(`${cause} ${seconds}`);
-  return { timer, told, pass: (ms) => (nowMs += ms) };
+  timer.listener = (cause, seconds) => reported.push(`${cause} ${seconds}`);
+  return { timer, reported, advance: (ms) => (nowMs += ms) };
 }
 
-test("the time from the first change that is seen to the answer is told once", () => {
-  const { timer, pass, told } = timed();
+test("the time from the first change to the answer is reported once", () => {
+  const { timer, advance, reported } = timed();
   timer.begin("demo/app", "endpoints");
-  pass(10);
+  advance(10);
   timer.begin("demo/app", "peer");
   timer.decided("demo/app", true);
   timer.decided("demo/app", false);
-  pass(15);
+  advance(15);
   timer.served("demo/app");
   timer.served("demo/app");
-  assert.deepEqual(told, ["endpoints 0.025"]);
+  assert.deepEqual(reported, ["endpoints 0.025"]);
 });
 
-test("a change that changes no answer is not timed, nor an answer without one, nor one that is gone", () => {
-  const { timer, told } = timed();
+test("nothing is reported for an unchanged answer, an answer without a cause, or a deleted Gslb", () => {
+  const { timer, reported } = timed();
   timer.begin("demo/app", "peer");
   timer.decided("demo/app", false);
   timer.served("demo/app");
@@ -34,5 +34,5 @@ test("a change that changes no answer is not timed, nor an answer without one, n
   timer.decided("demo/third", true);
   timer.forget("demo/third");
   timer.served("demo/third");
-  assert.deepEqual(told, []);
+  assert.deepEqual(reported, []);
 });

@@ -1,20 +1,20 @@
 import type { Clock } from "@meridian/runtime";
 
-/** What made a Gslb's answers change: endpoints of this cluster, or what a peer says. */
+/** What changed a Gslb's answers: this cluster's endpoints, or a peer's view. */
 export type ConvergenceCause = "endpoints" | "peer";
 
-/** How many causes are kept at once; beyond them some changes are not timed. */
+/** The most changes that are timed at once. Further ones are not measured. */
 const pendingMax = 20_000;
 
 /**
- * Times how long it takes from a change that this cluster sees to the answer of its DNS server. Of several changes before the
- * answer the first counts. One that changes no answer is not counted.
+ * Measures the time from observing a change to serving the new answer. If several changes precede the answer, the first
+ * one counts. A change that affects no answer is not measured.
  */
 export class ConvergenceTimer {
   readonly #clock: Pick<Clock, "monotonicMs">;
-  readonly #begun = new Map<
+  readonly #pending = new Map<
     string,
-    { readonly cause: ConvergenceCause; readonly atMs: number; isDecided: boolean }
+    { readonly cause: ConvergenceCause; readonly atMs: number; isPlanned: boolean }
   >();
   #listener: (cause: ConvergenceCause, seconds: number) => void = () => {};
 
@@ -22,35 +22,34 @@ export class ConvergenceTimer {
     this.#clock = clock;
   }
 
-  /** Who is told of each time taken. */
+  /** Receives each measurement. */
   set listener(listener: (cause: ConvergenceCause, seconds: number) => void) {
     this.#listener = listener;
   }
 
-  /** Something changed that a Gslb depends on. */
+  /** Called when one of a Gslb's inputs changes. */
   begin(key: string, cause: ConvergenceCause): void {
-    if (this.#begun.has(key) || this.#begun.size >= pendingMax) return;
-    this.#begun.set(key, { cause, atMs: this.#clock.monotonicMs(), isDecided: false });
+    if (this.#pending.has(key) || this.#pending.size >= pendingMax) return;
+    this.#pending.set(key, { cause, atMs: this.#clock.monotonicMs(), isPlanned: false });
   }
 
-  /** It was looked at: other records are wanted now, or the same as before. */
+  /** Called after a reconcile, with whether the planned records changed. */
   decided(key: string, isChanged: boolean): void {
-    const begun = this.#begun.get(key);
-    if (begun === undefined) return;
-    if (isChanged) begun.isDecided = true;
-    else if (!begun.isDecided) this.#begun.delete(key);
+    const pending = this.#pending.get(key);
+    if (pending === undefined) return;
+    if (isChanged) pending.isPlanned = true;
+    else if (!pending.isPlanned) this.#pending.delete(key);
   }
 
-  /** The DNS server answers from an object as it now is. */
+  /** Called when the DNS server serves the Gslb's current records. */
   served(key: string): void {
-    const begun = this.#begun.get(key);
-    if (begun === undefined || !begun.isDecided) return;
-    this.#begun.delete(key);
-    this.#listener(begun.cause, (this.#clock.monotonicMs() - begun.atMs) / 1000);
+    const pending = this.#pending.get(key);
+    if (pending === undefined || !pending.isPlanned) return;
+    this.#pending.delete(key);
+    this.#listener(pending.cause, (this.#clock.monotonicMs() - pending.atMs) / 1000);
   }
 
-  /** It is gone. */
   forget(key: string): void {
-    this.#begun.delete(key);
+    this.#pending.delete(key);
   }
 }

@@ -10,7 +10,7 @@ const holders = new Map([
 const over = (host: string): string | undefined =>
   coveringWildcard(host, "cloud.example.com", { holder: (name) => holders.get(name) })?.holder;
 
-test("the wildcard next above a name covers it, and none from outside the zone does", () => {
+test("the closest wildcard within the zone covers a name", () => {
   assert.equal(over("x.cloud.example.com"), "demo/all");
   assert.equal(over("x.y.A.cloud.example.com."), "demo/some");
   assert.equal(over("a.cloud.example.com"), "demo/all");

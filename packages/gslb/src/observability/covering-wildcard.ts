@@ -1,7 +1,7 @@
 import type { HostClaims } from "../reconcile/host-claims.ts";
 import { canonicalName, isInZone } from "../decide/dns-name.ts";
 
-/** The wildcard host next above a name within its zone, and the Gslb that holds it, if there is one. */
+/** Finds the closest wildcard host above a name within its zone, and the Gslb that owns it. */
 export function coveringWildcard(
   host: string,
   zone: string,

@@ -2,11 +2,11 @@ import type { Logger } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
 import type { DelegationProvider } from "../delegation/providers/delegation-provider.ts";
 
-/** How the delegation of one zone goes. */
+/** Counters for the delegation of one zone. */
 export interface DelegationCounts {
   readonly zone: string;
   readonly provider: string;
-  /** Passes that found or made it right, that failed, and that withdrew it. */
+  /** Reconciles that confirmed or updated the delegation, that failed, and that withdrew it. */
   ensured: number;
   failed: number;
   withdrawn: number;
@@ -21,21 +21,21 @@ export class DelegationCounters {
     this.#log = log;
   }
 
-  /** The counts of these zones, however they are spelled. Those of all others are forgotten: they are done with. */
+  /** Returns the counters of these zones, compared by canonical name, and deletes those of all other zones. */
   of(zones: readonly string[]): Iterable<DelegationCounts> {
     const kept = new Set(zones.map(canonicalName));
     for (const zone of this.#counts.keys()) if (!kept.has(canonicalName(zone))) this.#counts.delete(zone);
     return this.#counts.values();
   }
 
-  /** The same provider, counted. */
+  /** Wraps a provider so that its calls are counted and logged. */
   over(provider: DelegationProvider): DelegationProvider {
     const { name } = provider;
     const counted = async <T>(zone: string, signal: AbortSignal, call: () => Promise<T>): Promise<T> => {
       try {
         return await call();
       } catch (error) {
-        // One that was broken off, as at the end of the operator, did not fail.
+        // An aborted call, as at shutdown, is not a failure.
         if (!signal.aborted) this.#of(zone, name).failed += 1;
         throw error;
       }

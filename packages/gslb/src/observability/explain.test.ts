@@ -5,7 +5,7 @@ import { planGslb } from "../decide/plan-gslb.ts";
 import { host as appHost, plan as planOf } from "../testdata/gslb-plans.ts";
 import { explain } from "./explain.ts";
 
-test("peers are told as they stand now: when they last answered, and whether their time is over", () => {
+test("peer views show when the peer last answered and whether they have expired", () => {
   const view = {
     geoTag: "us",
     family: "A",
@@ -22,7 +22,7 @@ test("peers are told as they stand now: when they last answered, and whether the
     hosts: [],
     latest: undefined,
   };
-  const told = (state: "fresh" | "unreachable"): unknown =>
+  const shownFor = (state: "fresh" | "unreachable"): unknown =>
     explain({
       ...about,
       views: [{ ...view, state, ...(state === "fresh" ? {} : { unreachableSince: 6000 }) }],
@@ -30,33 +30,48 @@ test("peers are told as they stand now: when they last answered, and whether the
       zone: undefined,
       now: 7000,
     }).peers[0]?.views.map(({ state: shown, asOf }) => [shown, asOf]);
-  assert.deepEqual(told("fresh"), [["fresh", "1970-01-01T00:00:05.000Z"]]);
-  assert.deepEqual(told("unreachable"), [["expired", "1970-01-01T00:00:05.000Z"]]);
+  assert.deepEqual(shownFor("fresh"), [["fresh", "1970-01-01T00:00:05.000Z"]]);
+  assert.deepEqual(shownFor("unreachable"), [["expired", "1970-01-01T00:00:05.000Z"]]);
 });
 
-test("own addresses are told as published only where the DNSEndpoint holds them: not with an invalid spec", () => {
+test("local targets are not shown as published if the spec is invalid", () => {
   const host = "app.x";
   const exposed = { targets: { A: ["192.0.2.1"], AAAA: [] }, source: "test" };
   const isPublished = (type: string): boolean | undefined => {
     const metadata = { name: "a", namespace: "b" };
     const gslb = { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata, spec: { strategy: { type } } };
     const plan = planGslb({
-      ...{ gslb, exposed },
-      ...{ geoTag: "eu", geoTags: ["eu"], zones: ["x"], views: () => [], now: 0, stored: undefined },
+      gslb,
+      exposed,
+      geoTag: "eu",
+      geoTags: ["eu"],
+      zones: ["x"],
+      views: () => [],
+      now: 0,
+      stored: undefined,
       reference: { kind: "resolved", servers: [{ host, services: [{ namespace: "b", name: "s" }] }] },
       otherHolder: () => undefined,
       backend: () => ({ state: "healthy", readyEndpoints: 1 }),
     });
     return explain({
-      ...{ host, geoTag: "eu", holder: "b/a", isPeerOnly: false, wildcard: undefined, hosts: [host] },
-      ...{ latest: { plan, exposed, at: 0 }, views: [], sessions: [], zone: undefined, now: 0 },
+      host,
+      geoTag: "eu",
+      holder: "b/a",
+      isPeerOnly: false,
+      wildcard: undefined,
+      hosts: [host],
+      latest: { plan, exposed, at: 0 },
+      views: [],
+      sessions: [],
+      zone: undefined,
+      now: 0,
     }).local?.published;
   };
   assert.equal(isPublished("roundRobin"), true);
   assert.equal(isPublished("roundrobbin"), false);
 });
 
-test("of a host that nobody answers for the hosts that there are are told, and else not", () => {
+test("known hosts are listed only for an unknown host", () => {
   const about = {
     host: "app.x",
     geoTag: "eu",
@@ -67,12 +82,15 @@ test("of a host that nobody answers for the hosts that there are are told, and e
     now: 0,
   };
   const hosts = Array.from({ length: 60 }, (_, index) => `h${index}.x`);
-  const told = (more: { holder?: string; wildcard?: { host: string; holder: string } }): number | undefined =>
+  const shownFor = (more: {
+    holder?: string;
+    wildcard?: { host: string; holder: string };
+  }): number | undefined =>
     explain({ ...about, hosts, holder: undefined, isPeerOnly: false, wildcard: undefined, ...more })
       .knownHosts?.length;
-  assert.equal(told({}), 50);
-  assert.equal(told({ holder: "a/b" }), undefined);
-  assert.equal(told({ wildcard: { host: "*.x", holder: "a/b" } }), undefined);
+  assert.equal(shownFor({}), 50);
+  assert.equal(shownFor({ holder: "a/b" }), undefined);
+  assert.equal(shownFor({ wildcard: { host: "*.x", holder: "a/b" } }), undefined);
 });
 
 test("records that an older DNSEndpoint hides are reported as not served", () => {
@@ -87,9 +105,17 @@ test("records that an older DNSEndpoint hides are reported as not served", () =>
   const explained = (...names: readonly string[]): readonly unknown[] => {
     const plan = planOf({ recordRefusals: names.map((name) => ({ name, message: `${name} is hidden` })) });
     const { problem, local } = explain({
-      ...{ host: appHost, geoTag: "eu", holder: "demo/app", isPeerOnly: false, wildcard: undefined },
+      host: appHost,
+      geoTag: "eu",
+      holder: "demo/app",
+      isPeerOnly: false,
+      wildcard: undefined,
       latest: { plan, exposed: { source: "test" }, at: 0 },
-      ...{ hosts: [appHost], views: [], sessions: [], zone, now: 0 },
+      hosts: [appHost],
+      views: [],
+      sessions: [],
+      zone,
+      now: 0,
     });
     return [problem, local?.published];
   };

@@ -11,20 +11,20 @@ import { answeredTargets } from "../decide/strategy.ts";
 import type { LatestPlan } from "../reconcile/gslb-controller.ts";
 import type { PeerSession } from "../peers/peer-session.ts";
 
-/** What an explanation is made of, read from the running operator. */
+/** The operator state from which an explanation is built. */
 export interface ExplainFacts {
   readonly host: string;
   readonly geoTag: string;
-  /** `namespace/name` of the Gslb that holds the host. */
+  /** `namespace/name` of the Gslb that owns the host. */
   readonly holder: string | undefined;
-  /** No Gslb here holds it, and it is answered from what peers say. */
+  /** No local Gslb owns the host, and it is served from peer data. */
   readonly isPeerOnly: boolean;
-  /** The wildcard host next above it, and the Gslb that holds that one. */
+  /** The closest wildcard host that covers the host, and the Gslb that owns it. */
   readonly wildcard: { readonly host: string; readonly holder: string } | undefined;
-  /** All hosts that Gslbs of this cluster name. */
+  /** All hosts that local Gslbs claim. */
   readonly hosts: readonly string[];
   readonly latest: LatestPlan | undefined;
-  /** As they stand now; those that the last plan was made from may be older. */
+  /** The current peer views, which may be newer than those behind the latest plan. */
   readonly views: readonly PeerView[];
   readonly sessions: readonly Pick<PeerSession, "geoTag" | "servers">[];
   /** The DNS server's zone that the host is in. */
@@ -35,7 +35,7 @@ export interface ExplainFacts {
 
 const knownHostsMax = 50;
 
-/** Tells how this cluster answers for a host, from what it holds in memory; asks nobody. */
+/** Explains this cluster's answer for a host from in-memory state. Sends no queries. */
 export function explain(facts: ExplainFacts): Explanation {
   const { host, geoTag, holder, latest, zone } = facts;
   const plan = latest?.plan.hosts.find((each) => canonicalName(each.host) === canonicalName(host));
@@ -125,7 +125,10 @@ function hostPart(plan: HostPlan, latest: LatestPlan): Pick<Explanation, "health
   };
 }
 
-/** What it would publish is not what is in the DNSEndpoint where the spec is invalid or the object is somebody else's. */
+/**
+ * Checks the planned records, which can lack the local targets if the spec is invalid or the DNSEndpoint has another
+ * owner.
+ */
 function isPublished(
   { host, zone }: HostPlan,
   { plan: { records = [], recordRefusals } }: LatestPlan,

@@ -4,7 +4,7 @@ import type { BalancerReadings, PeerReading } from "./balancer-readings.ts";
 const convergenceBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60];
 const modes: readonly PeerReading["mode"][] = ["copy", "questions", "nothing"];
 
-/** Registers what k8gb does not tell of a fleet: how the peers are, and how fast changes are answered. */
+/** Registers fleet metrics that k8gb lacks, such as peer state and convergence time. */
 export function registerFleetMetrics(registry: Registry, readings: BalancerReadings): void {
   const registers = [registry];
   const convergence = new Histogram({
@@ -20,7 +20,9 @@ export function registerFleetMetrics(registry: Registry, readings: BalancerReadi
   registerDelegations(registry, readings);
   const flag = (name: string, help: string, read: () => boolean): void => {
     new Gauge({
-      ...{ name, help, registers },
+      name,
+      help,
+      registers,
       collect() {
         this.set(read() ? 1 : 0);
       },

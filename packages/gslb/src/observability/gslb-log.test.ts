@@ -12,7 +12,10 @@ function logged(): { readonly log: Logger; readonly lines: [string, string, LogF
     (message: string, fields: LogFields = {}): void =>
       void lines.push([level, message, fields]);
   const log: Logger = {
-    ...{ error: take("error"), warn: take("warn"), info: take("info"), debug: take("debug") },
+    error: take("error"),
+    warn: take("warn"),
+    info: take("info"),
+    debug: take("debug"),
     child: () => log,
   };
   return { log, lines };
@@ -34,7 +37,7 @@ function plan(tags: readonly string[] | undefined, reason = "Accepted"): GslbPla
 
 const about = { gslb: "demo/a", host: "a.z" };
 
-test("a Gslb that is new is told with its strategy and targets, and nothing while nothing changes", () => {
+test("a new Gslb logs its strategy and targets, and an unchanged one logs nothing", () => {
   const { log, lines } = logged();
   const gslbs = new GslbLog(log, "eu");
   gslbs.onReconciled("demo/a", undefined, plan(["eu"]));
@@ -49,7 +52,7 @@ for (const [geoTag, role] of [
   ["eu", "primary"],
   ["us", "secondary"],
 ] as const)
-  test(`a failover is told in k8gb's words where this cluster is the ${role}`, () => {
+  test(`a failover is logged with k8gb's message when this cluster is the ${role}`, () => {
     const { log, lines } = logged();
     new GslbLog(log, geoTag).onReconciled("demo/a", plan(["eu"]), plan(["us"]));
     const targets = ["198.51.100.1"];
@@ -63,19 +66,19 @@ for (const [geoTag, role] of [
     ]);
   });
 
-test("a Gslb that has no host in any zone is told once", () => {
+test("a Gslb with no host in any zone is logged once", () => {
   const { log, lines } = logged();
   const gslbs = new GslbLog(log, "eu");
-  const homeless = plan(undefined, "HostOutsideZones");
-  gslbs.onReconciled("demo/a", plan(["eu"]), homeless);
-  gslbs.onReconciled("demo/a", homeless, homeless);
+  const outsideZones = plan(undefined, "HostOutsideZones");
+  gslbs.onReconciled("demo/a", plan(["eu"]), outsideZones);
+  gslbs.onReconciled("demo/a", outsideZones, outsideZones);
   assert.deepEqual(
     lines.map(([, message]) => message),
     ["Skipping reconciliation: ZoneDelegation is not present or Status is empty"],
   );
 });
 
-test("a Gslb that has no host for another reason is not said to lack a zone", () => {
+test("a Gslb that has no hosts for another reason is not logged as lacking a zone", () => {
   const { log, lines } = logged();
   new GslbLog(log, "eu").onReconciled("demo/a", plan(["eu"]), plan(undefined, "HostConflict"));
   assert.deepEqual(lines, []);

@@ -5,7 +5,7 @@ import type { GslbPlan } from "../decide/plan-gslb.ts";
 import { answeredTargets } from "../decide/strategy.ts";
 
 /**
- * Logs what becomes of Gslbs, in the words that users of k8gb look for. Only what is new is logged: a system at rest says
+ * Logs Gslb decisions with k8gb's messages, which users search for. Only changes are logged, so a stable system logs
  * nothing.
  */
 export class GslbLog {
@@ -19,11 +19,11 @@ export class GslbLog {
 
   onReconciled(key: string, before: GslbPlan | undefined, after: GslbPlan): void {
     const changed = new Map(clusterChanges(before, after).map((change) => [change.host, change]));
-    const olds = new Map(before?.hosts.map((host) => [host.host, host]));
+    const previousHosts = new Map(before?.hosts.map((host) => [host.host, host]));
     if (before?.policy.policy?.strategyName !== after.policy.policy?.strategyName)
       this.#log.debug("Resolved strategy", { gslb: key, strategy: after.policy.policy?.strategyName });
-    const isHomeless = findCondition(after.status.conditions, "Accepted")?.reason === "HostOutsideZones";
-    if (isHomeless && after.hosts.length === 0 && before?.hosts.length !== 0)
+    const isOutsideZones = findCondition(after.status.conditions, "Accepted")?.reason === "HostOutsideZones";
+    if (isOutsideZones && after.hosts.length === 0 && before?.hosts.length !== 0)
       this.#log.info("Skipping reconciliation: ZoneDelegation is not present or Status is empty", {
         gslb: key,
       });
@@ -31,21 +31,20 @@ export class GslbLog {
       if (decision === undefined) continue;
       const { A, AAAA } = answeredTargets(decision);
       const targets = [...A, ...AAAA];
-      const old = olds.get(host)?.decision;
+      const old = previousHosts.get(host)?.decision;
       const was = old === undefined ? undefined : answeredTargets(old);
       if (was !== undefined && [...was.A, ...was.AAAA].join() === targets.join()) continue;
       const change = changed.get(host);
-      const about = { gslb: key, host, targets };
-      if (change?.cause === "failover") this.#logFailover(after, { ...about, workload: health });
+      const fields = { gslb: key, host, targets };
+      if (change?.cause === "failover") this.#logFailover(after, { ...fields, workload: health });
       this.#log.info("Final target list", {
-        ...about,
+        ...fields,
         ...(change === undefined ? {} : { cause: change.cause, from: change.from, to: change.to }),
       });
     }
   }
 
-  /** The primary tells of itself, every other cluster that it steps in. */
-  #logFailover(plan: GslbPlan, about: Readonly<Record<string, unknown>>): void {
+  #logFailover(plan: GslbPlan, fields: Readonly<Record<string, unknown>>): void {
     const strategy = plan.policy.policy?.strategy;
     const isPrimary = strategy?.type === "failover" && strategy.primaryGeoTag === this.#geoTag;
     const role = isPrimary ? "primary" : "secondary";
@@ -53,7 +52,7 @@ export class GslbLog {
       isPrimary
         ? "Executing failover strategy for primary cluster"
         : "Executing failover strategy for secondary cluster",
-      { ...about, cluster: this.#geoTag, role },
+      { ...fields, cluster: this.#geoTag, role },
     );
   }
 }

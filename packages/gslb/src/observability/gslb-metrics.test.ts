@@ -20,14 +20,16 @@ interface Given {
   readonly accepted?: boolean;
 }
 
-/** As much of a plan as is counted. */
+/** A plan with only the fields that metrics read. */
 function plan(given: Given = {}): GslbPlan {
   const { strategy = { type: "roundRobin" }, health = {}, endpoints = {}, accepted = true } = given;
   const hosts = Object.entries(health).map(([host, state]) => ({ host, health: state }) as HostPlan);
   return {
     records: Object.entries(endpoints).map(([dnsName, targets]) => ({ dnsName, recordType: "A", targets })),
     status: {
-      ...{ geoTag: "eu", serviceHealth: {}, healthyRecords: given.healthyRecords ?? {} },
+      geoTag: "eu",
+      serviceHealth: {},
+      healthyRecords: given.healthyRecords ?? {},
       loadBalancer: { exposedIps: given.exposed ?? [] },
       conditions: [
         {
@@ -52,25 +54,28 @@ function plan(given: Given = {}): GslbPlan {
   };
 }
 
-interface World {
+interface Fixture {
   readonly plans: Map<string, { plan: GslbPlan }>;
-  readonly tally: GslbCounters;
+  readonly counters: GslbCounters;
   readonly text: () => Promise<string>;
   readonly converge: (cause: ConvergenceCause, seconds: number) => void;
   readonly call: (call: WapiCall) => void;
 }
 
-function world(commit = "0123456789abcdef", onPause = (): void => {}): World {
+function fixture(commit = "0123456789abcdef", onPause = (): void => {}): Fixture {
   const registry = new Registry();
-  const plans: World["plans"] = new Map();
-  const tally = new GslbCounters();
-  let converge: World["converge"] = () => {};
-  let call: World["call"] = () => {};
+  const plans: Fixture["plans"] = new Map();
+  const counters = new GslbCounters();
+  let converge: Fixture["converge"] = () => {};
+  let call: Fixture["call"] = () => {};
   const readings: BalancerReadings = {
-    ...{ geoTag: "eu", namespace: "k8gb", isVouching: true, isLeading: true },
+    geoTag: "eu",
+    namespace: "k8gb",
+    isVouching: true,
+    isLeading: true,
     plans: plans as unknown as BalancerReadings["plans"],
     get counts() {
-      return tally.counts;
+      return counters.counts;
     },
     peers: [
       { zone: "z.test", geoTag: "us", isUp: true, mode: "copy", serial: 7, ageSeconds: 2 },
@@ -89,11 +94,15 @@ function world(commit = "0123456789abcdef", onPause = (): void => {}): World {
     onWapiCall: (listener) => (call = listener),
   };
   registerGslbMetrics(registry, readings, {
-    ...{ version: "1.2.3", commit, runtime: "node v20", arch: "x64", os: "linux" },
+    version: "1.2.3",
+    commit,
+    runtime: "node v20",
+    arch: "x64",
+    os: "linux",
   });
   return {
     plans,
-    tally,
+    counters,
     text: () => registry.metrics(),
     converge: (cause, seconds) => converge(cause, seconds),
     call: (each) => call(each),
@@ -101,7 +110,7 @@ function world(commit = "0123456789abcdef", onPause = (): void => {}): World {
 }
 
 /** The value of a series, by its name and labels as they are printed. */
-async function value({ text }: World, series: string): Promise<number | undefined> {
+async function value({ text }: Fixture, series: string): Promise<number | undefined> {
   const line = (await text()).split("\n").find((each) => each.startsWith(`${series} `));
   return line === undefined ? undefined : Number(line.slice(series.length));
 }
@@ -126,8 +135,8 @@ const names: readonly (readonly [name: string, type: string, zero: string | unde
 ];
 
 for (const [name, type, zero] of names)
-  test(`Metrics: ${name} is there once, with help, and from the start on where k8gb has it`, async () => {
-    const started = world();
+  test(`Metrics: ${name} is registered once with help text, and has an initial series if it does in k8gb`, async () => {
+    const started = fixture();
     const text = await started.text();
     assert.equal(text.split(`# TYPE ${name} ${type}\n`).length, 2);
     assert.match(text, new RegExp(`^# HELP ${name} \\S`, "m"));
@@ -135,13 +144,13 @@ for (const [name, type, zero] of names)
       assert.equal(await value(started, `${name}{namespace="k8gb",name="init"${zero}}`), 0);
   });
 
-test("Metrics: a pass and an error count one each, one that finds something wrong is an error", async () => {
-  const counted = world();
-  counted.tally.onReconciled("demo/app", undefined, plan());
-  counted.tally.onFailure("demo/app");
+test("Metrics: reconciles and failures are counted, and a Gslb that is not accepted counts as an error", async () => {
+  const counted = fixture();
+  counted.counters.onReconciled("demo/app", undefined, plan());
+  counted.counters.onFailure("demo/app");
   assert.equal(await value(counted, `k8gb_gslb_reconciliation_loops_total{${demo}}`), 1);
   assert.equal(await value(counted, `k8gb_gslb_errors_total{${demo}}`), 1);
-  counted.tally.onReconciled("demo/app", undefined, plan({ accepted: false }));
+  counted.counters.onReconciled("demo/app", undefined, plan({ accepted: false }));
   assert.equal(await value(counted, `k8gb_gslb_errors_total{${demo}}`), 2);
 });
 
@@ -185,7 +194,8 @@ const figures: readonly {
     name: "failover, a healthy primary with two targets",
     given: {
       strategy: { type: "failover", primaryGeoTag: "eu" },
-      ...{ health: { a: "Healthy" }, endpoints: { a: ["1", "2"] } },
+      health: { a: "Healthy" },
+      endpoints: { a: ["1", "2"] },
     },
     series: {
       [`k8gb_gslb_status_count_for_failover{${demo},status="Healthy_primary"}`]: 2,
@@ -198,7 +208,8 @@ const figures: readonly {
     name: "failover, an unhealthy secondary with two targets",
     given: {
       strategy: { type: "failover", primaryGeoTag: "us" },
-      ...{ health: { a: "Unhealthy" }, endpoints: { a: ["1", "2"] } },
+      health: { a: "Unhealthy" },
+      endpoints: { a: ["1", "2"] },
     },
     series: {
       [`k8gb_gslb_status_count_for_failover{${demo},status="Healthy_secondary"}`]: 0,
@@ -207,7 +218,7 @@ const figures: readonly {
     },
   },
   {
-    name: "D53: round robin counts all hosts of a Gslb, not the last",
+    name: "round robin counts all hosts of a Gslb, not the last",
     given: {
       health: { a: "Healthy", b: "Healthy", c: "NotFound" },
       endpoints: { a: ["1", "2"], b: ["3"], c: ["4"] },
@@ -235,19 +246,19 @@ const figures: readonly {
 
 for (const { name, given, series } of figures)
   test(`Metrics: ${name}`, async () => {
-    const counted = world();
+    const counted = fixture();
     counted.plans.set("demo/app", { plan: plan(given) });
     for (const [each, expected] of Object.entries(series))
       assert.equal(await value(counted, each), expected, each);
   });
 
 test("Metrics: the commit is shortened to seven characters, and a shorter one is kept", async () => {
-  assert.match(await world("0123").text(), /^k8gb_runtime_info\{.*git_sha="0123"\} 1$/m);
-  assert.match(await world().text(), /^k8gb_runtime_info\{.*git_sha="0123456"\} 1$/m);
+  assert.match(await fixture("0123").text(), /^k8gb_runtime_info\{.*git_sha="0123"\} 1$/m);
+  assert.match(await fixture().text(), /^k8gb_runtime_info\{.*git_sha="0123456"\} 1$/m);
 });
 
-test("Metrics: calls of the Infoblox grid are timed in k8gb's buckets, and passes are counted at last", async () => {
-  const counted = world();
+test("Metrics: Infoblox calls are timed with k8gb's buckets, and zone updates are counted", async () => {
+  const counted = fixture();
   counted.call({ request: "ZoneUpdate", success: true, seconds: 1 });
   const of = 'request="ZoneUpdate",success="true"';
   assert.equal(await value(counted, `k8gb_infoblox_request_duration_bucket{le="0.8",${of}}`), 0);
@@ -259,20 +270,20 @@ test("Metrics: calls of the Infoblox grid are timed in k8gb's buckets, and passe
   );
 });
 
-test("D53: a Gslb that is gone has no series any more, and one of its name starts anew", async () => {
-  const counted = world();
+test("a deleted Gslb has no series, and a recreated one starts from zero", async () => {
+  const counted = fixture();
   counted.plans.set("demo/app", { plan: plan({ health: { a: "Healthy" }, endpoints: { a: ["1"] } }) });
-  counted.tally.onReconciled("demo/app", undefined, plan());
+  counted.counters.onReconciled("demo/app", undefined, plan());
   assert.ok((await counted.text()).includes(demo));
   counted.plans.delete("demo/app");
-  counted.tally.onDeleted("demo/app");
+  counted.counters.onDeleted("demo/app");
   assert.ok(!(await counted.text()).includes(demo));
-  counted.tally.onReconciled("demo/app", undefined, plan());
+  counted.counters.onReconciled("demo/app", undefined, plan());
   assert.equal(await value(counted, `k8gb_gslb_reconciliation_loops_total{${demo}}`), 1);
 });
 
-test("O-02: peers are up or down, with the age of what they said; one that never answered has no age", async () => {
-  const told = world();
+test("peer metrics show reachability and age, and a peer that never answered has no age", async () => {
+  const metrics = fixture();
   const us = 'zone="z.test",geotag="us"';
   const za = 'zone="z.test",geotag="za"';
   const expected: Readonly<Record<string, number | undefined>> = {
@@ -287,23 +298,23 @@ test("O-02: peers are up or down, with the age of what they said; one that never
     'meridian_delegation_passes_total{zone="z.test",provider="Infoblox",outcome="failed"}': 1,
   };
   for (const [series, count] of Object.entries(expected))
-    assert.equal(await value(told, series), count, series);
-  told.converge("endpoints", 0.02);
+    assert.equal(await value(metrics, series), count, series);
+  metrics.converge("endpoints", 0.02);
   assert.equal(
-    await value(told, 'meridian_gslb_convergence_seconds_bucket{le="0.025",cause="endpoints"}'),
+    await value(metrics, 'meridian_gslb_convergence_seconds_bucket{le="0.025",cause="endpoints"}'),
     1,
   );
 });
 
-test("Metrics: a Gslb that is made anew during a scrape has each series once", async () => {
-  const counted = world(undefined, () => makeAnew("demo/app-0"));
-  function makeAnew(key: string): void {
+test("Metrics: a Gslb that is recreated during a scrape has no duplicate series", async () => {
+  const counted = fixture(undefined, () => recreate("demo/app-0"));
+  function recreate(key: string): void {
     counted.plans.delete(key);
-    counted.tally.onDeleted(key);
+    counted.counters.onDeleted(key);
     counted.plans.set(key, { plan: plan() });
-    counted.tally.onReconciled(key, undefined, plan());
+    counted.counters.onReconciled(key, undefined, plan());
   }
-  for (let index = 0; index < 150; index += 1) makeAnew(`demo/app-${index}`);
+  for (let index = 0; index < 150; index += 1) recreate(`demo/app-${index}`);
   const lines = (await counted.text()).split("\n").filter((line) => line.includes('name="app-0"'));
   assert.ok(lines.length > 0);
   assert.deepEqual(lines, [...new Set(lines)]);

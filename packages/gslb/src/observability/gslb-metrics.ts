@@ -3,12 +3,12 @@ import type { BalancerReadings } from "./balancer-readings.ts";
 import { registerFleetMetrics } from "./fleet-metrics.ts";
 import { registerPerGslbMetrics } from "./per-gslb-metrics.ts";
 
-/** The program, for `k8gb_runtime_info`. */
+/** Build information for `k8gb_runtime_info`. */
 export interface ProgramVersion {
   readonly version: string;
-  /** Of the commit; cut to seven characters. */
+  /** The commit hash. The metric shows its first seven characters. */
   readonly commit: string;
-  /** What it runs on: `v20.20.0`. */
+  /** The runtime version, such as `v20.20.0`. */
   readonly runtime: string;
   readonly arch: string;
   readonly os: string;
@@ -18,10 +18,10 @@ const wapiBuckets = [0.2, 0.8, 3.2, 12.8, 51.2];
 const gslbLabels = ["namespace", "name"];
 
 /**
- * Registers the metrics of the balancer: those of k8gb under their names, labels and meaning, and better ones beside them, all
- * named `meridian_*`. They are read when they are scraped, so a Gslb that is gone has no series any more.
+ * Registers the operator's metrics: k8gb's, with the same names, labels and meaning, and additional ones named
+ * `meridian_*`. Values are read at scrape time, so a deleted Gslb has no series.
  *
- * As in k8gb most have a series of zero with the name `init` from the start on, so that a query finds something.
+ * As in k8gb, most metrics have a zero-valued series with `name="init"` from startup, so that queries return a result.
  */
 export function registerGslbMetrics(
   registry: Registry,
@@ -67,7 +67,7 @@ interface Registered {
   readonly init: { readonly namespace: string; readonly name: string };
 }
 
-/** k8gb has these, and never counts them; here they count. */
+/** k8gb registers these counters but never increments them. Meridian does. */
 function registerInfobloxCounters({ registry, readings, init }: Registered): void {
   const rows = [
     [

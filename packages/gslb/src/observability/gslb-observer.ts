@@ -2,28 +2,27 @@ import { parseObjectKey } from "@meridian/kube";
 import { clusterChanges, type ClusterChange } from "../decide/cluster-change.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 
-/** Told of what becomes of Gslbs, by `namespace/name`: for metrics and logs. It must not throw. */
+/** Receives reconcile results by `namespace/name`, for metrics and logs. It must not throw. */
 export interface GslbObserver {
-  /** One was looked at; what was decided may not be written yet. */
+  /** Called after planning. The plan may not have been written yet. */
   onReconciled(key: string, before: GslbPlan | undefined, after: GslbPlan): void;
-  /** A pass ended with an error, and is tried again. */
+  /** Called when a reconcile or write has failed and will be retried. */
   onFailure(key: string): void;
-  /** It is gone. */
   onDeleted(key: string): void;
 }
 
-/** What was counted of one Gslb since it is there, or since the start. */
+/** Counters for one Gslb, since it was created or the operator started. */
 export interface GslbCounts {
   readonly namespace: string;
   readonly name: string;
-  /** Passes that came to an end with nothing to complain of. */
+  /** Successful reconciles. */
   passes: number;
-  /** Passes that failed, or in which the Gslb cannot be brought about as it is. */
+  /** Reconciles that failed, or ended with Accepted or ResolvedRefs False. */
   errors: number;
   readonly changes: Map<ClusterChange["cause"], number>;
 }
 
-/** Counts passes, errors and changes of each Gslb for as long as it is there. */
+/** Counts the reconciles, errors and cluster changes of each existing Gslb. */
 export class GslbCounters implements GslbObserver {
   readonly #counts = new Map<string, GslbCounts>();
 
@@ -57,7 +56,7 @@ export class GslbCounters implements GslbObserver {
   }
 }
 
-/** Whether a person has to act before the Gslb can be brought about: what k8gb counts as an error. */
+/** Whether the Gslb needs a user's intervention, which k8gb counts as an error. */
 function isBroken({ status }: GslbPlan): boolean {
   return (status.conditions ?? []).some(
     ({ type, status: verdict }) => verdict === "False" && (type === "Accepted" || type === "ResolvedRefs"),

@@ -25,12 +25,12 @@ export interface ObservedParts {
   readonly leadership: Pick<Leadership, "isLeading">;
 }
 
-/** The parts of an operator that watch the others, for metrics and logs. */
+/** Collects the operator's metrics and logs its decisions. */
 export class Instrumentation implements GslbObserver {
   readonly delegations: DelegationCounters;
   readonly convergence: ConvergenceTimer;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #tally = new GslbCounters();
+  readonly #counters = new GslbCounters();
   readonly #log: GslbLog;
   #onWapiCall: (call: WapiCall) => void = () => {};
 
@@ -42,23 +42,23 @@ export class Instrumentation implements GslbObserver {
   }
 
   onReconciled(key: string, before: GslbPlan | undefined, after: GslbPlan): void {
-    this.#tally.onReconciled(key, before, after);
+    this.#counters.onReconciled(key, before, after);
     this.#log.onReconciled(key, before, after);
     this.convergence.decided(key, !deepEqual(before?.records, after.records));
   }
 
   onFailure(key: string): void {
-    this.#tally.onFailure(key);
+    this.#counters.onFailure(key);
   }
 
   onDeleted(key: string): void {
-    this.#tally.onDeleted(key);
+    this.#counters.onDeleted(key);
     this.convergence.forget(key);
   }
 
   readonly onWapiCall = (call: WapiCall): void => this.#onWapiCall(call);
 
-  /** Times changes of endpoints from now on, for the Gslbs that depend on them. */
+  /** Starts timing convergence after EndpointSlice changes, for the Gslbs that depend on them. */
   watch(cache: Pick<ClusterCache, "slices">, gslbs: Pick<GslbController, "index">): void {
     cache.slices.addHandler({
       onUpdate: (old, slice) => {
@@ -69,10 +69,9 @@ export class Instrumentation implements GslbObserver {
     });
   }
 
-  /** What can be read at any time. */
   readings({ config, gslbs, peers, zones, lease, leadership }: ObservedParts): BalancerReadings {
     const { clock } = this.#runtime;
-    const tally = this.#tally;
+    const counters = this.#counters;
     const { delegations, convergence } = this;
     return {
       geoTag: config.geoTag,
@@ -81,7 +80,7 @@ export class Instrumentation implements GslbObserver {
         return gslbs.plans;
       },
       get counts() {
-        return tally.counts;
+        return counters.counts;
       },
       get delegations() {
         return delegations.of(zones());
@@ -106,7 +105,11 @@ export class Instrumentation implements GslbObserver {
 function readingOf(session: ReturnType<Peers["sessions"]>[number], nowMs: number): PeerReading {
   const { isUp, heardAtMs, mode } = session.contact;
   return {
-    ...{ zone: session.zone, geoTag: session.geoTag, isUp, mode, serial: session.copy.serial },
+    zone: session.zone,
+    geoTag: session.geoTag,
+    isUp,
+    mode,
+    serial: session.copy.serial,
     ageSeconds: heardAtMs === undefined ? undefined : (nowMs - heardAtMs) / 1000,
   };
 }

@@ -7,7 +7,7 @@ import type { BalancerReadings } from "./balancer-readings.ts";
 
 type Labels = readonly (readonly [name: string, value: string])[];
 
-/** A line of a family, with its labels within its name: prom-client then only has to print it. */
+/** One sample of a metric family. The labels are already part of `metricName`, so prom-client only has to print it. */
 interface Line {
   readonly metricName: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -15,11 +15,11 @@ interface Line {
 }
 
 const strategies = { roundRobin: "roundrobin", geoip: "geoip", failover: "failover" } as const;
-/** Those that alerts are made for have a series from the start, so that the first one is a rise. */
+/** Causes that alerts use have a series from the start, so that the first occurrence shows as an increase. */
 const zeroCauses: readonly ChangeCause[] = ["failover", "emptied"];
 
-/** Gslbs that are looked at between two pauses: a scrape must not keep the DNS server waiting. */
-const gslbsPerTurn = 100;
+/** How many Gslbs a scrape processes before it yields, so that it does not block the DNS server. */
+const gslbsPerBatch = 100;
 
 /** Every family also has the labels `namespace` and `name`. */
 type Family = readonly [type: "gauge" | "counter", labels: readonly string[], help: string];
@@ -76,17 +76,22 @@ const families: Readonly<Record<string, Family>> = {
 };
 
 /**
- * Registers the metrics that have series for each Gslb. There may be ten thousand, and a scrape runs on the thread that
- * answers: so one pass over the Gslbs, with pauses, makes all lines of all families.
+ * Registers the metrics that have series per Gslb. There may be 10,000 Gslbs, and a scrape shares its thread with the
+ * DNS server. So a single iteration, which yields regularly, produces the samples of all families.
  */
 export function registerPerGslbMetrics(registry: Registry, readings: BalancerReadings): void {
-  let passing: Promise<Lines> | undefined;
-  // Who asks for several families asks for them at once.
-  const lines = (): Promise<Lines> => (passing ??= pass(readings).finally(() => (passing = undefined)));
+  let collecting: Promise<Lines> | undefined;
+  // prom-client collects all families concurrently, so they can share one iteration.
+  const lines = (): Promise<Lines> =>
+    (collecting ??= collect(readings).finally(() => (collecting = undefined)));
   for (const [name, [type, labels, help]] of Object.entries(families)) {
     const family = {
-      ...{ name, help, type, aggregator: "sum", labelNames: ["namespace", "name", ...labels] },
-      get: async () => ({ ...{ name, help, type, aggregator: "sum" }, values: (await lines()).of(name) }),
+      name,
+      help,
+      type,
+      aggregator: "sum",
+      labelNames: ["namespace", "name", ...labels],
+      get: async () => ({ name, help, type, aggregator: "sum", values: (await lines()).of(name) }),
       reset() {},
     };
     registry.registerMetric(family as unknown as Gauge);
@@ -111,32 +116,36 @@ function escaped(label: string): string {
   return label.replaceAll("\\", "\\\\").replaceAll("\n", "\\n").replaceAll('"', '\\"');
 }
 
-async function pass(readings: BalancerReadings): Promise<Lines> {
+async function collect(readings: BalancerReadings): Promise<Lines> {
   const lines = new Lines();
   addZeros(lines, readings);
-  // Copies: a Gslb that goes and comes back during a pause would be met twice in the maps themselves.
+  // Copy first: iterating the live maps would visit a Gslb twice if it is recreated during a pause.
   const counts = [...readings.counts];
   const plans = [...readings.plans];
   let count = 0;
   for (const { namespace, name, passes, errors, changes } of counts) {
-    const about = [
+    const gslbLabels = [
       ["namespace", namespace],
       ["name", name],
     ] as const;
-    lines.add("k8gb_gslb_reconciliation_loops_total", about, passes);
-    lines.add("k8gb_gslb_errors_total", about, errors);
+    lines.add("k8gb_gslb_reconciliation_loops_total", gslbLabels, passes);
+    lines.add("k8gb_gslb_errors_total", gslbLabels, errors);
     for (const cause of new Set([...zeroCauses, ...changes.keys()]))
-      lines.add("meridian_gslb_cluster_changes_total", [...about, ["cause", cause]], changes.get(cause) ?? 0);
-    if (++count % gslbsPerTurn === 0) await readings.pause();
+      lines.add(
+        "meridian_gslb_cluster_changes_total",
+        [...gslbLabels, ["cause", cause]],
+        changes.get(cause) ?? 0,
+      );
+    if (++count % gslbsPerBatch === 0) await readings.pause();
   }
   for (const [key, latest] of plans) {
     addGslb(lines, key, { ...latest, geoTag: readings.geoTag });
-    if (++count % gslbsPerTurn === 0) await readings.pause();
+    if (++count % gslbsPerBatch === 0) await readings.pause();
   }
   return lines;
 }
 
-/** As in k8gb, so that a query finds something before there is a Gslb. */
+/** As in k8gb, so that queries return a result before any Gslb exists. */
 function addZeros(lines: Lines, { namespace, geoTag }: BalancerReadings): void {
   const init = [
     ["namespace", namespace],
@@ -160,24 +169,28 @@ function addGslb(
   { plan, geoTag }: Pick<LatestPlan, "plan"> & { geoTag: string },
 ): void {
   const slash = key.indexOf("/");
-  const about = [
+  const gslbLabels = [
     ["namespace", key.slice(0, slash)],
     ["name", key.slice(slash + 1)],
   ] as const;
-  const figures = gslbMetricValues(plan, geoTag);
-  for (const [status, count] of figures.hosts)
-    lines.add("k8gb_gslb_service_status_num", [...about, ["status", status]], count);
-  lines.add("k8gb_gslb_healthy_records", about, figures.healthyRecords);
-  lines.add("k8gb_gslb_healthy_local_records", [...about, ["geotag", geoTag]], figures.healthyLocalRecords);
-  for (const [status, count] of figures.answered?.byStatus ?? []) {
-    const family = `k8gb_gslb_status_count_for_${strategies[figures.answered!.strategy]}`;
-    lines.add(family, [...about, ["status", status]], count);
+  const values = gslbMetricValues(plan, geoTag);
+  for (const [status, count] of values.hosts)
+    lines.add("k8gb_gslb_service_status_num", [...gslbLabels, ["status", status]], count);
+  lines.add("k8gb_gslb_healthy_records", gslbLabels, values.healthyRecords);
+  lines.add(
+    "k8gb_gslb_healthy_local_records",
+    [...gslbLabels, ["geotag", geoTag]],
+    values.healthyLocalRecords,
+  );
+  for (const [status, count] of values.answered?.byStatus ?? []) {
+    const family = `k8gb_gslb_status_count_for_${strategies[values.answered!.strategy]}`;
+    lines.add(family, [...gslbLabels, ["status", status]], count);
   }
-  for (const [name, count] of figures.endpoints)
-    lines.add("k8gb_endpoint_status_num", [...about, ["dns_name", name]], count);
+  for (const [name, count] of values.endpoints)
+    lines.add("k8gb_endpoint_status_num", [...gslbLabels, ["dns_name", name]], count);
   for (const { type, status, reason } of plan.status.conditions ?? []) {
     if (status !== "False") continue;
-    lines.add("meridian_gslb_false_conditions", [...about, ["condition", type], ["reason", reason]], 1);
+    lines.add("meridian_gslb_false_conditions", [...gslbLabels, ["condition", type], ["reason", reason]], 1);
   }
   const strategy = plan.policy.policy?.strategy;
   const weights = strategy?.type === "roundRobin" ? strategy.weight : undefined;
@@ -189,7 +202,7 @@ function addGslb(
       if (family === "AAAA" && !isDual) continue;
       lines.add(
         "meridian_gslb_cluster_addresses",
-        [...about, ["host", host.host], ["geotag", tag], ["family", family], ["state", state]],
+        [...gslbLabels, ["host", host.host], ["geotag", tag], ["family", family], ["state", state]],
         count,
       );
     }

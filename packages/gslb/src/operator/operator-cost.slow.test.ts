@@ -21,12 +21,15 @@ const named = (index: number): { readonly namespace: string; readonly name: stri
 function slice(index: number, ready: readonly boolean[]): EndpointSlice {
   const metadata = { ...named(index), labels: { "kubernetes.io/service-name": `app-${index}` } };
   return {
-    ...{ apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", addressType: "IPv4", metadata },
+    apiVersion: "discovery.k8s.io/v1",
+    kind: "EndpointSlice",
+    addressType: "IPv4",
+    metadata,
     endpoints: ready.map((each, at) => ({ addresses: [`10.0.0.${at + 1}`], conditions: { ready: each } })),
   };
 }
 
-/** What one change costs. */
+/** Counts the reconciles, writes and zone updates that a change causes. */
 class Costs {
   readonly #registry: Registry;
   readonly writes: string[] = [];
@@ -36,14 +39,14 @@ class Costs {
   constructor({ truth }: TestApi, parts: { readonly authority: Authority; readonly registry: Registry }) {
     this.#registry = parts.registry;
     truth.observe(({ type }) => {
-      // What the test does itself is no cost.
+      // Ignore the test's own writes.
       if (type !== endpointSliceType) this.writes.push(type.kind);
     });
     for (const zone of parts.authority.zones)
       zone.observe(({ added }: ZoneDelta) => this.deltas.push(`${zone.origin} ${added.length - 1}`));
   }
 
-  /** How many Gslbs were reconciled since the last time. */
+  /** The number of Gslb reconciles since the last call. */
   async takeReconciles(): Promise<number> {
     const metric = await this.#registry.getSingleMetric("controller_runtime_reconcile_total")!.get();
     const total = metric.values
@@ -70,7 +73,7 @@ let costs: Costs;
 before(async () => {
   api = testApi({ types: operatorTypes, unserved: "answer" });
   const { runtime, clock, truth } = api;
-  // Without the network that may fail, which takes each body apart.
+  // Bypass the fault-injecting network, which is slow because it splits every body into chunks.
   const network = { ...runtime.network, httpClient: () => httpTo(truth.handler) };
   const client = new KubeClient({ ...runtime, network }, { origin: "http://truth" });
   for (let index = 0; index < gslbCount; index += 1) {
@@ -87,7 +90,9 @@ before(async () => {
       spec: { rules },
     };
     const gslb: Gslb = {
-      ...{ apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata },
+      apiVersion: "k8gb.io/v1beta1",
+      kind: "Gslb",
+      metadata,
       spec: {
         resourceRef: { apiVersion: ingress.apiVersion, kind: "Ingress", name },
         strategy: { type: "roundRobin" },
@@ -106,7 +111,10 @@ before(async () => {
   const authority = new Authority({ random: runtime.random, clock: runtime.clock });
   const registry = new Registry();
   operator = startOperator(runtime, {
-    ...{ client, authority, config: config!, meter: new ControllerMetrics(registry) },
+    client,
+    authority,
+    config: config!,
+    meter: new ControllerMetrics(registry),
     dnsClient: new DnsClient(runtime, { from: "10.0.0.1" }),
   });
   await clock.outcome(operator.ready);
@@ -117,17 +125,17 @@ before(async () => {
 
 after(() => api.clock.outcome(operator.stop()));
 
-test("D14: a quiet hour with 10,000 Gslbs costs no reconcile, no write and no change of a zone", async () => {
+test("an idle hour with 10,000 Gslbs causes no reconcile, write or zone update", async () => {
   await api.clock.advance(3_600_000);
   assert.deepEqual([await costs.takeReconciles(), costs.takeWrites(), costs.takeDeltas()], [0, [], []]);
 });
 
-test("one of 10,000 that fails costs one reconcile, a DNSEndpoint, a status and one step of each zone", async () => {
+test("one of 10,000 Gslbs failing causes one reconcile, one DNSEndpoint and status write, and one update per zone", async () => {
   for (const ready of [false, true]) {
     api.truth.put(slice(4711, [ready, ready]));
     await api.clock.advance(20_000);
     assert.equal(await costs.takeReconciles(), 1);
-    // Of the Gslb its status; Events tell a person; the ConfigMap has the serial of the own view.
+    // The Gslb write is its status, and the ConfigMap holds the local view's serial.
     const writes = costs.takeWrites().filter((kind) => kind !== "Event");
     assert.deepEqual(writes, ["ConfigMap", "DNSEndpoint", "Gslb"]);
     const zones = costs.takeDeltas().map((delta) => delta.split(" ")[0]);
@@ -135,7 +143,7 @@ test("one of 10,000 that fails costs one reconcile, a DNSEndpoint, a status and 
   }
 });
 
-test("one endpoint more or less of one of 10,000 costs one reconcile and at most a status", async () => {
+test("scaling the backend of one of 10,000 Gslbs causes one reconcile and at most a status write", async () => {
   api.truth.put(slice(4711, [true, false]));
   await api.clock.advance(20_000);
   assert.equal(await costs.takeReconciles(), 1);
@@ -143,7 +151,7 @@ test("one endpoint more or less of one of 10,000 costs one reconcile and at most
   assert.deepEqual(costs.takeDeltas(), []);
 });
 
-test("a change that says nothing of health costs nothing", async () => {
+test("an EndpointSlice change that does not affect health causes no work", async () => {
   const { metadata, ...rest } = slice(4711, [true, false]);
   api.truth.put({ ...rest, metadata: { ...metadata, annotations: { touched: "yes" } } });
   await api.clock.advance(20_000);

@@ -9,11 +9,11 @@ import { startOperator } from "./operator.ts";
 import { zoneDelegationType } from "../resources/resource-types.ts";
 import { operatorTypes } from "../testdata/operator-types.ts";
 
-// What a whole operator asks the API server for, seen between the two.
+// Checks the list and watch requests that an operator sends to the API server.
 
-interface Asked {
+interface RunningOperator {
   readonly readyAfterMs: number;
-  /** Lists and watches, as `path?selector`, in the order in which they came. */
+  /** List and watch requests as `path?selector`, in order. */
   readonly collections: readonly string[];
   readonly openWatches: () => number;
   readonly addZone: (zone: string) => Promise<void>;
@@ -22,17 +22,17 @@ interface Asked {
   readonly stop: () => Promise<void>;
 }
 
-/** With a ZoneDelegation for this zone that somebody has made. */
-async function runningOperator(present?: string): Promise<Asked> {
+/** @param present a zone whose ZoneDelegation exists before the operator starts */
+async function runningOperator(present?: string): Promise<RunningOperator> {
   const { runtime, clock, truth, box } = testApi({ types: operatorTypes, unserved: "answer" });
   const collections: string[] = [];
   const server = httpTo(truth.handler);
   const recorded = {
     request: (request: HttpClientRequest) => {
       const { pathname, searchParams } = new URL(request.target, "http://truth");
-      const isOfOne =
+      const singleObjectPath =
         /\/(configmaps|secrets|gslbs|zonedelegations|dnsendpoints|namespaces)\/[^/]+(\/status)?$/;
-      if (request.method === "GET" && !isOfOne.test(pathname)) {
+      if (request.method === "GET" && !singleObjectPath.test(pathname)) {
         const selectors = ["fieldSelector", "labelSelector"].map((name) => searchParams.get(name) ?? "");
         collections.push(`${pathname}?${selectors.join("")}`);
       }
@@ -51,13 +51,17 @@ async function runningOperator(present?: string): Promise<Asked> {
   const name = (zone: string): string => zone.toLowerCase().replaceAll(".", "-");
   const putZone = (zone: string): unknown =>
     truth.put({
-      ...{ apiVersion: "k8gb.io/v1beta1", kind: "ZoneDelegation", metadata: { name: name(zone) } },
+      apiVersion: "k8gb.io/v1beta1",
+      kind: "ZoneDelegation",
+      metadata: { name: name(zone) },
       spec: { loadBalancedZone: zone, parentZone: "example.com", dnsZoneNegTTL: 30 },
     });
   if (present !== undefined) putZone(present);
   const authority = new Authority({ random: runtime.random, clock: runtime.clock });
   const operator = startOperator(runtime, {
-    ...{ client, authority, config: config! },
+    client,
+    authority,
+    config: config!,
     dnsClient: new DnsClient(runtime, { from: "10.0.0.1" }),
   });
   const startedMs = clock.monotonicMs();
@@ -65,7 +69,8 @@ async function runningOperator(present?: string): Promise<Asked> {
   const readyAfterMs = clock.monotonicMs() - startedMs;
   await clock.advance(60_000);
   return {
-    ...{ collections, readyAfterMs },
+    collections,
+    readyAfterMs,
     openWatches: () => box.watches,
     zones: () => authority.zones.map(({ origin }) => origin),
     addZone: async (zone) => {
@@ -80,31 +85,31 @@ async function runningOperator(present?: string): Promise<Asked> {
   };
 }
 
-test("D51: of ConfigMaps and Secrets only the own ones are asked for, by name or label, in the own namespace", async () => {
+test("ConfigMaps and Secrets are listed only in the operator's namespace, by name or label", async () => {
   const { collections, stop } = await runningOperator();
-  const asked = [...new Set(collections)].filter((each) => /configmaps|secrets|events/.test(each));
-  assert.ok(asked.length > 0);
-  for (const each of asked)
+  const requested = [...new Set(collections)].filter((each) => /configmaps|secrets|events/.test(each));
+  assert.ok(requested.length > 0);
+  for (const each of requested)
     assert.match(each, /^\/api\/v1\/namespaces\/k8gb\/(configmaps|secrets)\?(metadata\.name=)?[a-z]/);
   await stop();
 });
 
-test("D50: zones that come and go start no watch, and an operator that stops leaves none behind", async () => {
+test("adding and removing zones starts no watch, and stopping closes all watches", async () => {
   const { collections, openWatches, addZone, removeZone, zones, stop } = await runningOperator();
-  const [asked, open] = [collections.length, openWatches()];
+  const [requested, open] = [collections.length, openWatches()];
   for (const zone of ["a.example.com", "b.example.com"]) {
     await addZone(zone);
     assert.ok(zones().includes(zone), `${zone} is served`);
     await removeZone(zone);
     assert.ok(!zones().includes(zone), `${zone} is gone`);
   }
-  assert.deepEqual(collections.slice(asked), []);
+  assert.deepEqual(collections.slice(requested), []);
   assert.equal(openWatches(), open);
   await stop();
   assert.equal(openWatches(), 0);
 });
 
-test("a ZoneDelegation that spells its zone otherwise than DNS_ZONES is waited for no longer than another", async () => {
+test("a ZoneDelegation that differs from DNS_ZONES only in case does not delay startup", async () => {
   const [same, other] = [
     await runningOperator("cloud.example.com"),
     await runningOperator("Cloud.Example.com"),

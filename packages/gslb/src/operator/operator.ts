@@ -11,29 +11,31 @@ import type { OperatorOptions } from "./options.ts";
 import { assembleOperator, type OperatorParts } from "./wiring.ts";
 import { startUp } from "./startup.ts";
 
-/** How long a stop waits for what was decided to be written. */
+/** How long shutdown waits for pending writes. */
 const drainMs = 2_000;
 
 /** A running operator. */
 export interface Operator {
   /**
-   * Resolves when every copy is complete, each Gslb was looked at once and the zones answer. Rejects when the operator is
-   * stopped before that.
+   * Resolves when the informer caches have synced, each Gslb has been reconciled once and the zones are served. Rejects
+   * if the operator is stopped first.
    */
   readonly ready: Promise<void>;
-  /** How this cluster answers for a host now, and why. Asks nobody. */
+  /** Explains this cluster's current answer for a host. Sends no queries. */
   explain(host: string): Explanation;
-  /** The copies of what is in the cluster, for metrics. */
+  /** The operator's informers, for metrics. */
   readonly copies: readonly SourceInformer[];
-  /** What can be read of it at any time, for metrics. */
+  /** Live state for metrics. */
   readonly readings: BalancerReadings;
-  /** What answers of `geoip` hosts go by, for metrics: the age of the database above all. */
+  /** The state of the location data for `geoip` hosts, including the database's age, for metrics. */
   geo(): GeoStatus;
-  /** For the operator that takes its place. */
+  /** The last usable location data, to pass to a replacement operator. */
   lastGoodGeo(): LastGoodGeo;
-  /** Why it does not do its work, and is to be started again; `undefined` while it does. */
+  /** Why the operator is unhealthy and should be restarted, or `undefined` if it is healthy. */
   readonly problem: string | undefined;
-  /** Writes what was decided, for two seconds at most, and stops all loops; resolves when none is left. What was published stays. */
+  /**
+   * Flushes pending writes, for two seconds at most, and resolves when all tasks have stopped. Published zones remain.
+   */
   stop(): Promise<void>;
 }
 
@@ -44,8 +46,8 @@ export interface OperatorReplica extends Operator {
 }
 
 /**
- * Starts the balancer of one cluster: everything between its API server and its DNS server. Returns at once; the work goes
- * on until `stop`.
+ * Starts the operator of one cluster, which turns objects in its API server into zones in its DNS server. Returns
+ * immediately, and runs until `stop` is called.
  *
  *     const operator = startOperator(runtime, { client, config, authority, dnsClient });
  *     await operator.ready;
@@ -59,7 +61,8 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
   ready.catch((error: unknown) => {
     if (!tasks.signal.aborted) runtime.log.error("failed to start the operator", { error });
   });
-  // The next start answers what is stored until it has heard the peers. Rejects only where it is stopped already.
+  // After a restart the stored records are served until the peers reply. The wait only rejects if the operator has
+  // already stopped.
   const flushWrites = (): Promise<void> =>
     waitAtMost(runtime, { ms: drainMs, signal: tasks.signal }, parts.gslbs.drain()).catch(() => {});
   return {
@@ -67,8 +70,11 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
     explain: (host) => explainHost(parts, { host, geoTag: options.config.geoTag, now: runtime.clock.now() }),
     copies: parts.cache.all,
     readings: parts.instrumentation.readings({
-      ...parts,
       config: options.config,
+      gslbs: parts.gslbs,
+      peers: parts.peers,
+      lease: parts.lease,
+      leadership: parts.leadership,
       zones: () => parts.servedZones.zones,
     }),
     geo: () => parts.geo.status,
@@ -91,13 +97,13 @@ export function startOperator(runtime: Runtime, options: OperatorOptions): Opera
 
 function explainHost(
   { gslbs, views, peers, publisher, peerOnlyHosts }: OperatorParts,
-  asked: Pick<ExplainFacts, "host" | "geoTag" | "now">,
+  query: Pick<ExplainFacts, "host" | "geoTag" | "now">,
 ): Explanation {
-  const { host } = asked;
+  const { host } = query;
   const holder = gslbs.claims.holder(host);
   const zone = publisher.zoneOf(host);
   return explain({
-    ...asked,
+    ...query,
     holder,
     isPeerOnly: peerOnlyHosts.has(host),
     wildcard: zone === undefined ? undefined : coveringWildcard(host, zone.origin, gslbs.claims),

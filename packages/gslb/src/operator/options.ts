@@ -6,31 +6,31 @@ import type { ResolveHost } from "../delegation/discovery/edge-servers.ts";
 import type { DnsKeys } from "../keys/dns-secrets.ts";
 import type { SignedZonesOptions } from "../keys/signed-zones.ts";
 
-/** What an operator is made with. */
+/** Options of `startOperator`. */
 export interface OperatorOptions {
-  /** The API server of the own cluster. */
+  /** The client for this cluster's API server. */
   readonly client: KubeClient;
   readonly config: OperatorConfig;
-  /** The own DNS server's zones; the operator adds, feeds and removes them, and takes over its `onNotify`. */
+  /** The zones of this cluster's DNS server. The operator adds, updates and removes them, and sets `onNotify`. */
   readonly authority: Authority;
-  /** Asks peers and edge servers; must leave from the cluster's own address. */
+  /** Queries peers and edge DNS servers. Its queries must come from this cluster's own address. */
   readonly dnsClient: DnsClient;
-  /** Fetches the views of peers that share the fleet's key. Absent: peers are asked host by host. */
+  /** Transfers the views of peers that share the peer key. Without it, peers are queried per host. */
   readonly transfers?: Pick<ZoneTransferClient, "fetchZone">;
-  /** Signs zones for which there are keys in Secrets. Absent: nothing is signed. */
+  /** Signs the zones that have keys in Secrets. Without it, no zone is signed. */
   readonly signing?: SignedZonesOptions;
   /** Called with the TSIG keys and cookie secrets in Secrets whenever they change: for a keyring and the authority. */
   readonly onKeys?: (keys: Pick<DnsKeys, "tsig" | "cookies">) => void;
-  /** Where the controllers report to, for metrics. */
+  /** Receives the controllers' metrics. */
   readonly meter?: ControllerMeter | undefined;
-  /** Where passes are traced to. Default: nowhere. */
-  readonly tracer?: Tracer;
-  /** Finds edge servers that are given by name. Absent, as in the simulator: those are left out. */
+  /** Traces reconciles. Default: no tracing. */
+  readonly tracer?: Tracer | undefined;
+  /** Resolves edge DNS servers that are configured by hostname. Without it, as in the simulator, they are skipped. */
   readonly resolveHost?: ResolveHost;
-  /** Opens the files that the settings name. Absent: there are none, as in the simulator. */
+  /** Opens the files named in the settings. Without it, as in the simulator, no files are read. */
   readonly openFile?: ((path: string) => WatchedFile) | undefined;
   /** Selects the proxy for the Infoblox grid, for example with `environmentProxy`. Default: no proxy. */
   readonly proxyFor?: (origin: string) => string | undefined;
-  /** What the operator before this one knew of geography: it stands in for sources that cannot be used. */
-  readonly lastGoodGeo?: LastGoodGeo;
+  /** The previous operator's GeoIP data, used as a fallback for sources that fail to load. */
+  readonly lastGoodGeo?: LastGoodGeo | undefined;
 }

@@ -2,8 +2,8 @@ import type { KubeClient } from "@meridian/controller";
 import { isAlreadyExists, isForbidden, isNotFound, namespaceType, type Namespace } from "@meridian/kube";
 
 /**
- * Makes sure that the namespace of the operator's own objects exists. In a real cluster it does, since the operator's Pod
- * runs in it, and then it need not be allowed to read or create one.
+ * Creates the namespace for the operator's own objects if it is missing. In a real cluster the operator's Pod runs in
+ * it, so the operator needs no RBAC permission to read or create namespaces.
  */
 export async function ensureNamespace(client: KubeClient, name: string, signal: AbortSignal): Promise<void> {
   try {

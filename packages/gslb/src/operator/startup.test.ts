@@ -14,7 +14,9 @@ import { operatorTypes } from "../testdata/operator-types.ts";
 const host = "app.cloud.example.com";
 const app = { namespace: "demo", name: "app" };
 const ingress: Ingress = {
-  ...{ apiVersion: "networking.k8s.io/v1", kind: "Ingress", metadata: app },
+  apiVersion: "networking.k8s.io/v1",
+  kind: "Ingress",
+  metadata: app,
   spec: {
     rules: [
       {
@@ -29,7 +31,9 @@ const ingress: Ingress = {
   },
 };
 const gslb: Gslb = {
-  ...{ apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: app },
+  apiVersion: "k8gb.io/v1beta1",
+  kind: "Gslb",
+  metadata: app,
   spec: {
     resourceRef: { apiVersion: ingress.apiVersion, kind: "Ingress", name: "app" },
     strategy: { type: "roundRobin", splitBrainThresholdSeconds: 300 },
@@ -38,40 +42,45 @@ const gslb: Gslb = {
 
 interface Started extends Pick<TestApi, "truth" | "clock"> {
   readonly operator: Operator;
-  /** How long it took until it was ready. */
   readonly readyAfterMs: number;
 }
 
-/** With these objects in the cluster; `between` befalls its requests, and waiting for the next turn takes `turnMs`. */
+/**
+ * Starts an operator on these objects. `intercept` runs before each request, and yielding to the event loop takes
+ * `yieldMs`.
+ */
 async function started(
   objects: readonly KubeObject[],
-  between: (request: HttpClientRequest, api: TestApi) => Promise<unknown> | undefined,
-  turnMs = 0,
+  intercept: (request: HttpClientRequest, api: TestApi) => Promise<unknown> | undefined,
+  yieldMs = 0,
 ): Promise<Started> {
   const api = testApi({ types: operatorTypes, unserved: "answer" });
   const { clock, truth, box } = api;
   for (const object of objects) truth.put(object);
   const server = box.client(httpTo(truth.handler));
-  const befallen = {
+  const intercepted = {
     request: async (request: HttpClientRequest) => {
-      await between(request, api);
+      await intercept(request, api);
       return server.request(request);
     },
     [Symbol.asyncDispose]: async () => {},
   };
   const runtime = {
     ...api.runtime,
-    network: { ...api.runtime.network, httpClient: () => befallen },
+    network: { ...api.runtime.network, httpClient: () => intercepted },
     clock: {
       now: () => clock.now(),
       monotonicMs: () => clock.monotonicMs(),
       after: (ms: number, callback: () => void) => clock.after(ms, callback),
-      sleep: (ms: number, signal?: AbortSignal) => clock.sleep(ms === 0 ? turnMs : ms, signal),
+      sleep: (ms: number, signal?: AbortSignal) => clock.sleep(ms === 0 ? yieldMs : ms, signal),
     },
   };
   const { config } = parseOperatorConfig({
-    ...{ CLUSTER_GEO_TAG: "eu", EXT_GSLB_CLUSTERS_GEO_TAGS: "eu,us", EDGE_DNS_SERVERS: "10.0.0.53" },
-    ...{ DNS_ZONES: "example.com:cloud.example.com:30", MERIDIAN_DNS_ADDRESSES: "10.0.0.1" },
+    CLUSTER_GEO_TAG: "eu",
+    EXT_GSLB_CLUSTERS_GEO_TAGS: "eu,us",
+    EDGE_DNS_SERVERS: "10.0.0.53",
+    DNS_ZONES: "example.com:cloud.example.com:30",
+    MERIDIAN_DNS_ADDRESSES: "10.0.0.1",
     CLUSTER_EXPOSED_IPS: "192.0.2.1",
   });
   const operator = startOperator(runtime, {
@@ -91,47 +100,47 @@ const writesEndpoint = ({ method, target }: HttpClientRequest): boolean =>
 const cases: readonly {
   readonly what: string;
   readonly stored?: readonly KubeObject[];
-  readonly between: Parameters<typeof started>[1];
+  readonly intercept: Parameters<typeof started>[1];
 }[] = [
-  { what: "that is written", between: () => undefined },
+  { what: "that is written successfully", intercept: () => undefined },
   {
     what: "that the API server refuses",
-    between: (request, { box }) => {
+    intercept: (request, { box }) => {
       const refusal = { code: 403, reason: "Forbidden", message: "exceeded quota" };
       if (writesEndpoint(request)) box.befallRequest({ do: "refuse", with: refusal });
       return undefined;
     },
   },
   {
-    what: "that cannot be written now",
-    between: (request, { box }) => {
+    what: "whose write fails temporarily",
+    intercept: (request, { box }) => {
       const refusal = { code: 500, reason: "InternalError", message: "failed calling webhook" };
       if (writesEndpoint(request)) box.befallRequest({ do: "refuse", with: refusal });
       return undefined;
     },
   },
   {
-    what: "that a Gslb which is ending gets no more",
+    what: "that a terminating Gslb never gets",
     stored: [
       {
         ...gslb,
         metadata: { ...app, finalizers: ["example.com/kept"], deletionTimestamp: "2026-01-01T00:00:00Z" },
       },
     ],
-    between: () => undefined,
+    intercept: () => undefined,
   },
 ];
 
 let usualMs = 0;
-for (const { what, stored = [gslb], between } of cases)
-  test(`a DNSEndpoint ${what} is not waited for at the start`, async () => {
-    const { operator, clock, readyAfterMs } = await started([ingress, ...stored], between);
+for (const { what, stored = [gslb], intercept } of cases)
+  test(`startup does not wait for a DNSEndpoint ${what}`, async () => {
+    const { operator, clock, readyAfterMs } = await started([ingress, ...stored], intercept);
     usualMs ||= readyAfterMs;
     assert.ok(readyAfterMs < usualMs + 1_000, `${readyAfterMs} ms, and ${usualMs} ms as usual`);
     await clock.outcome(operator.stop());
   });
 
-test("however slow the machine, no zone answers before each Gslb was planned", async () => {
+test("the operator is not ready until every Gslb is planned, however slow the machine", async () => {
   const many = Array.from({ length: 350 }, (_, index) => ({
     ...gslb,
     metadata: { ...app, name: `app-${index}` },
@@ -141,7 +150,7 @@ test("however slow the machine, no zone answers before each Gslb was planned", a
   await clock.outcome(operator.stop());
 });
 
-test("what was remembered of peers is kept until it is known which hosts there are, and then those that are gone are forgotten", async () => {
+test("persisted peer state is pruned only once all hosts are known", async () => {
   const gone = "gone.cloud.example.com";
   const entry = { A: { targets: ["192.0.2.9"] } };
   const refOf = (name: string): { readonly namespace: string; readonly name: string } => ({
@@ -149,7 +158,8 @@ test("what was remembered of peers is kept until it is known which hosts there a
     name: `meridian-peer-us-cloud-example-com-${textHash(name) % 16}`,
   });
   const mapOf = (name: string): ConfigMap => ({
-    ...{ apiVersion: "v1", kind: "ConfigMap" },
+    apiVersion: "v1",
+    kind: "ConfigMap",
     metadata: {
       ...refOf(name),
       labels: { "app.kubernetes.io/managed-by": "meridian", "app.kubernetes.io/component": "peer-views" },
@@ -171,7 +181,7 @@ test("what was remembered of peers is kept until it is known which hosts there a
   const kept = (): readonly string[] =>
     [host, gone].filter((name) => truth.get(configMapType, refOf(name)) !== undefined);
   await clock.advance(30_000);
-  assert.deepEqual(kept(), [host, gone], "nobody knows whether the legacy Gslbs name them");
+  assert.deepEqual(kept(), [host, gone], "legacy Gslbs may still claim them");
   answer();
   await clock.advance(30_000);
   assert.deepEqual(kept(), [host]);

@@ -1,13 +1,12 @@
 import { foldNameText, foldTypeText } from "@meridian/dns";
 import { canonicalName } from "../decide/dns-name.ts";
 
-/** Names that are written in one way only, but for case and the final dot: nearly all. */
+/** Names without escapes, which can vary only in case and the final dot. Nearly all names match. */
 const plainName = /^(?:[\w*-]+\.)*[\w*-]+\.?$/;
 
 /**
- * A name that an object gives in the form in which the DNS server compares names, escapes (RFC 1035 §5.1) resolved: two
- * spellings of one name must not be two names here and one there. What can be no name stays as it is, for the server to
- * refuse.
+ * Normalises a name the way the DNS server does, resolving escapes (RFC 1035 §5.1), so that both agree on which
+ * spellings are the same name. An invalid name is returned unchanged, for the server to reject.
  */
 export function canonicalOwner(text: string): string {
   if (plainName.test(text)) return canonicalName(text);
@@ -18,7 +17,7 @@ export function canonicalOwner(text: string): string {
   }
 }
 
-/** As `canonicalOwner`, of a record type: `TYPE1` (RFC 3597 §5) is `A`. */
+/** Normalises a record type: `TYPE1` (RFC 3597 §5) becomes `A`. */
 export function canonicalType(text: string): string {
   try {
     return foldTypeText(text);

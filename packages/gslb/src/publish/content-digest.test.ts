@@ -6,12 +6,12 @@ import { ContentDigest } from "./content-digest.ts";
 const sets = (...data: readonly string[]): readonly RecordSet[] => [{ name: "a.x", type: "A", ttl: 5, data }];
 
 function digest(...steps: readonly (readonly [string, readonly RecordSet[]])[]): string {
-  const made = new ContentDigest();
-  for (const [owner, content] of steps) made.set(owner, content);
-  return made.text;
+  const digester = new ContentDigest();
+  for (const [owner, content] of steps) digester.set(owner, content);
+  return digester.text;
 }
 
-test("equal contents have equal digests, however they came about", () => {
+test("equal content has the same digest, regardless of the order of changes", () => {
   const direct = digest(["a.x", sets("1")], ["b.x", sets("2", "3")]);
   assert.equal(
     digest(["b.x", sets("3", "2")], ["a.x", sets("9")], ["c.x", sets("1")], ["a.x", sets("1")], ["c.x", []]),
@@ -20,7 +20,7 @@ test("equal contents have equal digests, however they came about", () => {
   assert.equal(digest(["a.x", sets("1")], ["a.x", []]), digest());
 });
 
-test("other contents have other digests", () => {
+test("different content has different digests", () => {
   const all = [
     digest(),
     digest(["a.x", sets("1")]),

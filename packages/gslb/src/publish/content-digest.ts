@@ -2,14 +2,14 @@ import { createHash } from "node:crypto";
 import type { RecordSet } from "@meridian/dns";
 
 /**
- * A digest of record sets by owner that follows changes: replacing one owner costs the same among ten names and ten
- * thousand. Equal contents have equal digests, whatever the order in which they came about.
+ * An incremental digest of record sets by owner name. Replacing one owner takes constant time, and the digest does not
+ * depend on the order of changes.
  */
 export class ContentDigest {
   readonly #sum = Buffer.alloc(32);
   readonly #owners = new Map<string, Buffer>();
 
-  /** Puts an owner's record sets in place of its former ones; none removes it. */
+  /** Replaces an owner's record sets. An empty list removes the owner. */
   set(owner: string, sets: readonly RecordSet[]): void {
     const before = this.#owners.get(owner);
     if (before !== undefined) this.#toggle(before);
@@ -25,7 +25,7 @@ export class ContentDigest {
     return this.#sum.toString("hex");
   }
 
-  /** Adding and taking away are the same for exclusive or. */
+  /** XOR both adds and removes a hash. */
   #toggle(hash: Buffer): void {
     for (let index = 0; index < hash.length; index += 1) this.#sum[index]! ^= hash[index]!;
   }

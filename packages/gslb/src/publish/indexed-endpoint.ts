@@ -8,28 +8,28 @@ import { isGslbReference, isPredecessor } from "../resources/owner.ts";
 import { gslbType } from "../resources/resource-types.ts";
 import type { RecordSource } from "./record-index.ts";
 
-/** Records as they count, and the object on which to tell what is wrong with them. */
+/** The records to serve for an object, and the DNSEndpoint on which their problems are reported. */
 export interface IndexedEndpoint {
   readonly source: RecordSource;
   readonly object: DnsEndpoint;
 }
 
-/** The copies that say whether a DNSEndpoint counts. */
+/** The caches that determine whether a DNSEndpoint is served. */
 export interface EndpointCache {
   readonly endpoints: { readonly lister: Pick<Lister<DnsEndpoint>, "get"> };
   readonly gslbs: {
     readonly lister: Pick<Lister<Gslb>, "get">;
-    /** It cannot be told whether a legacy Gslb is there. */
+    /** True while it is unknown which legacy Gslbs exist. */
     readonly isLegacyUnknown?: boolean;
   };
 }
 
 /**
- * A DNSEndpoint as its records count now, `undefined` where they do not: it is gone, it is for another DNS server, or the
- * Gslb that controls it is gone and it only waits to be collected.
+ * Reads the records to serve from a stored DNSEndpoint. Returns `undefined` if it does not exist, is meant for another
+ * DNS server, or belongs to a deleted Gslb and awaits garbage collection.
  *
- * It is the operator's own when the Gslb of its name controls it; it then has the age of that Gslb, so that a DNSEndpoint
- * that was deleted and written anew keeps its names.
+ * A DNSEndpoint that the Gslb of the same name controls is the operator's own. It takes that Gslb's creation time, so
+ * it keeps its names if it is deleted and recreated.
  */
 export function readIndexedEndpoint(key: string, cache: EndpointCache): IndexedEndpoint | undefined {
   const object = cache.endpoints.lister.get(key);
@@ -47,7 +47,6 @@ export function readIndexedEndpoint(key: string, cache: EndpointCache): IndexedE
   return { source: gslbRecordSource(gslb, records), object };
 }
 
-/** Records as those of a Gslb. */
 export function gslbRecordSource(gslb: Gslb, records: readonly DnsEndpointRecord[]): RecordSource {
   const policyText = publishedPolicyText(parseGslbPolicy(gslb).policy);
   const since = gslb.metadata.creationTimestamp ?? "";

@@ -13,28 +13,28 @@ const origin = "_localtargets.cloud.example.com";
 const host = `app.${origin}`;
 const bootSeconds = 1_767_225_600;
 
-interface World {
+interface Fixture {
   readonly simulation: Simulation;
   readonly server: FakeObjects;
   readonly authority: Authority;
   readonly view: LocalView;
-  readonly told: number[];
-  /** Publishes a host with these addresses, none: without it. */
-  readonly say: (...addresses: readonly string[]) => Promise<void>;
+  readonly notified: number[];
+  /** Publishes the host with these addresses, or removes it if there are none. */
+  readonly publish: (...addresses: readonly string[]) => Promise<void>;
   readonly settle: (ms?: number) => Promise<void>;
 }
 
-/** One replica of a cluster; replicas share the API server, and the clock where one is given. */
+/** Creates one replica. Replicas can share an API server and a simulation. */
 function open(
   server = new FakeObjects(),
   simulation = new Simulation({ seed: 1 }),
   address = "10.0.0.1",
-): World {
+): Fixture {
   const { runtime } = simulation.node({ name: address, addresses: [address] });
   const authority = new Authority({ random: runtime.random });
-  const told: number[] = [];
+  const notified: number[] = [];
   const notify = async ({ soa }: NotifyOptions): Promise<readonly []> => {
-    told.push(soa!.serial);
+    notified.push(soa!.serial);
     return [];
   };
   const view = new LocalView(runtime, {
@@ -49,93 +49,96 @@ function open(
     peers: () => peers.map((servers) => ({ servers, key: undefined })),
   });
   const settle = (ms = 1_000): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });
-  const say = async (...addresses: readonly string[]): Promise<void> => {
+  const publish = async (...addresses: readonly string[]): Promise<void> => {
     view.set(host, addresses.length === 0 ? [] : [{ name: host, type: "A", ttl: 5, data: addresses }]);
     view.touch();
     await settle();
   };
-  return { simulation, server, authority, view, told, say, settle };
+  return { simulation, server, authority, view, notified, publish, settle };
 }
 
-const contentOf = ({ authority }: World): readonly string[] =>
+const contentOf = ({ authority }: Fixture): readonly string[] =>
   authority
     .zone(origin)
     ?.recordSetsOf(host)
     .flatMap(({ data }: RecordSet) => data) ?? [];
 
-test("the first serial is the time, stored before it is served, and each peer with a server is told once", async () => {
-  const world = open();
-  await world.settle();
-  assert.equal(world.view.serial, undefined);
-  world.view.touch();
-  await world.settle();
-  assert.equal(world.view.serial, bootSeconds + 1);
-  assert.deepEqual(world.told, [bootSeconds + 1, bootSeconds + 1]);
-  assert.equal(world.authority.zone(origin)?.serial, bootSeconds + 1);
-  assert.equal(world.authority.zone(origin)?.soa.mname, "gslb-ns-eu-cloud.example.com");
-  assert.equal(world.server.writes, 1);
+test("the first serial is the current time, is stored before it is served, and is sent once to each peer", async () => {
+  const fixture = open();
+  await fixture.settle();
+  assert.equal(fixture.view.serial, undefined);
+  fixture.view.touch();
+  await fixture.settle();
+  assert.equal(fixture.view.serial, bootSeconds + 1);
+  assert.deepEqual(fixture.notified, [bootSeconds + 1, bootSeconds + 1]);
+  assert.equal(fixture.authority.zone(origin)?.serial, bootSeconds + 1);
+  assert.equal(fixture.authority.zone(origin)?.soa.mname, "gslb-ns-eu-cloud.example.com");
+  assert.equal(fixture.server.writes, 1);
 });
 
-test("the serial moves when the content does, and not when it is only touched or set as it is", async () => {
-  const world = open();
-  await world.say("192.0.2.1");
-  const first = world.view.serial!;
-  await world.say("192.0.2.1");
-  assert.deepEqual([world.view.serial, world.told.length, world.server.writes], [first, 2, 1]);
-  await world.say("192.0.2.2");
-  assert.ok(world.view.serial! > first);
+test("the serial changes only when the content does", async () => {
+  const fixture = open();
+  await fixture.publish("192.0.2.1");
+  const first = fixture.view.serial!;
+  await fixture.publish("192.0.2.1");
+  assert.deepEqual([fixture.view.serial, fixture.notified.length, fixture.server.writes], [first, 2, 1]);
+  await fixture.publish("192.0.2.2");
+  assert.ok(fixture.view.serial! > first);
   assert.deepEqual(
-    [world.told.slice(2), contentOf(world)],
-    [Array(2).fill(world.view.serial), ["192.0.2.2"]],
+    [fixture.notified.slice(2), contentOf(fixture)],
+    [Array(2).fill(fixture.view.serial), ["192.0.2.2"]],
   );
 });
 
-test("a burst of changes is one step, from the published content to the next", async () => {
-  const world = open();
-  await world.say("192.0.2.1");
+test("a burst of changes produces one zone delta", async () => {
+  const fixture = open();
+  await fixture.publish("192.0.2.1");
   const steps: ZoneDelta[] = [];
-  using _observed = world.authority.zone(origin)!.observe((delta) => steps.push(delta));
+  using _observed = fixture.authority.zone(origin)!.observe((delta) => steps.push(delta));
   for (const label of ["a", "b", "c"])
-    world.view.set(`${label}.${origin}`, [
+    fixture.view.set(`${label}.${origin}`, [
       { name: `${label}.${origin}`, type: "A", ttl: 5, data: ["192.0.2.9"] },
     ]);
-  await world.say();
+  await fixture.publish();
   assert.equal(steps.length, 1);
   assert.deepEqual([steps[0]!.removed.length, steps[0]!.added.length], [2, 4], "each with its SOA");
 });
 
-test("a restart with equal content keeps the serial and says that it is back; other content moves it on", async () => {
+test("a restart with the same content keeps the serial and notifies peers, and new content increases it", async () => {
   const before = open();
-  await before.say("192.0.2.1");
+  await before.publish("192.0.2.1");
   const serial = before.view.serial!;
 
   const same = open(before.server);
-  await same.say("192.0.2.1");
-  assert.deepEqual([same.view.serial, same.told, same.server.writes], [serial, [serial, serial], 1]);
+  await same.publish("192.0.2.1");
+  assert.deepEqual([same.view.serial, same.notified, same.server.writes], [serial, [serial, serial], 1]);
 
   const other = open(before.server);
-  await other.say("192.0.2.9");
+  await other.publish("192.0.2.9");
   assert.ok(other.view.serial! > serial);
 });
 
-test("while the serial cannot be stored the old content keeps the old serial, and is given to nobody", async () => {
-  const world = open();
-  await world.say("192.0.2.1");
-  const serial = world.view.serial!;
-  world.told.length = 0;
-  world.server.failure = new Error("away");
-  await world.say("192.0.2.2");
-  assert.deepEqual([world.view.serial, contentOf(world), world.told], [serial, ["192.0.2.1"], []]);
-  assert.equal(world.authority.zone(origin)?.ready, false, "peers then ask for each host");
-  await world.settle(60_000);
-  world.server.failure = undefined;
-  await world.settle(30_000);
-  assert.equal(world.authority.zone(origin)?.ready, true);
-  assert.deepEqual([contentOf(world), world.told], [["192.0.2.2"], Array(2).fill(world.view.serial)]);
-  assert.ok(world.view.serial! > serial);
+test("while the serial cannot be stored, the old view keeps its serial and is not served", async () => {
+  const fixture = open();
+  await fixture.publish("192.0.2.1");
+  const serial = fixture.view.serial!;
+  fixture.notified.length = 0;
+  fixture.server.failure = new Error("away");
+  await fixture.publish("192.0.2.2");
+  assert.deepEqual([fixture.view.serial, contentOf(fixture), fixture.notified], [serial, ["192.0.2.1"], []]);
+  assert.equal(fixture.authority.zone(origin)?.ready, false, "peers fall back to per-host queries");
+  await fixture.settle(60_000);
+  fixture.server.failure = undefined;
+  await fixture.settle(30_000);
+  assert.equal(fixture.authority.zone(origin)?.ready, true);
+  assert.deepEqual(
+    [contentOf(fixture), fixture.notified],
+    [["192.0.2.2"], Array(2).fill(fixture.view.serial)],
+  );
+  assert.ok(fixture.view.serial! > serial);
 });
 
-test("of two replicas one gives a content its serial, and the other takes it over without a write", async () => {
+test("one replica assigns the serial for new content, and the other adopts it without a write", async () => {
   const simulation = new Simulation({ seed: 1 });
   const server = new FakeObjects();
   const one = open(server, simulation, "10.0.0.1");
@@ -152,78 +155,78 @@ test("of two replicas one gives a content its serial, and the other takes it ove
   }
 });
 
-test("a replica that lags serves what it has under its old serial, and never writes it over the newer one", async () => {
+test("a lagging replica keeps its old serial and does not overwrite the newer one", async () => {
   const simulation = new Simulation({ seed: 1 });
   const server = new FakeObjects();
   const one = open(server, simulation, "10.0.0.1");
   const two = open(server, simulation, "10.0.0.2");
-  await one.say("192.0.2.1");
-  await two.say("192.0.2.1");
+  await one.publish("192.0.2.1");
+  await two.publish("192.0.2.1");
   const old = two.view.serial!;
-  await one.say("192.0.2.2");
+  await one.publish("192.0.2.2");
   const { writes } = server;
-  await two.say("192.0.2.1");
+  await two.publish("192.0.2.1");
   assert.deepEqual([two.view.serial, contentOf(two), server.writes], [old, ["192.0.2.1"], writes]);
-  await two.say("192.0.2.2");
+  await two.publish("192.0.2.2");
   assert.deepEqual(
     [two.view.serial, contentOf(two), server.writes],
     [one.view.serial, ["192.0.2.2"], writes],
   );
 });
 
-test("an operator that takes over from another goes on with its serial", async () => {
+test("a replacement operator continues with the stored serial", async () => {
   const simulation = new Simulation({ seed: 1 });
   const server = new FakeObjects();
   const first = open(server, simulation, "10.0.0.1");
-  await first.say("192.0.2.1");
+  await first.publish("192.0.2.1");
   const serial = first.view.serial!;
   first.view.close();
   const second = open(server, simulation, "10.0.0.2");
-  await second.say("192.0.2.1");
+  await second.publish("192.0.2.1");
   assert.equal(second.view.serial, serial);
-  await second.say("192.0.2.2");
+  await second.publish("192.0.2.2");
   assert.ok(second.view.serial > serial);
 });
 
-test("a store that was put back from a backup, or lost, does not take the serial back", async () => {
+test("the serial does not decrease when the store is lost or restored from a backup", async () => {
   const simulation = new Simulation({ seed: 1 });
   const server = new FakeObjects();
-  const world = open(server, simulation, "10.0.0.1");
-  await world.say("192.0.2.1");
+  const fixture = open(server, simulation, "10.0.0.1");
+  await fixture.publish("192.0.2.1");
   const backup = new Map(server.objects);
-  for (const address of ["192.0.2.2", "192.0.2.3"]) await world.say(address);
-  const serial = world.view.serial!;
+  for (const address of ["192.0.2.2", "192.0.2.3"]) await fixture.publish(address);
+  const serial = fixture.view.serial!;
   for (const objects of [backup, new Map()]) {
     server.objects.clear();
     for (const [key, object] of objects) server.objects.set(key, object as never);
-    await world.say("192.0.2.1");
-    assert.ok(world.view.serial! > serial, "the content of the backup's serial gets another one");
-    assert.deepEqual(contentOf(world), ["192.0.2.1"]);
-    await world.say("192.0.2.3");
+    await fixture.publish("192.0.2.1");
+    assert.ok(fixture.view.serial! > serial, "the content of the backup's serial gets another one");
+    assert.deepEqual(contentOf(fixture), ["192.0.2.1"]);
+    await fixture.publish("192.0.2.3");
   }
-  // A process that knows nothing but the backup: the time is beyond every serial that was given since.
+  // A new process sees only the backup, but the current time exceeds every serial assigned since.
   server.objects.clear();
   for (const [key, object] of backup) server.objects.set(key, object);
   const restarted = open(server, simulation, "10.0.0.2");
-  await restarted.say("192.0.2.9");
+  await restarted.publish("192.0.2.9");
   assert.ok(restarted.view.serial! > serial);
 });
 
-test("a view that is withheld is not given away, whatever changes, until it is again", async () => {
-  const world = open();
-  await world.say("192.0.2.1");
-  world.view.withhold(true);
-  assert.equal(world.authority.zone(origin)?.ready, false);
-  await world.say("192.0.2.2");
-  assert.equal(world.authority.zone(origin)?.ready, false);
-  world.view.withhold(false);
-  assert.deepEqual([world.authority.zone(origin)?.ready, contentOf(world)], [true, ["192.0.2.2"]]);
+test("a withheld view is not served until it is released, even if it changes", async () => {
+  const fixture = open();
+  await fixture.publish("192.0.2.1");
+  fixture.view.withhold(true);
+  assert.equal(fixture.authority.zone(origin)?.ready, false);
+  await fixture.publish("192.0.2.2");
+  assert.equal(fixture.authority.zone(origin)?.ready, false);
+  fixture.view.withhold(false);
+  assert.deepEqual([fixture.authority.zone(origin)?.ready, contentOf(fixture)], [true, ["192.0.2.2"]]);
 });
 
-test("a closed view is not served any more", async () => {
-  const world = open();
-  world.view.touch();
-  await world.settle();
-  world.view.close();
-  assert.equal(world.authority.zone(origin), undefined);
+test("a closed view is no longer served", async () => {
+  const fixture = open();
+  fixture.view.touch();
+  await fixture.settle();
+  fixture.view.close();
+  assert.equal(fixture.authority.zone(origin), undefined);
 });

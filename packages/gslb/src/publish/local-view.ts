@@ -5,10 +5,9 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 import { ContentDigest } from "./content-digest.ts";
 import type { SerialStore, StoredSerial } from "./serial-store.ts";
 
-/** Whose view it is, what it is made of, and whom to tell. */
 export interface LocalViewOptions {
   readonly zone: string;
-  /** The own name server's name: it tells peers whose view this is. */
+  /** This cluster's name server, from which peers can tell whose view this is. */
   readonly mname: string;
   readonly negativeTtlSeconds: number;
   readonly nameServerTtlSeconds: number;
@@ -16,7 +15,7 @@ export interface LocalViewOptions {
   readonly dnsClient: Pick<DnsClient, "notify">;
   readonly store: SerialStore;
   readonly tasks: TaskScope;
-  /** Empty where nobody is to be told. */
+  /** The peers to notify. Empty if NOTIFY is disabled. */
   readonly peers: () => readonly NotifiedPeer[];
 }
 
@@ -29,12 +28,12 @@ export interface NotifiedPeer {
 const retryMsMax = 15_000;
 
 /**
- * What this cluster says of itself for one zone, as the zone `_localtargets.<zone>` with a serial of its own, for peers to
- * transfer: which hosts it carries, how it balances them, and where it serves them now.
+ * Publishes this cluster's view of one zone as `_localtargets.<zone>`, for peers to transfer. It lists the declared
+ * hosts, their policies and their current local targets.
  *
- * The serial moves only when that content changes, never back, and is stored with the content's digest before it is
- * published; so equal serials mean equal content, in all replicas and over restarts too. Peers are told of each new serial,
- * and once after a start; a peer's change never makes us tell anything.
+ * The view has its own serial, which changes only with the content and never decreases. It is persisted with the
+ * content's digest before it is served, so equal serials mean equal content across replicas and restarts. Peers get a
+ * NOTIFY for each new serial and once after startup. A change in a peer's view never causes one.
  */
 export class LocalView {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
@@ -42,9 +41,9 @@ export class LocalView {
   readonly #origin: string;
   readonly #changed = new Wakeup();
   readonly #tasks: TaskScope;
-  /** Of the content as it is to be published. */
+  /** The digest of the content, including pending changes. */
   readonly #digest = new ContentDigest();
-  /** What differs from the published content, by owner. */
+  /** Unpublished changes, by owner name. */
   #pending = new Map<string, readonly RecordSet[]>();
   #last: StoredSerial | undefined;
   #zone: Zone | undefined;
@@ -56,26 +55,28 @@ export class LocalView {
     this.#options = options;
     this.#origin = localTargetsZone(options.zone);
     this.#tasks = options.tasks.child();
-    this.#tasks.start("publish the _localtargets zone", (signal) => this.#follow(signal));
+    this.#tasks.start("publish the _localtargets zone", (signal) => this.#run(signal));
   }
 
-  /** The serial that is served, `undefined` until the first is. */
+  /** The serial being served, or `undefined` before the first publication. */
   get serial(): number | undefined {
     return this.#zone?.serial;
   }
 
-  /** Puts an owner's record sets in place of its former ones; none removes it. To be published at the next `touch`. */
+  /** Replaces an owner's record sets, effective at the next `touch`. An empty list removes the owner. */
   set(owner: string, sets: readonly RecordSet[]): void {
     this.#pending.set(owner, sets);
     this.#digest.set(owner, sets);
   }
 
-  /** Publishes what was set. */
+  /** Publishes the pending changes. */
   touch(): void {
     this.#changed.wake();
   }
 
-  /** Tells a peer of the serial that is served; of a first one all are told when it comes. */
+  /**
+   * Sends a peer a NOTIFY with the current serial. Does nothing before the first publication, which notifies all peers.
+   */
   notifyPeer({ servers, key }: NotifiedPeer): void {
     const soa = this.#zone?.soa;
     if (soa === undefined || servers.length === 0) return;
@@ -85,7 +86,7 @@ export class LocalView {
     });
   }
 
-  /** Stops giving the view away while nobody vouches for it, and starts again. */
+  /** Stops or resumes serving the view. It is withheld while the operator's lease has expired. */
   withhold(isWithheld: boolean): void {
     this.#isWithheld = isWithheld;
     this.#zone?.setReady(!isWithheld);
@@ -96,7 +97,7 @@ export class LocalView {
     this.#options.authority.removeZone(this.#origin);
   }
 
-  async #follow(signal: AbortSignal): Promise<void> {
+  async #run(signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#runtime;
     let failures = 0;
     while (true) {
@@ -112,7 +113,7 @@ export class LocalView {
           zone: this.#origin,
           error,
         });
-        // What is served is true no more. Peers then ask for each host, which is answered as it is.
+        // The served view is now stale. Peers fall back to per-host queries, which return current data.
         this.#zone?.setReady(false);
         await clock.sleep(Math.min(retryMsMax, 100 * 2 ** failures), signal).catch(() => {});
         this.#changed.wake();
@@ -138,10 +139,10 @@ export class LocalView {
       this.#options.authority.setZone(zone);
     } else zone.replace(changes, { serial });
     zone.setReady(!this.#isWithheld);
-    if (before !== serial) this.#tellPeers();
+    if (before !== serial) this.#notifyPeers();
   }
 
-  /** The serial of a content, stored; `undefined` where this replica's copies are behind another's. */
+  /** Persists and returns the serial for this content, or `undefined` if this replica's caches lag behind another's. */
   async #serialFor(digest: string, signal: AbortSignal): Promise<number | undefined> {
     if (this.#last?.digest === digest && this.#zone?.serial === this.#last.serial) return this.#last.serial;
     const { store, zone } = this.#options;
@@ -169,8 +170,8 @@ export class LocalView {
     });
   }
 
-  /** A newer serial takes the place of one that some peer has not acknowledged yet. */
-  #tellPeers(): void {
+  /** Cancels any unacknowledged NOTIFYs for the previous serial. */
+  #notifyPeers(): void {
     this.#notifying?.abort(new Error("superseded by a newer serial"));
     this.#notifying = this.#tasks.child();
     for (const peer of this.#options.peers()) this.notifyPeer(peer);

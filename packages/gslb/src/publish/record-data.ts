@@ -3,8 +3,8 @@ import { isIpv4, isIpv6 } from "@meridian/kube";
 import type { AnswerModes } from "../decide/answer-modes.ts";
 import { weightGroups } from "../decide/weight-labels.ts";
 
-/** Records of one name and type as one object gives them, merged over its entries. */
-export interface GivenRecords {
+/** One object's records for a name and type, merged across its entries. */
+export interface MergedRecords {
   readonly name: string;
   readonly type: string;
   readonly ttl: number;
@@ -12,36 +12,38 @@ export interface GivenRecords {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** Turns given records into what the DNS server takes, leaving out targets that the type cannot hold. */
+/**
+ * Converts records to a DNS record set. Targets that are invalid for the type are left out and returned as `refused`.
+ */
 export function toRecordSet(
-  given: GivenRecords,
+  input: MergedRecords,
   modes: AnswerModes,
 ): {
   readonly set: RecordSet;
   readonly refused: readonly string[];
 } {
-  const targets = given.targets.filter((target) => fits(given.type, target));
-  const refused = given.targets.filter((target) => !fits(given.type, target));
-  const records = targets.map((target) => presentation(given.type, target));
-  const isJoined = given.type === "TXT" && modes.txtTargets === "strings" && records.length > 1;
+  const targets = input.targets.filter((target) => isValidTarget(input.type, target));
+  const refused = input.targets.filter((target) => !isValidTarget(input.type, target));
+  const records = targets.map((target) => presentation(input.type, target));
+  const isJoined = input.type === "TXT" && modes.txtTargets === "strings" && records.length > 1;
   const data = isJoined ? [records.join(" ")] : records;
-  const policy = answerPolicy(given, targets, modes);
-  return { set: { name: given.name, type: given.type, ttl: given.ttl, data, policy }, refused };
+  const policy = answerPolicy(input, targets, modes);
+  return { set: { name: input.name, type: input.type, ttl: input.ttl, data, policy }, refused };
 }
 
 /**
- * How answers are chosen: by the client's place for geoip, by weight where the labels give weights, in turn for roundRobin,
- * else in the order given. The DNS server knows strategies only by these labels.
+ * Derives the answer policy from the labels, which are all that the DNS server knows about strategies: by client
+ * location for geoip, by weight if there are weight labels, rotating for roundRobin, and otherwise in fixed order.
  */
 function answerPolicy(
-  given: GivenRecords,
+  input: MergedRecords,
   targets: readonly string[],
   { weights }: AnswerModes,
 ): AnswerPolicy {
-  if (given.type !== "A" && given.type !== "AAAA") return { kind: "fixed" };
-  const strategy = given.labels["strategy"]?.toLowerCase();
+  if (input.type !== "A" && input.type !== "AAAA") return { kind: "fixed" };
+  const strategy = input.labels["strategy"]?.toLowerCase();
   if (strategy === "geoip") return { kind: "geo" };
-  const groups = weightGroups(given.labels, targets);
+  const groups = weightGroups(input.labels, targets);
   if (groups !== undefined)
     return {
       kind: weights === "choice" ? "weighted" : "weightedOrder",
@@ -50,12 +52,12 @@ function answerPolicy(
   return strategy === "roundrobin" ? { kind: "rotate" } : { kind: "fixed" };
 }
 
-function fits(type: string, target: string): boolean {
+function isValidTarget(type: string, target: string): boolean {
   if (type === "A") return isIpv4(target);
   return type === "AAAA" ? isIpv6(target) : target !== "";
 }
 
-/** DNSEndpoint targets leave out what a zone file needs: quotes around text, dots behind absolute names. */
+/** Adds what zone file syntax needs and DNSEndpoint targets omit: quotes around text, and the final dot of names. */
 function presentation(type: string, target: string): string {
   switch (type) {
     case "TXT":

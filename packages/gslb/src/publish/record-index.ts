@@ -5,56 +5,57 @@ import { isInZone } from "../decide/dns-name.ts";
 import { isLocalTargetsName } from "../decide/local-targets-name.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { canonicalOwner, canonicalType } from "./canonical-text.ts";
-import { toRecordSet, type GivenRecords } from "./record-data.ts";
+import { toRecordSet, type MergedRecords } from "./record-data.ts";
 
-/** A DNSEndpoint as far as zones care. */
+/** The parts of a DNSEndpoint that affect zones. */
 export interface RecordSource {
   /** `namespace/name` */
   readonly key: string;
-  /** Since when its names are claimed: the age that decides between objects. RFC 3339 in UTC, so text order is time order. */
+  /** The creation time that decides conflicts between objects. RFC 3339 in UTC, so it sorts chronologically as text. */
   readonly since: string;
-  /** It is this operator's own, controlled by a living Gslb; only such may own `localtargets-` names. */
+  /** Whether an existing Gslb controls the object. Only such objects may define `localtargets-` names. */
   readonly isOwn: boolean;
   readonly records: readonly DnsEndpointRecord[];
-  /** Of one that is `isOwn`: how its hosts are balanced, as TXT data for peers. */
+  /** Set if `isOwn`: the policy of the Gslb's hosts, as TXT data for peers. */
   readonly policyText?: string;
 }
 
-/** Why an object does not get a name, or not all of it. */
+/** Why some or all of an object's records for a name are not served. */
 export interface EndpointProblem {
   readonly key: string;
   readonly message: string;
 }
 
 /** `name` and `type` are canonical. */
-interface Claim extends GivenRecords {
+interface Claim extends MergedRecords {
   readonly key: string;
   readonly since: string;
   readonly isOwn: boolean;
   readonly policyText: string | undefined;
 }
 
-/** What hides the names below one. */
+/** An NS or DNAME record, which hides the names below it. */
 interface Cover {
-  /** The oldest of that name: where it may not stand, no younger one may. */
+  /** The oldest such claim for the name. If it is rejected, every newer one is too. */
   readonly claim: Claim;
-  /** An older Gslb's object that gives a name at or below it, so that it may not stand. */
+  /** The key of an older Gslb with a name at or below the claim. If set, the claim is rejected. */
   readonly hiddenOwner: string | undefined;
 }
 
 /**
- * Who says what about which name, over all DNSEndpoints.
+ * Indexes the records of all DNSEndpoints by name, and resolves conflicts between them.
  *
- * Objects share a name where they give it different types. Where they give the same type, the older object has it, on
- * every server alike; a CNAME shares with nothing (RFC 1034 §3.6.2), and nobody adds addresses of one family to a balanced
- * host that has only the other. What hides all names below it (NS, DNAME) must be older than the balanced hosts there.
+ * Objects can share a name if they define different types. For the same type the older object wins, so every server
+ * reaches the same result. A CNAME cannot coexist with other records (RFC 1034 §3.6.2), and no other object may add a
+ * second address family to a Gslb's host. An NS or DNAME record hides all names below it, so it must be older than the
+ * Gslb hosts there.
  */
 export class RecordIndex {
   readonly #objects = new Map<string, readonly Claim[]>();
   readonly #names = new Map<string, Claim[]>();
-  /** Names to which any object gives what hides the names below them. */
+  /** The names for which some object defines an NS or DNAME record. */
   readonly #covers = new Map<string, Cover>();
-  /** The operator's own objects that give a name at or below this one, and how many such. */
+  /** For each name, the number of claims at or below it, by Gslb key. */
   readonly #ownBelow = new Map<string, Map<string, number>>();
   readonly #modes: AnswerModes;
 
@@ -62,30 +63,30 @@ export class RecordIndex {
     this.#modes = modes;
   }
 
-  /** Takes an object in place of its former self. @returns the names that may now answer otherwise */
+  /** Adds or replaces an object. @returns the names whose answers may have changed */
   set(object: RecordSource): ReadonlySet<string> {
     return this.#replace(object.key, claimsOf(object, this.#modes));
   }
 
-  /** @returns the names that may now answer otherwise */
+  /** @returns the names whose answers may have changed */
   remove(key: string): ReadonlySet<string> {
     return this.#replace(key, []);
   }
 
-  /** Every name that any object gives, canonical. */
+  /** All names that any object defines, in canonical form. */
   names(): IterableIterator<string> {
     return this.#names.keys();
   }
 
-  /** What a name answers in its zone, and which objects do not get their way with it. */
+  /** Returns the record sets to serve for a name, and the problems of objects whose records were rejected. */
   resolve(
     name: string,
     origin: string,
   ): {
     readonly sets: readonly RecordSet[];
     readonly problems: readonly EndpointProblem[];
-    /** Where a Gslb of this cluster has the name as its host: how it balances it, as TXT data, and the answers' TTL. */
-    readonly carried: { readonly policyText: string; readonly ttl: number } | undefined;
+    /** Set if the name is a host of a local Gslb: its policy as TXT data, and the TTL of its answers. */
+    readonly declared: { readonly policyText: string; readonly ttl: number } | undefined;
   } {
     const claims = [...(this.#names.get(name) ?? [])].sort(byAge);
     const problems: EndpointProblem[] = [];
@@ -99,14 +100,14 @@ export class RecordIndex {
     for (const claim of winners.values()) {
       const { set, refused } = toRecordSet(claim, this.#modes);
       if (refused.length > 0) problems.push({ key: claim.key, message: refusedTargets(claim, refused) });
-      // A peer reads an empty answer and no such name alike; only the host itself must stay known.
+      // Peers treat NODATA and NXDOMAIN alike for `localtargets-` names. Only the host itself must keep existing.
       if (set.data.length > 0 || !isLocalTargetsName(name)) sets.push(set);
     }
-    return { sets, problems, carried: carriedBy(winners.get("A") ?? winners.get("AAAA")) };
+    return { sets, problems, declared: declaredPolicy(winners.get("A") ?? winners.get("AAAA")) };
   }
 
-  /** The objects that give a name records, of a type or of any, the oldest first. */
-  givers(name: string, type?: string): readonly string[] {
+  /** The keys of the objects that define a name, optionally with a given type, oldest first. */
+  definingKeys(name: string, type?: string): readonly string[] {
     const claims = [...(this.#names.get(name) ?? [])].sort(byAge);
     return [
       ...new Set(claims.filter((claim) => type === undefined || claim.type === type).map(({ key }) => key)),
@@ -115,17 +116,17 @@ export class RecordIndex {
 
   #replace(key: string, given: readonly Claim[]): ReadonlySet<string> {
     const dirty = new Set<string>();
-    // An object may give thousands of names, of which one changes.
-    const gone = new Map(this.#objects.get(key)?.map((claim) => [idOf(claim), claim]));
-    const come: Claim[] = [];
+    // Compare claim by claim: an object may define thousands of names, of which only one changed.
+    const removed = new Map(this.#objects.get(key)?.map((claim) => [idOf(claim), claim]));
+    const added: Claim[] = [];
     const claims = given.map((claim) => {
-      const before = gone.get(idOf(claim));
+      const before = removed.get(idOf(claim));
       const isSame = before !== undefined && deepEqual(before, claim);
-      if (isSame) gone.delete(idOf(claim));
-      else come.push(claim);
+      if (isSame) removed.delete(idOf(claim));
+      else added.push(claim);
       return isSame ? before : claim;
     });
-    for (const claim of gone.values()) {
+    for (const claim of removed.values()) {
       const { name } = claim;
       dirty.add(name);
       if (claim.isOwn) this.#countOwn(claim, -1);
@@ -133,7 +134,7 @@ export class RecordIndex {
       if (others.length === 0) this.#names.delete(name);
       else this.#names.set(name, others);
     }
-    for (const claim of come) {
+    for (const claim of added) {
       const { name } = claim;
       dirty.add(name);
       if (claim.isOwn) this.#countOwn(claim, 1);
@@ -144,28 +145,28 @@ export class RecordIndex {
     const covers = new Set<string>();
     for (const name of dirty) {
       if ((this.#names.get(name) ?? []).some(isCover)) covers.add(name);
-      // Whether a cover may stand depends on what is below it.
+      // Whether a cover is accepted depends on the names below it.
       for (const above of atOrAbove(name)) if (this.#covers.has(above)) covers.add(above);
     }
     for (const name of covers) {
       dirty.add(name);
-      if (this.#followCover(name, key)) for (const below of this.#ownNamesBelow(name)) dirty.add(below);
+      if (this.#updateCover(name, key)) for (const below of this.#ownNamesBelow(name)) dirty.add(below);
     }
     return dirty;
   }
 
-  /** Follows a change of one object. @returns whether balanced hosts below may be hidden otherwise than before */
-  #followCover(name: string, changedKey: string): boolean {
+  /** Updates a cover after one object changed. @returns whether it may now hide different Gslb hosts */
+  #updateCover(name: string, changedKey: string): boolean {
     const before = this.#covers.get(name);
     const [claim] = (this.#names.get(name) ?? []).filter(isCover).sort(byAge);
     if (claim === undefined) this.#covers.delete(name);
     else
       this.#covers.set(name, { claim, hiddenOwner: this.#hiddenOwnerAfter(changedKey, { claim, before }) });
-    const [was, is] = [standing(before), standing(this.#covers.get(name))];
+    const [was, is] = [acceptedClaim(before), acceptedClaim(this.#covers.get(name))];
     return was?.key !== is?.key || was?.since !== is?.since || was?.type !== is?.type;
   }
 
-  /** As `#hiddenOwner`, but a change of another object costs no search. */
+  /** Like `#hiddenOwner`, but avoids the search when an unrelated object changed. */
   #hiddenOwnerAfter(
     changedKey: string,
     { claim, before }: { readonly claim: Claim; readonly before: Cover | undefined },
@@ -174,7 +175,7 @@ export class RecordIndex {
     return before.hiddenOwner ?? (this.#wouldHide(claim, changedKey) ? changedKey : undefined);
   }
 
-  /** The names at or below one that the operator's own objects give. */
+  /** The names that Gslbs define at or below a name. */
   *#ownNamesBelow(above: string): IterableIterator<string> {
     for (const key of this.#ownBelow.get(above)?.keys() ?? [])
       for (const { name } of this.#objects.get(key) ?? [])
@@ -190,7 +191,7 @@ export class RecordIndex {
     }
   }
 
-  /** Of a cover and a balanced host that it would hide, the younger one has a problem. */
+  /** When a cover would hide a Gslb's host, the newer of the two is rejected. */
   #coverProblem(claim: Claim, origin: string): string | undefined {
     if (isCover(claim)) {
       const owner = this.#hiddenOwner(claim);
@@ -201,51 +202,51 @@ export class RecordIndex {
     if (!claim.isOwn) return undefined;
     for (const above of atOrAbove(claim.name)) {
       if (above === origin || !isInZone(above, origin)) return undefined;
-      const cover = standing(this.#covers.get(above));
+      const cover = acceptedClaim(this.#covers.get(above));
       if (cover !== undefined && byAge(cover, claim) < 0)
         return `${claim.name} ${claim.type} is hidden by the ${cover.type} record at ${cover.name} in the older DNSEndpoint ${cover.key}; remove that record, or use another name`;
     }
     return undefined;
   }
 
-  /** The object of an older Gslb that gives a name which a cover would hide. */
+  /** The key of an older Gslb with a name that the cover would hide. */
   #hiddenOwner(cover: Claim): string | undefined {
     for (const key of this.#ownBelow.get(cover.name)?.keys() ?? [])
       if (this.#wouldHide(cover, key)) return key;
     return undefined;
   }
 
-  /** Whether a cover would hide a name that an object of an older Gslb gives. */
+  /** Whether the Gslb with this key is older than the cover and has a name that it would hide. */
   #wouldHide(cover: Claim, key: string): boolean {
     const [any] = this.#objects.get(key) ?? [];
     return any !== undefined && byAge(any, cover) < 0 && this.#ownBelow.get(cover.name)?.has(key) === true;
   }
 }
 
-/** The claim that hides balanced hosts which are younger. */
-function standing(cover: Cover | undefined): Claim | undefined {
+/** The cover's claim, unless it is rejected. */
+function acceptedClaim(cover: Cover | undefined): Claim | undefined {
   return cover?.hiddenOwner === undefined ? cover?.claim : undefined;
 }
 
-function carriedBy(
+function declaredPolicy(
   claim: Claim | undefined,
 ): { readonly policyText: string; readonly ttl: number } | undefined {
   if (claim?.policyText === undefined || isLocalTargetsName(claim.name)) return undefined;
   return { policyText: claim.policyText, ttl: claim.ttl };
 }
 
-/** Whether records hide all names below theirs: a delegation, or a DNAME (RFC 6672). */
+/** A delegation or a DNAME (RFC 6672) hides all names below it. */
 function isCover({ type }: Claim): boolean {
   return type === "NS" || type === "DNAME";
 }
 
 /**
- * What only the operator makes. Peers ask for the keys below the apex, where a wildcard would answer while the zone is not
- * signed, and parents act on CDS and CDNSKEY (RFC 8078).
+ * Types that only the operator may publish. Peers query keys below the apex, where a wildcard would match while the
+ * zone is unsigned, and parent zones act on CDS and CDNSKEY (RFC 8078).
  */
-const madeTypes: ReadonlySet<string> = new Set(["SOA", "DNSKEY", "CDS", "CDNSKEY"]);
+const managedTypes: ReadonlySet<string> = new Set(["SOA", "DNSKEY", "CDS", "CDNSKEY"]);
 
-/** A name and those above it, the nearest first. */
+/** Yields a name and then its ancestors, nearest first. */
 function* atOrAbove(name: string): IterableIterator<string> {
   yield name;
   for (let dot = name.indexOf("."); dot >= 0; dot = name.indexOf(".", dot + 1)) yield name.slice(dot + 1);
@@ -269,7 +270,8 @@ function byAge(a: Claim, b: Claim): number {
 function claimProblem(claim: Claim, winners: ReadonlyMap<string, Claim>): string | undefined {
   if (isLocalTargetsName(claim.name) && !claim.isOwn)
     return `${claim.name} is reserved for the peer protocol and can only be set by a Gslb; use another name`;
-  if (madeTypes.has(claim.type)) return `${claim.name} ${claim.type} is managed by the operator; remove it`;
+  if (managedTypes.has(claim.type))
+    return `${claim.name} ${claim.type} is managed by the operator; remove it`;
   const holder = winners.get(claim.type);
   if (holder !== undefined)
     return `${claim.name} ${claim.type} is already defined by the older DNSEndpoint ${holder.key}; remove it from one of the two`;
@@ -282,7 +284,9 @@ function claimProblem(claim: Claim, winners: ReadonlyMap<string, Claim>): string
     : `${claim.name} ${claim.type} conflicts with the ${cname.type} record in the older DNSEndpoint ${cname.key}: a CNAME cannot coexist with other records; remove one of them`;
 }
 
-/** Another object's addresses of the other family, where one of the two objects is a Gslb's: a host is balanced as a whole. */
+/**
+ * Finds another object's addresses of the other family, if either object is a Gslb's. A host is balanced as a whole.
+ */
 function otherAddresses(claim: Claim, winners: ReadonlyMap<string, Claim>): Claim | undefined {
   if (claim.type !== "A" && claim.type !== "AAAA") return undefined;
   const other = winners.get(claim.type === "A" ? "AAAA" : "A");
@@ -290,11 +294,11 @@ function otherAddresses(claim: Claim, winners: ReadonlyMap<string, Claim>): Clai
   return isForeign ? other : undefined;
 }
 
-/** An object's entries by name and type; entries of the same are merged, each target once. */
+/** Groups an object's entries by name and type, and removes duplicate targets. */
 function claimsOf(object: RecordSource, { recordTtl }: AnswerModes): readonly Claim[] {
   const claims = new Map<
     string,
-    Omit<GivenRecords, "targets" | "labels"> & { targets: Set<string>; labels: Record<string, string> }
+    Omit<MergedRecords, "targets" | "labels"> & { targets: Set<string>; labels: Record<string, string> }
   >();
   for (const record of object.records) {
     const { dnsName = "", recordType = "A", recordTTL = 0 } = record;

@@ -3,19 +3,19 @@ import { isNewerSerial, nextSerial } from "@meridian/dns";
 import { configMapType, type ConfigMap } from "@meridian/kube";
 import { canonicalName } from "../decide/dns-name.ts";
 
-/** The serial of a view and the digest of its content: equal serials mean equal content. */
+/** A view's serial and the digest of its content. Equal serials mean equal content. */
 export interface StoredSerial {
   readonly serial: number;
   readonly digest: string;
 }
 
-/** Under which serial a content may be served. */
+/** The result of claiming a serial for some content. */
 export type ClaimedSerial =
   | (StoredSerial & { readonly kind: "claimed" })
-  /** Another replica has stored a newer content, and this one is the old. */
+  /** Another replica has stored newer content than this replica has. */
   | { readonly kind: "behind" };
 
-/** What is to be served, and what this replica served last. */
+/** The digest of the content to serve, and what this replica served last. */
 export interface SerialClaim {
   readonly digest: string;
   readonly last: StoredSerial | undefined;
@@ -27,32 +27,32 @@ export interface SerialClaim {
 const configMapName = "meridian-localtargets-serials";
 
 /**
- * Keeps the serials of the `_localtargets.` zones in one ConfigMap, an entry per zone. A serial belongs to the cluster: who
- * claims one names the version of the ConfigMap that it saw, so that of several replicas exactly one gives a content its
- * serial and the others take it over.
+ * Persists the serials of the `_localtargets.` zones in one ConfigMap, with one entry per zone. All replicas share
+ * them. Writes use optimistic concurrency, so exactly one replica assigns the serial for new content and the others
+ * adopt it.
  */
 export class SerialStore {
   readonly #client: Pick<KubeClient, "get" | "create" | "update">;
   readonly #namespace: string;
-  /** As it was last seen: saves reading it before each write. */
+  /** The last version seen, which saves a read before each write. */
   #known: ConfigMap | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
 
   constructor(client: Pick<KubeClient, "get" | "create" | "update">, namespace: string) {
     this.#client = client;
     this.#namespace = namespace;
   }
 
-  /** Resolves when the serial is stored; only then may it be published. Zones wait for each other. */
+  /** Resolves when the serial is stored, and only then may it be published. Claims for all zones run one at a time. */
   claim(zone: string, claim: SerialClaim): Promise<ClaimedSerial> {
-    const claimed = this.#turn.then(() => this.#claim(zone, claim));
-    this.#turn = claimed.catch(() => {});
+    const claimed = this.#queue.then(() => this.#claim(zone, claim));
+    this.#queue = claimed.catch(() => {});
     return claimed;
   }
 
   async #claim(zone: string, claim: SerialClaim): Promise<ClaimedSerial> {
     const key = canonicalName(zone);
-    let claimed = judge(undefined, claim);
+    let claimed = chooseSerial(undefined, claim);
     const desired: ConfigMap = {
       apiVersion: "v1",
       kind: "ConfigMap",
@@ -69,7 +69,7 @@ export class SerialStore {
       desired,
       mutate: (current) => {
         const stored = decode(current.data?.[key]);
-        claimed = judge(stored, claim);
+        claimed = chooseSerial(stored, claim);
         return isStored(claimed, stored)
           ? current
           : { ...current, data: { ...current.data, [key]: encode(claimed) } };
@@ -82,13 +82,13 @@ export class SerialStore {
   }
 }
 
-/** Pure: the rule by which a content gets its serial. */
-function judge(stored: StoredSerial | undefined, { digest, last, now }: SerialClaim): ClaimedSerial {
-  // What is stored may be older than what was served: a backup was put back.
+function chooseSerial(stored: StoredSerial | undefined, { digest, last, now }: SerialClaim): ClaimedSerial {
+  // The stored serial may be older than the one served, if a backup was restored.
   const isOlder = last !== undefined && (stored === undefined || isNewerSerial(last.serial, stored.serial));
   const newest = isOlder ? last : stored;
   if (newest?.digest === digest) return { kind: "claimed", ...newest };
-  // What was ours when we last agreed is no news: another replica was sooner, and our copies will follow.
+  // This replica's content is unchanged but the store has moved on: another replica is ahead, and the caches will catch
+  // up.
   if (last?.digest === digest) return { kind: "behind" };
   return { kind: "claimed", serial: serialAfter(newest?.serial, now), digest };
 }
@@ -99,8 +99,8 @@ function isStored(claimed: ClaimedSerial, stored: StoredSerial | undefined): boo
 }
 
 /**
- * At least one more than the newest known, and never before the time: so the serials of a store that was lost, or put back
- * from a backup, are left behind at once.
+ * Returns at least `newest` + 1 and at least the current time in seconds. The time ensures that serials keep increasing
+ * after the ConfigMap is lost or restored from a backup.
  */
 function serialAfter(newest: number | undefined, now: number): number {
   const time = Math.floor(now / 1000) >>> 0;

@@ -5,8 +5,8 @@ import { peerKeyName } from "../keys/peer-key.ts";
 const viewLabel = [...new TextEncoder().encode("_localtargets")];
 
 /**
- * Gives the views of the own DNS server (`_localtargets.<zone>`) to whoever signs with the fleet's key, and nothing else to
- * anybody: the zones themselves are no one's to transfer.
+ * Creates a transfer server that gives this cluster's views (`_localtargets.<zone>`) to clients that authenticate with
+ * the peer key. All other transfers are refused, including those of the load-balanced zones.
  */
 export function viewTransferServer(options: {
   readonly clock: Clock;
@@ -17,13 +17,13 @@ export function viewTransferServer(options: {
     clock: options.clock,
     zones: options.authority,
     policy: {
-      // What nobody vouches for any more is given to nobody.
+      // Once the operator's lease has expired, the view may be stale.
       allows: (zone, by) => by.key === key && isView(zone) && options.authority.lease?.isOver !== true,
     },
   });
 }
 
-/** Whether a name in wire form begins with the label of views. */
+/** Whether a name in wire format starts with the `_localtargets` label. */
 function isView(name: Uint8Array): boolean {
   return (
     name[0] === viewLabel.length &&

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { publishedName } from "../decide/published-host.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { openFeederWorld, type FeederWorld } from "../testdata/feeder-world.ts";
+import { createPublisherFixture, type PublisherFixture } from "../testdata/feeder-world.ts";
 
 const cloud = { loadBalancedZone: "cloud.example.com", parentZone: "example.com", negativeTtlSeconds: 20 };
 
@@ -12,66 +12,66 @@ const a = (dnsName: string, ...targets: readonly string[]): DnsEndpointRecord =>
   recordTTL: 5,
   targets,
 });
-const dataOf = ({ authority }: FeederWorld, zone: string, name: string): readonly string[] | undefined =>
+const dataOf = ({ authority }: PublisherFixture, zone: string, name: string): readonly string[] | undefined =>
   authority
     .zone(zone)
     ?.recordSetsOf(name)
     .find(({ type }) => type === "A")?.data;
 
-test("a zone names every configured cluster's server, and answers only once it is opened", () => {
-  const world = openFeederWorld();
-  world.publisher.setZone(cloud);
-  const zone = world.authority.zone("cloud.example.com")!;
+test("a zone lists every configured cluster's name server, and is ready only after open", () => {
+  const fixture = createPublisherFixture();
+  fixture.publisher.setZone(cloud);
+  const zone = fixture.authority.zone("cloud.example.com")!;
   assert.deepEqual(zone.nameServers, ["gslb-ns-eu-cloud.example.com", "gslb-ns-us-cloud.example.com"]);
   assert.deepEqual(
     [zone.soa.mname, zone.soa.minimum, zone.ready],
     ["gslb-ns-eu-cloud.example.com", 20, false],
   );
-  world.publisher.open();
+  fixture.publisher.open();
   assert.equal(zone.ready, true);
 });
 
-test("a burst of changes is one step of the serial, and no change is none", async () => {
-  const world = openFeederWorld();
-  world.publisher.setZone(cloud);
-  const zone = world.authority.zone("cloud.example.com")!;
+test("a burst of changes increments the serial once, and an unchanged object does not", async () => {
+  const fixture = createPublisherFixture();
+  fixture.publisher.setZone(cloud);
+  const zone = fixture.authority.zone("cloud.example.com")!;
   const { serial } = zone;
-  world.put("own-a", [a("a.cloud.example.com", "192.0.2.1")]);
-  world.put("own-b", [a("b.cloud.example.com", "192.0.2.2")]);
-  await world.simulation.run({ untilMs: 1 });
+  fixture.put("own-a", [a("a.cloud.example.com", "192.0.2.1")]);
+  fixture.put("own-b", [a("b.cloud.example.com", "192.0.2.2")]);
+  await fixture.simulation.run({ untilMs: 1 });
   assert.deepEqual(
-    [zone.serial, dataOf(world, "cloud.example.com", "b.cloud.example.com")],
+    [zone.serial, dataOf(fixture, "cloud.example.com", "b.cloud.example.com")],
     [serial + 1, ["192.0.2.2"]],
   );
-  world.publisher.touch("own-a");
-  await world.simulation.run({ untilMs: 2 });
+  fixture.publisher.touch("own-a");
+  await fixture.simulation.run({ untilMs: 2 });
   assert.equal(zone.serial, serial + 1);
-  world.put("own-a", undefined);
-  await world.simulation.run({ untilMs: 3 });
+  fixture.put("own-a", undefined);
+  await fixture.simulation.run({ untilMs: 3 });
   assert.deepEqual([zone.serial, zone.recordSetsOf("a.cloud.example.com")], [serial + 2, []]);
 });
 
-test("a name belongs to the longest zone, moves when one comes or goes, and outside all zones to none", async () => {
-  const world = openFeederWorld();
-  world.publisher.setZone(cloud);
-  world.put("own-a", [a("a.deep.cloud.example.com", "192.0.2.1"), a("a.example.org", "192.0.2.1")]);
-  await world.simulation.run({ untilMs: 1 });
-  assert.deepEqual(dataOf(world, "cloud.example.com", "a.deep.cloud.example.com"), ["192.0.2.1"]);
-  world.publisher.setZone({
+test("a name belongs to the most specific zone, and moves when zones are added or removed", async () => {
+  const fixture = createPublisherFixture();
+  fixture.publisher.setZone(cloud);
+  fixture.put("own-a", [a("a.deep.cloud.example.com", "192.0.2.1"), a("a.example.org", "192.0.2.1")]);
+  await fixture.simulation.run({ untilMs: 1 });
+  assert.deepEqual(dataOf(fixture, "cloud.example.com", "a.deep.cloud.example.com"), ["192.0.2.1"]);
+  fixture.publisher.setZone({
     loadBalancedZone: "deep.cloud.example.com",
     parentZone: "cloud.example.com",
     negativeTtlSeconds: 20,
   });
-  assert.deepEqual(dataOf(world, "deep.cloud.example.com", "a.deep.cloud.example.com"), ["192.0.2.1"]);
-  assert.equal(dataOf(world, "cloud.example.com", "a.deep.cloud.example.com"), undefined);
-  world.publisher.removeZone("deep.cloud.example.com");
-  assert.equal(world.authority.zone("deep.cloud.example.com"), undefined);
-  assert.deepEqual(dataOf(world, "cloud.example.com", "a.deep.cloud.example.com"), ["192.0.2.1"]);
+  assert.deepEqual(dataOf(fixture, "deep.cloud.example.com", "a.deep.cloud.example.com"), ["192.0.2.1"]);
+  assert.equal(dataOf(fixture, "cloud.example.com", "a.deep.cloud.example.com"), undefined);
+  fixture.publisher.removeZone("deep.cloud.example.com");
+  assert.equal(fixture.authority.zone("deep.cloud.example.com"), undefined);
+  assert.deepEqual(dataOf(fixture, "cloud.example.com", "a.deep.cloud.example.com"), ["192.0.2.1"]);
 });
 
-test("one tenant's bad records cost only themselves, and are told once", async () => {
-  const world = openFeederWorld();
-  world.publisher.setZone(cloud);
+test("a tenant's invalid records affect no others and are reported once", async () => {
+  const fixture = createPublisherFixture();
+  fixture.publisher.setZone(cloud);
   const bad: readonly DnsEndpointRecord[] = [
     a("bad.cloud.example.com", "1.2.3.4.5"),
     a("localtargets-app.cloud.example.com", "203.0.113.66"),
@@ -80,37 +80,40 @@ test("one tenant's bad records cost only themselves, and are told once", async (
     { dnsName: "a..b.cloud.example.com", recordType: "A", targets: ["192.0.2.1"] },
     a("fine.cloud.example.com", "192.0.2.7"),
   ];
-  world.put("tenant", bad);
-  world.put("own-app", [
+  fixture.put("tenant", bad);
+  fixture.put("own-app", [
     a("app.cloud.example.com", "192.0.2.1"),
     a("localtargets-app.cloud.example.com", "192.0.2.1"),
   ]);
-  await world.simulation.run({ untilMs: 1 });
-  assert.deepEqual(dataOf(world, "cloud.example.com", "app.cloud.example.com"), ["192.0.2.1"]);
-  assert.deepEqual(dataOf(world, "cloud.example.com", "localtargets-app.cloud.example.com"), ["192.0.2.1"]);
-  assert.deepEqual(dataOf(world, "cloud.example.com", "fine.cloud.example.com"), ["192.0.2.7"]);
-  assert.deepEqual(world.authority.zone("cloud.example.com")!.nameServers.length, 2);
-  const told = world.notes.length;
-  assert.ok(told >= 3 && world.notes.every((note) => note.startsWith("tenant ")), world.notes.join("\n"));
-  world.publisher.touch("tenant");
-  await world.simulation.run({ untilMs: 2 });
-  assert.equal(world.notes.length, told);
+  await fixture.simulation.run({ untilMs: 1 });
+  assert.deepEqual(dataOf(fixture, "cloud.example.com", "app.cloud.example.com"), ["192.0.2.1"]);
+  assert.deepEqual(dataOf(fixture, "cloud.example.com", "localtargets-app.cloud.example.com"), ["192.0.2.1"]);
+  assert.deepEqual(dataOf(fixture, "cloud.example.com", "fine.cloud.example.com"), ["192.0.2.7"]);
+  assert.deepEqual(fixture.authority.zone("cloud.example.com")!.nameServers.length, 2);
+  const reported = fixture.notes.length;
+  assert.ok(
+    reported >= 3 && fixture.notes.every((note) => note.startsWith("tenant ")),
+    fixture.notes.join("\n"),
+  );
+  fixture.publisher.touch("tenant");
+  await fixture.simulation.run({ untilMs: 2 });
+  assert.equal(fixture.notes.length, reported);
 });
 
-test("records of types that stand for others freeze no host: it follows its Gslb, and the object's owner is told", async () => {
+test("records with generic type names do not block a Gslb's updates, and are reported on their object", async () => {
   const types = ["TYPE1", "TYPE5", "TYPE6", "TYPE46", "TYPE2", "TYPE39", "TYPE255", "TYPE70000", ""];
   for (const type of types) {
-    const world = openFeederWorld();
-    world.publisher.setZone(cloud);
-    world.put("own-app", [a("app.cloud.example.com", "192.0.2.1")]);
-    world.put("tenant", [
+    const fixture = createPublisherFixture();
+    fixture.publisher.setZone(cloud);
+    fixture.put("own-app", [a("app.cloud.example.com", "192.0.2.1")]);
+    fixture.put("tenant", [
       { dnsName: "\\097pp.cloud.example.com", recordType: type, targets: ["203.0.113.66"] },
       { dnsName: "cloud.example.com", recordType: type, targets: ["203.0.113.66"] },
     ]);
-    await world.simulation.run({ untilMs: 1 });
-    world.put("own-app", [a("app.cloud.example.com", "192.0.2.2")]);
-    await world.simulation.run({ untilMs: 2 });
-    const zone = world.authority.zone("cloud.example.com")!;
+    await fixture.simulation.run({ untilMs: 1 });
+    fixture.put("own-app", [a("app.cloud.example.com", "192.0.2.2")]);
+    await fixture.simulation.run({ untilMs: 2 });
+    const zone = fixture.authority.zone("cloud.example.com")!;
     const answered = zone.recordSetsOf("app.cloud.example.com").filter(({ data }) => data.length > 0);
     assert.deepEqual(
       answered.map((set) => [set.type, set.data]),
@@ -118,59 +121,59 @@ test("records of types that stand for others freeze no host: it follows its Gslb
       type,
     );
     assert.ok(
-      world.notes.some((note) => note.startsWith("tenant app.cloud.example.com ")),
-      `${type}: ${world.notes.join("\n")}`,
+      fixture.notes.some((note) => note.startsWith("tenant app.cloud.example.com ")),
+      `${type}: ${fixture.notes.join("\n")}`,
     );
     assert.ok(!zone.recordSetsOf("cloud.example.com").some((set) => set.type === "DNAME"));
   }
 });
 
-test("names under which clusters tell each other their keys and hosts are nobody's, in any spelling", async () => {
+test("names reserved for the peer protocol are rejected in any spelling", async () => {
   const names = [
     "_meridian-keys.cloud.example.com",
     "x._Meridian-Keys.cloud.example.com",
     "\\095meridian-keys.cloud.example.com.",
     "app._localtargets.cloud.example.com",
   ];
-  const world = openFeederWorld();
-  world.publisher.setZone(cloud);
-  const zone = world.authority.zone("cloud.example.com")!;
+  const fixture = createPublisherFixture();
+  fixture.publisher.setZone(cloud);
+  const zone = fixture.authority.zone("cloud.example.com")!;
   const own = "_meridian-keys.cloud.example.com";
   const published = { name: own, type: "TXT", ttl: 5, data: ['"ours"'] };
   zone.replace(new Map([[own, [published]]]));
   for (const [index, name] of names.entries()) {
-    world.put(`tenant-${index}`, [{ dnsName: name, recordType: "TXT", targets: ["forged"] }]);
-    world.put(`own-${index}`, [a(name, "192.0.2.1")]);
+    fixture.put(`tenant-${index}`, [{ dnsName: name, recordType: "TXT", targets: ["forged"] }]);
+    fixture.put(`own-${index}`, [a(name, "192.0.2.1")]);
   }
-  await world.simulation.run({ untilMs: 1 });
+  await fixture.simulation.run({ untilMs: 1 });
   assert.deepEqual(zone.recordSetsOf(own), [published]);
   for (const name of [names[1]!, names[3]!]) assert.deepEqual(zone.recordSetsOf(name), []);
-  const told = new Set(world.notes.map((note) => note.split(" ")[0]));
-  assert.deepEqual([...told].sort(), names.flatMap((_, at) => [`tenant-${at}`, `own-${at}`]).sort());
-  world.put("tenant-0", undefined);
-  await world.simulation.run({ untilMs: 2 });
-  assert.deepEqual(zone.recordSetsOf(own), [published], "nor is it taken away with the object");
+  const reported = new Set(fixture.notes.map((note) => note.split(" ")[0]));
+  assert.deepEqual([...reported].sort(), names.flatMap((_, at) => [`tenant-${at}`, `own-${at}`]).sort());
+  fixture.put("tenant-0", undefined);
+  await fixture.simulation.run({ untilMs: 2 });
+  assert.deepEqual(zone.recordSetsOf(own), [published], "deleting the object does not remove it");
 });
 
-test("a balanced host is answered once the delegation above it is gone", async () => {
-  const world = openFeederWorld();
-  world.publisher.setZone(cloud);
-  world.put("an-admin", [
+test("a Gslb's host is served once the delegation above it is removed", async () => {
+  const fixture = createPublisherFixture();
+  fixture.publisher.setZone(cloud);
+  fixture.put("an-admin", [
     { dnsName: "team.cloud.example.com", recordType: "NS", targets: ["ns.example.net"] },
   ]);
-  world.put("own-app", [a("app.team.cloud.example.com", "192.0.2.1")]);
-  await world.simulation.run({ untilMs: 1 });
-  assert.equal(dataOf(world, "cloud.example.com", "app.team.cloud.example.com"), undefined);
-  world.put("an-admin", undefined);
-  await world.simulation.run({ untilMs: 2 });
-  assert.deepEqual(dataOf(world, "cloud.example.com", "app.team.cloud.example.com"), ["192.0.2.1"]);
+  fixture.put("own-app", [a("app.team.cloud.example.com", "192.0.2.1")]);
+  await fixture.simulation.run({ untilMs: 1 });
+  assert.equal(dataOf(fixture, "cloud.example.com", "app.team.cloud.example.com"), undefined);
+  fixture.put("an-admin", undefined);
+  await fixture.simulation.run({ untilMs: 2 });
+  assert.deepEqual(dataOf(fixture, "cloud.example.com", "app.team.cloud.example.com"), ["192.0.2.1"]);
 });
 
-test("the own view tells which hosts are carried, how they are balanced and where they are served, and of no others", async () => {
-  const world = openFeederWorld();
-  world.publisher.setZone(cloud);
+test("the local view has the declared hosts, their policies and local targets, and nothing else", async () => {
+  const fixture = createPublisherFixture();
+  fixture.publisher.setZone(cloud);
   const view = (): Readonly<Record<string, readonly string[]>> => {
-    const sets = [...(world.authority.zone("_localtargets.cloud.example.com")?.recordSets() ?? [])];
+    const sets = [...(fixture.authority.zone("_localtargets.cloud.example.com")?.recordSets() ?? [])];
     const own = sets.filter(({ type }) => type !== "SOA" && type !== "NS");
     const label = (name: string): string => name.replace("._localtargets.cloud.example.com", "");
     return Object.fromEntries(
@@ -182,17 +185,17 @@ test("the own view tells which hosts are carried, how they are balanced and wher
     ...a(dnsName, ...targets),
     recordType: "AAAA",
   });
-  world.put("own-a", [
+  fixture.put("own-a", [
     a("localtargets-a.cloud.example.com", "192.0.2.1", "192.0.2.2"),
     aaaa("localtargets-a.cloud.example.com", "2001:db8::1"),
     a("a.cloud.example.com", "192.0.2.1", "198.51.100.1"),
   ]);
-  world.put("own-b", [a("*.b.cloud.example.com")]);
-  world.put("foreign", [a("c.cloud.example.com", "192.0.2.9")]);
-  world.publisher.flush();
+  fixture.put("own-b", [a("*.b.cloud.example.com")]);
+  fixture.put("foreign", [a("c.cloud.example.com", "192.0.2.9")]);
+  fixture.publisher.flush();
   assert.deepEqual(view(), {}, "not before it is opened");
-  world.publisher.open();
-  await world.simulation.run({ untilMs: 10 });
+  fixture.publisher.open();
+  await fixture.simulation.run({ untilMs: 10 });
   assert.deepEqual(view(), {
     "a A 5": ["192.0.2.1", "192.0.2.2"],
     "a AAAA 5": ["2001:db8::1"],
@@ -200,43 +203,43 @@ test("the own view tells which hosts are carried, how they are balanced and wher
     "*.b TXT 5": policy,
   });
 
-  // What peers answer changes the host's own records, and nothing that peers are told.
-  const { serial } = world.authority.zone("_localtargets.cloud.example.com")!;
-  world.put("own-b", [a("*.b.cloud.example.com", "198.51.100.7")]);
-  await world.simulation.run({ untilMs: 20 });
-  assert.equal(world.authority.zone("_localtargets.cloud.example.com")!.serial, serial);
+  // Peer targets change the host's answer, but not the local view.
+  const { serial } = fixture.authority.zone("_localtargets.cloud.example.com")!;
+  fixture.put("own-b", [a("*.b.cloud.example.com", "198.51.100.7")]);
+  await fixture.simulation.run({ untilMs: 20 });
+  assert.equal(fixture.authority.zone("_localtargets.cloud.example.com")!.serial, serial);
 
-  world.put("own-a", [a("a.cloud.example.com", "198.51.100.1")]);
-  world.put("own-b", undefined);
-  await world.simulation.run({ untilMs: 30 });
-  assert.deepEqual(view(), { "a TXT 5": policy }, "carried and served nowhere");
+  fixture.put("own-a", [a("a.cloud.example.com", "198.51.100.1")]);
+  fixture.put("own-b", undefined);
+  await fixture.simulation.run({ untilMs: 30 });
+  assert.deepEqual(view(), { "a TXT 5": policy }, "declared, without local targets");
 });
 
-test("a host for whose name the view has no room is told by its hashes, spelled out", async () => {
+test("a host that is too long for the view is published under a hashed name, with its full name in TXT", async () => {
   const label = "x".repeat(50);
   const host = `${"y".repeat(30)}.${"z".repeat(38)}.${label}.${label}.${label}.cloud.example.com`;
-  const world = openFeederWorld();
-  world.publisher.setZone(cloud);
-  world.publisher.open();
-  world.put("own-a", [a(host, "192.0.2.1", "192.0.2.2"), a(`localtargets-${host}`, "192.0.2.1")]);
-  await world.simulation.run({ untilMs: 10 });
+  const fixture = createPublisherFixture();
+  fixture.publisher.setZone(cloud);
+  fixture.publisher.open();
+  fixture.put("own-a", [a(host, "192.0.2.1", "192.0.2.2"), a(`localtargets-${host}`, "192.0.2.1")]);
+  await fixture.simulation.run({ untilMs: 10 });
   const name = publishedName(host, "cloud.example.com");
-  const told = (): readonly (readonly string[])[] =>
-    (world.authority.zone("_localtargets.cloud.example.com")?.recordSetsOf(name) ?? []).map(
+  const reported = (): readonly (readonly string[])[] =>
+    (fixture.authority.zone("_localtargets.cloud.example.com")?.recordSetsOf(name) ?? []).map(
       ({ type, data }) => [type, ...data],
     );
-  assert.deepEqual(told(), [
+  assert.deepEqual(reported(), [
     ["A", "192.0.2.1"],
     ["TXT", `"v=1" "strategy=roundRobin" "host=${host}"`],
   ]);
-  // Nobody's Gslb carries it, and yet it is served here.
-  world.put("own-a", [a(`localtargets-${host}`, "192.0.2.1")]);
-  await world.simulation.run({ untilMs: 20 });
-  assert.deepEqual(told(), [
+  // The host has local targets but no policy.
+  fixture.put("own-a", [a(`localtargets-${host}`, "192.0.2.1")]);
+  await fixture.simulation.run({ untilMs: 20 });
+  assert.deepEqual(reported(), [
     ["A", "192.0.2.1"],
     ["TXT", `"v=1" "host=${host}"`],
   ]);
-  world.put("own-a", undefined);
-  await world.simulation.run({ untilMs: 30 });
-  assert.deepEqual(told(), []);
+  fixture.put("own-a", undefined);
+  await fixture.simulation.run({ untilMs: 30 });
+  assert.deepEqual(reported(), []);
 });

@@ -27,7 +27,6 @@ import type { RecordProblems } from "./record-problems.ts";
 import type { SerialStore } from "./serial-store.ts";
 import { ownKeysLabel, type SignedZones } from "../keys/signed-zones.ts";
 
-/** What zones are made from, and who is told of them. */
 export interface ZonePublisherOptions {
   readonly authority: Authority;
   readonly dnsClient: Pick<DnsClient, "notify">;
@@ -41,31 +40,31 @@ export interface ZonePublisherOptions {
   readonly nameServerTtlSeconds: number;
   readonly notify: boolean;
   readonly answerModes?: AnswerModes;
-  /** Told of zones that come and go. */
+  /** Notified when zones are added or removed. */
   readonly signed?: Pick<SignedZones, "addZone" | "removeZone"> | undefined;
   /** Where records that cannot be served are reported. */
   readonly problems: RecordProblems;
-  /** A DNSEndpoint as its records count now; `undefined` where it is gone or not for this DNS server. */
+  /** Returns an object's records, or `undefined` if it was deleted or is meant for another DNS server. */
   readonly read: (key: string) => IndexedEndpoint | undefined;
 }
 
-/** Messages remembered of one object, so that it is told each once; beyond them it may be told one again. */
-const toldMax = 1_000;
+/** How many messages are remembered per object to avoid duplicate events. Beyond that, an event may be repeated. */
+const reportedMax = 1_000;
 
-interface FedZone {
+interface PublishedZone {
   readonly zone: Zone;
   readonly view: LocalView;
-  /** How this cluster balances the hosts that it carries, as TXT record sets. */
-  readonly carried: Map<string, RecordSet>;
+  /** The policy of each host that this cluster declares, as a TXT record set. */
+  readonly policies: Map<string, RecordSet>;
 }
 
-/** What a name answers from now on. */
+/** The new record sets of a name. */
 interface NameChange {
   readonly sets: readonly RecordSet[];
-  readonly carried?: { readonly policyText: string; readonly ttl: number } | undefined;
+  readonly declared?: { readonly policyText: string; readonly ttl: number } | undefined;
 }
 
-/** A zone to serve: its names and how long a negative answer may be kept. */
+/** A zone to serve, with its parent and its negative TTL. */
 export interface ServedZone extends ZonePair {
   readonly negativeTtlSeconds: number;
 }
@@ -76,16 +75,16 @@ interface ZonePublisherEvents {
 }
 
 /**
- * Feeds the DNS server's zones from DNSEndpoints, planned or stored. Only the names that differ are built anew, and a burst
- * of changes is one step of the serial. A zone answers once `open` was called; until then SERVFAIL.
+ * Updates the DNS server's zones from planned or stored DNSEndpoints. Only changed names are rebuilt, and a burst of
+ * changes increments the serial once. Zones return SERVFAIL until `open` is called.
  */
 export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: ZonePublisherOptions;
-  readonly #book: RecordIndex;
-  readonly #zones = new Map<string, FedZone>();
+  readonly #index: RecordIndex;
+  readonly #zones = new Map<string, PublishedZone>();
   readonly #dirtyObjects = new Set<string>();
-  readonly #told = new Map<string, Set<string>>();
+  readonly #reported = new Map<string, Set<string>>();
   #isScheduled = false;
   #isOpen = false;
   #isWithheld = false;
@@ -94,10 +93,10 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     super();
     this.#runtime = runtime;
     this.#options = options;
-    this.#book = new RecordIndex(options.answerModes);
+    this.#index = new RecordIndex(options.answerModes);
   }
 
-  /** Serves a zone, or follows a change of its settings. */
+  /** Adds a zone, or updates its settings. */
   setZone(pair: ServedZone): void {
     const origin = canonicalName(pair.loadBalancedZone);
     const negativeTtlSeconds = Math.min(Math.max(0, pair.negativeTtlSeconds), ttlSecondsMax);
@@ -106,36 +105,36 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
       present.zone.setSoa({ minimum: negativeTtlSeconds, ttl: negativeTtlSeconds });
       return;
     }
-    const fed = this.#newZone(origin, { ...pair, negativeTtlSeconds });
-    const names = [...this.#book.names()].filter((name) => isInZone(name, origin));
+    const published = this.#newZone(origin, { ...pair, negativeTtlSeconds });
+    const names = [...this.#index.names()].filter((name) => isInZone(name, origin));
     const enclosing = zoneOf(origin, this.#zones.keys());
     if (enclosing !== undefined) this.#apply(enclosing, new Map(names.map((name) => [name, { sets: [] }])));
-    this.#zones.set(origin, fed);
+    this.#zones.set(origin, published);
     this.#build(names);
-    // What an operator before this one published is answered until this one can answer itself.
+    // Keep serving the previous operator's zone until this one is ready.
     if (this.#isOpen || this.#options.authority.zone(origin)?.ready !== true)
-      this.#options.authority.setZone(fed.zone);
-    this.#options.signed?.addZone(fed.zone);
-    if (this.#isOpen) this.#openZone(fed);
+      this.#options.authority.setZone(published.zone);
+    this.#options.signed?.addZone(published.zone);
+    if (this.#isOpen) this.#openZone(published);
   }
 
-  /** Answers a zone's NS set with these servers from now on. */
+  /** Replaces a zone's apex NS records. */
   setNameServers(loadBalancedZone: string, names: readonly string[]): void {
     this.#zones.get(canonicalName(loadBalancedZone))?.zone.setNameServers(names);
   }
 
   removeZone(loadBalancedZone: string): void {
     const origin = canonicalName(loadBalancedZone);
-    const fed = this.#zones.get(origin);
-    if (fed === undefined || !this.#zones.delete(origin)) return;
-    fed.view.close();
+    const published = this.#zones.get(origin);
+    if (published === undefined || !this.#zones.delete(origin)) return;
+    published.view.close();
     this.#options.signed?.removeZone(origin);
     this.#options.authority.removeZone(origin);
-    // An enclosing zone answers for its names from now on.
-    this.#build([...this.#book.names()].filter((name) => isInZone(name, origin)));
+    // Its names move to the enclosing zone, if there is one.
+    this.#build([...this.#index.names()].filter((name) => isInZone(name, origin)));
   }
 
-  /** A DNSEndpoint, or what makes it count, may have changed. Taken up in the next turn, with whatever else comes until then. */
+  /** Marks a DNSEndpoint as possibly changed. Changes are applied together in a microtask. */
   touch(key: string): void {
     this.#dirtyObjects.add(key);
     if (this.#isScheduled) return;
@@ -146,15 +145,15 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     });
   }
 
-  /** Takes up what was touched, now. */
+  /** Applies all marked changes immediately. */
   flush(): void {
     this.#isScheduled = false;
     const names = new Set<string>();
     for (const key of this.#dirtyObjects) {
       const found = this.#options.read(key);
-      const changed = found === undefined ? this.#book.remove(key) : this.#book.set(found.source);
+      const changed = found === undefined ? this.#index.remove(key) : this.#index.set(found.source);
       for (const name of changed) names.add(name);
-      if (found === undefined) this.#told.delete(key);
+      if (found === undefined) this.#reported.delete(key);
     }
     const touched = [...this.#dirtyObjects];
     this.#dirtyObjects.clear();
@@ -162,19 +161,19 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     if (names.size > 0) for (const key of touched) this.emit("served", key);
   }
 
-  /** Answers from now on. Call it once everything that was stored is fed and own targets known dead are gone. */
+  /** Starts answering. Call it once all stored records are loaded and local targets known to be down are removed. */
   open(): void {
     this.#isOpen = true;
-    for (const fed of this.#zones.values()) this.#openZone(fed);
+    for (const published of this.#zones.values()) this.#openZone(published);
   }
 
-  /** Keeps the own views back while nobody vouches for them, or gives them away again. */
+  /** Stops or resumes serving the local views to peers. They are withheld while the operator's lease has expired. */
   withhold(isWithheld: boolean): void {
     this.#isWithheld = isWithheld;
     for (const { view } of this.#zones.values()) view.withhold(isWithheld);
   }
 
-  /** Tells one peer of the own view. */
+  /** Sends a NOTIFY for the local view to one peer. */
   notifyPeer({ zone, notifyServers: servers, notifyKey: key }: PeerSession): void {
     if (this.#options.notify) this.#zones.get(zone)?.view.notifyPeer({ servers, key });
   }
@@ -185,14 +184,15 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     return origin === undefined ? undefined : this.#zones.get(origin)?.zone;
   }
 
-  #newZone(origin: string, pair: ServedZone): FedZone {
+  #newZone(origin: string, pair: ServedZone): PublishedZone {
     const { geoTag, geoTags, nameServerPrefix, nameServerTtlSeconds, authority, dnsClient, store, tasks } =
       this.#options;
     const mname = nameServerName(pair, geoTag, nameServerPrefix);
     const { negativeTtlSeconds } = pair;
     const zone = new Zone({
       origin,
-      // The time as first serial never goes back over a restart, as long as there is less than one change a second.
+      // Starting from the current time keeps the serial increasing across restarts, given less than one change per
+      // second.
       soa: {
         mname,
         rname: `hostmaster.${origin}`,
@@ -203,8 +203,8 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
         minimum: negativeTtlSeconds,
         ttl: negativeTtlSeconds,
       },
-      // Every configured cluster's, whether it can be found at the moment or not: resolvers take the child's set for the
-      // parent's, and a shrunk one would take a living cluster out of use.
+      // List every configured cluster, even one that cannot be resolved right now. Resolvers prefer the child's NS set
+      // to the parent's, so a smaller set would take a healthy cluster out of use.
       nameServers: geoTags.map((tag) => nameServerName(pair, tag, nameServerPrefix)),
       nameServerTtl: nameServerTtlSeconds,
       ready: false,
@@ -226,13 +226,14 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
           : [],
     });
     view.withhold(this.#isWithheld);
-    return { zone, view, carried: new Map() };
+    return { zone, view, policies: new Map() };
   }
 
-  #openZone(fed: FedZone): void {
-    fed.zone.setReady();
-    if (this.#options.authority.zone(fed.zone.origin) !== fed.zone) this.#options.authority.setZone(fed.zone);
-    fed.view.touch();
+  #openZone(published: PublishedZone): void {
+    published.zone.setReady();
+    if (this.#options.authority.zone(published.zone.origin) !== published.zone)
+      this.#options.authority.setZone(published.zone);
+    published.view.touch();
   }
 
   #build(names: Iterable<string>): void {
@@ -243,63 +244,67 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
         this.#report(name, []);
         continue;
       }
-      const reserved = reservedAbove(name, origin);
+      const reserved = reservedSubtree(name, origin);
       if (reserved !== undefined) {
         const message = `${name} cannot be served: names in ${reserved} are reserved for the peer protocol; use another name`;
         this.#report(
           name,
-          this.#book.givers(name).map((key) => ({ key, message })),
+          this.#index.definingKeys(name).map((key) => ({ key, message })),
         );
         continue;
       }
-      const resolved = this.#book.resolve(name, origin);
+      const resolved = this.#index.resolve(name, origin);
       this.#report(name, resolved.problems);
-      // The apex has its NS set from the operator, and a DNAME there would hide the whole zone.
+      // The operator manages the apex NS set, and a DNAME at the apex would hide the whole zone.
       const sets = resolved.sets.filter(
         (set) => name !== origin || (set.type !== "NS" && set.type !== "DNAME"),
       );
       const zoneChanges = changes.get(origin) ?? new Map<string, NameChange>();
-      changes.set(origin, zoneChanges.set(name, { sets, carried: resolved.carried }));
+      changes.set(origin, zoneChanges.set(name, { sets, declared: resolved.declared }));
     }
     for (const [origin, zoneChanges] of changes) this.#apply(origin, zoneChanges);
   }
 
   #apply(origin: string, named: ReadonlyMap<string, NameChange>): void {
-    const fed = this.#zones.get(origin);
-    if (fed === undefined) return;
+    const published = this.#zones.get(origin);
+    if (published === undefined) return;
     const changes = new Map([...named].map(([name, { sets }]) => [name, sets]));
-    for (let problems = fed.zone.check(changes); problems.length > 0; problems = fed.zone.check(changes)) {
-      this.#leaveOut(changes, problems);
+    for (
+      let problems = published.zone.check(changes);
+      problems.length > 0;
+      problems = published.zone.check(changes)
+    ) {
+      this.#dropRejected(changes, problems);
     }
-    fed.zone.replace(changes);
-    this.#publish(fed, named);
+    published.zone.replace(changes);
+    this.#updateView(published, named);
   }
 
-  /** Brings what is said of the hosts to whose names something changed into the own view. */
-  #publish(fed: FedZone, named: ReadonlyMap<string, NameChange>): void {
-    const { zone, view, carried } = fed;
+  /** Updates the local view for the hosts whose names changed. */
+  #updateView(published: PublishedZone, named: ReadonlyMap<string, NameChange>): void {
+    const { zone, view, policies } = published;
     const hosts = new Set<string>();
     for (const [name, change] of named) {
       if (isLocalTargetsName(name)) hosts.add(hostOfLocalTargetsName(name));
-      else if (change.carried !== undefined) {
-        const { policyText, ttl } = change.carried;
-        carried.set(name, { name, type: "TXT", ttl, data: [policyText] });
+      else if (change.declared !== undefined) {
+        const { policyText, ttl } = change.declared;
+        policies.set(name, { name, type: "TXT", ttl, data: [policyText] });
         hosts.add(name);
-      } else if (carried.delete(name)) hosts.add(name);
+      } else if (policies.delete(name)) hosts.add(name);
     }
     for (const host of hosts) {
       if (!isPublishable(host, zone.origin)) continue;
-      const policy = carried.get(host);
+      const policy = policies.get(host);
       const name = publishedName(host, zone.origin);
       const addresses = zone
         .recordSetsOf(localTargetsName(host, zone.origin))
         .filter(({ type, data }) => (type === "A" || type === "AAAA") && data.length > 0);
       const text = policy?.data[0] ?? publishedPolicyText(undefined);
-      const said = publishedText(host, zone.origin, text);
-      // Also where it tells nothing of how the host is balanced, which host it is must be told.
-      const needsText = policy !== undefined || (addresses.length > 0 && said !== text);
+      const txtData = publishedText(host, zone.origin, text);
+      // A hashed name needs a TXT record that spells out the host, even if there is no policy to publish.
+      const needsText = policy !== undefined || (addresses.length > 0 && txtData !== text);
       const ttl = policy?.ttl ?? addresses[0]?.ttl ?? 0;
-      const sets = needsText ? [...addresses, { type: "TXT", ttl, data: [said] }] : addresses;
+      const sets = needsText ? [...addresses, { type: "TXT", ttl, data: [txtData] }] : addresses;
       view.set(
         name,
         sets.map(({ type, ttl, data }) => ({ name, type, ttl, data })),
@@ -308,16 +313,18 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
     if (this.#isOpen && hosts.size > 0) view.touch();
   }
 
-  /** One set that a zone cannot hold costs only itself; a name that it cannot hold, only that name. */
-  #leaveOut(changes: Map<string, readonly RecordSet[]>, problems: readonly RecordProblem[]): void {
-    const nameless = new Set(problems.flatMap(({ owner }) => (changes.get(owner)?.length ? [] : [owner])));
+  /** Drops only what the zone rejected: a single record set, or the whole name if the name itself is invalid. */
+  #dropRejected(changes: Map<string, readonly RecordSet[]>, problems: readonly RecordProblem[]): void {
+    const invalidOwners = new Set(
+      problems.flatMap(({ owner }) => (changes.get(owner)?.length ? [] : [owner])),
+    );
     for (const { owner, type, message } of problems) {
       const sets = changes.get(owner) ?? [];
       const kept = sets.filter((set) => set.type !== type);
-      if (nameless.has(owner)) changes.delete(owner);
-      // What is wrong with a type that nobody gave must not keep the owner at what it was.
+      if (invalidOwners.has(owner)) changes.delete(owner);
+      // If the problem names none of the owner's types, clear the owner, so that it does not keep stale records.
       else changes.set(owner, kept.length < sets.length ? kept : []);
-      const key = this.#book.givers(owner, type)[0] ?? this.#book.givers(owner)[0];
+      const key = this.#index.definingKeys(owner, type)[0] ?? this.#index.definingKeys(owner)[0];
       if (key !== undefined)
         this.#report(owner, [{ key, message: `${owner} ${type} cannot be served: ${message}` }]);
     }
@@ -327,18 +334,18 @@ export class ZonePublisher extends EventEmitter<ZonePublisherEvents> {
   #report(name: string, problems: readonly EndpointProblem[]): void {
     this.#options.problems.set(name, problems);
     for (const { key, message } of problems) {
-      const told = this.#told.get(key) ?? new Set<string>();
-      this.#told.set(key, told);
-      const found = told.has(message) ? undefined : this.#options.read(key);
-      if (told.size >= toldMax) told.clear();
-      told.add(message);
+      const reported = this.#reported.get(key) ?? new Set<string>();
+      this.#reported.set(key, reported);
+      const found = reported.has(message) ? undefined : this.#options.read(key);
+      if (reported.size >= reportedMax) reported.clear();
+      reported.add(message);
       if (found !== undefined)
         this.#options.events.record(found.object, { type: "Warning", reason: "RecordRefused", message });
     }
   }
 }
 
-/** What clusters tell each other in a zone: the names at or below that are nobody else's. */
-function reservedAbove(name: string, origin: string): string | undefined {
+/** The subtree reserved for the peer protocol that contains this name, if any. */
+function reservedSubtree(name: string, origin: string): string | undefined {
   return [localTargetsZone(origin), `${ownKeysLabel}.${origin}`].find((above) => isInZone(name, above));
 }

@@ -24,9 +24,9 @@ import {
   to,
   type Backend,
 } from "../testdata/foreign-objects.ts";
-import { openGslbWorld, type GslbWorld } from "../testdata/gslb-world.ts";
+import { createGslbFixture, type GslbFixture } from "../testdata/gslb-world.ts";
 
-// Which Gslbs a change wakes of what lets a route serve, and of what a Service on ports of nodes is reached by.
+// Checks which Gslbs are reconciled after changes to Gateways, ReferenceGrants and the nodes behind NodePort Services.
 
 const host = (name: string): string => `${name}.cloud.example.com`;
 const typeOf = (
@@ -45,7 +45,8 @@ function gslb(
 ): KubeObject {
   const { spec, ...rest } = referTo({ ...target, metadata: { name } }, annotations);
   return {
-    ...{ ...rest, metadata: { name, namespace: "demo", annotations } },
+    ...rest,
+    metadata: { name, namespace: "demo", annotations },
     spec: { ...spec, strategy: { type: "roundRobin" } },
   } as KubeObject;
 }
@@ -56,18 +57,19 @@ const webRoute = (name: string, ...backends: readonly Backend[]): KubeObject => 
 });
 const listeners = [{ name: "web", hostname: "*.cloud.example.com", port: 80, protocol: "HTTP" }];
 const grant = object(`${gatewayApi}/v1beta1`, "ReferenceGrant", {
-  ...{ name: "g", namespace: "other" },
+  name: "g",
+  namespace: "other",
   spec: {
     from: [{ group: gatewayApi, kind: "HTTPRoute", namespace: "demo" }],
     to: [{ group: "", kind: "Service" }],
   },
 });
 
-function fill({ truth, define }: GslbWorld): void {
+function fill({ truth, define }: GslbFixture): void {
   define(httpRouteObjects, "v1");
   define(gatewayObjects, "v1");
   define(referenceGrantObjects, "v1beta1");
-  // The core group has no definitions; this one makes the type known here.
+  // The core group has no CRDs. This only registers the type with the fake API server.
   define(nodeObjects, "v1");
   const named = (name: string): Readonly<Record<string, string>> => ({ "k8gb.io/hostname": host(name) });
   for (const each of [
@@ -94,15 +96,15 @@ function fill({ truth, define }: GslbWorld): void {
 
 const put =
   (...objects: readonly KubeObject[]) =>
-  ({ truth }: GslbWorld): void => {
+  ({ truth }: GslbFixture): void => {
     for (const each of objects) truth.put(each);
   };
-/** Changes what is stored. */
+/** Updates a stored object. */
 function change<T extends KubeObject>(
   type: ResourceType<T>,
   name: string,
   fields: { readonly spec?: T extends { spec?: infer S } ? Partial<S> : never; readonly status?: object },
-): (world: GslbWorld) => void {
+): (fixture: GslbFixture) => void {
   return ({ truth }) => {
     const namespace = type.namespaced ? "demo" : "";
     const stored = truth.get(type, { name, namespace })! as T & {
@@ -128,172 +130,172 @@ const heartbeat = [{ type: "Ready", status: "True", lastHeartbeatTime: "2026-01-
 
 const changes: readonly {
   readonly name: string;
-  readonly change: (world: GslbWorld) => void;
-  readonly wakes: readonly string[];
+  readonly change: (fixture: GslbFixture) => void;
+  readonly reconciles: readonly string[];
 }[] = [
   {
-    name: "F-05: a route is not accepted any more",
+    name: "a route is no longer accepted",
     change: change<Route>(typeOf(httpRouteObjects), "near", {
       status: accepted("False", "2026-01-01T00:00:00Z"),
     }),
-    wakes: ["near"],
+    reconciles: ["near"],
   },
   {
-    name: "F-05: a route is accepted, which overrides allowedRoutes",
+    name: "a route is accepted, which overrides allowedRoutes",
     change: change<Route>(typeOf(httpRouteObjects), "near", {
       status: accepted("True", "2026-01-01T00:00:00Z"),
     }),
-    wakes: ["near"],
+    reconciles: ["near"],
   },
   {
-    name: "F-05: listeners change: all whose hosts they take, addresses stated or not",
+    name: "changed listeners affect all their routes, even with annotated addresses",
     change: change<Gateway>(typeOf(gatewayObjects), "edge", { spec: { listeners: [] } }),
-    wakes: ["far", "near", "stated"],
+    reconciles: ["far", "near", "stated"],
   },
   {
-    name: "F-05: a Gateway is not programmed any more: all its routes, addresses stated or not",
+    name: "an unprogrammed Gateway affects all its routes, even with annotated addresses",
     change: change<Gateway>(typeOf(gatewayObjects), "edge", {
       status: { conditions: [{ type: "Programmed", status: "False", reason: "Pending" }] },
     }),
-    wakes: ["far", "near", "stated"],
+    reconciles: ["far", "near", "stated"],
   },
   {
-    name: "F-05: a Gateway becomes programmed",
+    name: "a Gateway becomes programmed",
     change: change<Gateway>(typeOf(gatewayObjects), "edge", {
       status: { conditions: [{ type: "Programmed", status: "True", observedGeneration: 7 }] },
     }),
-    wakes: [],
+    reconciles: [],
   },
   {
-    name: "a Gateway's controller counts its routes",
+    name: "a Gateway's count of attached routes changes",
     change: change<Gateway>(typeOf(gatewayObjects), "edge", {
       status: {
         listeners: [{ name: "web", attachedRoutes: 3, conditions: [{ type: "Programmed", status: "True" }] }],
       },
     }),
-    wakes: [],
+    reconciles: [],
   },
-  { name: "F-05: a grant comes where a backend is", change: put(grant), wakes: ["far"] },
+  { name: "a ReferenceGrant is created in a backend's namespace", change: put(grant), reconciles: ["far"] },
   {
-    name: "F-05: a grant comes to another namespace",
+    name: "a ReferenceGrant is created in an unrelated namespace",
     change: put({ ...grant, metadata: { name: "g", namespace: "third" } }),
-    wakes: [],
+    reconciles: [],
   },
   {
-    name: "F-05: the kind of grants goes",
+    name: "the ReferenceGrant CRD is removed",
     change: ({ undefine }) => undefine(referenceGrantObjects),
-    wakes: ["far"],
+    reconciles: ["far"],
   },
   {
-    name: "F-04: the heartbeat of a node",
+    name: "a node sends a heartbeat",
     change: change<Node>(typeOf(nodeObjects), "a", {
       status: { conditions: heartbeat, images: [{ names: ["x"] }] },
     }),
-    wakes: [],
+    reconciles: [],
   },
   {
-    name: "F-04: a node is not ready any more",
+    name: "a node is no longer ready",
     change: change<Node>(typeOf(nodeObjects), "a", {
       status: { conditions: [{ type: "Ready", status: "Unknown" }] },
     }),
-    wakes: ["local", "wide"],
+    reconciles: ["local", "wide"],
   },
   {
-    name: "F-04: a node on which only others have endpoints",
+    name: "a node without local endpoints loses its addresses",
     change: change<Node>(typeOf(nodeObjects), "b", { status: { addresses: [] } }),
-    wakes: ["wide"],
+    reconciles: ["wide"],
   },
-  { name: "F-04: a node comes", change: put(node("c", { InternalIP: ["10.0.0.3"] })), wakes: ["wide"] },
+  { name: "a node is added", change: put(node("c", { InternalIP: ["10.0.0.3"] })), reconciles: ["wide"] },
   {
-    name: "F-04: an endpoint moves to another node",
+    name: "an endpoint moves to another node",
     change: put(endpointSlice("wide", 1, { b: true }), endpointSlice("local", 1, { b: true })),
-    wakes: ["local"],
+    reconciles: ["local"],
   },
   {
-    name: "F-04: endpoints change that are not ready",
+    name: "an unready endpoint is added",
     change: put(endpointSlice("local", 1, { a: true, b: false })),
-    wakes: [],
+    reconciles: [],
   },
   {
-    name: "F-04: a Service keeps its traffic on the node",
+    name: "a Service switches to externalTrafficPolicy Local",
     change: change(serviceType, "wide", { spec: { externalTrafficPolicy: "Local" } }),
-    wakes: ["wide"],
+    reconciles: ["wide"],
   },
 ];
 
-for (const { name, change: make, wakes } of changes)
+for (const { name, change: make, reconciles } of changes)
   test(`one change: ${name}`, async () => {
-    const world = openGslbWorld();
-    fill(world);
-    await world.start();
-    assert.deepEqual(new Set(world.takeReconciled()).size, 6);
-    make(world);
-    await world.clock.advance(5000);
-    const found = world.takeReconciled().map((key) => key.replace("demo/", ""));
-    assert.deepEqual(found, wakes);
-    await world.close();
+    const fixture = createGslbFixture();
+    fill(fixture);
+    await fixture.start();
+    assert.deepEqual(new Set(fixture.takeReconciled()).size, 6);
+    make(fixture);
+    await fixture.clock.advance(5000);
+    const found = fixture.takeReconciled().map((key) => key.replace("demo/", ""));
+    assert.deepEqual(found, reconciles);
+    await fixture.close();
   });
 
-test("F-04: nodes are followed only where a Service needs them, and little is kept of each", async () => {
-  const world = openGslbWorld();
-  fill(world);
-  for (const name of ["wide", "local"]) world.truth.remove(gslbType, { name, namespace: "demo" });
-  await world.start();
-  const follows = (): boolean =>
-    world.cache.optional.all.some(({ type }) => kindName(type) === kindName(nodeObjects));
-  assert.equal(follows(), false);
+test("nodes are watched only if a Service needs them, and are trimmed in the cache", async () => {
+  const fixture = createGslbFixture();
+  fill(fixture);
+  for (const name of ["wide", "local"]) fixture.truth.remove(gslbType, { name, namespace: "demo" });
+  await fixture.start();
+  const isWatched = (): boolean =>
+    fixture.cache.optional.all.some(({ type }) => kindName(type) === kindName(nodeObjects));
+  assert.equal(isWatched(), false);
   const long = node("d", { InternalIP: ["10.0.0.4"] }) as Node;
-  world.truth.put({ ...long, status: { ...long.status, images: [{ names: ["x"] }] } } as KubeObject);
-  world.truth.put(gslb("wide", nodePort("wide"), { "k8gb.io/hostname": host("wide") }));
-  await world.clock.advance(5000);
-  assert.equal(follows(), true);
-  assert.deepEqual(world.cache.optional.of(nodeObjects).get("d")?.status, long.status);
-  assert.deepEqual(world.gslbs.latest("demo/wide")?.exposed.targets?.A.toSorted(), [
+  fixture.truth.put({ ...long, status: { ...long.status, images: [{ names: ["x"] }] } } as KubeObject);
+  fixture.truth.put(gslb("wide", nodePort("wide"), { "k8gb.io/hostname": host("wide") }));
+  await fixture.clock.advance(5000);
+  assert.equal(isWatched(), true);
+  assert.deepEqual(fixture.cache.optional.of(nodeObjects).get("d")?.status, long.status);
+  assert.deepEqual(fixture.gslbs.latest("demo/wide")?.exposed.targets?.A.toSorted(), [
     "10.0.0.1",
     "10.0.0.2",
     "10.0.0.4",
   ]);
-  await world.close();
+  await fixture.close();
 });
 
-test("F-05: a backend that is not granted counts as missing: under All it takes the host down, and is told", async () => {
-  const world = openGslbWorld();
-  fill(world);
-  world.truth.put(webRoute("far", { name: "wide" }, { name: "t", namespace: "other" }));
+test("a backend without a ReferenceGrant is reported and counts as missing, which fails the All policy", async () => {
+  const fixture = createGslbFixture();
+  fill(fixture);
+  fixture.truth.put(webRoute("far", { name: "wide" }, { name: "t", namespace: "other" }));
   for (const [name, namespace] of [
     ["t", "other"],
     ["wide", "demo"],
   ])
-    world.truth.put({ ...nodePort(name!), metadata: { name: name!, namespace: namespace! } });
-  world.truth.put({
+    fixture.truth.put({ ...nodePort(name!), metadata: { name: name!, namespace: namespace! } });
+  fixture.truth.put({
     ...endpointSlice("t", 1, { a: true }),
     metadata: { name: "t", namespace: "other", labels: { "kubernetes.io/service-name": "t" } },
   });
   const seen = (): readonly string[] => {
-    const { status } = world.gslbs.latest("demo/far")!.plan;
+    const { status } = fixture.gslbs.latest("demo/far")!.plan;
     const resolved = status.conditions?.find(({ type }) => type === "ResolvedRefs");
     return [status.serviceHealth[host("far")]!, resolved!.reason, resolved!.message.split(" allows ")[0]!];
   };
-  await world.start();
-  const untold = "no ReferenceGrant in the namespace of other/t";
-  assert.deepEqual(seen(), ["Healthy", "RefNotPermitted", untold]);
-  const [server] = world.gslbs.latest("demo/far")!.plan.status.servers ?? [];
+  await fixture.start();
+  const notGranted = "no ReferenceGrant in the namespace of other/t";
+  assert.deepEqual(seen(), ["Healthy", "RefNotPermitted", notGranted]);
+  const [server] = fixture.gslbs.latest("demo/far")!.plan.status.servers ?? [];
   assert.deepEqual(server?.services, [{ name: "wide", namespace: "demo" }]);
-  const stored = world.truth.get(gslbType, { name: "far", namespace: "demo" })! as KubeObject & {
+  const stored = fixture.truth.get(gslbType, { name: "far", namespace: "demo" })! as KubeObject & {
     spec: object;
   };
-  world.truth.put({
+  fixture.truth.put({
     ...stored,
     metadata: { ...stored.metadata, generation: 2 },
     spec: { ...stored.spec, serviceHealthPolicy: "All" },
   } as KubeObject);
-  await world.clock.advance(5000);
-  assert.deepEqual(seen(), ["NotFound", "RefNotPermitted", untold]);
-  world.truth.put(grant);
-  await world.clock.advance(5000);
+  await fixture.clock.advance(5000);
+  assert.deepEqual(seen(), ["NotFound", "RefNotPermitted", notGranted]);
+  fixture.truth.put(grant);
+  await fixture.clock.advance(5000);
   assert.deepEqual(seen().slice(0, 2), ["Healthy", "ResolvedRefs"]);
-  world.truth.remove(grants, { name: "g", namespace: "other" });
-  await world.clock.advance(5000);
-  assert.deepEqual(seen(), ["NotFound", "RefNotPermitted", untold]);
-  await world.close();
+  fixture.truth.remove(grants, { name: "g", namespace: "other" });
+  await fixture.clock.advance(5000);
+  assert.deepEqual(seen(), ["NotFound", "RefNotPermitted", notGranted]);
+  await fixture.close();
 });

@@ -38,7 +38,7 @@ export interface GslbControllerOptions {
   /** The load-balanced zones that are currently served. */
   readonly zones: () => readonly string[];
   /** Only the leader writes to the API server. Default: this replica is the leader. */
-  readonly isWriting?: () => boolean;
+  readonly isLeader?: () => boolean;
   readonly observer?: GslbObserver;
   readonly tracer?: Tracer | undefined;
   readonly meter?: ControllerMeter | undefined;
@@ -84,7 +84,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: GslbControllerOptions) {
     super();
-    const { client, cache, events, observer, meter, isWriting = () => true } = options;
+    const { client, cache, events, observer, meter, isLeader = () => true } = options;
     this.#options = options;
     this.#tracer = options.tracer ?? silentTracer;
     const isQueueEmpty = (): boolean => this.controller.counts.queued === 0;
@@ -92,7 +92,7 @@ export class GslbController extends EventEmitter<GslbControllerEvents> {
     const onFailure = (key: string): void => {
       if (cache.gslbs.lister.get(key) !== undefined) observer?.onFailure(key);
     };
-    const writerOptions = { client, cache, meter, isWriting, onRejectionChange, onFailure };
+    const writerOptions = { client, cache, meter, isLeader, onRejectionChange, onFailure };
     this.#writer = new GslbWriter(runtime, { ...writerOptions, events, isPlanning: () => !isQueueEmpty() });
     this.#ingresses = new EmbeddedIngressController(runtime, writerOptions);
     this.#trackedHosts = new TrackedHosts(options.peers, this.claims);

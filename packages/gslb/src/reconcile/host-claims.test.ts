@@ -8,7 +8,7 @@ const claim = (since: string, hosts: readonly string[], held: readonly string[] 
   held,
 });
 
-test("D46: the oldest claimant holds a host, in whatever order they come", () => {
+test("the oldest claimant owns a host, regardless of order", () => {
   for (const order of [
     ["t1/new", "t2/old"],
     ["t2/old", "t1/new"],
@@ -19,7 +19,7 @@ test("D46: the oldest claimant holds a host, in whatever order they come", () =>
   }
 });
 
-test("whoever wins or loses a host by another's change is told", () => {
+test("a change of owner returns the other claimants", () => {
   const claims = new HostClaims();
   assert.deepEqual([...claims.set("b/g", claim("2", ["a.x", "b.x"]))], []);
   assert.deepEqual([...claims.set("a/g", claim("1", ["a.x"]))], ["b/g"]);
@@ -29,7 +29,7 @@ test("whoever wins or loses a host by another's change is told", () => {
   assert.deepEqual([claims.holder("a.x"), claims.holder("b.x")], ["b/g", "b/g"]);
 });
 
-test("of two made in one second the one that holds the host keeps it; else the name decides", () => {
+test("among Gslbs created in the same second, the current owner wins, then the first by name", () => {
   const claims = new HostClaims();
   claims.set("z/g", claim("1", ["a.x"], ["a.x"]));
   claims.set("a/g", claim("1", ["a.x"]));
@@ -40,7 +40,7 @@ test("of two made in one second the one that holds the host keeps it; else the n
   assert.equal(fresh.holder("a.x"), "a/g");
 });
 
-test("a host that is not named any more is given up", () => {
+test("a host that is no longer claimed is released", () => {
   const claims = new HostClaims();
   claims.set("a/g", claim("1", ["a.x", "b.x"]));
   claims.set("a/g", claim("1", ["b.x"]));

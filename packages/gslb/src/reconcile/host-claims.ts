@@ -1,13 +1,12 @@
 import { canonicalName } from "../decide/dns-name.ts";
 
-/** What a Gslb claims. */
 export interface HostClaim {
-  /** When the Gslb was made: RFC 3339 in UTC, in whole seconds, so text order is time order. */
+  /** The Gslb's creation time: RFC 3339 in UTC with whole seconds, so it sorts chronologically as text. */
   readonly since: string;
   /** A canary yields to every other claim, whatever its age. */
   readonly isCanary?: boolean;
   readonly hosts: readonly string[];
-  /** Of these, those that it holds already according to its status. */
+  /** The hosts that the Gslb already owns, according to its status. */
   readonly held: readonly string[];
 }
 
@@ -19,14 +18,14 @@ interface Claimant {
 }
 
 /**
- * Which Gslb holds which host. The oldest claimant does, in any order of events and after every restart. Of two made in the
- * same second it is the one that holds the host already, else the one whose `namespace/name` sorts first.
+ * Decides which Gslb owns each host. The oldest claimant wins, regardless of event order and restarts. Among Gslbs
+ * created in the same second, the current owner wins, and otherwise the first by `namespace/name`.
  */
 export class HostClaims {
   readonly #claimants = new Map<string, Claimant[]>();
   readonly #claims = new Map<string, { readonly text: string; readonly hosts: ReadonlySet<string> }>();
 
-  /** Says which hosts a Gslb names. @returns the other Gslbs that have won or lost a host by it */
+  /** Replaces a Gslb's claim. @returns the other Gslbs that claim a host whose owner changed */
   set(key: string, claim: HostClaim): ReadonlySet<string> {
     const affected = new Set<string>();
     const text = JSON.stringify(claim);
@@ -52,7 +51,7 @@ export class HostClaims {
     return this.set(key, { since: "", hosts: [], held: [] });
   }
 
-  /** The Gslb that holds a host, as `namespace/name`. */
+  /** The Gslb that owns a host, as `namespace/name`. */
   holder(host: string): string | undefined {
     return this.#claimants.get(canonicalName(host))?.[0]?.key;
   }

@@ -2,14 +2,14 @@ import type { ClusterCache } from "../cache/cluster-cache.ts";
 import type { GslbController } from "./gslb-controller.ts";
 
 /**
- * Takes note of what every Gslb claims, once the copies of all kinds are there that their references lead to and through.
- * Until then a reference may be pending, and what it leads to may lead on to another kind.
+ * Registers the host claims of every Gslb, repeating until all informers that their references need have synced. Until
+ * then a reference may be pending, and resolving it may start an informer for another kind.
  */
 export async function registerInitialClaims(
   cache: Pick<ClusterCache, "gslbs" | "optional">,
   gslbs: Pick<GslbController, "register">,
 ): Promise<void> {
-  // Whether there are legacy Gslbs.
+  // Wait for the legacy Gslb informer first.
   await cache.optional.settled();
   for (;;) {
     const { kindCount } = cache.optional;

@@ -3,20 +3,19 @@ import { parsePublishedPolicy, publishedPolicyText, type PublishedPolicy } from 
 import { localMarks, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 
-/** The label of DNSEndpoints with hosts that peers carry and this cluster does not. */
-const fleetHostsLabel = "meridian/fleet-hosts";
-/** The zone whose hosts are in one. */
+/** Marks DNSEndpoints that hold peer-only hosts: hosts that peers declare and this cluster does not. */
+const peerOnlyLabel = "meridian/fleet-hosts";
+/** The zone of the hosts in the DNSEndpoint. */
 const zoneAnnotation = "meridian/zone";
-/** Of a host's first record: how peers balance it, as in their views. */
+/** Set on a host's first record: the policy that peers publish for the host. */
 const policyProperty = "meridian/policy";
 
-/** What is stored of one host. */
 export interface StoredPeerOnlyHost {
   readonly policy: PublishedPolicy | undefined;
   readonly records: readonly DnsEndpointRecord[];
 }
 
-/** A DNSEndpoint of such hosts, all of one zone. */
+/** Builds a DNSEndpoint for peer-only hosts of one zone. */
 export function peerOnlyEndpoint(
   ref: { readonly namespace?: string; readonly name: string },
   zone: string,
@@ -27,19 +26,18 @@ export function peerOnlyEndpoint(
     kind: dnsEndpointType.kind,
     metadata: {
       ...ref,
-      labels: { ...localMarks, "app.kubernetes.io/managed-by": "meridian", [fleetHostsLabel]: "true" },
+      labels: { ...localMarks, "app.kubernetes.io/managed-by": "meridian", [peerOnlyLabel]: "true" },
       annotations: { ...localMarks, [zoneAnnotation]: zone },
     },
     spec: { endpoints: records },
   };
 }
 
-/** Whether a DNSEndpoint is such a one. */
 export function isPeerOnlyEndpoint(object: DnsEndpoint | undefined): boolean {
-  return object?.metadata.labels?.[fleetHostsLabel] !== undefined;
+  return object?.metadata.labels?.[peerOnlyLabel] !== undefined;
 }
 
-/** The hosts in such a DNSEndpoint, canonical, and the zone that they were in. */
+/** Reads the zone and the hosts, by canonical name, from a peer-only DNSEndpoint. */
 export function storedPeerOnlyHosts({ metadata, spec }: DnsEndpoint): {
   readonly zone: string | undefined;
   readonly hosts: ReadonlyMap<string, StoredPeerOnlyHost>;
@@ -54,7 +52,7 @@ export function storedPeerOnlyHosts({ metadata, spec }: DnsEndpoint): {
   return { zone: metadata.annotations?.[zoneAnnotation], hosts };
 }
 
-/** A host's records with what peers say of how it is balanced, for a start at which none can be asked. */
+/** Adds the peers' policy to a host's records, so that it is known after a restart even if no peer is reachable. */
 export function withPolicy(
   records: readonly DnsEndpointRecord[],
   policy: PublishedPolicy | undefined,

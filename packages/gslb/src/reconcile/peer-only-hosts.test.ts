@@ -14,7 +14,7 @@ const zone = "cloud.example.com";
 const app = `app.${zone}`;
 const failover = '"v=1" "strategy=failover" "primary=us" "threshold=60"';
 
-/** A peer as far as its copied view goes. */
+/** A peer session that has only a transferred view. */
 class FakeSession {
   readonly geoTag: string;
   copy = new TransferredView(zone);
@@ -25,8 +25,8 @@ class FakeSession {
     this.geoTag = geoTag;
   }
 
-  /** Carries these hosts with these policies from now on. */
-  tell(hosts: Readonly<Record<string, string>>): void {
+  /** Replaces the declared hosts and their policies. */
+  declare(hosts: Readonly<Record<string, string>>): void {
     this.areDeclaredHostsKnown = true;
     this.copy.apply({
       kind: "whole",
@@ -42,32 +42,35 @@ class FakeSession {
         ttl: 1,
       },
       sets: Object.entries(hosts).map(([label, text]) => ({
-        ...{ name: `${label}._localtargets.${zone}`, type: "TXT", ttl: 5, data: [text] },
+        name: `${label}._localtargets.${zone}`,
+        type: "TXT",
+        ttl: 5,
+        data: [text],
       })),
     });
   }
 }
 
-interface World {
+interface Fixture {
   readonly zones: string[];
   readonly hosts: PeerOnlyHosts;
   readonly sessions: readonly [FakeSession, FakeSession];
   readonly views: PeerViews;
-  readonly asked: Set<string>;
+  readonly tracked: Set<string>;
   readonly thresholds: Map<string, number>;
   readonly notes: string[];
   readonly touched: Set<string>;
-  /** What is answered for a host. */
+  /** Returns the answer for a host. */
   readonly answer: (host?: string) => string;
-  readonly pass: (ms?: number) => Promise<void>;
+  readonly advance: (ms?: number) => Promise<void>;
 }
 
-/** @param spelled the zone as its object spells it */
-function open(server = new FakeObjects(), spelled = zone): World {
+/** @param spelled the zone name as the ZoneDelegation spells it */
+function open(server = new FakeObjects(), spelled = zone): Fixture {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "za", addresses: ["10.0.0.1"] });
   const sessions = [new FakeSession("us"), new FakeSession("eu")] as const;
-  const asked = new Set<string>();
+  const tracked = new Set<string>();
   const thresholds = new Map<string, number>();
   const notes: string[] = [];
   const touched = new Set<string>();
@@ -79,16 +82,20 @@ function open(server = new FakeObjects(), spelled = zone): World {
   const zones = [spelled];
   const tasks = new TaskScope(silentLogger);
   const hosts: PeerOnlyHosts = new PeerOnlyHosts(runtime, {
-    ...{ client: server.client, namespace: "k8gb", geoTag: "za", views, tasks },
-    isWriting: () => true,
+    client: server.client,
+    namespace: "k8gb",
+    geoTag: "za",
+    views,
+    tasks,
+    isLeader: () => true,
     peers: {
       addHost(host, thresholdSeconds) {
-        asked.add(host);
+        tracked.add(host);
         thresholds.set(host, thresholdSeconds);
         views.add(host, { zone, thresholdSeconds });
       },
       removeHost(host) {
-        asked.delete(host);
+        tracked.delete(host);
         views.remove(host);
       },
       sessions: () => sessions as never,
@@ -112,12 +119,12 @@ function open(server = new FakeObjects(), spelled = zone): World {
     const own = records.filter(({ dnsName }) => dnsName === host);
     return own.length === 0 ? "denied" : own.flatMap(({ targets }) => targets ?? []).join(" ") || "nothing";
   };
-  const pass = (ms = 1_000): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });
-  return { zones, hosts, sessions, views, asked, thresholds, notes, touched, answer, pass };
+  const advance = (ms = 1_000): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });
+  return { zones, hosts, sessions, views, tracked, thresholds, notes, touched, answer, advance };
 }
 
 let order = 0;
-function serve({ views }: World, geoTag: string, ...targets: readonly string[]): void {
+function serve({ views }: Fixture, geoTag: string, ...targets: readonly string[]): void {
   for (const family of ["A", "AAAA"] as const) {
     const own = targets.filter((target) => target.includes(":") === (family === "AAAA"));
     const answer = { kind: "answered", targets: own, verdict: "", carried: true } as const;
@@ -125,182 +132,182 @@ function serve({ views }: World, geoTag: string, ...targets: readonly string[]):
   }
 }
 
-/** A world in which a peer carries the host, and serves it. */
-async function openServed(): Promise<World> {
-  const world = open();
-  world.sessions[0].tell({ app: failover });
-  world.hosts.touchZone(zone);
-  await world.pass();
-  serve(world, "us", "198.51.100.1");
-  return world;
+/** A fixture in which a peer declares and serves the host. */
+async function openServed(): Promise<Fixture> {
+  const fixture = open();
+  fixture.sessions[0].declare({ app: failover });
+  fixture.hosts.touchZone(zone);
+  await fixture.advance();
+  serve(fixture, "us", "198.51.100.1");
+  return fixture;
 }
 
-test("S-04: a host that peers carry is asked for and answered as they balance it, and told of once", async () => {
-  const world = open();
-  const [us, eu] = world.sessions;
-  us.tell({ app: failover });
-  eu.tell({ app: failover });
-  world.hosts.touchZone(zone);
-  await world.pass();
-  assert.deepEqual([...world.asked], [app]);
-  serve(world, "eu", "192.0.2.1");
-  await world.pass(0);
-  assert.equal(world.answer(), "192.0.2.1", "known without waiting for the API server");
-  serve(world, "us", "198.51.100.1");
-  await world.pass(0);
-  assert.equal(world.answer(), "198.51.100.1");
-  serve(world, "us");
-  serve(world, "eu");
-  await world.pass(0);
-  assert.equal(world.answer(), "nothing", "it exists");
-  await world.pass();
-  world.hosts.touchZone(zone);
-  await world.pass();
-  assert.equal(world.notes.length, 1);
+test("a host that only peers declare is tracked, served with their strategy and reported once", async () => {
+  const fixture = open();
+  const [us, eu] = fixture.sessions;
+  us.declare({ app: failover });
+  eu.declare({ app: failover });
+  fixture.hosts.touchZone(zone);
+  await fixture.advance();
+  assert.deepEqual([...fixture.tracked], [app]);
+  serve(fixture, "eu", "192.0.2.1");
+  await fixture.advance(0);
+  assert.equal(fixture.answer(), "192.0.2.1", "known without waiting for the API server");
+  serve(fixture, "us", "198.51.100.1");
+  await fixture.advance(0);
+  assert.equal(fixture.answer(), "198.51.100.1");
+  serve(fixture, "us");
+  serve(fixture, "eu");
+  await fixture.advance(0);
+  assert.equal(fixture.answer(), "nothing", "it exists");
+  await fixture.advance();
+  fixture.hosts.touchZone(zone);
+  await fixture.advance();
+  assert.equal(fixture.notes.length, 1);
 });
 
-test("of two ways to balance a host that of the first geo tag counts, in whichever order they are heard", async () => {
-  const world = open();
-  const [us, eu] = world.sessions;
+test("if peers publish different policies, the first by geo tag wins, regardless of arrival order", async () => {
+  const fixture = open();
+  const [us, eu] = fixture.sessions;
   for (const [session, text] of [
     [us, '"v=1" "strategy=roundRobin"'],
     [eu, failover],
   ] as const) {
-    session.tell({ app: text });
-    world.hosts.touchZone(zone);
-    await world.pass();
+    session.declare({ app: text });
+    fixture.hosts.touchZone(zone);
+    await fixture.advance();
   }
-  serve(world, "eu", "192.0.2.1");
-  serve(world, "us", "198.51.100.1");
-  await world.pass(0);
-  assert.equal(world.answer(), "198.51.100.1");
+  serve(fixture, "eu", "192.0.2.1");
+  serve(fixture, "us", "198.51.100.1");
+  await fixture.advance(0);
+  assert.equal(fixture.answer(), "198.51.100.1");
 });
 
-test("what all peers say at once of a host, in both families, is planned once", async () => {
-  const world = open();
-  world.sessions[0].tell({ app: failover });
-  world.hosts.touchZone(zone);
-  await world.pass();
+test("simultaneous updates from all peers, in both address families, are planned once", async () => {
+  const fixture = open();
+  fixture.sessions[0].declare({ app: failover });
+  fixture.hosts.touchZone(zone);
+  await fixture.advance();
   let plans = 0;
-  const of = world.views.of.bind(world.views);
-  world.views.of = (host) => {
+  const of = fixture.views.of.bind(fixture.views);
+  fixture.views.of = (host) => {
     plans += 1;
     return of(host);
   };
-  serve(world, "eu", "192.0.2.1", "2001:db8::1");
-  serve(world, "us", "198.51.100.1", "2001:db8::2");
-  await world.pass(0);
+  serve(fixture, "eu", "192.0.2.1", "2001:db8::1");
+  serve(fixture, "us", "198.51.100.1", "2001:db8::2");
+  await fixture.advance(0);
   assert.equal(plans, 1);
-  serve(world, "us");
-  await world.pass(0);
+  serve(fixture, "us");
+  await fixture.advance(0);
   assert.equal(plans, 2);
 });
 
-test("a host of a Gslb here is that one's, and the fleet's again when that is gone", async () => {
-  const world = open();
-  world.sessions[0].tell({ app: failover });
-  world.hosts.addHost(app, 0);
-  world.hosts.touchZone(zone);
-  await world.pass();
-  assert.deepEqual([world.answer(), world.hosts.has(app)], ["denied", false]);
-  serve(world, "us", "198.51.100.1");
-  world.hosts.removeHost(app);
+test("a local Gslb's host becomes peer-only when the Gslb is deleted", async () => {
+  const fixture = open();
+  fixture.sessions[0].declare({ app: failover });
+  fixture.hosts.addHost(app, 0);
+  fixture.hosts.touchZone(zone);
+  await fixture.advance();
+  assert.deepEqual([fixture.answer(), fixture.hosts.has(app)], ["denied", false]);
+  serve(fixture, "us", "198.51.100.1");
+  fixture.hosts.removeHost(app);
   assert.deepEqual(
-    [world.answer(), world.hosts.has(app), world.asked.has(app)],
+    [fixture.answer(), fixture.hosts.has(app), fixture.tracked.has(app)],
     ["198.51.100.1", true, true],
   );
-  world.sessions[0].tell({});
-  world.sessions[1].tell({});
-  world.hosts.touchZone(zone);
-  await world.pass();
-  assert.deepEqual([world.answer(), world.asked.has(app)], ["denied", false]);
+  fixture.sessions[0].declare({});
+  fixture.sessions[1].declare({});
+  fixture.hosts.touchZone(zone);
+  await fixture.advance();
+  assert.deepEqual([fixture.answer(), fixture.tracked.has(app)], ["denied", false]);
 });
 
-test("a host whose zone is served apart from now on stands in one DNSEndpoint only", async () => {
-  const world = open();
+test("a host that moves to a new child zone is in only one DNSEndpoint", async () => {
+  const fixture = open();
   const host = `app.sub.${zone}`;
-  world.sessions[0].tell({ "app.sub": failover });
-  world.hosts.touchZone(zone);
-  await world.pass();
-  world.zones.push(`sub.${zone}`);
-  world.hosts.touchAll();
-  await world.pass();
-  const giving = [...world.touched].filter((key) => world.hosts.read(key) !== "none");
-  assert.equal(giving.length, 1);
-  assert.equal(world.answer(host), "nothing");
+  fixture.sessions[0].declare({ "app.sub": failover });
+  fixture.hosts.touchZone(zone);
+  await fixture.advance();
+  fixture.zones.push(`sub.${zone}`);
+  fixture.hosts.touchAll();
+  await fixture.advance();
+  const nonEmpty = [...fixture.touched].filter((key) => fixture.hosts.read(key) !== "none");
+  assert.equal(nonEmpty.length, 1);
+  assert.equal(fixture.answer(host), "nothing");
 });
 
-test("a Gslb takes a host over without a moment in which it is denied", async () => {
-  const world = await openServed();
-  world.hosts.addHost(app, 0);
-  world.hosts.touchZone(zone);
-  await world.pass(5_000);
-  assert.equal(world.answer(), "198.51.100.1", "it has no records yet");
-  world.hosts.handOver([{ dnsName: `other.${zone}`, recordType: "A", targets: [] }]);
-  assert.equal(world.answer(), "198.51.100.1");
-  world.hosts.handOver([{ dnsName: app.toUpperCase(), recordType: "A", targets: [] }]);
-  assert.deepEqual([world.answer(), world.asked.has(app)], ["denied", true]);
+test("a host is served without a gap while a local Gslb takes it over", async () => {
+  const fixture = await openServed();
+  fixture.hosts.addHost(app, 0);
+  fixture.hosts.touchZone(zone);
+  await fixture.advance(5_000);
+  assert.equal(fixture.answer(), "198.51.100.1", "it has no records yet");
+  fixture.hosts.handOver([{ dnsName: `other.${zone}`, recordType: "A", targets: [] }]);
+  assert.equal(fixture.answer(), "198.51.100.1");
+  fixture.hosts.handOver([{ dnsName: app.toUpperCase(), recordType: "A", targets: [] }]);
+  assert.deepEqual([fixture.answer(), fixture.tracked.has(app)], ["denied", true]);
 });
 
-test("a host is not the fleet's for ever where its Gslb gets no DNSEndpoint, nor when that Gslb goes and no peer carries it", async () => {
+test("a handover ends after a timeout, or when the Gslb is deleted and no peer declares the host", async () => {
   for (const isGone of [false, true]) {
-    const world = await openServed();
-    world.hosts.addHost(app, 0);
-    world.sessions[0].tell({});
-    world.sessions[1].tell({});
-    if (isGone) world.hosts.removeHost(app);
-    await world.pass(isGone ? 0 : 31_000);
-    assert.deepEqual([world.answer(), world.asked.has(app)], ["denied", !isGone]);
+    const fixture = await openServed();
+    fixture.hosts.addHost(app, 0);
+    fixture.sessions[0].declare({});
+    fixture.sessions[1].declare({});
+    if (isGone) fixture.hosts.removeHost(app);
+    await fixture.advance(isGone ? 0 : 31_000);
+    assert.deepEqual([fixture.answer(), fixture.tracked.has(app)], ["denied", !isGone]);
   }
 });
 
-/** After so long what peers say is stored, too. */
+/** Long enough for the records to be written to the API server. */
 const storedMs = 3_000;
 
-test("after a restart what was stored is answered before anybody was heard, and a host goes only when all were", async () => {
+test("after a restart, stored hosts are served immediately and removed only once every peer has replied", async () => {
   const server = new FakeObjects();
   const before = open(server);
-  before.sessions[0].tell({ app: failover });
+  before.sessions[0].declare({ app: failover });
   before.hosts.touchZone(zone);
-  await before.pass();
+  await before.advance();
   serve(before, "us", "198.51.100.1");
-  await before.pass(storedMs);
+  await before.advance(storedMs);
   assert.equal([...server.objects.keys()].filter((key) => key.includes("meridian-fleet-")).length, 1);
 
   const after = open(server, "Cloud.Example.com");
   after.hosts.load();
   assert.equal(after.answer(), "198.51.100.1");
-  assert.deepEqual(after.thresholds.get(app), 60, "as us last told");
-  after.sessions[1].tell({});
+  assert.deepEqual(after.thresholds.get(app), 60, "the threshold that us last published");
+  after.sessions[1].declare({});
   after.hosts.touchZone(zone);
-  await after.pass();
-  assert.equal(after.answer(), "198.51.100.1", "us was not heard yet, and may carry it");
-  after.sessions[0].tell({});
+  await after.advance();
+  assert.equal(after.answer(), "198.51.100.1", "us has not replied yet and may declare it");
+  after.sessions[0].declare({});
   after.hosts.touchZone(zone);
-  await after.pass(storedMs);
+  await after.advance(storedMs);
   assert.equal(after.answer(), "denied");
   assert.equal([...server.objects.keys()].filter((key) => key.includes("meridian-fleet-")).length, 0);
 });
 
-test("an API server that takes no writes delays no answer, and is written to when it does", async () => {
+test("failing writes delay no answer and are retried", async () => {
   const server = new FakeObjects();
-  const world = open(server);
+  const fixture = open(server);
   server.failure = new Error("away");
-  world.sessions[0].tell({ app: failover });
-  world.hosts.touchZone(zone);
-  await world.pass();
-  serve(world, "us", "198.51.100.1");
-  await world.pass(0);
-  assert.equal(world.answer(), "198.51.100.1");
+  fixture.sessions[0].declare({ app: failover });
+  fixture.hosts.touchZone(zone);
+  await fixture.advance();
+  serve(fixture, "us", "198.51.100.1");
+  await fixture.advance(0);
+  assert.equal(fixture.answer(), "198.51.100.1");
   server.failure = undefined;
-  await world.pass(60_000);
+  await fixture.advance(60_000);
   assert.equal(server.writes, 1);
 });
 
-test("names that no host may have, or that are another zone's, are not taken over from a peer", async () => {
-  const world = open();
-  world.sessions[0].tell({ "localtargets-app": failover, "bad name": failover });
-  world.hosts.touchZone(zone);
-  await world.pass();
-  assert.deepEqual([...world.asked], []);
+test("invalid and reserved names from a peer are ignored", async () => {
+  const fixture = open();
+  fixture.sessions[0].declare({ "localtargets-app": failover, "bad name": failover });
+  fixture.hosts.touchZone(zone);
+  await fixture.advance();
+  assert.deepEqual([...fixture.tracked], []);
 });

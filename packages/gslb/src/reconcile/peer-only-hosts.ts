@@ -29,7 +29,6 @@ import {
   type StoredPeerOnlyHost,
 } from "./peer-only-endpoint.ts";
 
-/** Who is asked about hosts that others carry, and who answers them. */
 export interface PeerOnlyHostsOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update" | "delete">;
   readonly namespace: string;
@@ -37,14 +36,14 @@ export interface PeerOnlyHostsOptions {
   readonly peers: Pick<Peers, "addHost" | "removeHost" | "sessions">;
   readonly views: Pick<PeerViews, "of">;
   readonly endpoints: Pick<Lister<DnsEndpoint>, "get" | "list">;
-  /** The load-balanced zones that there are now. */
+  /** The load-balanced zones that are currently served. */
   readonly zones: () => readonly string[];
-  /** The ZoneDelegation of one, to tell its user. */
+  /** Finds a zone's ZoneDelegation, on which events are recorded. */
   readonly zoneObject: (zone: string) => ZoneDelegation | undefined;
   readonly events: Pick<EventRecorder, "record">;
   readonly tasks: TaskScope;
-  /** Whether DNSEndpoints are written here: of several replicas only one does. */
-  readonly isWriting: () => boolean;
+  /** Only the leader writes DNSEndpoints. */
+  readonly isLeader: () => boolean;
   readonly meter?: ControllerMeter | undefined;
 }
 
@@ -54,13 +53,13 @@ interface PeerOnlyHost {
   records: readonly DnsEndpointRecord[];
 }
 
-/** Younger than anything that a user makes: whoever else gives a name has it. */
+/** Later than any real creation time, so that every other object wins a conflict over a name. */
 const youngest = "9999-12-31T23:59:59Z";
-const shownMax = 5;
-/** Objects of a zone over which hosts are spread, so that ten thousand fit and a change writes little. */
+const listedHostsMax = 5;
+/** DNSEndpoints per zone. Sharding lets 10,000 hosts fit, and keeps each write small. */
 const shards = 16;
 const storeAfterMs = 2_000;
-/** So long a host is answered on for a Gslb of this cluster that gives no records for it. */
+/** How long a host is still served from here after a local Gslb has claimed it but has produced no records. */
 const handOverMsMax = 30_000;
 
 interface PeerOnlyHostsEvents {
@@ -69,26 +68,25 @@ interface PeerOnlyHostsEvents {
 }
 
 /**
- * Answers for hosts that peers carry and this cluster does not: it is delegated to all the same, and would else deny names
- * that exist. What peers tell with their views is enough to decide as they do; the records are kept in DNSEndpoints of
- * their own, so that they are there after a start, before anybody was asked.
+ * Serves hosts that peers declare and this cluster does not. The zone is delegated to this cluster too, so it would
+ * otherwise return NXDOMAIN for names that exist. Peer views contain enough to reach the same decision as the peers.
+ * The records are stored in separate DNSEndpoints, so that they are available after a restart, before any peer replies.
  *
- * As soon as a Gslb of this cluster holds such a host, the host is that one's; it is answered on until that one gives
- * its records.
+ * When a local Gslb claims such a host, it is served from here until that Gslb has records for it.
  */
 export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   readonly controller: Controller;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: PeerOnlyHostsOptions;
-  /** Hosts that Gslbs of this cluster hold. */
-  readonly #own = new Set<string>();
-  /** Those of them that are still answered here, and until when, by the clock that only rises. */
+  /** Hosts that local Gslbs own. */
+  readonly #localHosts = new Set<string>();
+  /** Local hosts that are still served from here, with the deadline in monotonic milliseconds. */
   readonly #handingOver = new Map<string, number>();
   readonly #hosts = new Map<string, PeerOnlyHost>();
   readonly #shards = new Map<string, Set<string>>();
-  readonly #dirty = new Set<string>();
-  readonly #touched = new Set<string>();
-  readonly #told = new Map<string, string>();
+  readonly #dirtyZones = new Set<string>();
+  readonly #dirtyHosts = new Set<string>();
+  readonly #reportedHosts = new Map<string, string>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: PeerOnlyHostsOptions) {
     super();
@@ -102,35 +100,35 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     });
   }
 
-  /** Has all DNSEndpoints put right. */
+  /** Enqueues every shard's DNSEndpoint. */
   enqueueAll(): void {
     for (const key of this.#shards.keys()) this.controller.enqueue(key);
   }
 
-  /** Takes over what an earlier run stored. Call it once the Gslbs of this cluster are known. */
+  /** Loads the hosts that an earlier run stored. Call it after the local Gslbs have been registered. */
   load(): void {
     for (const object of this.#options.endpoints.list(this.#options.namespace)) {
       if (!isPeerOnlyEndpoint(object)) continue;
       const { zone, hosts } = storedPeerOnlyHosts(object);
       for (const [host, stored] of hosts) {
         const isOfZone = canonicalName(zoneOf(host, this.#options.zones()) ?? "") === zone;
-        if (isOfZone && !this.#own.has(host) && !this.#hosts.has(host))
+        if (isOfZone && !this.#localHosts.has(host) && !this.#hosts.has(host))
           this.#adopt(host, { zone, ...stored });
       }
       this.controller.enqueue(objectKey(object.metadata));
     }
   }
 
-  /** Whether a host is answered from what peers say alone. */
+  /** Whether a host is served from peer data alone. */
   has(host: string): boolean {
     return this.#hosts.has(canonicalName(host));
   }
 
-  /** A Gslb of this cluster holds a host: its peers are asked for it, and it is that one's. */
+  /** Called when a local Gslb owns a host. Tracks it with the peers, and starts the handover if it was peer-only. */
   addHost(host: string, thresholdSeconds: number): void {
     const name = canonicalName(host);
-    const known = this.#own.has(name) ? undefined : this.#hosts.get(name);
-    this.#own.add(name);
+    const known = this.#localHosts.has(name) ? undefined : this.#hosts.get(name);
+    this.#localHosts.add(name);
     if (known !== undefined) {
       this.#handingOver.set(name, this.#runtime.clock.monotonicMs() + handOverMsMax);
       this.controller.enqueueAfter(this.#keyOf(known.zone, name), handOverMsMax);
@@ -138,67 +136,73 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     this.#options.peers.addHost(name, thresholdSeconds);
   }
 
-  /** No Gslb of this cluster holds a host any more. */
+  /** Called when no local Gslb owns a host any more. It becomes peer-only if a peer declares it. */
   removeHost(host: string): void {
     const name = canonicalName(host);
-    this.#own.delete(name);
+    this.#localHosts.delete(name);
     this.#handingOver.delete(name);
     const zone = zoneOf(name, this.#options.zones());
-    const carriers = this.#sessions(zone ?? "").filter(({ copy }) => copy.carries(name));
-    if (zone === undefined || carriers.length === 0) {
+    const declaring = this.#sessions(zone ?? "").filter(({ copy }) => copy.carries(name));
+    if (zone === undefined || declaring.length === 0) {
       this.#drop(name);
       return this.#options.peers.removeHost(name);
     }
-    const policy = carriers.map(({ copy }) => copy.policy(name)).find((told) => told !== undefined);
+    const policy = declaring.map(({ copy }) => copy.policy(name)).find((each) => each !== undefined);
     this.#adopt(name, { zone: canonicalName(zone), policy });
     this.touchZone(zone);
   }
 
-  /** A peer carries other hosts of a zone than before, or balances one otherwise. Taken up in the next turn. */
+  /** Called when a peer's declared hosts or their policies change. The work is batched in a microtask. */
   touchZone(zone: string): void {
-    this.#dirty.add(canonicalName(zone));
-    if (this.#dirty.size > 1) return;
+    this.#dirtyZones.add(canonicalName(zone));
+    if (this.#dirtyZones.size > 1) return;
     this.#options.tasks.start("sync hosts declared by peers", async () => {
       await Promise.resolve();
-      const zones = [...this.#dirty];
-      this.#dirty.clear();
-      for (const each of zones) this.#follow(each);
+      const zones = [...this.#dirtyZones];
+      this.#dirtyZones.clear();
+      for (const each of zones) this.#syncZone(each);
     });
   }
 
-  /** Zones came or went. */
+  /** Called when zones are added or removed. */
   touchAll(): void {
     const zones = [...this.#hosts.values()].map(({ zone }) => zone);
     for (const zone of new Set([...zones, ...this.#options.zones()])) this.touchZone(zone);
   }
 
-  /** A peer's view of a host is another. Planned in the next turn, once for all that peers say of it in this one. */
+  /**
+   * Called when a peer's view of a host changes. Planning is deferred to a microtask, so several changes share one
+   * plan.
+   */
   touchHost(host: string): void {
     if (!this.#hosts.has(host)) return;
-    this.#touched.add(host);
-    if (this.#touched.size > 1) return;
+    this.#dirtyHosts.add(host);
+    if (this.#dirtyHosts.size > 1) return;
     this.#options.tasks.start("plan hosts declared by peers", async () => {
       await Promise.resolve();
-      const hosts = [...this.#touched];
-      this.#touched.clear();
+      const hosts = [...this.#dirtyHosts];
+      this.#dirtyHosts.clear();
       for (const each of hosts) if (this.#hosts.has(each)) this.#plan(each);
     });
   }
 
-  /** A DNSEndpoint is there, or was changed or deleted by somebody: ours is put right. */
+  /** Called for every DNSEndpoint event. Enqueues a peer-only DNSEndpoint that differs from the plan. */
   touchEndpoint(object: DnsEndpoint): void {
     const key = objectKey(object.metadata);
     const isOurs = isPeerOnlyEndpoint(object) || this.#shards.has(key);
     if (isOurs && !this.#isUpToDate(key)) this.controller.enqueue(key);
   }
 
-  /** A Gslb of this cluster gives these records now: their hosts are answered from here no more. */
+  /** Called with a local Gslb's planned records. Completes the handover of their hosts. */
   handOver(records: readonly DnsEndpointRecord[]): void {
     if (this.#handingOver.size > 0)
       for (const { dnsName = "" } of records) this.#handOver(canonicalName(dnsName));
   }
 
-  /** What a DNSEndpoint of ours says now, whether it is stored already or not; `undefined` for every other. */
+  /**
+   * The planned records of a peer-only DNSEndpoint, stored or not: `none` if it is empty, `undefined` for other
+   * objects.
+   */
   read(key: string): IndexedEndpoint | "none" | undefined {
     const stored = this.#options.endpoints.get(key);
     if (!isPeerOnlyEndpoint(stored) && !this.#shards.has(key)) return undefined;
@@ -210,60 +214,60 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     };
   }
 
-  #follow(zone: string): void {
+  #syncZone(zone: string): void {
     const isServed = this.#options.zones().some((each) => canonicalName(each) === zone);
-    const carriage = isServed ? this.#carriage(zone) : new Map<string, Carried>();
+    const declared = isServed ? this.#declaredHosts(zone) : new Map<string, DeclaredHost>();
     for (const [host, known] of [...this.#hosts]) {
-      if (known.zone !== zone || carriage.has(host) || this.#own.has(host)) continue;
-      // Who was not heard since the start may carry it.
+      if (known.zone !== zone || declared.has(host) || this.#localHosts.has(host)) continue;
+      // A peer that has not replied since startup may still declare it.
       if (isServed && !this.#isSettled(zone)) continue;
       this.#drop(host);
       this.#options.peers.removeHost(host);
     }
-    for (const [host, { policy }] of carriage) {
+    for (const [host, { policy }] of declared) {
       const known = this.#hosts.get(host);
-      // What peers say of all the others is the same as before, and there may be thousands.
+      // Skip unchanged hosts: there may be thousands.
       const isSame = known?.zone === zone && deepEqual(policy ?? known.policy, known.policy);
-      if (!isSame && !this.#own.has(host)) this.#adopt(host, { zone, policy });
+      if (!isSame && !this.#localHosts.has(host)) this.#adopt(host, { zone, policy });
     }
-    this.#tell(zone);
+    this.#reportHosts(zone);
   }
 
-  /** The hosts of a zone that peers carry, each with what the first of them by geo tag says of how it is balanced. */
-  #carriage(zone: string): ReadonlyMap<string, Carried> {
-    const carriage = new Map<string, Carried>();
+  /** The hosts of a zone that peers declare, each with the policy of the first peer, by geo tag, that publishes one. */
+  #declaredHosts(zone: string): ReadonlyMap<string, DeclaredHost> {
+    const declared = new Map<string, DeclaredHost>();
     const zones = this.#options.zones();
     for (const { copy } of this.#sessions(zone)) {
       for (const host of copy.hosts()) {
-        if (carriage.get(host)?.policy !== undefined || this.#own.has(host)) continue;
+        if (declared.get(host)?.policy !== undefined || this.#localHosts.has(host)) continue;
         const isOfZone = canonicalName(zoneOf(host, zones) ?? "") === canonicalName(zone);
         if (!isOfZone || balancedHostProblem(host, zone) !== undefined) continue;
-        carriage.set(host, { policy: copy.policy(host) });
+        declared.set(host, { policy: copy.policy(host) });
       }
     }
-    return carriage;
+    return declared;
   }
 
-  /** In the same order in every cluster. */
+  /** Sorted by geo tag, so that every cluster picks the same policy. */
   #sessions(zone: string): ReturnType<Peers["sessions"]> {
     return [...this.#options.peers.sessions(zone)].sort((a, b) => (a.geoTag < b.geoTag ? -1 : 1));
   }
 
-  /** Whether every peer has told which hosts it carries, or cannot tell. */
+  /** Whether every peer has reported its declared hosts, or is unable to. */
   #isSettled(zone: string): boolean {
     return this.#options.peers.sessions(zone).every((session) => session.areDeclaredHostsKnown);
   }
 
   #adopt(
     host: string,
-    { zone, ...of }: { readonly zone: string } & Carried & Partial<StoredPeerOnlyHost>,
+    { zone, ...declared }: { readonly zone: string } & DeclaredHost & Partial<StoredPeerOnlyHost>,
   ): void {
     const key = this.#keyOf(zone, host);
     const known = this.#hosts.get(host);
     const isMoved = known !== undefined && known.zone !== zone;
     if (isMoved) this.#drop(host);
-    const policy = of.policy ?? known?.policy;
-    this.#hosts.set(host, { zone, policy, records: known?.records ?? of.records ?? [] });
+    const policy = declared.policy ?? known?.policy;
+    this.#hosts.set(host, { zone, policy, records: known?.records ?? declared.records ?? [] });
     const shard = this.#shards.get(key) ?? new Set<string>();
     this.#shards.set(key, shard.add(host));
     this.#options.peers.addHost(host, policy?.splitBrainThresholdSeconds ?? 0);
@@ -287,8 +291,12 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   #plan(host: string): void {
     const known = this.#hosts.get(host)!;
     const { records: planned, afterMs } = planPeerOnlyHost({
-      ...{ host, policy: known.policy, geoTag: this.#options.geoTag, stored: known.records },
-      ...{ views: this.#options.views.of(host), now: this.#runtime.clock.now() },
+      host,
+      policy: known.policy,
+      geoTag: this.#options.geoTag,
+      stored: known.records,
+      views: this.#options.views.of(host),
+      now: this.#runtime.clock.now(),
     });
     const records = withPolicy(planned, known.policy);
     const key = this.#keyOf(known.zone, host);
@@ -300,19 +308,20 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
 
   #changed(key: string): void {
     this.emit("records", key);
-    // Answered at once, and stored a little later: in a fleet a host mostly gets its Gslb everywhere at about the same time.
+    // Served immediately but stored after a delay, because a host usually gets its Gslb in all clusters at about the
+    // same time.
     this.controller.enqueueAfter(key, storeAfterMs);
   }
 
   async #reconcile(key: string, signal: AbortSignal): Promise<void> {
     const nowMs = this.#runtime.clock.monotonicMs();
     for (const host of this.#shards.get(key) ?? []) {
-      const leftMs = (this.#handingOver.get(host) ?? Infinity) - nowMs;
-      if (leftMs <= 0) this.#handOver(host);
+      const remainingMs = (this.#handingOver.get(host) ?? Infinity) - nowMs;
+      if (remainingMs <= 0) this.#handOver(host);
       else this.#plan(host);
-      if (leftMs > 0 && leftMs < Infinity) this.controller.enqueueAfter(key, leftMs);
+      if (remainingMs > 0 && remainingMs < Infinity) this.controller.enqueueAfter(key, remainingMs);
     }
-    if (this.#isUpToDate(key) || !this.#options.isWriting()) return;
+    if (this.#isUpToDate(key) || !this.#options.isLeader()) return;
     const records = this.#recordsOf(key);
     if (records.length === 0) {
       this.#shards.delete(key);
@@ -349,23 +358,23 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     return `${this.#options.namespace}/meridian-fleet-${textHash(zone).toString(16)}-${textHash(host) % shards}`;
   }
 
-  /** Tells the zone's user which hosts have no Gslb here, each time that they are others. */
-  #tell(zone: string): void {
+  /** Records an event on the ZoneDelegation whenever the set of hosts without a local Gslb changes. */
+  #reportHosts(zone: string): void {
     const hosts = [...this.#hosts]
-      .flatMap(([host, known]) => (known.zone === zone && !this.#own.has(host) ? [host] : []))
+      .flatMap(([host, known]) => (known.zone === zone && !this.#localHosts.has(host) ? [host] : []))
       .sort();
     const text = hosts.join();
-    if (text === (this.#told.get(zone) ?? "")) return;
-    this.#told.set(zone, text);
+    if (text === (this.#reportedHosts.get(zone) ?? "")) return;
+    this.#reportedHosts.set(zone, text);
     const object = this.#options.zoneObject(zone);
     if (hosts.length === 0 || object === undefined) return;
-    const shown = hosts.slice(0, shownMax).join(", ");
-    const more = hosts.length > shownMax ? ` and ${hosts.length - shownMax} more` : "";
+    const shown = hosts.slice(0, listedHostsMax).join(", ");
+    const more = hosts.length > listedHostsMax ? ` and ${hosts.length - listedHostsMax} more` : "";
     const message = `this cluster has no Gslb for ${shown}${more}; it answers with the targets and strategy that its peers publish`;
     this.#options.events.record(object, { type: "Normal", reason: "HostsWithoutGslb", message });
   }
 }
 
-interface Carried {
+interface DeclaredHost {
   readonly policy: PublishedPolicy | undefined;
 }

@@ -19,7 +19,7 @@ import {
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import { serviceObjects } from "../resources/core-kinds.ts";
 
-interface Selecting {
+interface SelectorUsers {
   readonly selector: LabelSelector;
   readonly keys: Set<string>;
 }
@@ -31,22 +31,24 @@ interface Entry {
   readonly selections: readonly Selection[];
 }
 
-/** A change of one object: how it was and how it is, where it was and is there. */
+/** An object before and after a change. `old` is absent for an addition and `now` for a deletion. */
 export interface ObjectChange {
-  readonly old?: KubeObject;
-  readonly now?: KubeObject;
-  /** Both say the same to whoever has found the object; only its labels may differ. */
+  readonly old?: KubeObject | undefined;
+  readonly now?: KubeObject | undefined;
+  /** The fields that Gslbs read are unchanged. The labels may still differ. */
   readonly isSame: boolean;
 }
 
-/** Which Gslbs an object concerns, so that a change wakes those and no others: those that looked for it. */
+/** Maps objects to the Gslbs that looked them up, so that a change enqueues only those Gslbs. */
 export class ReferenceIndex {
   readonly #entries = new Map<string, Entry>();
   readonly #byService = new Map<string, Set<string>>();
   readonly #byObject = new Map<string, Set<string>>();
   readonly #byKind = new Map<string, Set<string>>();
-  /** By kind and namespace (empty: all), then by the text of the selector: many Gslbs look for the same. */
-  readonly #bySelection = new Map<string, Map<string, Selecting>>();
+  /**
+   * Keyed by kind and namespace (empty for all namespaces), then by selector text, since many Gslbs share a selector.
+   */
+  readonly #bySelection = new Map<string, Map<string, SelectorUsers>>();
 
   set(key: string, reads: RecordedReads, services: readonly ServiceRef[]): void {
     this.remove(key);
@@ -61,13 +63,13 @@ export class ReferenceIndex {
     for (const object of entry.objects) add(this.#byObject, object, key);
     for (const kind of entry.kinds) add(this.#byKind, kind, key);
     for (const { kind, namespace, selector } of entry.selections) {
-      const place = placeOf(kind, namespace);
-      const there = this.#bySelection.get(place) ?? new Map<string, Selecting>();
-      this.#bySelection.set(place, there);
+      const scope = scopeOf(kind, namespace);
+      const bySelector = this.#bySelection.get(scope) ?? new Map<string, SelectorUsers>();
+      this.#bySelection.set(scope, bySelector);
       const text = formatLabelSelector(selector);
-      const selecting = there.get(text) ?? { selector, keys: new Set<string>() };
-      there.set(text, selecting);
-      selecting.keys.add(key);
+      const users = bySelector.get(text) ?? { selector, keys: new Set<string>() };
+      bySelector.set(text, users);
+      users.keys.add(key);
     }
   }
 
@@ -79,12 +81,12 @@ export class ReferenceIndex {
     for (const object of entry.objects) drop(this.#byObject, object, key);
     for (const kind of entry.kinds) drop(this.#byKind, kind, key);
     for (const { kind, namespace, selector } of entry.selections) {
-      const place = placeOf(kind, namespace);
-      const there = this.#bySelection.get(place);
-      const selecting = there?.get(formatLabelSelector(selector));
-      selecting?.keys.delete(key);
-      if (selecting?.keys.size === 0) there?.delete(formatLabelSelector(selector));
-      if (there?.size === 0) this.#bySelection.delete(place);
+      const scope = scopeOf(kind, namespace);
+      const bySelector = this.#bySelection.get(scope);
+      const users = bySelector?.get(formatLabelSelector(selector));
+      users?.keys.delete(key);
+      if (users?.keys.size === 0) bySelector?.delete(formatLabelSelector(selector));
+      if (bySelector?.size === 0) this.#bySelection.delete(scope);
     }
   }
 
@@ -98,12 +100,12 @@ export class ReferenceIndex {
     return this.#byObject.get(readSlices(serviceKey, part)) ?? [];
   }
 
-  /** Gslbs that read objects of a kind, for when what there is of it becomes known, or nothing is any more. */
+  /** Gslbs that read objects of a kind. They are enqueued when that kind's informer changes state. */
   ofKind(kind: ObjectKind): Iterable<string> {
     return this.#byKind.get(kindName(kind)) ?? [];
   }
 
-  /** Gslbs that what an object says matters to, or whose selector matches it now and did not before, or the reverse. */
+  /** Gslbs that read the changed fields of an object, or whose selector has started or stopped matching it. */
   ofChange(kind: ObjectKind, { old, now, isSame }: ObjectChange): ReadonlySet<string> {
     const keys = new Set<string>();
     const object = now ?? old;
@@ -121,17 +123,17 @@ export class ReferenceIndex {
         reads.push(...[...before!, ...after!].map(readExposedServices));
     }
     for (const read of reads) for (const key of this.#byObject.get(read) ?? []) keys.add(key);
-    for (const place of [placeOf(kind, namespace), placeOf(kind, undefined)])
-      for (const { selector, keys: selecting } of this.#bySelection.get(place)?.values() ?? []) {
-        const did = old !== undefined && matchesLabels(selector, old.metadata.labels);
-        const does = now !== undefined && matchesLabels(selector, now.metadata.labels);
-        if (did !== does || (does && !isSame)) for (const key of selecting) keys.add(key);
+    for (const scope of [scopeOf(kind, namespace), scopeOf(kind, undefined)])
+      for (const { selector, keys: users } of this.#bySelection.get(scope)?.values() ?? []) {
+        const matchedBefore = old !== undefined && matchesLabels(selector, old.metadata.labels);
+        const matchesNow = now !== undefined && matchesLabels(selector, now.metadata.labels);
+        if (matchedBefore !== matchesNow || (matchesNow && !isSame)) for (const key of users) keys.add(key);
       }
     return keys;
   }
 }
 
-function placeOf(kind: ObjectKind, namespace: string | undefined): string {
+function scopeOf(kind: ObjectKind, namespace: string | undefined): string {
   return `${kindName(kind)} ${namespace ?? ""}`;
 }
 

@@ -2,8 +2,9 @@ import type { Peers } from "../peers/peers.ts";
 import type { HostClaims } from "./host-claims.ts";
 
 /**
- * For which hosts peers are asked, and which Gslb each is asked for. One that another Gslb takes over is asked for on: to forget
- * what peers said of it would make a backup answer itself until they are heard again.
+ * The hosts whose peer targets are tracked, and the Gslb that each is tracked for. A host stays tracked when another
+ * Gslb takes it over. Dropping its peer views would make a secondary cluster answer with its own addresses until the
+ * peers reply again.
  */
 export class TrackedHosts {
   readonly #peers: Pick<Peers, "addHost" | "removeHost">;
@@ -16,7 +17,7 @@ export class TrackedHosts {
     this.#claims = claims;
   }
 
-  /** Has peers asked for these hosts of a Gslb, in canonical form, and no longer for others that it had and nobody holds. */
+  /** Tracks these canonical hosts for a Gslb, and stops tracking its other hosts unless another Gslb now owns them. */
   set(key: string, hosts: ReadonlySet<string>, splitBrainThresholdSeconds: number): void {
     for (const host of hosts) {
       this.#gslbOf.set(host, key);
@@ -24,20 +25,19 @@ export class TrackedHosts {
     }
     for (const host of this.#hostsOf.get(key) ?? []) {
       if (hosts.has(host) || this.#gslbOf.get(host) !== key) continue;
-      const heir = this.#claims.holder(host) ?? key;
-      if (heir === key) {
+      const nextOwner = this.#claims.holder(host) ?? key;
+      if (nextOwner === key) {
         this.#gslbOf.delete(host);
         this.#peers.removeHost(host);
       } else {
-        this.#gslbOf.set(host, heir);
-        this.#hostsOf.set(heir, new Set([...(this.#hostsOf.get(heir) ?? []), host]));
+        this.#gslbOf.set(host, nextOwner);
+        this.#hostsOf.set(nextOwner, new Set([...(this.#hostsOf.get(nextOwner) ?? []), host]));
       }
     }
     if (hosts.size === 0) this.#hostsOf.delete(key);
     else this.#hostsOf.set(key, hosts);
   }
 
-  /** The Gslb is gone, and claims nothing any more. */
   remove(key: string): void {
     this.set(key, new Set(), 0);
   }

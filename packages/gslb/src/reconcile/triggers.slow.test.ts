@@ -10,9 +10,9 @@ import {
 import { gatewayObjects, httpRouteObjects, tlsRouteObjects } from "../resources/gateway-api.ts";
 import { istioGatewayObjects, virtualServiceObjects } from "../resources/istio.ts";
 import { dnsEndpointType, gslbType } from "../resources/resource-types.ts";
-import { openGslbWorld, type GslbWorld } from "../testdata/gslb-world.ts";
+import { createGslbFixture, type GslbFixture } from "../testdata/gslb-world.ts";
 
-// Which Gslbs are reconciled after one change in the cluster: those that it concerns, each once, and no other.
+// Checks that one change in the cluster reconciles each affected Gslb once, and no others.
 
 const gatewayApi = "gateway.networking.k8s.io";
 const istio = "networking.istio.io/v1";
@@ -103,8 +103,8 @@ const toIngress = { apiVersion: "networking.k8s.io/v1", kind: "Ingress" };
 const toRoute = (kind: string, version = "v1"): object => ({ apiVersion: `${gatewayApi}/${version}`, kind });
 const exposed = { "k8gb.io/exposed-ip-addresses": "10.9.9.9" };
 
-/** One Gslb for each way to refer. */
-function fill({ truth, define }: GslbWorld): void {
+/** Creates one Gslb for each kind of reference. */
+function fill({ truth, define }: GslbFixture): void {
   define(httpRouteObjects, "v1");
   define(tlsRouteObjects, "v1alpha3");
   define(gatewayObjects, "v1");
@@ -113,7 +113,7 @@ function fill({ truth, define }: GslbWorld): void {
   const objects = [
     ingress("named"),
     gslb("named", { ...toIngress, name: "named" }),
-    // Serves with the same Service.
+    // Shares its Service with "named".
     ingress("twin", { service: "s-named" }),
     gslb("twin", { ...toIngress, name: "twin" }),
     ingress("labelled", { labels: { team: "a" } }),
@@ -165,27 +165,27 @@ function fill({ truth, define }: GslbWorld): void {
 
 interface Change {
   readonly name: string;
-  readonly change: (world: GslbWorld) => void;
-  readonly wakes: readonly string[];
+  readonly change: (fixture: GslbFixture) => void;
+  readonly reconciles: readonly string[];
 }
 
 const put =
   (...objects: readonly KubeObject[]) =>
-  ({ truth }: GslbWorld): void => {
+  ({ truth }: GslbFixture): void => {
     for (const each of objects) truth.put(each);
   };
 const remove =
   (type: ResourceType, name: string, namespace = "demo") =>
-  ({ truth }: GslbWorld): void =>
+  ({ truth }: GslbFixture): void =>
     truth.remove(type, { name, namespace });
-/** Changes what is stored. */
+/** Updates a stored object. */
 const change =
   (
     type: ResourceType,
     name: string,
     fields: { readonly metadata?: object; readonly namespace?: string } & Fields,
   ) =>
-  ({ truth }: GslbWorld): void => {
+  ({ truth }: GslbFixture): void => {
     const { metadata, namespace = "demo", ...rest } = fields;
     const stored = truth.get(type, { name, namespace })!;
     truth.put({ ...stored, ...rest, metadata: { ...stored.metadata, ...metadata } });
@@ -201,52 +201,60 @@ const inV1 = (
 
 const changes: readonly Change[] = [
   {
-    name: "a slice with another number of ready endpoints wakes all whom its Service serves",
+    name: "a change in ready endpoints reconciles every Gslb that uses the Service",
     change: put(slice("s-named", 1, { ready: [true, true] })),
-    wakes: ["named", "twin"],
+    reconciles: ["named", "twin"],
   },
   {
-    name: "a slice that says the same of readiness wakes nobody",
+    name: "an EndpointSlice changes but its readiness does not",
     change: change(endpointSliceType, "s-named-1", {
       labels: {},
       metadata: { annotations: { touched: "x" } },
     }),
-    wakes: [],
+    reconciles: [],
   },
   {
-    name: "D19: a slice in another namespace, where a backend is",
+    name: "an EndpointSlice is created in a backend's other namespace",
     change: put(slice("s-far", 1, { namespace: "other" }), slice("s-far", 2)),
-    wakes: ["far"],
+    reconciles: ["far"],
   },
-  { name: "a new slice", change: put(slice("s-http", 2)), wakes: ["http"] },
-  { name: "a slice that goes", change: remove(endpointSliceType, "s-mesh-1"), wakes: ["mesh"] },
+  { name: "an EndpointSlice is created", change: put(slice("s-http", 2)), reconciles: ["http"] },
   {
-    name: "a slice that moves to another Service",
+    name: "an EndpointSlice is deleted",
+    change: remove(endpointSliceType, "s-mesh-1"),
+    reconciles: ["mesh"],
+  },
+  {
+    name: "an EndpointSlice moves to another Service",
     change: change(endpointSliceType, "s-mesh-1", {
       metadata: { labels: { "kubernetes.io/service-name": "s-tls" } },
     }),
-    wakes: ["mesh", "tls"],
+    reconciles: ["mesh", "tls"],
   },
-  { name: "a slice of nobody's Service", change: put(slice("other", 1)), wakes: [] },
-  { name: "D19: a Service that goes", change: remove(serviceType, "s-tls"), wakes: ["tls"] },
-  { name: "D19: a Service that comes", change: put(service("s-twin-new")), wakes: [] },
   {
-    name: "D19: a Service gets another address: whoever refers to it",
+    name: "an EndpointSlice of an unused Service is created",
+    change: put(slice("other", 1)),
+    reconciles: [],
+  },
+  { name: "a Service is deleted", change: remove(serviceType, "s-tls"), reconciles: ["tls"] },
+  { name: "an unused Service is created", change: put(service("s-twin-new")), reconciles: [] },
+  {
+    name: "a referenced Service gets another address",
     change: change(serviceType, "balancer", { status: { loadBalancer: { ingress: [{ ip: "192.0.2.8" }] } } }),
-    wakes: ["balancer"],
+    reconciles: ["balancer"],
   },
   {
-    name: "D19: the Service of an Istio Gateway gets another address",
+    name: "the Service of an Istio Gateway gets another address",
     change: change(serviceType, "istio", {
       namespace: "istio-ingress",
       status: { loadBalancer: { ingress: [{ ip: "192.0.2.8" }] } },
     }),
-    wakes: ["mesh"],
+    reconciles: ["mesh"],
   },
   {
     name: "another Service gets the labels that an Istio Gateway selects",
     change: put(service("istio-2", { labels: { app: "gateway" } })),
-    wakes: ["mesh"],
+    reconciles: ["mesh"],
   },
   {
     name: "the Service of an Istio Gateway gets an annotation",
@@ -254,45 +262,45 @@ const changes: readonly Change[] = [
       namespace: "istio-ingress",
       metadata: { annotations: { a: "b" } },
     }),
-    wakes: [],
+    reconciles: [],
   },
   {
-    name: "D19: a referenced Ingress gets another address",
+    name: "a referenced Ingress gets another address",
     change: change(ingressType, "named", { status: { loadBalancer: { ingress: [{ ip: "192.0.2.9" }] } } }),
-    wakes: ["named"],
+    reconciles: ["named"],
   },
   {
-    name: "a referenced Ingress gets an annotation of somebody",
+    name: "a referenced Ingress gets an unrelated annotation",
     change: change(ingressType, "named", { metadata: { annotations: { "cert.example/a": "b" } } }),
-    wakes: [],
+    reconciles: [],
   },
   {
-    name: "a referenced Ingress gets a label that nobody selects",
+    name: "a referenced Ingress gets a label that no selector uses",
     change: change(ingressType, "labelled", { metadata: { labels: { team: "a", more: "x" } } }),
-    wakes: [],
+    reconciles: [],
   },
   {
     name: "a selected Ingress loses the label",
     change: change(ingressType, "labelled", { metadata: { labels: {} } }),
-    wakes: ["labelled"],
+    reconciles: ["labelled"],
   },
   {
     name: "a second Ingress gets the label",
     change: put(ingress("second", { labels: { team: "a" } })),
-    wakes: ["labelled"],
+    reconciles: ["labelled"],
   },
   {
     name: "an Ingress with the label in another namespace",
     change: put(ingress("far", { namespace: "other", labels: { team: "a" } })),
-    wakes: [],
+    reconciles: [],
   },
-  { name: "D17: a referenced Ingress goes", change: remove(ingressType, "twin"), wakes: ["twin"] },
-  { name: "an Ingress comes that was missed", change: put(ingress("missing")), wakes: ["missing"] },
+  { name: "a referenced Ingress is deleted", change: remove(ingressType, "twin"), reconciles: ["twin"] },
+  { name: "a missing Ingress is created", change: put(ingress("missing")), reconciles: ["missing"] },
   {
-    name: "a hand changes the Ingress of an embedded spec",
+    name: "a user edits an embedded Ingress",
     change: change(ingressType, "embedded", { spec: { rules: [] } }),
-    // It counts as it is stored: once changed, once put right.
-    wakes: ["embedded", "embedded"],
+    // Reconciled once for the edit, and once more after it is reverted.
+    reconciles: ["embedded", "embedded"],
   },
   {
     name: "a route gets another host",
@@ -301,99 +309,99 @@ const changes: readonly Change[] = [
         spec: { hostnames: [host("http2")], parentRefs: [{ name: "g1" }], rules: [] },
       }),
     ),
-    wakes: ["http"],
+    reconciles: ["http"],
   },
   {
     name: "a route's status, which its controller writes",
     change: change(inV1(httpRouteObjects), "http", { status: { parents: [{}] } }),
-    wakes: [],
+    reconciles: [],
   },
-  { name: "D17: a route goes", change: remove(inV1(httpRouteObjects), "told"), wakes: ["told"] },
+  { name: "a route is deleted", change: remove(inV1(httpRouteObjects), "told"), reconciles: ["told"] },
   {
-    name: "D19: a Gateway gets another address: all its routes, since the address identifies its proxy",
+    name: "a Gateway gets another address: all its routes, since the address identifies its proxy",
     change: put(gateway("g1", at("192.0.2.99"))),
-    wakes: ["http", "told"],
+    reconciles: ["http", "told"],
   },
   {
-    name: "a Gateway counts one more route of a listener",
+    name: "a Gateway's count of attached routes changes",
     change: put(gateway("g2", { ...at("192.0.2.3"), listeners: [{ name: "a", attachedRoutes: 7 }] })),
-    wakes: [],
+    reconciles: [],
   },
-  { name: "D17: a Gateway goes", change: remove(inV1(gatewayObjects), "g2"), wakes: ["far", "tls"] },
+  { name: "a Gateway is deleted", change: remove(inV1(gatewayObjects), "g2"), reconciles: ["far", "tls"] },
   {
     name: "a VirtualService changes",
     change: change(inV1(virtualServiceObjects), "mesh", {
       spec: { hosts: [host("mesh2")], gateways: ["edge"] },
     }),
-    wakes: ["mesh"],
+    reconciles: ["mesh"],
   },
   {
-    name: "an Istio Gateway selects others",
+    name: "an Istio Gateway's selector changes",
     change: change(inV1(istioGatewayObjects), "edge", { spec: { selector: { app: "other" } } }),
-    wakes: ["mesh"],
+    reconciles: ["mesh"],
   },
   {
-    name: "D19: the annotation with the exposed addresses changes",
+    name: "the annotation with the exposed addresses changes",
     change: change(gslbType, "told", {
       metadata: { annotations: { "k8gb.io/exposed-ip-addresses": "10.8.8.8" } },
     }),
-    wakes: ["told"],
+    reconciles: ["told"],
   },
   {
-    name: "D19: the annotation with the host changes",
+    name: "the annotation with the host changes",
     change: change(gslbType, "balancer", {
       metadata: { annotations: { "k8gb.io/hostname": host("balancer2") } },
     }),
-    wakes: ["balancer"],
+    reconciles: ["balancer"],
   },
   {
-    name: "F-02: another writer changes an annotation of its own each second",
+    name: "another controller changes its own annotation on a Gslb",
     change: change(gslbType, "told", {
       metadata: { annotations: { ...exposed, "other.example/tick": "17" } },
     }),
-    wakes: [],
+    reconciles: [],
   },
   {
     name: "a Gslb's spec changes",
     change: change(gslbType, "named", {
       spec: { strategy: { type: "geoip" }, resourceRef: { ...toIngress, name: "named" } },
     }),
-    wakes: ["named"],
+    reconciles: ["named"],
   },
   {
     name: "a Gslb's labels change",
     change: change(gslbType, "named", { metadata: { labels: { a: "b" } } }),
-    wakes: [],
+    reconciles: [],
   },
   {
-    name: "a hand changes a DNSEndpoint",
+    name: "a user edits a DNSEndpoint",
     change: change(dnsEndpointType, "http", { spec: { endpoints: [] } }),
-    wakes: ["http"],
+    reconciles: ["http"],
   },
-  { name: "a DNSEndpoint goes", change: remove(dnsEndpointType, "tls"), wakes: ["tls"] },
+  { name: "a DNSEndpoint is deleted", change: remove(dnsEndpointType, "tls"), reconciles: ["tls"] },
   {
-    name: "the definition of a kind goes, and its objects with it",
+    name: "a CRD is deleted with its objects",
     change: ({ undefine }) => undefine(tlsRouteObjects),
-    wakes: ["tls", "tls", "tls"],
+    reconciles: ["tls", "tls", "tls"],
   },
   {
-    name: "a kind is served in another version, in which its objects say the same",
+    name: "a kind's served version changes but its objects do not",
     change: ({ define }) => define(tlsRouteObjects, "v1"),
-    wakes: [],
+    reconciles: [],
   },
 ];
 
-for (const { name, change: make, wakes } of changes)
+for (const { name, change: make, reconciles } of changes)
   test(`one change: ${name}`, async () => {
-    const world = openGslbWorld();
-    fill(world);
-    await world.start();
-    const all = world.takeReconciled();
-    // One each, although what was written comes back as events.
+    const fixture = createGslbFixture();
+    fill(fixture);
+    await fixture.start();
+    const all = fixture.takeReconciled();
+    // One reconcile each, although the controller's own writes come back as watch events.
     assert.deepEqual([all.length, new Set(all).size], [11, 11], all.join());
-    make(world);
-    await world.clock.advance(5000);
-    const found = world.takeReconciled().map((key) => key.replace("demo/", ""));
-    assert.deepEqual(found, wakes);
-    await world.close();
+    make(fixture);
+    await fixture.clock.advance(5000);
+    const found = fixture.takeReconciled().map((key) => key.replace("demo/", ""));
+    assert.deepEqual(found, reconciles);
+    await fixture.close();
   });

@@ -17,7 +17,7 @@ import type { ObjectPair } from "../cache/optional-informers.ts";
 import { sameRelevantFields } from "./relevant-fields.ts";
 import type { ZoneDelegationController } from "../delegation/zone-delegation-controller.ts";
 
-/** What changes in the cluster wake. */
+/** The components that informer events are routed to. */
 export interface TriggerTargets {
   readonly tasks: TaskScope;
   readonly cache: ClusterCache;
@@ -29,10 +29,10 @@ export interface TriggerTargets {
 }
 
 /**
- * Wakes exactly the reconciles that a change in the cluster concerns. DNSEndpoints and statuses that we wrote come back as changes too; they are
- * told by their content and wake nobody.
+ * Enqueues exactly the reconciles that an informer event affects. Events for the operator's own DNSEndpoint and status
+ * writes are recognised by their content and trigger no reconcile.
  *
- * @param restoreZones puts a configured ZoneDelegation back that was deleted
+ * @param restoreZones recreates a ZoneDelegation from the settings after it was deleted
  */
 export function watchCluster(targets: TriggerTargets, restoreZones: () => Promise<void>): void {
   watchGslbs(targets);
@@ -56,65 +56,65 @@ function watchGslbs({ cache, gslbs }: TriggerTargets): void {
           (name) => old.metadata.annotations?.[name] === gslb.metadata.annotations?.[name],
         ) &&
         deepEqual(old.spec, gslb.spec);
-      // Another replica may have written the status, or anybody.
-      const isNews = ![old.status, gslbs.latest(key)?.plan.status].some((known) =>
-        tellSame(known, gslb.status),
+      // Another replica or a user may have written the status.
+      const isForeignStatus = ![old.status, gslbs.latest(key)?.plan.status].some((known) =>
+        sameStatus(known, gslb.status),
       );
-      if (!isSame || isNews) gslbs.controller.enqueue(key);
+      if (!isSame || isForeignStatus) gslbs.controller.enqueue(key);
     },
     onDelete: (gslb) => gslbs.controller.enqueue(objectKey(gslb.metadata)),
   });
 }
 
-/** Whether two statuses are alike in what every CRD keeps of them. A plan takes hosts and last known addresses from there. */
-function tellSame(a: GslbStatus | undefined, b: GslbStatus | undefined): boolean {
+/** Compares the fields that no version of the CRD prunes. Planning reads hosts and last known addresses from them. */
+function sameStatus(a: GslbStatus | undefined, b: GslbStatus | undefined): boolean {
   const fields = ["servers", "loadBalancer", "serviceHealth", "healthyRecords"] as const;
   return fields.every((field) => deepEqual(a?.[field], b?.[field]));
 }
 
 function watchEndpoints({ cache, gslbs, publisher }: TriggerTargets): void {
-  const wake = (object: DnsEndpoint, isGone: boolean): void => {
+  const enqueue = (object: DnsEndpoint, isDeleted: boolean): void => {
     const key = objectKey(object.metadata);
     publisher.touch(key);
     const gslb = cache.gslbs.lister.get(key);
-    if (gslb !== undefined && (isGone || !isUpToDate(object, gslb, gslbs.latest(key)?.plan.records)))
+    if (gslb !== undefined && (isDeleted || !isUpToDate(object, gslb, gslbs.latest(key)?.plan.records)))
       gslbs.controller.enqueue(key);
   };
   cache.endpoints.addHandler({
-    onAdd: (object) => wake(object, false),
-    onUpdate: (_old, object) => wake(object, false),
-    onDelete: (object) => wake(object, true),
+    onAdd: (object) => enqueue(object, false),
+    onUpdate: (_old, object) => enqueue(object, false),
+    onDelete: (object) => enqueue(object, true),
   });
 }
 
-/** EndpointSlices, where a change affects the readiness of their Service. */
+/** Handles EndpointSlice changes that affect the readiness of their Service. */
 function watchBackends({ cache, gslbs }: TriggerTargets): void {
-  const wakeService = (key: string | undefined): void => {
+  const enqueueForService = (key: string | undefined): void => {
     if (key !== undefined) for (const gslb of gslbs.index.ofService(key)) gslbs.controller.enqueue(gslb);
   };
-  const wakeReaders = (slice: EndpointSlice, part: SlicePart): void => {
+  const enqueueReaders = (slice: EndpointSlice, part: SlicePart): void => {
     for (const key of gslbs.index.ofSlices(serviceKeyOf(slice)?.[0] ?? "", part))
       gslbs.controller.enqueue(key);
   };
-  const wakeSlice = (slice: EndpointSlice): void => {
-    wakeService(serviceKeyOf(slice)?.[0]);
-    wakeReaders(slice, "readiness");
+  const enqueueForSlice = (slice: EndpointSlice): void => {
+    enqueueForService(serviceKeyOf(slice)?.[0]);
+    enqueueReaders(slice, "readiness");
   };
   cache.slices.addHandler({
     onAdd: (slice, { initial }) => {
-      if (!initial) wakeSlice(slice);
+      if (!initial) enqueueForSlice(slice);
     },
     onUpdate(old, slice) {
       if (serviceKeyOf(old)?.[0] !== serviceKeyOf(slice)?.[0]) {
-        wakeSlice(old);
-        wakeSlice(slice);
+        enqueueForSlice(old);
+        enqueueForSlice(slice);
       }
-      if (readyEndpoints(old) !== readyEndpoints(slice)) wakeService(serviceKeyOf(slice)?.[0]);
-      if (!deepEqual(readyNodes(old), readyNodes(slice))) wakeReaders(slice, "nodes");
+      if (readyEndpoints(old) !== readyEndpoints(slice)) enqueueForService(serviceKeyOf(slice)?.[0]);
+      if (!deepEqual(readyNodes(old), readyNodes(slice))) enqueueReaders(slice, "nodes");
       // Every Gslb behind a proxy reads its Service, so scaling the proxy must not reconcile them all.
-      if (readinessOf(old) !== readinessOf(slice)) wakeReaders(slice, "readiness");
+      if (readinessOf(old) !== readinessOf(slice)) enqueueReaders(slice, "readiness");
     },
-    onDelete: wakeSlice,
+    onDelete: enqueueForSlice,
   });
 }
 
@@ -125,32 +125,31 @@ function readinessOf(slice: EndpointSlice): "ready" | "unready" | "empty" {
 
 function watchReferences(targets: TriggerTargets): void {
   const { cache, gslbs, zones } = targets;
-  const wake = (keys: Iterable<string>): void => {
+  const enqueue = (keys: Iterable<string>): void => {
     for (const key of keys) gslbs.controller.enqueue(key);
   };
   const changed = (kind: ObjectKind, { old, now }: ObjectPair): void => {
     const isSame = old !== undefined && now !== undefined && sameRelevantFields(kind, old, now);
-    const keys = new Set(gslbs.index.ofChange(kind, { ...(old && { old }), ...(now && { now }), isSame }));
+    const keys = new Set(gslbs.index.ofChange(kind, { old, now, isSame }));
     if (!isSame) for (const object of [old, now]) for (const key of gslbOwners(object)) keys.add(key);
-    wake(keys);
+    enqueue(keys);
   };
   cache.optional.onChange(changed);
-  cache.optional.onState((kind) => wake(gslbs.index.ofKind(kind)));
+  cache.optional.onState((kind) => enqueue(gslbs.index.ofKind(kind)));
 
   const handlerOf = (kind: ObjectKind): InformerHandler => ({
     onAdd: (now, { initial }) => {
       if (initial) return;
       changed(kind, { now });
-      if (isOwnAddressSource(now)) zones.enqueueAll();
+      if (exposesDnsServer(now)) zones.enqueueAll();
     },
     onUpdate(old, now) {
       changed(kind, { old, now });
-      if ((isOwnAddressSource(old) || isOwnAddressSource(now)) && !sameAddresses(old, now))
-        zones.enqueueAll();
+      if ((exposesDnsServer(old) || exposesDnsServer(now)) && !sameAddresses(old, now)) zones.enqueueAll();
     },
     onDelete(old) {
       changed(kind, { old });
-      if (isOwnAddressSource(old)) zones.enqueueAll();
+      if (exposesDnsServer(old)) zones.enqueueAll();
     },
   });
   cache.ingresses.addHandler(handlerOf(ingressObjects));
@@ -162,7 +161,7 @@ function gslbOwners(object: KubeObject | undefined): readonly string[] {
   return isGslbReference(owner) ? [`${object?.metadata.namespace ?? ""}/${owner.name}`] : [];
 }
 
-/** Whether two states of an object make the same of the addresses of the own DNS server. */
+/** Whether two versions of an object give this cluster's DNS server the same addresses. */
 function sameAddresses(
   old: KubeObject & { readonly spec?: unknown; readonly status?: unknown },
   now: KubeObject & { readonly spec?: unknown; readonly status?: unknown },
@@ -174,7 +173,7 @@ function sameAddresses(
   );
 }
 
-function isOwnAddressSource(object: KubeObject): boolean {
+function exposesDnsServer(object: KubeObject): boolean {
   const labels = object.metadata.labels ?? {};
   return labels["app.kubernetes.io/name"] === "coredns" || labels["k8gb.io/ip-source"] === "true";
 }

@@ -30,7 +30,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
   const { client, config, meter, tracer } = options;
   const { cache, peers, views, members, servedZones, geo, leadership, recordProblems } = inputs;
   const zones = (): readonly string[] => servedZones.zones;
-  const isWriting = (): boolean => leadership.isLeading;
+  const isLeader = (): boolean => leadership.isLeading;
 
   const peerOnlyHosts = new PeerOnlyHosts(runtime, {
     client,
@@ -44,7 +44,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
       cache.zones.lister.list().find(({ spec }) => canonicalName(spec?.loadBalancedZone ?? "") === zone),
     events: inputs.events,
     tasks: inputs.tasks,
-    isWriting,
+    isLeader,
     meter,
   });
   const snapshots = new SnapshotBuilder(runtime.clock, {
@@ -67,7 +67,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     snapshots,
     peers: peerOnlyHosts,
     zones,
-    isWriting,
+    isLeader,
     observer: inputs.instrumentation,
     tracer,
     meter,

@@ -13,7 +13,7 @@ const gslb: Gslb = {
 const records = [{ dnsName: "app.x", recordType: "A", recordTTL: 30, targets: ["192.0.2.1"] }];
 const marks = { "k8gb.io/dnstype": "local", "k8gb.absa.oss/dnstype": "local" };
 
-test("a DNSEndpoint has both marks as labels and as annotations, and the Gslb as its controller", () => {
+test("a DNSEndpoint has both dnstype keys as labels and annotations, and the Gslb as its controller", () => {
   assert.deepEqual(desiredEndpoint(gslb, records).metadata, {
     name: "app",
     namespace: "demo",
@@ -32,7 +32,7 @@ test("a DNSEndpoint has both marks as labels and as annotations, and the Gslb as
   });
 });
 
-test("a stored DNSEndpoint that is as it should be is left alone; what others added stays", () => {
+test("an up-to-date DNSEndpoint is left alone, and an update keeps labels that others added", () => {
   const desired = desiredEndpoint(gslb, records);
   const stored: DnsEndpoint = {
     ...desired,
@@ -43,7 +43,7 @@ test("a stored DNSEndpoint that is as it should be is left alone; what others ad
   assert.deepEqual([changed.spec?.endpoints, changed.metadata.labels], [[], { ...marks, team: "a" }]);
 });
 
-test("one without a controller becomes the Gslb's; one with another stays its", () => {
+test("a DNSEndpoint without a controller is adopted, and one with another controller is not", () => {
   const bare: DnsEndpoint = {
     ...desiredEndpoint(gslb, records),
     metadata: { name: "app", namespace: "demo" },
@@ -67,7 +67,7 @@ const source = (
   return readIndexedEndpoint("demo/app", cache);
 };
 
-test("a DNSEndpoint counts as the operator's own while the Gslb that controls it lives, with that Gslb's age", () => {
+test("a DNSEndpoint is the operator's own, with its Gslb's creation time, while that Gslb exists", () => {
   const object = desiredEndpoint(gslb, records);
   const { isOwn, since } = source(object, gslb)!.source;
   assert.deepEqual([isOwn, since], [true, "2026-01-01T00:00:00Z"]);
@@ -76,7 +76,7 @@ test("a DNSEndpoint counts as the operator's own while the Gslb that controls it
   assert.equal(source(undefined, gslb), undefined);
 });
 
-test("one that only a person made counts as theirs, if it has either mark of this DNS server", () => {
+test("a user's DNSEndpoint is served if it has either dnstype label set to local", () => {
   const marked = (labels: Readonly<Record<string, string>>): ReturnType<typeof readIndexedEndpoint> => {
     const metadata = { name: "app", namespace: "demo", labels };
     return source({ ...desiredEndpoint(gslb, records), metadata }, gslb);
@@ -87,7 +87,7 @@ test("one that only a person made counts as theirs, if it has either mark of thi
   assert.equal(marked({}), undefined);
 });
 
-test("an object that lacks any of what we write into it is not as wanted", () => {
+test("a DNSEndpoint that differs in any managed field is not up to date", () => {
   const desired = desiredEndpoint(gslb, records);
   const { metadata } = desired;
   assert.ok(isUpToDate(desired, gslb, records));
@@ -110,7 +110,7 @@ const predecessor: Gslb = {
 };
 const handedOver = { apiVersion: "v1", kind: "Service", name: "app", uid: "u8" };
 
-test("a legacy Gslb hands its DNSEndpoint over to the one that follows it, in one write with the records; others stay", () => {
+test("a successor takes over a legacy Gslb's DNSEndpoint in one write, keeping other owners", () => {
   const made = desiredEndpoint(predecessor, records);
   assert.equal(made.metadata.ownerReferences?.[0]?.apiVersion, "k8gb.absa.oss/v1beta1");
   const owners = [...made.metadata.ownerReferences, handedOver];
@@ -126,11 +126,11 @@ test("a legacy Gslb hands its DNSEndpoint over to the one that follows it, in on
     ],
   );
   assert.equal(withRecords(taken, gslb, records), taken);
-  // The way back is no way.
+  // The legacy Gslb cannot take it back.
   assert.match(endpointProblem(taken, predecessor)!, /controlled by Gslb app/);
 });
 
-test("the DNSEndpoint of a legacy Gslb counts while it or the one that follows it lives, or nobody can tell", () => {
+test("a legacy Gslb's DNSEndpoint is served while it or its successor exists, or while that is unknown", () => {
   const object = desiredEndpoint(predecessor, records);
   assert.equal(source(object, predecessor)?.source.isOwn, true);
   assert.equal(source(object, gslb)?.source.isOwn, true);

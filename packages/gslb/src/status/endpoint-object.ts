@@ -5,7 +5,7 @@ import { isEnding, typeOfGslb } from "../resources/legacy-gslb.ts";
 import { isPredecessor } from "../resources/owner.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 
-/** The DNSEndpoint of a Gslb: of its name, and collected with it. */
+/** The DNSEndpoint of a Gslb. It has the Gslb's name and is garbage collected with it. */
 export function desiredEndpoint(gslb: Gslb, records: readonly DnsEndpointRecord[]): DnsEndpoint {
   const { name = "", namespace = "" } = gslb.metadata;
   return {
@@ -23,9 +23,9 @@ export function desiredEndpoint(gslb: Gslb, records: readonly DnsEndpointRecord[
 }
 
 /**
- * The stored DNSEndpoint with the records in it; itself where nothing differs. What others added to its metadata stays,
- * and so does a controller that it has; where it has none, the Gslb becomes it. A legacy Gslb hands it over to the one that
- * follows it.
+ * Applies the records to a stored DNSEndpoint, and returns the same object if nothing differs. Metadata that others
+ * added is kept, and so is an existing controller reference. The Gslb becomes the controller if there is none, or if it
+ * is the legacy Gslb that this one replaces.
  */
 export function withRecords(
   stored: DnsEndpoint,
@@ -47,7 +47,7 @@ export function withRecords(
   return deepEqual(next, stored) ? stored : next;
 }
 
-/** Whether a stored DNSEndpoint is what was last wanted for its Gslb, in all that we write into it. */
+/** Whether a stored DNSEndpoint has the desired value in every field that the operator writes. */
 export function isUpToDate(
   stored: DnsEndpoint,
   gslb: Gslb,
@@ -58,19 +58,19 @@ export function isUpToDate(
 }
 
 /**
- * Whether a Gslb has a DNSEndpoint, or is to get one. What the collector takes from a Gslb that is being deleted must not be
- * made anew, nor what its successor will make.
+ * Whether a Gslb has, or should get, a DNSEndpoint. One that was garbage collected from a terminating Gslb must not be
+ * recreated, and a legacy Gslb must not create one that its successor will create.
  */
 export function hasEndpoint(gslb: Gslb, stored: DnsEndpoint | undefined): boolean {
   return stored === undefined ? !isEnding(gslb) : endpointProblem(stored, gslb) === undefined;
 }
 
-/** Why a stored DNSEndpoint is not the Gslb's to write, or `undefined` where it is. */
+/** Why the Gslb may not write a stored DNSEndpoint, or `undefined` if it may. */
 export function endpointProblem(stored: DnsEndpoint | undefined, gslb: Gslb): string | undefined {
   const controller = stored === undefined ? undefined : controllerOf(stored);
   if (controller === undefined || controller.uid === gslb.metadata.uid) return undefined;
   const { namespace = "", name = "" } = gslb.metadata;
-  // A Gslb of this name that was deleted and made again takes it as its own only once the old one is collected.
+  // A Gslb that was deleted and recreated is no successor: it must wait until the old DNSEndpoint is garbage collected.
   if (isPredecessor(controller, gslb)) return undefined;
   return `DNSEndpoint ${namespace}/${name} is controlled by ${controller.kind} ${controller.name}; delete it or rename the Gslb`;
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Condition } from "@meridian/kube";
 import type { GslbStatus } from "../resources/gslb.ts";
 import { host, plan, server, type Given } from "../testdata/gslb-plans.ts";
-import { conditionNotes, pickNotes } from "./gslb-events.ts";
+import { conditionNotes, clusterChangeNotes } from "./gslb-events.ts";
 
 function status(
   ...conditions: readonly (readonly [string, Condition["status"], string, string])[]
@@ -27,16 +27,16 @@ const bad = ["Accepted", "False", "InvalidSpec", "spec.strategy.type is wrong"] 
 const notesOf = (before: GslbStatus | undefined, after: GslbStatus): readonly string[] =>
   conditionNotes(before, after).map(({ type, reason, message }) => `${type} ${reason} ${message}`);
 
-test("a Gslb that is fine from the start is no news", () => {
+test("a new healthy Gslb gets no event", () => {
   assert.deepEqual(notesOf(undefined, status(fine)), []);
 });
 
-test("what turns bad is a warning, once", () => {
+test("a condition that becomes bad gets one warning", () => {
   assert.deepEqual(notesOf(status(fine), status(bad)), ["Warning InvalidSpec spec.strategy.type is wrong"]);
   assert.deepEqual(notesOf(status(bad), status(bad)), []);
 });
 
-test("what is good again is told", () => {
+test("a condition that recovers gets an event", () => {
   assert.deepEqual(notesOf(status(bad), status(fine)), ["Normal Accepted Accepted is True again: fine"]);
 });
 
@@ -56,7 +56,7 @@ test("reference problems keep the reasons that k8gb's users look for", () => {
   );
 });
 
-const failoverMessage = (given: Given): string => pickNotes(plan(), plan(given))[0]?.message ?? "";
+const failoverMessage = (given: Given): string => clusterChangeNotes(plan(), plan(given))[0]?.message ?? "";
 
 test("a failover event names the actual cause", () => {
   const { services } = server(host);

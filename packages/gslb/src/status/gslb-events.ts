@@ -4,17 +4,16 @@ import { clusterChanges } from "../decide/cluster-change.ts";
 import { canonicalName } from "../decide/dns-name.ts";
 import type { GslbPlan } from "../decide/plan-gslb.ts";
 
-/** Reasons that follow from what another condition tells. */
+/** Reasons that only follow from another condition, and so get no event of their own. */
 const consequences: readonly string[] = ["NothingToPublish", "NotAccepted", "NoPrimary"];
 
-/** What of a status events are told from. */
 interface ConditionedStatus {
   readonly conditions?: readonly Condition[];
 }
 
 /**
- * What to tell about conditions that changed: each that turned bad, or is bad for another reason, and each that is good
- * again. A Gslb that was never looked at and is fine is no news.
+ * Events for changed conditions: one for each that became bad or has a new reason or message, and one for each that
+ * recovered. A new object that is healthy gets none.
  */
 export function conditionNotes(
   before: ConditionedStatus | undefined,
@@ -40,8 +39,8 @@ export function conditionNotes(
   return notes;
 }
 
-/** Tells of each host whose clusters changed: which now answer, and why. */
-export function pickNotes(before: GslbPlan | undefined, after: GslbPlan): readonly EventNote[] {
+/** An event for each host whose serving clusters changed, with the reason. */
+export function clusterChangeNotes(before: GslbPlan | undefined, after: GslbPlan): readonly EventNote[] {
   return clusterChanges(before, after).map(({ host, from, to, why }) => ({
     type: to.length === 0 ? "Warning" : "Normal",
     reason: "ClustersChanged",
@@ -56,7 +55,7 @@ function isServed(host: string, { records, recordRefusals }: GslbPlan): boolean 
   return records !== undefined && recordRefusals?.has(canonicalName(host)) !== true;
 }
 
-/** Two events that users of k8gb look for keep their reason and the shape of their text. */
+/** Two events keep k8gb's reason and message format, because users search for them. */
 function wording(condition: {
   readonly type: string;
   readonly reason: string;

@@ -14,33 +14,32 @@ import { desiredEndpoint, withRecords } from "./endpoint-object.ts";
 import { conditionNotes } from "./gslb-events.ts";
 import { WrittenStatuses } from "./written-statuses.ts";
 
-/** What Gslbs are read and written with. */
-export interface GslbObjectsOptions {
+export interface GslbClientOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update" | "updateStatus">;
   readonly cache: { readonly gslbs: { readonly lister: Pick<Lister<Gslb>, "get"> } };
   readonly events: Pick<EventRecorder, "record">;
 }
 
-/** Reads Gslbs with what was written of them last, and writes their statuses and DNSEndpoints, only where something differs. */
-export class GslbObjects {
-  readonly #options: GslbObjectsOptions;
-  /** Gslbs as our own status write returned them, for as long as the copy stays the one that was there at the write. */
-  readonly #written = new Map<string, { readonly gslb: Gslb; readonly copy: Gslb }>();
-  readonly #kept = new WrittenStatuses<GslbStatus>();
+/** Writes Gslb statuses and DNSEndpoints if they differ, and reads Gslbs with its own status writes applied. */
+export class GslbClient {
+  readonly #options: GslbClientOptions;
+  /** The result of each status write. It is valid while the informer cache still holds `cached`. */
+  readonly #written = new Map<string, { readonly gslb: Gslb; readonly cached: Gslb }>();
+  readonly #statuses = new WrittenStatuses<GslbStatus>();
 
-  constructor(options: GslbObjectsOptions) {
+  constructor(options: GslbClientOptions) {
     this.#options = options;
   }
 
-  /** The newest that is known of a Gslb, with its status as it was last wanted; `undefined` where it is gone. */
+  /** The newest known version of a Gslb, with any pruned status fields restored. `undefined` if it was deleted. */
   get(key: string): Gslb | undefined {
     const gslb = this.#newest(key);
     if (gslb === undefined) return undefined;
-    const status = this.#kept.of(key, gslb);
+    const status = this.#statuses.of(key, gslb);
     return status === undefined || status === gslb.status ? gslb : { ...gslb, status };
   }
 
-  /** Brings a Gslb's DNSEndpoint, of which the copy has this, to these records. */
+  /** Creates or updates a Gslb's DNSEndpoint. `stored` is the version in the informer cache. */
   async writeEndpoint(
     gslb: Gslb,
     stored: DnsEndpoint | undefined,
@@ -55,48 +54,47 @@ export class GslbObjects {
   }
 
   /**
-   * Brings a Gslb's status up to date, and tells by events what changed in it.
+   * Updates a Gslb's status, and records events for the conditions that changed.
    *
-   * @returns false where somebody else wrote the Gslb first, so that it must be read again
+   * @returns false if the Gslb was changed or deleted meanwhile, so that it must be read again
    */
-  async writeStatus(gslb: Gslb, wanted: GslbStatus, signal: AbortSignal): Promise<boolean> {
+  async writeStatus(gslb: Gslb, desired: GslbStatus, signal: AbortSignal): Promise<boolean> {
     const key = objectKey(gslb.metadata);
-    if (deepEqual(gslb.status, wanted)) return true;
-    const copy = this.#options.cache.gslbs.lister.get(key);
+    if (deepEqual(gslb.status, desired)) return true;
+    const cached = this.#options.cache.gslbs.lister.get(key);
     try {
       const written = await this.#options.client.updateStatus<Gslb>(
         typeOfGslb(gslb),
-        { ...gslb, status: wanted },
+        { ...gslb, status: desired },
         { signal },
       );
-      if (copy !== undefined) this.#written.set(key, { gslb: dropManagedFields(written), copy });
-      this.#kept.set(key, wanted, written);
+      if (cached !== undefined) this.#written.set(key, { gslb: dropManagedFields(written), cached });
+      this.#statuses.set(key, desired, written);
     } catch (error) {
       if (!isConflict(error) && !isNotFound(error)) throw error;
       this.#written.delete(key);
       return false;
     }
-    for (const note of conditionNotes(gslb.status, wanted)) this.#options.events.record(gslb, note);
+    for (const note of conditionNotes(gslb.status, desired)) this.#options.events.record(gslb, note);
     return true;
   }
 
-  /** The Gslb is gone. */
   forget(key: string): void {
     this.#written.delete(key);
-    this.#kept.forget(key);
+    this.#statuses.forget(key);
   }
 
   /**
-   * The copy's object, or ours where the copy has not seen our status write yet. A copy that has moved since may be past the
-   * write, which can come back before its answer does and together with a later change; if it is not, the next write
-   * conflicts and is tried again.
+   * Returns the result of the last status write until the informer cache changes, and the cached object after that. The
+   * watch event can arrive before the write's response and together with a later change, so a changed cache may already
+   * be newer than the write. If it is older, the next write conflicts and is retried.
    */
   #newest(key: string): Gslb | undefined {
-    const copy = this.#options.cache.gslbs.lister.get(key);
+    const cached = this.#options.cache.gslbs.lister.get(key);
     const written = this.#written.get(key);
-    if (copy === undefined || written === undefined) return copy;
-    if (copy === written.copy) return written.gslb;
+    if (cached === undefined || written === undefined) return cached;
+    if (cached === written.cached) return written.gslb;
     this.#written.delete(key);
-    return copy;
+    return cached;
   }
 }

@@ -6,15 +6,15 @@ import type { Gslb } from "../resources/gslb.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import { CacheLag } from "../cache/cache-lag.ts";
 import { hasEndpoint } from "./endpoint-object.ts";
-import { pickNotes } from "./gslb-events.ts";
-import { GslbObjects, type GslbObjectsOptions } from "./gslb-objects.ts";
+import { clusterChangeNotes } from "./gslb-events.ts";
+import { GslbClient, type GslbClientOptions } from "./gslb-objects.ts";
 import { isWriteRejected } from "./write-rejection.ts";
 import { writingController, type WritingObservers } from "./writing-controller.ts";
 
-export interface GslbWriterOptions extends GslbObjectsOptions, WritingObservers {
+export interface GslbWriterOptions extends GslbClientOptions, WritingObservers {
   readonly cache: EndpointCache;
   /** Only the leader writes to the API server. */
-  readonly isWriting: () => boolean;
+  readonly isLeader: () => boolean;
   /** Whether any Gslb is queued for planning. */
   readonly isPlanning: () => boolean;
   /** Called when the API server starts or stops rejecting a Gslb's writes, so that its status can report it. */
@@ -57,7 +57,7 @@ export class GslbWriter {
   readonly controller: Controller;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: GslbWriterOptions;
-  readonly #objects: GslbObjects;
+  readonly #client: GslbClient;
   readonly #lag = new CacheLag();
   readonly #pending = new Map<string, PendingWrite>();
   readonly #rejections = new Map<string, string>();
@@ -68,7 +68,7 @@ export class GslbWriter {
     const { client, cache, events } = options;
     this.#runtime = runtime;
     this.#options = options;
-    this.#objects = new GslbObjects({ client, cache, events });
+    this.#client = new GslbClient({ client, cache, events });
     this.controller = writingController(runtime, options, {
       name: "gslb-writer",
       concurrency,
@@ -78,7 +78,7 @@ export class GslbWriter {
 
   /** Returns a Gslb with its pending status applied, or `undefined` if it has been deleted. */
   get(key: string): Gslb | undefined {
-    const gslb = this.#objects.get(key);
+    const gslb = this.#client.get(key);
     const pending = this.#pending.get(key);
     const isAhead =
       gslb !== undefined && pending !== undefined && gslb.metadata.uid === pending.gslb.metadata.uid;
@@ -93,12 +93,12 @@ export class GslbWriter {
   /** Queues a plan for writing, replacing any pending plan of the same Gslb. */
   write(planned: PlannedGslb, before: GslbPlan | undefined): void {
     const key = objectKey(planned.gslb.metadata);
-    if (!this.#options.isWriting()) return this.forget(key);
+    if (!this.#options.isLeader()) return this.forget(key);
     const nowMs = this.#runtime.clock.monotonicMs();
     // Most reconciles change nothing, such as after a Pod is added, and a large cluster has a steady stream of them.
     if (!isSamePlan(planned.plan, before)) this.#quietAtMs = nowMs + quietMs;
     const { dueMs = nowMs + waitMsMax, notes = [] } = this.#pending.get(key) ?? {};
-    const unrecorded = [...notes.slice(-earlierNotesMax), ...pickNotes(before, planned.plan)];
+    const unrecorded = [...notes.slice(-earlierNotesMax), ...clusterChangeNotes(before, planned.plan)];
     this.#pending.set(key, { dueMs, notes: unrecorded, ...planned });
     this.controller.enqueue(key);
   }
@@ -114,20 +114,20 @@ export class GslbWriter {
     this.#pending.delete(key);
     this.#rejections.delete(key);
     this.#lag.caughtUp(key);
-    this.#objects.forget(key);
+    this.#client.forget(key);
   }
 
   async #reconcile(key: string, signal: AbortSignal): Promise<ReconcileResult> {
     await this.#waitForQuiet(key, signal);
     const planned = this.#pending.get(key);
-    const gslb = this.#objects.get(key);
+    const gslb = this.#client.get(key);
     // If the Gslb was deleted or its spec has changed, another reconcile will follow.
     if (planned === undefined || gslb === undefined || !isSameSpec(gslb, planned.gslb)) return undefined;
-    if (!this.#options.isWriting()) return this.forget(key);
+    if (!this.#options.isLeader()) return this.forget(key);
     try {
       return await this.#write(gslb, planned, signal);
     } finally {
-      if (this.#objects.get(key) === undefined) this.forget(key);
+      if (this.#client.get(key) === undefined) this.forget(key);
     }
   }
 
@@ -162,7 +162,7 @@ export class GslbWriter {
 
   /** Writes a plan's status and records pending events. @returns false if the Gslb was changed or deleted meanwhile */
   async #writeStatus(gslb: Gslb, { status }: GslbPlan, signal: AbortSignal): Promise<boolean> {
-    const isWritten = await this.#objects.writeStatus(gslb, status, signal);
+    const isWritten = await this.#client.writeStatus(gslb, status, signal);
     const notes = this.#pending.get(objectKey(gslb.metadata))?.notes.splice(0) ?? [];
     for (const note of notes) this.#options.events.record(gslb, note);
     return isWritten;
@@ -177,7 +177,7 @@ export class GslbWriter {
     try {
       if (stored === undefined) log.info("Creating a new DNSEndpoint", { gslb: key });
       await traced(span.child("SaveDNSEndpoint"), () =>
-        this.#objects.writeEndpoint(gslb, stored, { records, signal }),
+        this.#client.writeEndpoint(gslb, stored, { records, signal }),
       );
     } catch (error) {
       if (!signal.aborted) log.warn("Failed to update DNSEndpoint", { gslb: key, error });

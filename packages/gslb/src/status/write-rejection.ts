@@ -1,12 +1,14 @@
 import { isStatusError, type StatusFailure } from "@meridian/kube";
 
-/** Codes that trying again does not change: a bad request, no permission, too large, invalid. */
-const codes: readonly number[] = [400, 403, 413, 422];
+/** Status codes that a retry does not fix: bad request, forbidden, too large and invalid. */
+const rejectionCodes: readonly number[] = [400, 403, 413, 422];
 
-/** How soon what was refused is tried again: somebody must change something first, and may do so where nobody here sees it. */
+/**
+ * Retry interval for a rejected write. Someone has to fix the cause first, possibly in an object that is not watched.
+ */
 export const rejectedRetryMs = 60_000;
 
-/** True where the API server will not take what was written, and trying again will hardly help. */
+/** Whether the API server rejected a write in a way that an immediate retry will not fix. */
 export function isWriteRejected(error: unknown): error is StatusFailure {
-  return isStatusError(error) && codes.includes(error.code);
+  return isStatusError(error) && rejectionCodes.includes(error.code);
 }

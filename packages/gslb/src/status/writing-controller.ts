@@ -1,14 +1,13 @@
 import { Controller, type ControllerMeter, type ControllerOptions } from "@meridian/controller";
 import type { Runtime } from "@meridian/runtime";
 
-/** Who is told of how writing for Gslbs goes. */
 export interface WritingObservers {
   readonly meter?: ControllerMeter | undefined;
-  /** A write failed, and is tried again. */
+  /** Called when a write has failed and will be retried. */
   readonly onFailure: (key: string) => void;
 }
 
-/** A controller that writes for Gslbs, by their keys. A write that is broken off counts as no failure. */
+/** Creates a controller that writes objects for Gslbs, keyed by Gslb. An aborted write does not count as a failure. */
 export function writingController(
   runtime: Pick<Runtime, "clock" | "log">,
   { meter, onFailure }: WritingObservers,

@@ -12,18 +12,18 @@ function object(uid: string, status?: Status): KubeObject & { readonly status?: 
   return { apiVersion: "v1", kind: "Thing", metadata: { name: "a", uid }, ...(status && { status }) };
 }
 
-test("of a status of which the server keeps a part, the whole is known while that part is there", () => {
-  const kept = new WrittenStatuses<Status>();
+test("a pruned status is restored as long as the stored part is unchanged", () => {
+  const statuses = new WrittenStatuses<Status>();
   const wanted = { shown: "1", pruned: "2" };
-  kept.set("a", wanted, object("1", { shown: "1" }));
-  assert.equal(kept.of("a", object("1", { shown: "1" })), wanted);
-  assert.deepEqual(kept.of("a", object("1", { shown: "somebody else's" })), { shown: "somebody else's" });
+  statuses.set("a", wanted, object("1", { shown: "1" }));
+  assert.equal(statuses.of("a", object("1", { shown: "1" })), wanted);
+  assert.deepEqual(statuses.of("a", object("1", { shown: "somebody else's" })), { shown: "somebody else's" });
 });
 
-test("an object that was made anew has the status that it shows, though it says the same", () => {
-  const kept = new WrittenStatuses<Status>();
-  kept.set("a", { pruned: "2" }, object("1"));
-  assert.equal(kept.of("a", object("2")), undefined);
-  kept.forget("a");
-  assert.equal(kept.of("a", object("1")), undefined);
+test("a recreated or forgotten object keeps its own status", () => {
+  const statuses = new WrittenStatuses<Status>();
+  statuses.set("a", { pruned: "2" }, object("1"));
+  assert.equal(statuses.of("a", object("2")), undefined);
+  statuses.forget("a");
+  assert.equal(statuses.of("a", object("1")), undefined);
 });

@@ -1,35 +1,36 @@
 import { deepEqual, type KubeObject } from "@meridian/kube";
 
-/** A status as it was wanted and as the server kept it, which differ where an older CRD prunes fields. */
-interface KeptStatus<S> {
+/** A status as it was sent and as the API server stored it. They differ if an older CRD prunes fields. */
+interface PrunedStatus<S> {
   readonly uid: string | undefined;
-  readonly wanted: S;
+  readonly desired: S;
   readonly stored: S | undefined;
 }
 
 /**
- * What was last written as the status of objects, by key. Where k8gb's own CRD keeps only a part of it, conditions that it
- * prunes would else look new, and be told and dated anew, each time.
+ * Remembers the last status written to each object. k8gb's CRD prunes conditions, which would otherwise look new in
+ * every reconcile and get a new event and transition time.
  */
 export class WrittenStatuses<S> {
-  readonly #kept = new Map<string, KeptStatus<S>>();
+  readonly #pruned = new Map<string, PrunedStatus<S>>();
 
-  /** An object's status as it was last wanted, as long as what the server kept of that is there; else as it stands. */
+  /**
+   * Returns the full status that was last written if the object still has its pruned form, and otherwise the object's.
+   */
   of(key: string, { metadata, status }: KubeObject & { readonly status?: S }): S | undefined {
-    const kept = this.#kept.get(key);
-    const isKept = kept !== undefined && kept.uid === metadata.uid && deepEqual(kept.stored, status);
-    return isKept ? kept.wanted : status;
+    const pruned = this.#pruned.get(key);
+    const isCurrent = pruned !== undefined && pruned.uid === metadata.uid && deepEqual(pruned.stored, status);
+    return isCurrent ? pruned.desired : status;
   }
 
-  /** Takes note of a status that was written, by the object that the server answered. */
-  set(key: string, wanted: S, { metadata, status }: KubeObject & { readonly status?: S }): void {
+  /** Records a status write, given the object that the API server returned. */
+  set(key: string, desired: S, { metadata, status }: KubeObject & { readonly status?: S }): void {
     // A status that was stored whole is in the informer cache already.
-    if (deepEqual(wanted, status)) this.#kept.delete(key);
-    else this.#kept.set(key, { uid: metadata.uid, wanted, stored: status });
+    if (deepEqual(desired, status)) this.#pruned.delete(key);
+    else this.#pruned.set(key, { uid: metadata.uid, desired, stored: status });
   }
 
-  /** The object is gone. */
   forget(key: string): void {
-    this.#kept.delete(key);
+    this.#pruned.delete(key);
   }
 }

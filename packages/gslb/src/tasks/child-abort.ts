@@ -1,32 +1,32 @@
 import { setMaxListeners } from "node:events";
 
-/** Made once: taking a stack costs more than most tasks do. */
-const over = new Error("the operation was cancelled");
+/** Shared, because capturing a stack trace costs more than most tasks do. */
+const cancelled = new Error("the operation was cancelled");
 
 /**
- * A signal that aborts with another one, or before it by `end`. Dispose of it: unlike `AbortSignal.any` it leaves nothing
- * behind on a signal that lives as long as the process.
+ * A signal that aborts with its parent, or earlier through `end`. Dispose of it after use. Unlike `AbortSignal.any`, it
+ * then leaves nothing attached to a long-lived parent signal.
  */
 export class ChildAbort implements Disposable {
   readonly #abort = new AbortController();
-  readonly #outer: AbortSignal;
-  readonly #follow = (): void => this.#abort.abort(this.#outer.reason);
+  readonly #parent: AbortSignal;
+  readonly #onParentAbort = (): void => this.#abort.abort(this.#parent.reason);
 
-  constructor(outer: AbortSignal) {
-    this.#outer = outer;
-    // One listener per host that waits for its turn is what it is for, not a leak to warn of.
+  constructor(parent: AbortSignal) {
+    this.#parent = parent;
+    // Every queued host adds a listener, so Node's leak warning does not apply.
     setMaxListeners(0, this.signal);
-    if (outer.aborted) this.#follow();
-    else outer.addEventListener("abort", this.#follow, { once: true });
+    if (parent.aborted) this.#onParentAbort();
+    else parent.addEventListener("abort", this.#onParentAbort, { once: true });
   }
 
   get signal(): AbortSignal {
     return this.#abort.signal;
   }
 
-  /** Aborts now; the first reason stands. */
-  end(reason: unknown = over): void {
-    this.#outer.removeEventListener("abort", this.#follow);
+  /** Aborts the signal. Only the first reason is kept. */
+  end(reason: unknown = cancelled): void {
+    this.#parent.removeEventListener("abort", this.#onParentAbort);
     this.#abort.abort(reason);
   }
 

@@ -1,9 +1,12 @@
-/** Runs `look` once at a time. Whoever comes while it is under way shares the next run, since this one may be past the change. */
-export function oneAtATime<T>(look: () => Promise<T>): () => Promise<T> {
+/**
+ * Serialises calls to `task`. Callers that arrive during a run share the next run, because the current one may have
+ * missed their change.
+ */
+export function oneAtATime<T>(task: () => Promise<T>): () => Promise<T> {
   let running: Promise<T> | undefined;
   let next: Promise<T> | undefined;
   const run = (): Promise<T> => {
-    if (running === undefined) return (running = look().finally(() => (running = undefined)));
+    if (running === undefined) return (running = task().finally(() => (running = undefined)));
     next ??= running
       .catch(() => {})
       .then(() => {

@@ -2,10 +2,10 @@ import { setMaxListeners } from "node:events";
 import type { Logger } from "@meridian/runtime";
 
 /**
- * Owns background work, so that no promise floats: `start` takes a task, `close` aborts all of them and resolves when
- * the last has ended. A failure is logged, once, and ends only its own task.
+ * Owns background tasks, so that no promise is left floating. `close` aborts all tasks and resolves when the last has
+ * ended. A failure is logged once and does not affect other tasks.
  *
- * A child's tasks can be aborted apart; they still count as the parent's, whose close waits for them too.
+ * A child scope can be aborted separately. Closing the parent also waits for the child's tasks.
  */
 export class TaskScope {
   readonly #abort = new AbortController();
@@ -18,7 +18,7 @@ export class TaskScope {
     this.#log = log;
     this.#parent = parent;
     this.#running = parent === undefined ? new Set() : parent.#running;
-    // One listener per waiting task is what it is for, not a leak to warn of.
+    // Every waiting task adds a listener, so Node's leak warning does not apply.
     setMaxListeners(0, this.signal);
   }
 
@@ -26,7 +26,7 @@ export class TaskScope {
     return this.#abort.signal;
   }
 
-  /** A scope that ends with this one, or before it by its own `abort`. */
+  /** Creates a scope that is aborted with this one, or earlier through its own `abort`. */
   child(): TaskScope {
     const child = new TaskScope(this.#log, this);
     if (this.signal.aborted) child.abort(this.signal.reason);
@@ -34,7 +34,7 @@ export class TaskScope {
     return child;
   }
 
-  /** Runs a task until it ends or the scope is closed; after the close it does nothing. */
+  /** Runs a task in the background. Does nothing if the scope has been aborted. */
   start(name: string, task: (signal: AbortSignal) => Promise<void>): void {
     if (this.signal.aborted) return;
     const run = async (): Promise<void> => {
@@ -48,14 +48,14 @@ export class TaskScope {
     this.#running.add(running);
   }
 
-  /** Tells the tasks of this scope and of its children to end. */
+  /** Aborts the tasks of this scope and its children, without waiting for them. */
   abort(reason: unknown): void {
     if (this.#parent !== undefined) this.#parent.#children.delete(this);
     for (const child of this.#children) child.abort(reason);
     this.#abort.abort(reason);
   }
 
-  /** Aborts, and resolves when every task has ended. Only for a scope without parent. */
+  /** Aborts all tasks and resolves when they have ended. Only for a root scope. */
   async close(reason: unknown = new Error("closed")): Promise<void> {
     this.abort(reason);
     while (this.#running.size > 0) await Promise.all(this.#running);

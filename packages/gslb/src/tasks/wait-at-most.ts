@@ -1,6 +1,6 @@
 import { whileWaiting, type Runtime } from "@meridian/runtime";
 
-/** Waits for something, but no longer than this. Rejects with the signal's reason. */
+/** Waits for a promise, or resolves after `ms`. Rejects with the signal's reason if it aborts. */
 export async function waitAtMost(
   { clock }: Pick<Runtime, "clock">,
   { ms, signal }: { readonly ms: number; readonly signal: AbortSignal },

@@ -1,7 +1,7 @@
 import type { KubeClient } from "@meridian/controller";
 import { alreadyExists, conflict, notFound, type KubeObject, type ResourceType } from "@meridian/kube";
 
-/** An API server's objects in a map: names are taken once, and a write names the version that it saw. */
+/** A fake API client backed by a map. It enforces unique names and checks `resourceVersion` on updates. */
 export class FakeObjects {
   readonly objects: Map<string, KubeObject> = new Map();
   writes = 0;
@@ -10,7 +10,7 @@ export class FakeObjects {
 
   readonly client: Pick<KubeClient, "get" | "list" | "create" | "update" | "delete"> = {
     get: async <T extends KubeObject>(type: ResourceType, ref: { readonly namespace?: string; readonly name: string }): Promise<T> => {
-      const found = this.#reach(type, ref);
+      const found = this.#find(type, ref);
       if (found === undefined) throw notFound(type, ref.name);
       return found as T;
     },
@@ -21,18 +21,18 @@ export class FakeObjects {
     },
     create: async <T extends KubeObject>(type: ResourceType, object: T): Promise<T> => {
       const name = object.metadata.name ?? "";
-      if (this.#reach(type, { ...object.metadata, name }) !== undefined) throw alreadyExists(type, name);
+      if (this.#find(type, { ...object.metadata, name }) !== undefined) throw alreadyExists(type, name);
       return this.#put(type, object);
     },
     update: async <T extends KubeObject>(type: ResourceType, object: T): Promise<T> => {
       const name = object.metadata.name ?? "";
-      const found = this.#reach(type, { ...object.metadata, name });
+      const found = this.#find(type, { ...object.metadata, name });
       if (found === undefined) throw notFound(type, name);
       if (found.metadata.resourceVersion !== object.metadata.resourceVersion) throw conflict(type, name, "it was changed");
       return this.#put(type, object);
     },
     delete: async (type, ref) => {
-      const found = this.#reach(type, ref);
+      const found = this.#find(type, ref);
       if (found === undefined) throw notFound(type, ref.name);
       this.writes += 1;
       this.objects.delete(keyOf(type, ref));
@@ -40,7 +40,7 @@ export class FakeObjects {
     },
   };
 
-  #reach(type: ResourceType, ref: { readonly namespace?: string; readonly name: string }): KubeObject | undefined {
+  #find(type: ResourceType, ref: { readonly namespace?: string; readonly name: string }): KubeObject | undefined {
     if (this.failure !== undefined) throw this.failure;
     return this.objects.get(keyOf(type, ref));
   }

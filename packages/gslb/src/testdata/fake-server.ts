@@ -1,5 +1,4 @@
-import { readingOf } from "@meridian/controller";
-import type { CollectionClient } from "@meridian/controller";
+import { readingOf, type CollectionClient } from "@meridian/controller";
 import type { KubeObject } from "@meridian/kube";
 
 interface FakeEvent {
@@ -7,18 +6,18 @@ interface FakeEvent {
   readonly object: KubeObject;
 }
 
-/** An API server of one collection, that has some objects at first and tells of changes later. */
+/** A fake API server for one collection, with an initial list and a watch. */
 export class FakeServer {
   readonly #items: readonly KubeObject[];
-  #tell: (event: FakeEvent) => void = () => {};
+  #send: (event: FakeEvent) => void = () => {};
 
   constructor(...items: readonly KubeObject[]) {
     this.#items = items;
   }
 
-  /** Sends an object as it is now, or that it is gone. */
+  /** Sends a watch event. */
   tell(object: KubeObject, type: "MODIFIED" | "DELETED" = "MODIFIED"): void {
-    this.#tell({ type, object });
+    this.#send({ type, object });
   }
 
   readonly client: CollectionClient = {
@@ -28,14 +27,14 @@ export class FakeServer {
     },
     watchRaw: async () => ({
       read: async (onEvent) => {
-        const told: FakeEvent[] = [];
+        const queued: FakeEvent[] = [];
         let wake = (): void => {};
-        this.#tell = (event) => {
-          told.push(event);
+        this.#send = (event) => {
+          queued.push(event);
           wake();
         };
         for (;;) {
-          for (const { type, object } of told.splice(0)) onEvent({ type, reading: readingOf(object) });
+          for (const { type, object } of queued.splice(0)) onEvent({ type, reading: readingOf(object) });
           await new Promise<void>((resolve) => (wake = resolve));
         }
       },

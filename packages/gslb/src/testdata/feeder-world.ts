@@ -11,8 +11,8 @@ import { SerialStore } from "../publish/serial-store.ts";
 import { ZonePublisher } from "../publish/zone-publisher.ts";
 import { FakeObjects } from "./fake-objects.ts";
 
-/** A feeder and the DNS server that it feeds; DNSEndpoints named `own…` count as those of Gslbs. */
-export interface FeederWorld {
+/** A zone publisher and its DNS server. DNSEndpoints whose key starts with `own` count as a Gslb's. */
+export interface PublisherFixture {
   readonly simulation: Simulation;
   readonly authority: Authority;
   readonly publisher: ZonePublisher;
@@ -21,8 +21,8 @@ export interface FeederWorld {
   readonly put: (key: string, records: readonly DnsEndpointRecord[] | undefined) => void;
 }
 
-/** Opens a world without zones. */
-export function openFeederWorld(answerModes?: AnswerModes): FeederWorld {
+/** Creates a fixture without zones. */
+export function createPublisherFixture(answerModes?: AnswerModes): PublisherFixture {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const authority = new Authority({ random: runtime.random });
@@ -68,7 +68,7 @@ export function openFeederWorld(answerModes?: AnswerModes): FeederWorld {
       };
       return {
         source: {
-          ...{ key, since: "2026-01-01T00:00:00Z", records },
+key, since: "2026-01-01T00:00:00Z", records,
           ...(key.startsWith("own")
             ? { isOwn: true, policyText: '"v=1" "strategy=roundRobin"' }
             : { isOwn: false }),

@@ -6,18 +6,18 @@ import { planGslb, type GslbPlan } from "../decide/plan-gslb.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb, GslbStatus, GslbStrategy } from "../resources/gslb.ts";
 
-/** The moment of every plan, wall-clock milliseconds. */
+/** The time of every plan, in wall-clock milliseconds. */
 export const now = 1_767_225_600_000;
-/** The host of a plan that names no other. */
+/** The default host. */
 export const host = "app.cloud.example.com";
 
-/** A peer's view of IPv4 targets; silent since 10 s where it is unreachable. */
+/** A peer's view of IPv4 targets. An unreachable peer has been so for 10 s. */
 export function view(geoTag: string, state: PeerState, ...targets: readonly string[]): PeerView {
   const since = state === "unreachable" ? { unreachableSince: now - 10_000 } : {};
   return { geoTag, family: "A", state, targets, verdict: state, ...since };
 }
 
-/** What is not as in a healthy primary with one healthy peer and one that serves nothing. */
+/** Overrides for the default scenario: a healthy primary, one healthy peer and one peer without targets. */
 export interface Given {
   readonly strategy?: GslbStrategy;
   readonly servers?: readonly Server[];
@@ -33,7 +33,7 @@ export interface Given {
   readonly recordRefusals?: GslbSnapshot["recordRefusals"];
   readonly onBackend?: () => void;
   readonly geo?: GslbSnapshot["geo"];
-  /** When the Gslb was made. */
+  /** The Gslb's creation time. */
   readonly madeAtMs?: number;
 }
 
@@ -43,7 +43,7 @@ export function plan(given: Given = {}): GslbPlan {
     apiVersion: "k8gb.io/v1beta1",
     kind: "Gslb",
     metadata: {
-      ...{ name: "app", namespace: "demo", generation: 3 },
+name: "app", namespace: "demo", generation: 3,
       ...(given.madeAtMs === undefined ? {} : { creationTimestamp: new Date(given.madeAtMs).toISOString() }),
     },
     spec: { strategy: given.strategy ?? { type: "failover", primaryGeoTag: "eu", dnsTtlSeconds: 5 } },
@@ -84,7 +84,7 @@ export function record(
   return { dnsName, recordType: "A", recordTTL: 5, targets, ...(labels === undefined ? {} : { labels }) };
 }
 
-/** The labels of an answer by failover. */
+/** The labels of a failover record. */
 export const failover = { strategy: "failover" };
 /** A condition as `status reason`, or `absent`. */
 export const isTrue = (result: GslbPlan, type: string): string => {

@@ -19,13 +19,13 @@ import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
 
 /** The Gslb controller of a cluster without peers, on an in-memory API server. */
-export interface GslbWorld extends TestApi {
+export interface GslbFixture extends TestApi {
   readonly gslbs: GslbController;
   readonly cache: ClusterCache;
   /** Returns and clears the keys of the Gslbs that were reconciled. */
   readonly takeReconciled: () => readonly string[];
   /** Returns and clears the hosts that were added to (`+host`) or removed from (`-host`) peer tracking. */
-  readonly takeAsked: () => readonly string[];
+  readonly takeTrackingChanges: () => readonly string[];
   /** The reasons of the recorded events. */
   readonly reasons: string[];
   /** Lookup results by hostname. A hostname without an entry is pending. */
@@ -40,7 +40,7 @@ export interface GslbWorld extends TestApi {
 }
 
 /** Creates a fixture whose only zone is `cloud.example.com`. */
-export function openGslbWorld(): GslbWorld {
+export function createGslbFixture(): GslbFixture {
   const types: ResourceType[] = [
 gslbType, zoneDelegationType, dnsEndpointType, customResourceDefinitionType, ingressType, serviceType, endpointSliceType, configMapType,
   ];
@@ -92,7 +92,7 @@ gslbType, zoneDelegationType, dnsEndpointType, customResourceDefinitionType, ing
       reconciled = [];
       return taken;
     },
-    takeAsked() {
+    takeTrackingChanges() {
       const taken = trackingChanges;
       trackingChanges = [];
       return taken;

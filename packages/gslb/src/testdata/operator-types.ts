@@ -12,9 +12,7 @@ import {
 } from "@meridian/kube";
 import { dnsEndpointType, gslbType, legacyGslbType, zoneDelegationType } from "../resources/resource-types.ts";
 
-/** What an API server serves to a whole operator. */
+/** The resource types that an operator needs from its API server. */
 export const operatorTypes: readonly ResourceType<KubeObject>[] = [
-  ...[gslbType, legacyGslbType, zoneDelegationType, dnsEndpointType, customResourceDefinitionType],
-  ...[ingressType, serviceType, endpointSliceType, configMapType, secretType],
-  ...[namespaceType, seriesEventType],
+gslbType, legacyGslbType, zoneDelegationType, dnsEndpointType, customResourceDefinitionType, ingressType, serviceType, endpointSliceType, configMapType, secretType, namespaceType, seriesEventType,
 ];

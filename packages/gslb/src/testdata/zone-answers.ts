@@ -1,12 +1,12 @@
 import type { ResourceRecord, Verdict } from "@meridian/dns";
 import type { ZoneWorldOptions } from "./zone-world.ts";
 
-/** What the edge server and the peers answer: by `name type`, the data; `fail` where nobody answers. */
+/** Record data from the edge DNS server and the peers, keyed by `name type`. `fail` simulates a timeout. */
 export type ZoneAnswers = Map<string, readonly string[] | "fail">;
 
 /**
- * Answers of a world where the edge server is the parent's own server, and every server knows the same. What is not in the
- * map does not exist.
+ * Simulates an edge DNS server that is authoritative for the parent zone. All servers give the same answers, and names
+ * that are not in the map get NXDOMAIN.
  */
 export function answersFrom(answers: ZoneAnswers): NonNullable<ZoneWorldOptions["answer"]> {
   return ({ name, type, servers }): Verdict => {
