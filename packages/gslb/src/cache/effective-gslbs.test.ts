@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { KubeObject } from "@meridian/kube";
 import type { Gslb } from "../resources/gslb.ts";
 import { gslbType } from "../resources/resource-types.ts";
-import { createGslbFixture, type GslbFixture } from "../testdata/gslb-world.ts";
+import { createGslbFixture, type GslbFixture } from "../testdata/gslb-fixture.ts";
 import { legacyGslbs } from "../resources/legacy-gslb.ts";
 
 const metadata = { namespace: "demo", name: "app" };

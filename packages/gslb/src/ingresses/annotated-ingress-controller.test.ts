@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { notFound, unprocessable, type KubeObject } from "@meridian/kube";
 import { gslbType } from "../resources/resource-types.ts";
-import { createGslbFixture } from "../testdata/gslb-world.ts";
+import { createGslbFixture } from "../testdata/gslb-fixture.ts";
 import { AnnotatedIngressController } from "./annotated-ingress-controller.ts";
 
 test("a rejected Gslb is retried without any change to the Ingress", async () => {

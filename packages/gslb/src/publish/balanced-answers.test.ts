@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { composeMessage, parseMessage, type Message } from "@meridian/dns";
 import { ReusedClient } from "@meridian/runtime";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { createPublisherFixture, type PublisherFixture } from "../testdata/feeder-world.ts";
+import { createPublisherFixture, type PublisherFixture } from "../testdata/publisher-fixture.ts";
 
 const app = "app.cloud.example.com";
 const edns = { payloadSize: 1232, version: 0, dnssecOk: false, options: [] };

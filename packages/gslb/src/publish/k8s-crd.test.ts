@@ -4,7 +4,7 @@ import { compileGeo, composeMessage, parseGeoMap, parseMessage, type Message } f
 import { ReusedClient } from "@meridian/runtime";
 import { defaultAnswerModes, type AnswerModes } from "../decide/answer-modes.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { createPublisherFixture, type PublisherFixture } from "../testdata/feeder-world.ts";
+import { createPublisherFixture, type PublisherFixture } from "../testdata/publisher-fixture.ts";
 
 // Compatibility with DNSEndpoints written for k8gb's CoreDNS plugin, k8s_crd. Where the plugin has a bug, the test
 // asserts the correct behaviour.

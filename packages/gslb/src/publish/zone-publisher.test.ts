@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { publishedName } from "../decide/published-host.ts";
 import type { DnsEndpointRecord } from "../resources/dns-endpoint.ts";
-import { createPublisherFixture, type PublisherFixture } from "../testdata/feeder-world.ts";
+import { createPublisherFixture, type PublisherFixture } from "../testdata/publisher-fixture.ts";
 
 const cloud = { loadBalancedZone: "cloud.example.com", parentZone: "example.com", negativeTtlSeconds: 20 };
 

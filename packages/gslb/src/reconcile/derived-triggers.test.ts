@@ -24,7 +24,7 @@ import {
   to,
   type Backend,
 } from "../testdata/foreign-objects.ts";
-import { createGslbFixture, type GslbFixture } from "../testdata/gslb-world.ts";
+import { createGslbFixture, type GslbFixture } from "../testdata/gslb-fixture.ts";
 
 // Checks which Gslbs are reconciled after changes to Gateways, ReferenceGrants and the nodes behind NodePort Services.
 

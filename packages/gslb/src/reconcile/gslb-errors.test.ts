@@ -6,7 +6,7 @@ import type { Gslb, GslbStrategy } from "../resources/gslb.ts";
 import { dnsEndpointType, gslbType } from "../resources/resource-types.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import { endpointSlice, service } from "../testdata/foreign-objects.ts";
-import { createGslbFixture, type GslbFixture } from "../testdata/gslb-world.ts";
+import { createGslbFixture, type GslbFixture } from "../testdata/gslb-fixture.ts";
 
 /** A Gslb with an embedded Ingress for one host. */
 function gslb(name: string, strategy: GslbStrategy): Gslb {

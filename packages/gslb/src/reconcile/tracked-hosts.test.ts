@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Gslb } from "../resources/gslb.ts";
 import { gslbType } from "../resources/resource-types.ts";
-import { createGslbFixture } from "../testdata/gslb-world.ts";
+import { createGslbFixture } from "../testdata/gslb-fixture.ts";
 import { TrackedHosts } from "./tracked-hosts.ts";
 
 test("a host stays tracked when another Gslb takes it over, and is dropped when it has no owner", () => {

@@ -10,7 +10,7 @@ import {
 import { gatewayObjects, httpRouteObjects, tlsRouteObjects } from "../resources/gateway-api.ts";
 import { istioGatewayObjects, virtualServiceObjects } from "../resources/istio.ts";
 import { dnsEndpointType, gslbType } from "../resources/resource-types.ts";
-import { createGslbFixture, type GslbFixture } from "../testdata/gslb-world.ts";
+import { createGslbFixture, type GslbFixture } from "../testdata/gslb-fixture.ts";
 
 // Checks that one change in the cluster reconciles each affected Gslb once, and no others.
 

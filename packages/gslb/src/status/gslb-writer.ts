@@ -7,7 +7,7 @@ import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import { CacheLag } from "../cache/cache-lag.ts";
 import { hasEndpoint } from "./endpoint-object.ts";
 import { clusterChangeNotes } from "./gslb-events.ts";
-import { GslbClient, type GslbClientOptions } from "./gslb-objects.ts";
+import { GslbClient, type GslbClientOptions } from "./gslb-client.ts";
 import { isWriteRejected } from "./write-rejection.ts";
 import { writingController, type WritingObservers } from "./writing-controller.ts";
 
