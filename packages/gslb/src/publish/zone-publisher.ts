@@ -39,7 +39,7 @@ export interface ZonePublisherOptions {
   readonly nameServerPrefix: string;
   readonly nameServerTtlSeconds: number;
   readonly notify: boolean;
-  readonly answerModes?: AnswerModes;
+  readonly answerModes?: AnswerModes | undefined;
   /** Notified when zones are added or removed. */
   readonly signed?: Pick<SignedZones, "addZone" | "removeZone"> | undefined;
   /** Where records that cannot be served are reported. */

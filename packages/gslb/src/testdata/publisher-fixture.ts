@@ -57,7 +57,7 @@ export function createPublisherFixture(answerModes?: AnswerModes): PublisherFixt
     nameServerPrefix: "gslb-ns-",
     nameServerTtlSeconds: 30,
     notify: false,
-    ...(answerModes === undefined ? {} : { answerModes }),
+    answerModes,
     read: (key) => {
       const records = objects.get(key);
       if (records === undefined) return undefined;
