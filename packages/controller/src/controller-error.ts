@@ -35,7 +35,7 @@ export type ControllerErrorCode =
   /** `run` was called on a running informer or leader elector, or a second time on a controller. */
   | "AlreadyRunning";
 
-/** A failure of this package outside of requests. Match on `code`; two copies of a package defeat `instanceof`. */
+/** An error other than a failed request. Match on `code`; `instanceof` fails across two copies of this package. */
 export class ControllerError extends Error {
   override readonly name = "ControllerError";
   readonly code: ControllerErrorCode;

@@ -1,23 +1,22 @@
 import type { Clock } from "@meridian/runtime";
 
-/** An abort signal with an end; dispose it when the work is over, so that neither timer nor listener stays. */
+/** An abort signal with a deadline. Dispose of it to remove its timer and listener. */
 export interface DeadlineSignal extends Disposable {
   readonly signal: AbortSignal;
   /** Aborts at once with this reason. */
   abort(reason: unknown): void;
 }
 
-/** What ends the work before it is done. */
 export interface DeadlineOptions {
-  /** The caller's signal, whose reason is passed on. */
+  /** The parent signal, whose abort reason is propagated. */
   readonly signal: AbortSignal | undefined;
-  /** Absent: no deadline. */
+  /** If absent, there is no deadline. */
   readonly ms?: number;
-  /** Made when the deadline passes. */
+  /** Creates the abort reason when the deadline passes. */
   readonly reason?: () => Error;
 }
 
-/** A signal that aborts with the caller's signal, after `ms`, or on request; whichever comes first. */
+/** Creates a signal that aborts with its parent, after `ms`, or on `abort`, whichever comes first. */
 export function deadlineSignal(clock: Pick<Clock, "after">, options: DeadlineOptions): DeadlineSignal {
   const controller = new AbortController();
   const parent = options.signal;

@@ -1,5 +1,5 @@
 /**
- * The client side of the Kubernetes API: a typed client, copies of collections, work queues, controllers and what they need.
+ * A Kubernetes controller library: a typed client, informers, work queues, controllers and leader election.
  *
  * @module @meridian/controller
  */

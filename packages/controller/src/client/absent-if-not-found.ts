@@ -1,6 +1,6 @@
 import { isNotFound } from "@meridian/kube";
 
-/** What was read, or `undefined` where the server says that there is no such object. @throws every other failure */
+/** Resolves with `undefined` on 404 NotFound. Other errors are rethrown. */
 export async function absentIfNotFound<T>(reading: Promise<T>): Promise<T | undefined> {
   try {
     return await reading;

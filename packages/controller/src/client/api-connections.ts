@@ -2,7 +2,7 @@ import { readBody } from "@meridian/runtime";
 import type { HttpBody, HttpClient, HttpClientRequest, HttpClientResponse, Runtime } from "@meridian/runtime";
 import type { TlsSettings } from "./tls-source.ts";
 
-/** One HTTP client, and the exchanges that it has open. */
+/** An HTTP client and its number of in-flight requests. */
 interface Pool {
   readonly tls: TlsSettings | undefined;
   readonly http: HttpClient;
@@ -10,10 +10,10 @@ interface Pool {
 }
 
 /**
- * The connections to one API server: one HTTP client per identity, so that requests and watches share its connections.
+ * The connections to one API server. Requests and watches with the same TLS settings share one HTTP client.
  *
- * When the identity changes (a certificate was replaced) new requests use a new client. What is open stays open on the
- * old one, which is closed when the last of it has ended: no watch is lost to a rotation.
+ * After a certificate rotation, new requests use a new client. The old one is closed when its last request ends, so a
+ * rotation never interrupts a watch.
  */
 export class ApiConnections implements AsyncDisposable {
   readonly #network: Runtime["network"];
@@ -26,7 +26,7 @@ export class ApiConnections implements AsyncDisposable {
     this.#options = options;
   }
 
-  /** Sends a request as whom `tls` says. @throws NetworkError; the signal's reason */
+  /** Sends a request using the given TLS settings. @throws NetworkError; the signal's reason */
   async request(request: HttpClientRequest, tls: TlsSettings | undefined): Promise<HttpClientResponse> {
     const pool = this.#poolFor(tls);
     pool.exchanges++;
@@ -68,12 +68,12 @@ export class ApiConnections implements AsyncDisposable {
 
   #closeIfOver(pool: Pool): void {
     if (pool === this.#current || pool.exchanges > 0 || !this.#pools.delete(pool)) return;
-    // Nothing is left on it; what closing says is of interest to nobody.
+    // The pool is idle, so an error while closing it affects no request.
     void Promise.resolve(pool.http[Symbol.asyncDispose]()).catch(() => {});
   }
 }
 
-/** The body, whose reader's end is known. */
+/** Wraps a body to call `release` when reading ends. */
 function releasing(body: HttpBody, release: () => void): HttpBody {
   return {
     async *[Symbol.asyncIterator]() {

@@ -23,45 +23,47 @@ export type ClientFailureReason =
   /** The client or the watch was closed. */
   | "Closed";
 
-/** The server's word for a failure, this client's, or one that is newer than this code. */
+/** A `Status` reason, a client-side reason, or a reason introduced by a newer server. */
 export type ApiErrorReason = StatusReason | ClientFailureReason | (string & {});
 
-/** What is known of a failed request. */
+/** The arguments of the `ApiError` constructor. */
 export interface ApiFailure {
   readonly subject: RequestSubject;
   readonly reason: ApiErrorReason;
-  /** What went wrong, without the attempt, which is put before it. */
+  /** What went wrong. `ApiError` prefixes it with the verb and the object. */
   readonly message: string;
-  /** The server's Status; absent where the server gave no verdict. */
+  /** The server's Status. Absent for a client-side failure. */
   readonly status?: Status;
   readonly cause?: unknown;
 }
 
 /**
- * The failure of one request. Every rejected call of a `KubeClient` is one of these, or the reason of the caller's signal.
+ * A failed request. A `KubeClient` call rejects with an `ApiError`, or with the reason of the caller's abort signal.
  *
- *     cannot update configmaps shop/web: Operation cannot be fulfilled on … (409 Conflict)
- *     cannot list gslbs.k8gb.io: connection refused by 10.0.0.2:6443 (Unreachable)
+ * ```text
+ * cannot update configmaps shop/web: Operation cannot be fulfilled on … (409 Conflict)
+ * cannot list gslbs.k8gb.io: connection refused by 10.0.0.2:6443 (Unreachable)
+ * ```
  *
- * Match on `reason` (or by `isNotFound`, `isConflict` … of `@meridian/kube`), not by `instanceof`, which two copies of
- * a package defeat. Tokens never stand in it.
+ * Match on `reason`, or use `isNotFound`, `isConflict` and the like from `@meridian/kube`. Avoid `instanceof`, which
+ * fails if two copies of this package are installed. The error never contains a token.
  */
 export class ApiError extends Error {
   override readonly name = "ApiError";
   readonly reason: ApiErrorReason;
-  /** The HTTP status; 0 where no answer came, or none that could be understood. */
+  /** The HTTP status code, or 0 if there was no usable response. */
   readonly code: number;
-  /** The object, the causes by field, and the wait that the server asks for, as far as the server named them. */
+  /** The Status details, if any: the object, per-field causes and the retry delay. */
   readonly details: StatusDetails;
-  /** The server's answer; `undefined` where it gave none. */
+  /** The server's Status, or `undefined` for a client-side failure. */
   readonly status: Status | undefined;
   /** `get`, `list`, `watch`, `create`, `update`, `patch`, `apply`, `delete`, `deletecollection`. */
   readonly verb: string;
-  /** `configmaps`, `gslbs.k8gb.io`, or a path where no resource was asked for. */
+  /** A resource such as `configmaps` or `gslbs.k8gb.io`, or the path of a non-resource request. */
   readonly resource: string;
   readonly subresource: string | undefined;
   readonly namespace: string | undefined;
-  /** The object's name, where one was meant. */
+  /** The object's name, if the request was for a single object. */
   readonly objectName: string | undefined;
 
   constructor(failure: ApiFailure) {
@@ -85,7 +87,7 @@ export class ApiError extends Error {
   }
 }
 
-/** True for an ApiError, also one of another copy of this package. */
+/** Whether the error is an `ApiError`, even one thrown by another installed copy of this package. */
 export function isApiError(error: unknown): error is ApiError {
   return error instanceof Error && error.name === "ApiError" && "verb" in error;
 }

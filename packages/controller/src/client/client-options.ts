@@ -11,7 +11,7 @@ import { fixedTls } from "./tls-source.ts";
 import type { TlsSettings, TlsSource } from "./tls-source.ts";
 import { Transport } from "./transport.ts";
 
-/** As whom requests act, where their user may impersonate others. */
+/** The identity to impersonate. The authenticated user needs the `impersonate` RBAC permission. */
 export interface Impersonation {
   readonly user: string;
   readonly uid?: string;
@@ -19,41 +19,40 @@ export interface Impersonation {
   readonly extra?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Where the API server is, as whom to speak to it, and how often. */
+/** The address, credentials and limits of a `KubeClient`, like client-go's `rest.Config`. */
 export interface KubeClientOptions {
-  /** `https://address:port`, with a base path where the server is behind one. */
+  /** `https://host:port`, optionally followed by a path prefix. */
   readonly origin: string;
-  /** The namespace to work in where nothing else says one: that of the kubeconfig's context, or of the Pod. Default `default`. */
+  /** The default namespace, usually from the kubeconfig context or the Pod. Default `default`. */
   readonly namespace?: string;
-  /** PEM texts, or a source that follows files. */
+  /** Static PEM data, or a source that reloads it from files. */
   readonly tls?: TlsSettings | TlsSource;
   /** A bearer token. Never logged. */
   readonly token?: string;
-  /** What logs in in place of a token. The client disposes it. */
+  /** Supplies credentials instead of `token`. The client disposes of it. */
   readonly credentials?: CredentialSource;
-  /** `http://`, `https://` or `socks5://`, with name and password where the proxy asks for them. */
+  /** An `http://`, `https://` or `socks5://` URL, with a username and password if the proxy requires them. */
   readonly proxyUrl?: string;
   readonly impersonate?: Impersonation;
   /** Default `meridian`. */
   readonly userAgent?: string;
-  /** Bound on each request. Default 30,000. */
+  /** Timeout for each request, in milliseconds. Default 30,000. */
   readonly deadlineMs?: number;
-  /** Default: none; a server with priority and fairness knows better, and its 429 is obeyed. */
+  /** Client-side rate limit. Default: none, relying on API Priority and Fairness and backing off on 429. */
   readonly rateLimit?: RateLimit;
-  /** Called for each warning that the server sends beside an answer. */
+  /** Called for each `Warning` header in a response. */
   readonly onWarning?: (text: string, subject: RequestSubject) => void;
   /** Called for each HTTP response, with the error if it is not a success. */
   readonly onResponse?: ((subject: RequestSubject, error?: ApiError) => void) | undefined;
 }
 
-/** What a client sends its requests with. */
 export interface ClientTransport {
   readonly origin: string;
   readonly transport: Transport;
   readonly connections: ApiConnections;
 }
 
-/** @throws ControllerError `InvalidKubeconfig` for an origin that is none */
+/** @throws ControllerError `InvalidKubeconfig` if `origin` is not a valid URL */
 export function clientTransport(
   runtime: Pick<Runtime, "clock" | "network">,
   options: KubeClientOptions,
@@ -91,7 +90,7 @@ function splitOrigin(text: string): { readonly origin: string; readonly basePath
   return { origin: match[1] as string, basePath: (match[2] as string).replace(/\/+$/, "") };
 }
 
-/** The header of an extra field has its key in its name, escaped where a header could not hold it. */
+/** The key of an extra field is part of its header name, so it is percent-encoded. */
 function impersonationHeaders(
   impersonate: Impersonation | undefined,
 ): Record<string, string | readonly string[]> {

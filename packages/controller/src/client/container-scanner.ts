@@ -1,29 +1,28 @@
 import { ControllerError } from "../controller-error.ts";
 
-/** A JSON object that was found in a stream. Its octets are valid until the call that hands it over returns. */
+/** A JSON object found in a stream. Its bytes are valid only until the callback returns. */
 export interface ContainerSpan {
   readonly octets: Buffer;
   readonly start: number;
   /** One past its closing brace. */
   readonly end: number;
-  /** Whether all its octets are ASCII. */
+  /** Whether all its bytes are ASCII. */
   readonly ascii: boolean;
-  /** The objects and arrays directly inside it: how many, and where the last one stands. */
+  /** The number of objects and arrays directly inside it, and the position of the last one. */
   readonly innerCount: number;
   readonly innerStart: number;
   readonly innerEnd: number;
 }
 
-/** What to look for, and what to do with it. */
 export interface ContainerScannerOptions {
-  /** A longer object is refused. */
+  /** Size limit for one object. */
   readonly containerBytesMax: number;
   /**
-   * Reads what stands between two objects, `octets` from `start` to `end`: returns where the next object starts, or
-   * `end` if none does. Throws what is wrong there.
+   * Consumes the bytes between two objects. Returns the offset of the next object, or `end` if none starts in this
+   * range. Throws if the bytes are invalid.
    */
   readonly between: (octets: Uint8Array, start: number, end: number) => number;
-  /** Takes one object. `stop` ends the scan: nothing after it is looked at. */
+  /** Called for each object. Returning `stop` ends the scan and ignores the remaining input. */
   readonly onContainer: (span: ContainerSpan) => "stop" | void;
 }
 
@@ -32,7 +31,9 @@ const quote = 1;
 const open = 2;
 const close = 3;
 
-/** What an octet outside strings is. All of these are ASCII, so they never occur inside a longer UTF-8 sequence. */
+/**
+ * Classifies bytes outside strings. All delimiters are ASCII, so they never occur inside a multi-byte UTF-8 sequence.
+ */
 const kinds: Uint8Array = new Uint8Array(256);
 kinds[0x22] = quote;
 kinds[0x7b] = kinds[0x5b] = open;
@@ -40,33 +41,33 @@ kinds[0x7d] = kinds[0x5d] = close;
 
 const quoteOctet = 0x22;
 const backslash = 0x5c;
-/** Chunks are looked at in portions of this size, so that a huge one costs no second copy of itself. */
+/** Chunks are scanned in portions of this size, so that a large chunk is never copied whole. */
 const portionBytes = 64 * 1024;
-/** Most watches are quiet, and their events small: room grows with what comes. */
+/** The buffer starts small and grows on demand, because most watches are idle and have small events. */
 const firstBytes = 4 * 1024;
 
 /**
- * Finds the JSON objects of a stream whose chunks are cut anywhere, without parsing them: it counts braces outside
- * strings, and looks at strings, which are most of the octets, four at a time. An object that is cut is put together.
+ * Splits a stream into JSON objects without parsing them, reassembling objects that span chunks. It counts braces
+ * outside strings, and scans strings, which are most of the input, four bytes at a time.
  */
 export class ContainerScanner implements ContainerSpan {
   readonly #options: ContainerScannerOptions;
   octets: Buffer = Buffer.allocUnsafeSlow(firstBytes);
-  /** The same octets, four by four. */
+  /** A 32-bit view of the same buffer. */
   #words = wordsOf(this.octets);
-  /** Octets that are in use, and how many of them were looked at. */
+  /** The number of buffered bytes, and how many of them have been scanned. */
   #filled = 0;
   #scanned = 0;
-  /** Where the object that has begun starts; -1 between objects. */
+  /** Offset of the current object, or -1 between objects. */
   start = -1;
   end = 0;
   innerCount = 0;
   innerStart = 0;
   innerEnd = 0;
-  /** Open braces and brackets of the object that has begun. */
+  /** Unclosed braces and brackets in the current object. */
   #depth = 0;
   #inString = false;
-  /** All octets of the strings of this object, or-ed: its high bits tell whether one of them was not ASCII. */
+  /** Bitwise OR of all string bytes in the current object. A high bit means that it is not ASCII. */
   #seen = 0;
   #stopped = false;
 
@@ -79,9 +80,9 @@ export class ContainerScanner implements ContainerSpan {
   }
 
   /**
-   * Takes the next octets of the stream; they may be reused afterwards.
+   * Scans the next chunk. The caller may reuse the chunk afterwards.
    *
-   * @throws ControllerError `ResponseTooLarge`, and what `between` and `onContainer` throw
+   * @throws ControllerError `ResponseTooLarge`, and any error from `between` or `onContainer`
    */
   push(chunk: Uint8Array): void {
     for (let from = 0; from < chunk.length && !this.#stopped; from += portionBytes) {
@@ -94,7 +95,7 @@ export class ContainerScanner implements ContainerSpan {
     }
   }
 
-  /** @throws ControllerError `TruncatedResponse` where the stream ends inside an object */
+  /** @throws ControllerError `TruncatedResponse` if the stream ends inside an object */
   finish(): void {
     if (this.start < 0) return;
     throw new ControllerError(
@@ -128,7 +129,7 @@ export class ContainerScanner implements ContainerSpan {
     }
   }
 
-  /** Looks at octets until the object ends (true) or there are no more. Each octet is looked at once. */
+  /** Scans until the object ends (true) or the input runs out (false). Never rescans earlier input. */
   #scanContainer(): boolean {
     const octets = this.octets;
     const words = this.#words;
@@ -166,7 +167,7 @@ export class ContainerScanner implements ContainerSpan {
             const word = words[at >> 2] as number;
             const quotes = word ^ 0x22222222;
             const backslashes = word ^ 0x5c5c5c5c;
-            // A word has an octet of zero if, and only if, this leaves a high bit; octets above 127 may do so as well.
+            // Sets a high bit if the word contains a quote or backslash. Bytes above 127 can be false positives.
             if (((quotes - 0x01010101) | (backslashes - 0x01010101)) & 0x80808080) break;
             seen |= word;
           }
@@ -181,7 +182,7 @@ export class ContainerScanner implements ContainerSpan {
         }
         if (octet !== backslash) at++;
         else if (at + 1 < end) at += 2;
-        // What the backslash escapes is yet to come: it is looked at again then.
+        // The escaped byte has not arrived yet, so resume at the backslash.
         else break scan;
       }
     }
@@ -192,7 +193,7 @@ export class ContainerScanner implements ContainerSpan {
     return whole;
   }
 
-  /** Moves the object that has begun to the front, and lets everything before it go. */
+  /** Moves the incomplete object to the start of the buffer and discards everything before it. */
   #keepRest(): void {
     const from = this.start < 0 ? this.#scanned : this.start;
     if (from > 0) {

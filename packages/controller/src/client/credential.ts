@@ -1,23 +1,23 @@
-/** What one request shows to be let in. Never logged. */
+/** The credentials for one request. Never logged. */
 export interface Credential {
-  /** The header's whole value: `Bearer …`, `Basic …`. */
+  /** The complete `Authorization` header value: `Bearer …` or `Basic …`. */
   readonly authorization?: string;
-  /** PEM texts of a client certificate, in place of the connection's own. */
+  /** A PEM client certificate, which overrides the one in the TLS settings. */
   readonly certificatePem?: string;
   readonly privateKeyPem?: string;
 }
 
-/** Where requests take their credential from. Asked before each request, so it answers from memory where it can. */
+/** Supplies credentials. It is called before each request, so it should cache them. */
 export interface CredentialSource {
   /**
-   * What to send now. Any number of requests may ask at once.
+   * Returns the current credential. May be called concurrently.
    *
-   * @throws ControllerError `CredentialUnavailable` where there is nothing to send
+   * @throws ControllerError `CredentialUnavailable` if there is none
    */
   current(signal: AbortSignal): Promise<Credential>;
-  /** The server refused this one with 401. True if another can be had, so that trying once more makes sense. */
+  /** Called after a 401. Resolves with true if a different credential is available, so that a retry can succeed. */
   renew(refused: Credential, signal: AbortSignal): Promise<boolean>;
-  /** Ends what runs on its behalf. */
+  /** Stops any background work. */
   [Symbol.dispose]?(): void;
 }
 
@@ -31,7 +31,6 @@ export function bearerToken(token: string): CredentialSource {
   return fixedCredential({ authorization: `Bearer ${token}` });
 }
 
-/** Whether a server could not tell the two apart. */
 export function sameCredential(one: Credential, other: Credential): boolean {
   return (
     one.authorization === other.authorization &&

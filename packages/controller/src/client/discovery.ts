@@ -5,15 +5,15 @@ import { isApiError } from "./api-error.ts";
 import type { KubeClient } from "./kube-client.ts";
 import type { RequestOptions } from "./requests.ts";
 
-/** A subresource of a resource: `status`, `scale`, `eviction`. */
+/** A subresource, such as `status`, `scale` or `eviction`. */
 export interface ApiSubresource {
   readonly name: string;
   readonly verbs: readonly string[];
 }
 
-/** A resource that a server serves, in one of the versions in which it serves it. */
+/** One version of a resource that the API server serves. */
 export interface ApiResource extends ResourceType {
-  /** What kubectl prints for one of them: `deployment`. */
+  /** The singular name, such as `deployment`. */
   readonly singular: string;
   readonly verbs: readonly string[];
   readonly shortNames: readonly string[];
@@ -21,14 +21,14 @@ export interface ApiResource extends ResourceType {
   readonly subresources: readonly ApiSubresource[];
 }
 
-/** What a server serves: groups in its order, versions of a group by its preference, resources in its order. */
+/** The result of API discovery. Groups and resources are in server order, and versions in order of preference. */
 export interface ApiDiscovery {
   readonly resources: readonly ApiResource[];
-  /** Group versions of which the server could not say what is in them: those of aggregated servers that are away. */
+  /** Group versions whose discovery failed, typically because an aggregated API server is unavailable. */
   readonly failures: readonly { readonly groupVersion: string; readonly error?: ApiError }[];
 }
 
-/** Group versions of which an old server is asked at the same time. */
+/** Limit on concurrent requests during legacy discovery. */
 const requestsMax = 8;
 
 const aggregated = (version: string): string =>
@@ -36,10 +36,10 @@ const aggregated = (version: string): string =>
 const accept = [aggregated("v2"), aggregated("v2beta1"), "application/json"].join(",");
 
 /**
- * Asks a server what it serves: with two requests where it gives aggregated discovery (Kubernetes 1.30), else with one for
- * each version of each group. Group versions that fail are left out and named.
+ * Lists the resources that the API server serves. This takes two requests with aggregated discovery (Kubernetes 1.30),
+ * and otherwise one more per group version. Group versions that fail are reported in `failures`.
  *
- * @throws ApiError where the server does not tell its groups
+ * @throws ApiError if the API groups cannot be listed
  */
 export async function discover(client: KubeClient, options: RequestOptions = {}): Promise<ApiDiscovery> {
   const ask = (path: string): Promise<unknown> => client.getRaw(path, { ...options, accept });
@@ -112,7 +112,7 @@ function isAggregated(answer: unknown): answer is { readonly items: readonly Agg
 function fromAggregatedGroup({ metadata, versions = [] }: AggregatedGroup): readonly ApiDiscovery[] {
   const group = metadata?.name ?? "";
   return versions.map(({ version, freshness, resources = [] }) => ({
-    // What an aggregated server said before it went away is old, and better than nothing.
+    // Keep the stale resources of an unavailable aggregated server, but report the failure.
     failures: freshness === "Stale" ? [{ groupVersion: group === "" ? version : `${group}/${version}` }] : [],
     resources: resources
       .filter(({ responseKind }) => responseKind?.kind !== undefined && responseKind.kind !== "")
@@ -185,7 +185,7 @@ function joined(parts: readonly ApiDiscovery[]): ApiDiscovery {
   };
 }
 
-/** A server without the core group is one, too. */
+/** An API server need not serve the core group. */
 function absentIfMissing(error: unknown): undefined {
   if (isApiError(error) && error.code === 404) return undefined;
   throw error;

@@ -1,6 +1,6 @@
 /**
- * Steps over JSON that stands whole in memory and is known to have all its quotes and braces in pairs. Each returns where
- * it stopped, or `unsure` where the octets are not what it expects.
+ * Returned by the functions in this file for unexpected input. They skip over complete JSON whose quotes and braces are
+ * known to be balanced, and otherwise return the offset at which they stopped.
  */
 export const unsure = -1;
 /** What `skipToKey` returns at the end of the object. */
@@ -17,7 +17,7 @@ const closeBracket = 0x5d;
 export const isWhiteSpace = (octet: number): boolean =>
   octet === 0x20 || octet === 0x0a || octet === 0x0d || octet === 0x09;
 
-/** From within an object to the first octet of the next key, behind its quote; `noKey` where there is none. */
+/** Returns the offset just after the opening quote of the object's next key, or `noKey`. */
 export function skipToKey(octets: Uint8Array, from: number): number {
   let at = from;
   while (isWhiteSpace(octets[at] as number) || octets[at] === comma) at++;
@@ -25,7 +25,7 @@ export function skipToKey(octets: Uint8Array, from: number): number {
   return octets[at] === closeBrace ? noKey : unsure;
 }
 
-/** From the quote that ends a key to the first octet of its value. */
+/** Given the offset of a key's closing quote, returns the offset of its value. */
 export function skipToValue(octets: Uint8Array, from: number): number {
   let at = from + 1;
   while (isWhiteSpace(octets[at] as number)) at++;
@@ -34,7 +34,7 @@ export function skipToValue(octets: Uint8Array, from: number): number {
   return at;
 }
 
-/** From the first octet of a plain text, ASCII without escapes, to the quote that ends it. */
+/** Returns the offset of a string's closing quote. The string must be ASCII without escapes. */
 export function endOfPlainText(octets: Uint8Array, from: number): number {
   for (let at = from; at < octets.length; at++) {
     const octet = octets[at] as number;
@@ -44,7 +44,7 @@ export function endOfPlainText(octets: Uint8Array, from: number): number {
   return unsure;
 }
 
-/** From the first octet of a value to the one after it. */
+/** Given the offset of a value, returns the offset just after it. */
 export function skipValue(octets: Uint8Array, from: number): number {
   let depth = 0;
   for (let at = from; at < octets.length; at++) {
@@ -58,7 +58,7 @@ export function skipValue(octets: Uint8Array, from: number): number {
     } else if (octet === 0x7b || octet === 0x5b) {
       depth++;
     } else if (octet === closeBrace || octet === closeBracket) {
-      // A number, true, false or null ends where its object does.
+      // The end of the enclosing container also ends a number, true, false or null.
       if (depth === 0) return at;
       if (--depth === 0) return at + 1;
     } else if (octet === comma && depth === 0) {
@@ -68,7 +68,7 @@ export function skipValue(octets: Uint8Array, from: number): number {
   return unsure;
 }
 
-/** Whether these octets are that ASCII text. */
+/** Whether the bytes at `from` start with `text`. */
 export function isText(octets: Uint8Array, from: number, text: Uint8Array): boolean {
   for (let at = 0; at < text.length; at++) if (octets[from + at] !== text[at]) return false;
   return true;

@@ -2,15 +2,15 @@ import { ControllerError } from "../controller-error.ts";
 import { ContainerScanner } from "./container-scanner.ts";
 import { isWhiteSpace } from "./json-octets.ts";
 
-/** Longest document of a stream: far above the largest object that an API server stores (about 1.5 MiB). */
+/** Size limit for one document, far above the largest object that an API server stores (about 1.5 MiB). */
 export const documentBytesMaxDefault: number = 16 * 1024 * 1024;
 
 /**
- * Decodes concatenated JSON objects, with or without white space between them, from chunks cut anywhere, also inside a
- * UTF-8 sequence. Holds no more than one document and one chunk.
+ * Decodes concatenated JSON objects, optionally separated by white space. Chunks may be split anywhere, even inside a
+ * UTF-8 sequence. Buffers at most one document and one chunk.
  *
- * @throws ControllerError `MalformedResponse`, `ResponseTooLarge`, and `TruncatedResponse` where the stream ends inside
- * a document. What the stream itself throws passes through.
+ * @throws ControllerError `MalformedResponse`, `ResponseTooLarge`, or `TruncatedResponse` if the stream ends inside a
+ * document. Errors from `chunks` are rethrown.
  */
 export async function* decodeJsonStream(
   chunks: AsyncIterable<Uint8Array>,
@@ -29,7 +29,7 @@ export async function* decodeJsonStream(
     } catch (error) {
       failure = error;
     }
-    // What was whole before the fault in the same chunk is still good.
+    // Deliver the documents that were complete before the error.
     const whole = documents;
     documents = [];
     yield* whole;
@@ -38,7 +38,7 @@ export async function* decodeJsonStream(
   scanner.finish();
 }
 
-/** Only white space (RFC 8259 §2) may stand between documents. Returns where the next one starts, or `end`. */
+/** Returns the offset of the next document, or `end`. Only white space (RFC 8259 §2) may separate documents. */
 export function documentStart(octets: Uint8Array, start: number, end: number): number {
   for (let at = start; at < end; at++) {
     const octet = octets[at] as number;
@@ -66,7 +66,7 @@ export function parseDocument(octets: Uint8Array): unknown {
   }
 }
 
-/** The parts as one array; the only part itself where there is one. */
+/** Concatenates the parts. A single part is returned without copying. */
 export function joinOctets(parts: readonly Uint8Array[], length: number): Uint8Array {
   const [first] = parts;
   if (first !== undefined && parts.length === 1) return first;

@@ -34,19 +34,19 @@ import { openRawWatch, openWatchStream } from "./watch-stream.ts";
 import type { RawWatch, WatchBody } from "./watch-stream.ts";
 import { formatOfAnswer } from "./wire-format.ts";
 
-/** A watch that its server did not end in time is ended here, this long after. */
+/** Grace period after `timeoutSeconds` before the client closes a watch that the server left open. */
 const watchSlackMs = 10_000;
 
 /**
- * A client of one API server: the verbs of the API over any type, in plain objects.
+ * A client for one API server. It supports every API verb for any resource type, using plain objects.
  *
- * Every call ends within its deadline or with its signal. It rejects with an `ApiError`, or with the signal's reason. A
- * 429 is obeyed and repeated, and so is a 5xx with Retry-After where repeating is safe, ten times and within the
- * deadline. Requests and watches share the connections of the client, which is closed by its owner.
+ * Every call ends by its deadline or when its signal aborts, and rejects with an `ApiError` or the signal's reason.
+ * Requests are retried after a 429, and after a 5xx with `Retry-After` if that is safe, for up to ten attempts within
+ * the deadline. Requests and watches share connections. Dispose of the client to close them.
  */
 export class KubeClient implements AsyncDisposable {
   readonly origin: string;
-  /** The namespace to work in where nothing else says one. */
+  /** The default namespace. */
   readonly namespace: string;
   readonly #clock: Runtime["clock"];
   readonly #transport: Transport;
@@ -66,7 +66,7 @@ export class KubeClient implements AsyncDisposable {
     this.#deadlineMs = options.deadlineMs ?? 30_000;
   }
 
-  /** Reads the newest state of one object, or one of its subresources. */
+  /** Gets an object or one of its subresources. */
   async get<T extends KubeObject = KubeObject>(
     type: ResourceType<T>,
     ref: ObjectRef,
@@ -79,7 +79,7 @@ export class KubeClient implements AsyncDisposable {
     return this.#object<T>({ method: "GET", target, subject }, options);
   }
 
-  /** Reads a collection, or one page of it. Items have `apiVersion` and `kind` also where the wire leaves them out. */
+  /** Lists a collection, or one page of it. Fills in `apiVersion` and `kind` on items if the server omits them. */
   async list<T extends KubeObject = KubeObject>(
     type: ResourceType<T>,
     options: ListOptions = {},
@@ -92,9 +92,9 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /**
-   * Reads a collection, or one page of it, and hands over each item as soon as it is there, undecoded. What a body has to
-   * say is bounded by the silence before it, not by its length: `deadlineMs` without an octet end it. Repeats only before
-   * the first octet.
+   * Lists a collection, or one page of it, and passes each item to `onItem` undecoded as it arrives. Here `deadlineMs`
+   * is an idle timeout: it limits the time without data, not the total time. The request is not retried once the body
+   * has started.
    */
   async listRaw(
     type: ResourceType,
@@ -113,7 +113,7 @@ export class KubeClient implements AsyncDisposable {
     );
   }
 
-  /** Opens a watch; resolves when the server has answered. Never repeats by itself. */
+  /** Opens a watch and resolves when the server responds. Does not retry or reconnect. */
   async watch<T extends KubeObject = KubeObject>(
     type: ResourceType<T>,
     options: WatchOptions = {},
@@ -121,14 +121,14 @@ export class KubeClient implements AsyncDisposable {
     return openWatchStream<T>(await this.#openWatch(type, options));
   }
 
-  /** As `watch`, for events that stay undecoded. */
+  /** Like `watch`, but does not decode the objects. */
   async watchRaw(type: ResourceType, options: WatchOptions & RawOptions = {}): Promise<RawWatch> {
     return openRawWatch(await this.#openWatch(type, options), type);
   }
 
   /**
-   * Creates an object; the answer carries what the server added. With a subresource, for example `eviction`, the body is
-   * sent to that of the object of the same name.
+   * Creates an object and returns it as the server stored it. With a `subresource` such as `eviction`, posts the body
+   * to that subresource of the object with the same name.
    */
   async create<T extends KubeObject = KubeObject>(
     type: ResourceType<T>,
@@ -139,7 +139,7 @@ export class KubeClient implements AsyncDisposable {
     const { name, generateName, namespace } = object.metadata;
     const ref = { name: name ?? generateName ?? "", ...(namespace === undefined ? {} : { namespace }) };
     const subject = subjectOf("create", type, { ...ref, subresource });
-    // Reviews have no names, and of what needs one the server says so.
+    // Reviews (such as TokenReview) have no name, so the server decides whether one is required.
     if (subresource === undefined) checkNamespace(type, ref, subject);
     else checkReference(type, ref, subject);
     const path =
@@ -149,8 +149,8 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /**
-   * Replaces an object. With a `resourceVersion` in it, only the state that the writer saw is replaced. An object of a copy
-   * that could not show all of its fields is refused, see `unknownFields`.
+   * Replaces an object. If it has a `resourceVersion`, the update conflicts when the stored version differs. Rejects a
+   * cached object that has `unknownFields`.
    */
   async update<T extends KubeObject = KubeObject>(
     type: ResourceType<T>,
@@ -166,7 +166,7 @@ export class KubeClient implements AsyncDisposable {
     return this.#object<T>({ method: "PUT", target, subject, body: object }, options);
   }
 
-  /** Replaces the status of an object, and nothing else of it. */
+  /** Replaces an object's status subresource. */
   updateStatus<T extends KubeObject = KubeObject>(
     type: ResourceType<T>,
     object: NoInfer<T>,
@@ -175,7 +175,7 @@ export class KubeClient implements AsyncDisposable {
     return this.update(type, object, { ...options, subresource: "status" });
   }
 
-  /** Changes an object by a patch. */
+  /** Patches an object. */
   async patch<T extends KubeObject = KubeObject>(
     type: ResourceType<T>,
     ref: ObjectRef,
@@ -193,8 +193,8 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /**
-   * Server-side apply: makes the fields that `object` has, and no others, those of the field manager; creates the object
-   * where there is none. Fields of others with other values are a 409 with one cause each, unless `force` is set.
+   * Server-side apply. Makes the field manager own exactly the fields in `object`, and creates the object if needed.
+   * Unless `force` is set, conflicts with other managers fail with a 409 that has one cause per field.
    */
   apply<T extends KubeObject = KubeObject>(
     type: ResourceType<T>,
@@ -204,7 +204,7 @@ export class KubeClient implements AsyncDisposable {
     return this.patch<T>(type, refOf(object), { ...options, type: "apply", body: object });
   }
 
-  /** Deletes an object. Resolves with the API's Status, or with the object where finalizers keep it for now. */
+  /** Deletes an object. Resolves with a Status, or with the object if finalizers delay its deletion. */
   async delete(
     type: ResourceType,
     ref: ObjectRef,
@@ -218,8 +218,8 @@ export class KubeClient implements AsyncDisposable {
   }
 
   /**
-   * Deletes all objects of a selection; without one, all of the namespace, which a namespaced type must have here: there is
-   * no delete across namespaces. Resolves with what was deleted, or with a Status.
+   * Deletes all objects that match the selectors, or all objects if there are none. A namespaced type requires
+   * `namespace`, because the API cannot delete across namespaces. Resolves with the deleted objects or a Status.
    */
   async deleteCollection(
     type: ResourceType,
@@ -233,7 +233,7 @@ export class KubeClient implements AsyncDisposable {
     return (await this.#json({ method: "DELETE", target, subject, body }, options)) as Status | KubeList;
   }
 
-  /** Reads any path, for example `/version` or `/readyz`: the parsed JSON, or the text where it is none. */
+  /** Gets any path, such as `/version` or `/readyz`. Returns the parsed JSON, or the text if it is not JSON. */
   async getRaw(path: string, options: RequestOptions & { readonly accept?: string } = {}): Promise<unknown> {
     const subject = { verb: "get", resource: path };
     const { accept } = options;
@@ -268,7 +268,7 @@ export class KubeClient implements AsyncDisposable {
     const subject = subjectOf("watch", type, { namespace: options.namespace });
     this.#checkOpen(subject);
     const openMs = options.deadlineMs ?? this.#deadlineMs;
-    // Two bounds: one until the server answers, one over the whole stream. The first must not end a stream that flows.
+    // Two timeouts: one for the whole stream, and one for the response headers, which is cancelled once they arrive.
     const bounds = deadlineSignal(this.#clock, {
       signal: options.signal,
       ms: timeoutSeconds * 1000 + watchSlackMs,
@@ -297,7 +297,7 @@ export class KubeClient implements AsyncDisposable {
   async #object<T extends KubeObject>(exchange: Exchange, options: RequestOptions): Promise<T> {
     const answer = await this.#json(exchange, options);
     const { metadata, kind } = answer as { readonly metadata?: unknown; readonly kind?: unknown };
-    // The answer to some subresources (an eviction, a binding) is a Status.
+    // Some subresources (eviction, binding) respond with a Status.
     if ((typeof metadata === "object" && metadata !== null) || kind === "Status") return answer as T;
     throw malformed(exchange.subject, "the response has no metadata");
   }
@@ -329,7 +329,7 @@ const patchMediaTypes: Readonly<Record<PatchOptions["type"], string>> = {
   merge: "application/merge-patch+json",
   json: "application/json-patch+json",
   strategic: "application/strategic-merge-patch+json",
-  // YAML in name; JSON is YAML, and no other media type is known to servers of all ages.
+  // JSON is valid YAML, and this is the only apply media type that all server versions accept.
   apply: "application/apply-patch+yaml",
 };
 

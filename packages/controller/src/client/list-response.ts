@@ -2,8 +2,8 @@ import { apiVersionOf } from "@meridian/kube";
 import type { KubeList, KubeObject, ResourceType } from "@meridian/kube";
 
 /**
- * A list as callers may rely on it: built-in lists leave `apiVersion` and `kind` of their items out, and some servers send
- * `null` for no items. `undefined` where the answer is no list.
+ * Normalizes a list response: built-in lists omit `apiVersion` and `kind` from items, and some servers send `items:
+ * null`. Returns `undefined` if the response is not a list.
  */
 export function completeList<T extends KubeObject>(
   type: ResourceType,

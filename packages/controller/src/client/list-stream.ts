@@ -15,15 +15,15 @@ const closeBrace = 0x7d;
 const openBracket = 0x5b;
 const closeBracket = 0x5d;
 
-/** All of a list but its items. */
+/** Size limit for a list excluding its items. */
 const frameBytesMax = 1024 * 1024;
 
 /**
- * Reads a list out of the chunks of its body: hands over each item as soon as it is there, and at the end what stands
- * around the items, in whatever order and with whatever white space they come. `items: null` is no items.
+ * Streams a JSON list: calls `onItem` for each item as it arrives, then returns the list's metadata. Accepts any field
+ * order and white space, and treats `items: null` as empty.
  *
- * @throws ControllerError `MalformedResponse`, `ResponseTooLarge`, `TruncatedResponse`, and what `onItem` and the
- * chunks throw
+ * @throws ControllerError `MalformedResponse`, `ResponseTooLarge`, `TruncatedResponse`, and any error from `onItem` or
+ * `chunks`
  */
 export async function readListStream(
   chunks: HttpBody,
@@ -45,8 +45,8 @@ export async function readListStream(
 }
 
 /**
- * What stands around the items. It is small, so that it is looked at octet by octet and parsed at the end, with an empty
- * array in place of the items: `{"kind":"PodList","metadata":{"resourceVersion":"7"},"items":[]}`.
+ * Collects everything in a list except its items. This is small, so it is scanned byte by byte and parsed at the end
+ * as, for example, `{"kind":"PodList","metadata":{"resourceVersion":"7"},"items":[]}`.
  */
 class ListFrame {
   #octets: Buffer = Buffer.allocUnsafe(1024);
@@ -54,10 +54,10 @@ class ListFrame {
   #depth = 0;
   #inString = false;
   #escaped = false;
-  /** The text that was read last: before a bracket at the outermost level it is the name of the array. */
+  /** The most recent string. At a top-level `[`, it is the array's field name. */
   #lastText = "";
   #textStart = 0;
-  /** Between two items, or before the first. */
+  /** True inside the `items` array. */
   #inItems = false;
 
   /** Returns where the next item starts, or `end`. */
@@ -90,7 +90,7 @@ class ListFrame {
     }
     const list = parseDocument(this.#octets.subarray(0, this.#length));
     const { items, metadata } = (list ?? {}) as { readonly items?: unknown; readonly metadata?: unknown };
-    // Some servers write null for no items. Without the field it is no list: not one of nothing.
+    // Some servers send null for an empty list. A response without an `items` field is not a list.
     const isList = items === null || (Array.isArray(items) && items.length === 0);
     if (typeof metadata === "object" && metadata !== null && isList) return metadata;
     throw new ControllerError("MalformedResponse", "the response is not a Kubernetes list");

@@ -1,22 +1,22 @@
 import { ControllerError } from "../controller-error.ts";
 import type { ObjectReading } from "./object-reading.ts";
 
-/** How the octets of objects become values. */
+/** Decodes objects of one serialization format. */
 export interface ObjectFormat {
   /**
-   * The object that stands there, as JSON has it.
+   * Decodes the object in the given byte range to its JSON representation.
    *
    * @throws ControllerError `MalformedResponse`
    */
   decode(octets: Buffer, start: number, end: number): unknown;
   /**
-   * The reading without `metadata.managedFields`, valid until the next one; `undefined` where its octets are not plain, so
-   * that the object must be decoded for it. Absent for JSON, which an informer cuts itself.
+   * Removes `metadata.managedFields` without decoding. The result is valid until the next call. Returns `undefined` if
+   * the encoding is unusual and the object must be decoded instead. Absent for JSON, which the informer handles itself.
    */
   readonly withoutManagedFields?: (reading: ObjectReading) => ObjectReading | undefined;
 }
 
-/** The format of JSON, which is read faster where all octets are known to be ASCII. */
+/** The JSON format. Decoding is faster if the bytes are known to be ASCII. */
 export function jsonFormat(ascii: boolean): ObjectFormat {
   return ascii ? asciiJson : utf8Json;
 }

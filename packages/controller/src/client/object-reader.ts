@@ -17,17 +17,17 @@ const uidName: Uint8Array = octetsOf('uid"');
 const versionName: Uint8Array = octetsOf('resourceVersion"');
 
 const nothing: Buffer = Buffer.alloc(0);
-/** Longest key that is put together here: a namespace, a slash and a name, and much room. */
+/** Size of the reusable key buffer, ample for `namespace/name`. Longer keys allocate. */
 const keyOctetsMax = 512;
 
 /**
- * Reads name, namespace, uid and version out of the octets of objects of one collection, without parsing the rest. It
- * stops at the last of them: of two fields of one name in one object, which no API server sends, it may see the first,
- * and JSON.parse the last; whoever decodes the object later compares them. Where
- * the octets are anything but plain (escapes in one of these fields, a number where a text belongs) the object is
- * parsed as a whole and written anew.
+ * Extracts the name, namespace, UID and resource version from an object's JSON without parsing the rest.
  *
- * It is itself the reading of the last object, so that reading costs no memory.
+ * Scanning stops once all four are found. With duplicate fields, which no API server sends, it may therefore see the
+ * first where JSON.parse sees the last; `RawObject` checks for that when it decodes. Unusual input, such as an escape
+ * or a number in one of these fields, falls back to parsing and re-encoding the whole object.
+ *
+ * To avoid allocation, `read` returns the reader itself as the result.
  */
 export class ObjectReader implements ObjectReading {
   octets: Buffer = nothing;
@@ -44,12 +44,12 @@ export class ObjectReader implements ObjectReading {
   #namespaceEnd = 0;
   readonly #namespaced: boolean;
   readonly #kind: string | undefined;
-  /** With the quote behind it. */
+  /** Includes the closing quote. */
   readonly #kindOctets: Uint8Array;
-  /** Octets of the key being made: namespace and name become one text, not two that are joined. */
+  /** Scratch buffer, so that the key is one flat string and not a concatenation. */
   readonly #keyOctets: Buffer = Buffer.allocUnsafe(keyOctetsMax);
 
-  /** `kind`: others are no objects of this collection. Absent where objects need not tell theirs, as in lists. */
+  /** Objects of another `kind` are skipped. Omit it for lists, whose items need not have a kind. */
   constructor(options: { readonly namespaced: boolean; readonly kind?: string }) {
     this.#namespaced = options.namespaced;
     this.#kind = options.kind;
@@ -57,9 +57,9 @@ export class ObjectReader implements ObjectReading {
   }
 
   /**
-   * Reads the object that stands there; `undefined` if it is of another kind.
+   * Reads the object in `span`. Returns `undefined` if it is of another kind.
    *
-   * @throws ControllerError `MalformedResponse` where it is no object of the API
+   * @throws ControllerError `MalformedResponse` if it is not a Kubernetes object
    */
   read(span: JsonSpan): ObjectReading | undefined {
     const { octets, start, end } = span;
@@ -81,7 +81,7 @@ export class ObjectReader implements ObjectReading {
     return this.#kind !== undefined && kind !== this.#kind ? undefined : readingOf(value);
   }
 
-  /** Goes over the fields of the object up to its metadata; `kind`, where it matters, stands before them. */
+  /** Scans top-level fields up to `metadata`. If the kind is checked, it must come before `metadata`. */
   #readMembers(): "metadata" | "other kind" | "unsure" {
     const octets = this.octets;
     let kindSeen = this.#kind === undefined;
@@ -107,7 +107,7 @@ export class ObjectReader implements ObjectReading {
     }
   }
 
-  /** Goes over the fields of the metadata until all were seen, or they end; false where they are not plain. */
+  /** Scans `metadata` until all wanted fields are found or it ends. Returns false if a full parse is needed. */
   #readMetadata(from: number): boolean {
     const octets = this.octets;
     let missing = this.#namespaced ? 4 : 3;
@@ -185,7 +185,7 @@ function metadataField(octets: Uint8Array, from: number, end: number): MetadataF
   }
 }
 
-/** Decimals that a number holds exactly as a number, anything else as its text. */
+/** Returns a number if the version is a safe decimal integer, and otherwise the string. */
 function versionAt(octets: Buffer, start: number, end: number): CompactVersion {
   let version = 0;
   for (let at = start; at < end; at++) {

@@ -4,40 +4,40 @@ import { ControllerError } from "../controller-error.ts";
 import { jsonFormat } from "./object-format.ts";
 import type { ObjectFormat } from "./object-format.ts";
 
-/** A resourceVersion: a number where it is a decimal that a number holds exactly, which saves its text. "" is none. */
+/** A resource version, stored as a number if it is a safe decimal integer to save memory. `""` means no version. */
 export type CompactVersion = number | string;
 
-/** Where an object stands. */
+/** The byte range of an encoded object. */
 export interface ObjectSpan {
   readonly octets: Buffer;
   readonly start: number;
   readonly end: number;
 }
 
-/** Where an object stands as JSON. */
+/** The byte range of a JSON object. */
 export interface JsonSpan extends ObjectSpan {
-  /** Whether all its octets are ASCII. */
+  /** Whether all its bytes are ASCII. */
   readonly ascii: boolean;
 }
 
 /**
- * One object as it came over the wire, of which only name, uid and version were read. Its octets are valid until the call
- * that hands it over returns; whoever keeps it copies them.
+ * An undecoded object with its key, UID and resource version. The bytes are valid only until the callback that receives
+ * it returns, so copy them to keep them.
  */
 export interface ObjectReading extends ObjectSpan {
   readonly format: ObjectFormat;
   /** `namespace/name`, or `name`. */
   readonly key: string;
   readonly version: CompactVersion;
-  /** Where the uid stands in `octets`; both the same if it has none. */
+  /** The byte range of the UID in `octets`. Empty if the object has no UID. */
   readonly uidStart: number;
   readonly uidEnd: number;
 }
 
 /**
- * The reading of an object that is at hand as a value: it is written as JSON, its uid first.
+ * Encodes a decoded object as JSON and returns it as an `ObjectReading`.
  *
- * @throws ControllerError `MalformedResponse` where it is no object of the API
+ * @throws ControllerError `MalformedResponse` if it is not a Kubernetes object
  */
 export function readingOf(value: unknown): ObjectReading {
   const { metadata } = (value ?? {}) as Partial<KubeObject>;
@@ -61,7 +61,7 @@ export function readingOf(value: unknown): ObjectReading {
   };
 }
 
-/** The shortest form of a version that can be turned back. */
+/** Converts a resource version to a number if that is lossless. */
 export function compactVersion(version: string): CompactVersion {
   return /^[1-9][0-9]{0,15}$/.test(version) && Number(version) <= Number.MAX_SAFE_INTEGER
     ? Number(version)

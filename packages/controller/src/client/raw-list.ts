@@ -12,7 +12,6 @@ import { deadlineExceeded } from "./transport.ts";
 import type { Exchange, Transport } from "./transport.ts";
 import { formatOfAnswer } from "./wire-format.ts";
 
-/** What a list is read with. */
 export interface RawListReader {
   readonly clock: Pick<Clock, "after" | "monotonicMs">;
   readonly transport: Transport;
@@ -20,15 +19,14 @@ export interface RawListReader {
   readonly onItem: (item: ObjectReading) => void;
 }
 
-/** What to ask for, and for how long. */
 export interface RawListRequest {
   readonly exchange: Exchange;
   readonly signal: AbortSignal | undefined;
-  /** Bounds the time until the server answers, and each silence after that. */
+  /** Timeout for the response headers, and then for each gap between chunks. */
   readonly deadlineMs: number;
 }
 
-/** Sends a list and reads its answer item by item. @throws ApiError; the reason of the caller's signal */
+/** Sends a list request and streams its items. @throws ApiError; the reason of the caller's signal */
 export async function readRawList(reader: RawListReader, request: RawListRequest): Promise<ListMeta> {
   const { clock, transport, type } = reader;
   const { exchange, deadlineMs } = request;

@@ -5,7 +5,7 @@ import type { ObjectRef } from "./resource-path.ts";
 import { isWhole, unknownFieldsOf } from "./unknown-fields.ts";
 
 /**
- * An empty name would turn `delete` of an object into that of its collection, so it never leaves this client.
+ * Rejects names that would change the request path. With an empty name, `delete` would delete the whole collection.
  *
  * @throws ApiError `InvalidRequest`
  */
@@ -17,7 +17,7 @@ export function checkReference(type: ResourceType, ref: ObjectRef, subject: Requ
   checkNamespace(type, ref, subject);
 }
 
-/** @throws ApiError `InvalidRequest` where a namespaced type has no namespace */
+/** @throws ApiError `InvalidRequest` if a namespaced type has no namespace */
 export function checkNamespace(
   type: ResourceType,
   { namespace = "" }: { readonly namespace?: string | undefined },
@@ -29,7 +29,7 @@ export function checkNamespace(
 }
 
 /**
- * Whoever replaces an object by what has only a part of its fields takes the others away.
+ * Rejects an object with `unknownFields`, because an update would delete those fields on the server.
  *
  * @throws ApiError `InvalidRequest`
  */

@@ -1,15 +1,12 @@
 import type { Clock } from "@meridian/runtime";
 
-/** How many requests a client sends: `qps` a second in the long run, `burst` at once. */
+/** A client-side rate limit: `qps` requests per second on average, and up to `burst` at once. */
 export interface RateLimit {
   readonly qps: number;
   readonly burst: number;
 }
 
-/**
- * A token bucket in the form of one number: the time at which the bucket would be full again (GCRA). Requests leave in
- * the order in which they asked.
- */
+/** A token bucket stored as the time at which it will be full again (GCRA). Requests are served in FIFO order. */
 export class RequestRate {
   readonly #clock: Pick<Clock, "monotonicMs" | "sleep">;
   readonly #intervalMs: number;
@@ -27,7 +24,7 @@ export class RequestRate {
     this.#toleranceMs = this.#intervalMs * (limit.burst - 1);
   }
 
-  /** Takes one token if it is there within `waitMsMax`, and says how long to wait for it; else takes none. */
+  /** Reserves a token and returns the delay until it is available. Reserves nothing if that exceeds `waitMsMax`. */
   take(waitMsMax: number): number | undefined {
     const nowMs = this.#clock.monotonicMs();
     const fullAtMs = Math.max(this.#fullAtMs, nowMs);
@@ -37,7 +34,9 @@ export class RequestRate {
     return waitMs;
   }
 
-  /** Waits for a token. False, at once, if none comes within `waitMsMax`. Rejects with the signal's reason. */
+  /**
+   * Waits for a token. Returns false at once if the wait would exceed `waitMsMax`. Rejects with the signal's reason.
+   */
   async wait(waitMsMax: number, signal: AbortSignal): Promise<boolean> {
     const waitMs = this.take(waitMsMax);
     if (waitMs === undefined) return false;

@@ -1,23 +1,21 @@
 import type { ResourceType } from "@meridian/kube";
 
-/** What a request does to what: how errors and logs name it. */
+/** The verb and target of a request, for errors, logs and metrics. */
 export interface RequestSubject {
   readonly verb: string;
-  /** The collection with its group, `gslbs.k8gb.io`, or a path. */
+  /** A group-qualified resource such as `gslbs.k8gb.io`, or the path of a non-resource request. */
   readonly resource: string;
   readonly subresource?: string;
   readonly namespace?: string;
   readonly name?: string;
 }
 
-/** Where a request goes within a type. */
 export interface SubjectPlace {
   readonly namespace?: string | undefined;
   readonly name?: string | undefined;
   readonly subresource?: string | undefined;
 }
 
-/** The subject of a request to a type. */
 export function subjectOf(verb: string, type: ResourceType, place: SubjectPlace = {}): RequestSubject {
   const { namespace, name, subresource } = place;
   return {
@@ -36,7 +34,7 @@ export function describeSubject({ verb, resource, subresource, namespace, name }
   return `${verb} ${collection}${path === "" ? "" : ` ${path}`}`;
 }
 
-/** A collection with its group: `services`, `gslbs.k8gb.io`. */
+/** The group-qualified resource name: `services`, `gslbs.k8gb.io`. */
 export function resourceName(type: { readonly group: string; readonly plural: string }): string {
   return type.group === "" ? type.plural : `${type.plural}.${type.group}`;
 }

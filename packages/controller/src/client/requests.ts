@@ -1,51 +1,51 @@
 import type { Json, KubeObject, Status } from "@meridian/kube";
 import type { WireFormat } from "./wire-format.ts";
 
-/** What every request takes. */
+/** Options common to all requests. */
 export interface RequestOptions {
-  /** Ends the request; it then rejects with the signal's reason. */
+  /** Cancels the request, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** Bound on the whole request, its retries included (of a watch: until it is open). Default: the client's. */
+  /** Timeout in milliseconds, including retries. For a watch, it covers only opening. Default: the client's. */
   readonly deadlineMs?: number;
 }
 
-/** Options of a read of one object. */
+/** Options for `get`. */
 export interface GetOptions extends RequestOptions {
-  /** `status`, `scale` or another one that the type has. */
+  /** A subresource such as `status` or `scale`. */
   readonly subresource?: string;
-  /** `0` takes whatever state the server has at hand; another, one at least as new. Default: the newest. */
+  /** `"0"` accepts any version, and another value accepts that version or newer. Default: the most recent. */
   readonly resourceVersion?: string;
 }
 
-/** Options of requests that write. */
+/** Options for `create`, `update` and `patch`. */
 export interface WriteOptions extends RequestOptions {
-  /** Whose fields these are, in `managedFields`. Default: made from the user agent by the server. */
+  /** The manager name recorded in `managedFields`. By default the server derives it from the user agent. */
   readonly fieldManager?: string;
-  /** Goes through admission and validation and stores nothing. */
+  /** Runs admission and validation without persisting anything. */
   readonly dryRun?: boolean;
-  /** What the server does about fields that it does not know, or that are there twice. Its default is `Warn`. */
+  /** How the server treats unknown or duplicate fields. The server's default is `Warn`. */
   readonly fieldValidation?: "Strict" | "Warn" | "Ignore";
-  /** `status`, `scale`, `eviction`, `binding`, `token` or another one that the type has. */
+  /** A subresource such as `status`, `scale`, `eviction`, `binding` or `token`. */
   readonly subresource?: string;
 }
 
-/** Options of requests whose objects stay undecoded. */
+/** Options for `listRaw` and `watchRaw`. */
 export interface RawOptions {
-  /** What to ask for in place of JSON, for the kinds that it knows. The server may answer in JSON all the same. */
+  /** A format to request instead of JSON for the kinds that it supports. The server may still respond with JSON. */
   readonly wireFormat?: WireFormat | undefined;
   /** Lets the server compress a list (gzip). Default false. */
   readonly compressed?: boolean | undefined;
 }
 
-/** Which objects of a collection are meant. */
+/** Selects objects in a collection. */
 export interface SelectionOptions {
-  /** Absent: all namespaces. */
+  /** Default: all namespaces. */
   readonly namespace?: string;
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
 }
 
-/** Options of a list. */
+/** Options for `list`. */
 export interface ListOptions extends RequestOptions, SelectionOptions {
   readonly limit?: number;
   readonly continueToken?: string;
@@ -53,47 +53,47 @@ export interface ListOptions extends RequestOptions, SelectionOptions {
   readonly resourceVersionMatch?: "Exact" | "NotOlderThan";
 }
 
-/** Options of a watch. */
+/** Options for `watch`. */
 export interface WatchOptions extends RequestOptions, SelectionOptions {
   readonly resourceVersion?: string;
   readonly resourceVersionMatch?: "NotOlderThan";
   /** Default true. */
   readonly allowWatchBookmarks?: boolean;
   readonly sendInitialEvents?: boolean;
-  /** After it the server ends the watch; this client ends it itself a little later. Default 300. */
+  /** The server closes the watch after this time. If it does not, the client does so 10 s later. Default 300. */
   readonly timeoutSeconds?: number;
 }
 
-/** A patch and how it is to be applied. */
+/** A patch and its options. */
 export interface PatchOptions extends WriteOptions {
   /** `merge`: RFC 7386; `json`: RFC 6902; `strategic`: built-in kinds only; `apply`: server-side apply. */
   readonly type: "merge" | "json" | "strategic" | "apply";
   readonly body: Json | object;
-  /** Only for `apply`: takes over fields that others own. */
+  /** For `apply` only: takes ownership of conflicting fields. */
   readonly force?: boolean;
 }
 
-/** Options of a server-side apply. */
+/** Options for server-side apply. */
 export interface ApplyOptions extends WriteOptions {
-  /** Whose fields these are; what this manager applied before and leaves out now is removed. */
+  /** The manager that owns the applied fields. Fields that it applied earlier and now omits are removed. */
   readonly fieldManager: string;
-  /** Takes over fields that others own, where they would be a conflict else. Controllers want it. */
+  /** Takes ownership of conflicting fields. Controllers should normally set this. */
   readonly force?: boolean;
 }
 
-/** Options of a delete. */
+/** Options for `delete`. */
 export interface DeleteOptions extends RequestOptions {
   readonly propagationPolicy?: "Background" | "Foreground" | "Orphan";
   readonly gracePeriodSeconds?: number;
   readonly dryRun?: boolean;
-  /** Deletes only the object that still has these. */
+  /** Deletes the object only if these values match. */
   readonly preconditions?: { readonly uid?: string; readonly resourceVersion?: string };
 }
 
-/** Options of a delete of all objects of a selection. */
+/** Options for `deleteCollection`. */
 export interface DeleteCollectionOptions extends Omit<DeleteOptions, "preconditions">, SelectionOptions {}
 
-/** An object whose kind this program knows nothing of. */
+/** An object whose kind has no TypeScript type, like `Unstructured` in apimachinery. */
 export interface UntypedObject extends KubeObject {
   readonly [field: string]: unknown;
 }
@@ -105,9 +105,11 @@ export type WatchEvent<T extends KubeObject = KubeObject> =
   | { readonly type: "ERROR"; readonly object: Status };
 
 /**
- * An open watch: the server has answered. One reader. It ends when the server ends it or after `close`; leaving
- * the loop closes it. It throws an ApiError `TruncatedResponse` when the connection broke, `DeadlineExceeded` when the
- * server did not end it in time, and the signal's reason when that aborts. Events of unknown types are skipped.
+ * An open watch, for a single consumer. It ends when the server closes it, on `close`, or when the loop exits. Events
+ * of unknown types are skipped.
+ *
+ * Iteration throws an `ApiError` with reason `TruncatedResponse` if the connection breaks, or `DeadlineExceeded` if the
+ * server does not close the watch in time. If the signal aborts, it throws the signal's reason.
  */
 export interface WatchStream<T extends KubeObject = KubeObject> extends AsyncIterable<WatchEvent<T>> {
   close(): void;

@@ -1,12 +1,12 @@
 import type { ResourceType } from "@meridian/kube";
 
-/** One object of a known type. `namespace` is absent for cluster-scoped types. */
+/** An object's namespace and name. `namespace` is absent for cluster-scoped types. */
 export interface ObjectRef {
   readonly namespace?: string;
   readonly name: string;
 }
 
-/** The path of a collection; without a namespace, that of all namespaces. */
+/** The path of a collection, across all namespaces if `namespace` is omitted. */
 export function collectionPath(type: ResourceType, namespace?: string): string {
   const base = type.group === "" ? `/api/${type.version}` : `/apis/${type.group}/${type.version}`;
   const scope =
@@ -32,7 +32,7 @@ export function withQuery(
   return query === "" ? path : `${path}?${query}`;
 }
 
-/** How errors and logs name what was asked for: `services default/web`, `gslbs.k8gb.io`. */
+/** Formats a resource or object for errors and logs: `services default/web`, `gslbs.k8gb.io`. */
 export function describeTarget(
   type: ResourceType,
   ref?: { readonly namespace?: string | undefined; readonly name?: string },

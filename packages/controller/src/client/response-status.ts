@@ -4,22 +4,21 @@ import { ApiError } from "./api-error.ts";
 import type { RequestSubject } from "./request-subject.ts";
 import type { WireFormatOfKind } from "./wire-format.ts";
 
-/** Longest piece of a foreign body that goes into an error's message. */
+/** Limit on the excerpt of a non-Status body quoted in an error message. */
 const excerptCharactersMax = 200;
-/** Longest text of a Status that goes into an error. Those of API servers are shorter, and errors go into logs. */
+/** Limit on a Status message or reason, since errors are logged. Real API servers stay below it. */
 const textCharactersMax = 32 * 1024;
 
-/** An answer that is no success. */
 export interface FailedResponse {
   readonly code: number;
   readonly headers: HttpHeaders;
   readonly body: Uint8Array;
   readonly subject: RequestSubject;
-  /** What the body comes in; JSON or anything else where it is absent. */
+  /** The body's format. If absent, the body is JSON or arbitrary text. */
   readonly format?: WireFormatOfKind | undefined;
 }
 
-/** The error of an answer: with the Status in its body, or with one made from the code where something else answered. */
+/** Builds the error for a failed response. Without a Status in the body, one is derived from the HTTP code. */
 export function apiErrorOf(response: FailedResponse): ApiError {
   const found = checkedStatus(bodyOf(response)) ?? synthesisedStatus(response);
   const retryAfterSeconds = found.details?.retryAfterSeconds ?? retryAfterSecondsOf(response.headers);
@@ -37,7 +36,7 @@ export function apiErrorOf(response: FailedResponse): ApiError {
   });
 }
 
-/** How long the server asked to be left alone; `undefined` where it did not. */
+/** The retry delay that the server requested, if any. */
 export function retryAfterMs(error: unknown): number | undefined {
   if (!(error instanceof Error) || !("status" in error)) return undefined;
   const status = error.status as { readonly details?: StatusDetails } | undefined;
@@ -45,7 +44,7 @@ export function retryAfterMs(error: unknown): number | undefined {
   return seconds === undefined || seconds <= 0 ? undefined : seconds * 1000;
 }
 
-/** What a body is as a value; `undefined` where it is none. */
+/** Decodes the body, or returns `undefined` if it cannot be decoded. */
 function bodyOf({ body, format }: FailedResponse): unknown {
   try {
     return format === undefined ? JSON.parse(new TextDecoder().decode(body)) : format.readStatus(body);
@@ -54,7 +53,7 @@ function bodyOf({ body, format }: FailedResponse): unknown {
   }
 }
 
-/** The Status in a body, as far as its fields are what the API promises: whoever answers may be no API server. */
+/** Validates a Status and drops mistyped fields, since the response may not come from an API server. */
 function checkedStatus(value: unknown): Status | undefined {
   if (typeof value !== "object" || value === null || (value as Status).kind !== "Status") return undefined;
   const { message, reason, details, ...rest } = value as { readonly [Field in keyof Status]?: unknown };
@@ -94,7 +93,7 @@ function synthesisedStatus({ code, body }: FailedResponse): Status {
   };
 }
 
-/** The reason that a bare code stands for. 409 is left out: it may be a conflict or a name that is taken. */
+/** Status reasons by HTTP code. 409 is omitted because it can be Conflict or AlreadyExists. */
 const reasons: ReadonlyMap<number, StatusReason> = new Map([
   [400, "BadRequest"],
   [401, "Unauthorized"],
@@ -112,7 +111,7 @@ const reasons: ReadonlyMap<number, StatusReason> = new Map([
   [504, "Timeout"],
 ]);
 
-/** RFC 9110 §10.2.3. API servers send seconds; a date says only that there is a wait, taken as one second. */
+/** RFC 9110 §10.2.3. API servers send seconds; an HTTP date is treated as one second. */
 function retryAfterSecondsOf(headers: HttpHeaders): number | undefined {
   const value = headers["retry-after"];
   if (value === undefined) return undefined;

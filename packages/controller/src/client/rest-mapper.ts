@@ -6,17 +6,19 @@ import type { ApiDiscovery, ApiResource } from "./discovery.ts";
 import type { KubeClient } from "./kube-client.ts";
 import type { RequestOptions } from "./requests.ts";
 
-/** What is asked again where something is missing: a definition may have just been made; but not for each question. */
+/** Minimum interval between rediscoveries after a failed lookup. The CRD may have just been installed. */
 const pauseMs = 2_000;
 
 /**
- * Finds the resource that an object, a kind or a word of a person means, by what the server says that it serves. It asks
- * when it is first needed, and again for what it does not know, at most every two seconds.
+ * Maps objects, kinds and kubectl-style names to resources through API discovery, like client-go's `RESTMapper`.
+ * Discovery runs on first use, and again after a failed lookup, at most every two seconds.
  *
- *     const mapper = new RestMapper(runtime, client);
- *     for (const object of manifests) {
- *       await client.apply(await mapper.typeOf(object), object, { fieldManager: "setup" });
- *     }
+ * ```ts
+ * const mapper = new RestMapper(runtime, client);
+ * for (const object of manifests) {
+ *   await client.apply(await mapper.typeOf(object), object, { fieldManager: "setup" });
+ * }
+ * ```
  */
 export class RestMapper {
   readonly #clock: Pick<Clock, "monotonicMs">;
@@ -30,13 +32,13 @@ export class RestMapper {
     this.#client = client;
   }
 
-  /** All that the server serves, asked for once. */
+  /** Returns all served resources, from the discovery cache if it is filled. */
   async resources(options: RequestOptions = {}): Promise<readonly ApiResource[]> {
     return (this.#known ?? (await this.#ask(options))).resources;
   }
 
   /**
-   * The resource of an object, or of anything else that has its `apiVersion` and `kind`.
+   * Finds the resource for an `apiVersion` and `kind`.
    *
    * @throws ControllerError `UnknownKind`; ApiError
    */
@@ -54,7 +56,7 @@ export class RestMapper {
     );
   }
 
-  /** The resource of a kind of a group, in the version that the server prefers. @throws as `typeOf` */
+  /** Finds the resource for a group and kind, in the server's preferred version. @throws as `typeOf` does */
   async typeOfKind(
     of: { readonly group: string; readonly kind: string },
     options: RequestOptions = {},
@@ -66,11 +68,10 @@ export class RestMapper {
   }
 
   /**
-   * The resource that a person means, as kubectl takes it: `deployments`, `deployment`, `deploy`, `Deployment`, and with a
-   * group or a version and a group behind a dot, `gslbs.k8gb.io`, `deployments.v1.apps`. Of several the first counts, the
-   * core group before all.
+   * Finds a resource by any name that kubectl accepts: `deployments`, `deployment`, `deploy`, `Deployment`,
+   * `gslbs.k8gb.io` or `deployments.v1.apps`. The first match wins, starting with the core group.
    *
-   * @throws as `typeOf`
+   * @throws as `typeOf` does
    */
   async typeOfWord(word: string, options: RequestOptions = {}): Promise<ApiResource> {
     const [name = "", ...rest] = word.split(".");
@@ -87,7 +88,7 @@ export class RestMapper {
     });
   }
 
-  /** Forgets what the server said. */
+  /** Clears the discovery cache. */
   reset(): void {
     this.#known = undefined;
     this.#askedAtMs = Number.NEGATIVE_INFINITY;
@@ -114,7 +115,7 @@ export class RestMapper {
   }
 
   async #ask(options: RequestOptions): Promise<ApiDiscovery> {
-    // Those who ask at once share the answer, unless one of them may give up before the others.
+    // Concurrent callers share one discovery, except those with their own signal or deadline.
     const shared = options.signal === undefined && options.deadlineMs === undefined;
     if (!shared) return this.#keep(await discover(this.#client, options));
     this.#asking ??= discover(this.#client)

@@ -2,26 +2,26 @@ import { isTooLargeResourceVersion } from "@meridian/kube";
 import type { ApiError } from "./api-error.ts";
 import { retryAfterMs } from "./response-status.ts";
 
-/** What one request has been through. */
 export interface RetryState {
-  /** GET and nothing else: repeating it changes nothing. */
+  /** True for GET, which is safe to retry. */
   readonly safe: boolean;
-  /** Times that it was sent. */
+  /** The number of attempts so far. */
   readonly attempt: number;
 }
 
-/** Attempts of one request, as client-go makes them. */
+/** The same limit as in client-go. */
 const attemptsMax = 10;
 
-/** What a busy server that names no time is given. */
+/** Delay after a 429 without `Retry-After`. */
 const defaultWaitMs = 1000;
 
 /**
- * How long to wait before the same request is sent again; `undefined`: do not.
+ * Returns the delay before retrying a request, or `undefined` if it must not be retried.
  *
- * A server that says 429, or 503 with Retry-After, has not begun (RFC 9110 §15.6.4), so any request may follow; after
- * another 5xx nobody knows, so only safe ones do, and only where the server names a time. (client-go repeats writes
- * then, too, and may do them twice.) A version that the server lacks is the caller's to change.
+ * After a 429, or a 503 with `Retry-After` (RFC 9110 §15.6.4), the server has not processed the request, so any request
+ * is retried. After another 5xx the outcome is unknown, so only GETs are retried, and only with `Retry-After`.
+ * (client-go also retries writes then, and may apply them twice.) A "too large resource version" error is left to the
+ * caller, which must change the version.
  */
 export function retryDelayMs(error: ApiError, state: RetryState): number | undefined {
   if (state.attempt >= attemptsMax || isTooLargeResourceVersion(error)) return undefined;

@@ -1,25 +1,24 @@
 import { decodeText, type Clock, type LocalSystem } from "@meridian/runtime";
 
-/** Which files to follow. */
 export interface RotatedFilesOptions {
   readonly paths: readonly string[];
-  /** What a good content is; others are not taken. Default: no file is empty. */
+  /** Validates the contents; invalid contents are ignored. Default: no file is empty. */
   readonly isWhole?: (texts: readonly string[]) => boolean;
 }
 
-/** A projected token lives for minutes, and kubelet replaces it at 80 % of that: one look a minute is soon enough. */
+/** A projected token lives for minutes and the kubelet rotates it at 80% of that, so one reload a minute is enough. */
 const rereadMs = 60_000;
-/** Pause before the next look after one that failed. */
+/** Delay before retrying a failed reload. */
 const retryMs = 1000;
-/** A new content counts when it is the same this much later: a writer that is at it, or between two files, has gone on. */
+/** New contents must be unchanged after this delay, in case a writer was partway through the files. */
 const settleMs = 20;
 const looksMax = 10;
 
 /**
- * Files that somebody replaces from time to time and that belong together: a token, or a certificate and its key.
+ * Caches a set of files that are rotated together: a token, or a certificate and its key.
  *
- * They are read again a minute after the last look, by one request; the others go on with what is known. What cannot be
- * read, is empty, or still changes is never taken: the last good content stays.
+ * The first request after a minute reloads them, while concurrent requests use the cached contents. If the files are
+ * unreadable, empty or still changing, the last good contents stay in use.
  */
 export class RotatedFiles {
   readonly #clock: Pick<Clock, "monotonicMs" | "sleep">;
@@ -42,7 +41,7 @@ export class RotatedFiles {
     this.#isWhole = options.isWhole ?? ((texts) => texts.every((text) => text.trim() !== ""));
   }
 
-  /** The texts in the order of the paths. The same array as long as nothing changes. */
+  /** The contents in the order of `paths`. Returns the same array until they change. */
   current(): Promise<readonly string[]> {
     const due = this.#clock.monotonicMs() >= this.#nextLookMs;
     if (this.#texts !== undefined && (!due || this.#looking !== undefined)) {
@@ -51,12 +50,12 @@ export class RotatedFiles {
     return this.look();
   }
 
-  /** What is known failed: the next request reads the files again, at most once a second. */
+  /** Makes the next request reload the files, at most once per second. Call it when the cached contents have failed. */
   expire(): void {
     this.#nextLookMs = Math.min(this.#nextLookMs, this.#lookedAtMs + retryMs);
   }
 
-  /** Reads the files now, whenever they were read last. */
+  /** Reloads the files immediately. */
   look(): Promise<readonly string[]> {
     this.#looking ??= this.#look().finally(() => {
       this.#looking = undefined;
@@ -78,7 +77,7 @@ export class RotatedFiles {
 
   async #settled(): Promise<readonly string[]> {
     let texts = await this.#read();
-    // The first time there is nothing to fall back to, and nobody replaces files that have just been made.
+    // Accept the first read at once: there is no fallback, and newly created files are not being rotated.
     if (this.#texts === undefined && this.#isWhole(texts)) return texts;
     for (let looks = 1; !isSame(texts, this.#texts); looks++) {
       if (looks === looksMax)

@@ -3,7 +3,7 @@ import type { KubeClient } from "./kube-client.ts";
 import type { WriteOptions } from "./requests.ts";
 import type { ObjectRef } from "./resource-path.ts";
 
-/** How many of something there should be and are (autoscaling/v1): the subresource `scale` of whatever has replicas. */
+/** The `scale` subresource (autoscaling/v1): the desired and observed number of replicas. */
 export interface Scale extends KubeObject {
   readonly spec?: { readonly replicas?: number };
   readonly status?: { readonly replicas: number; readonly selector?: string };
@@ -18,7 +18,7 @@ export function readScale(
   return client.get<Scale>(type, ref, { subresource: "scale" });
 }
 
-/** Sets the number of replicas, whoever else changes the object meanwhile. */
+/** Sets the number of replicas with a merge patch, so it cannot conflict with other writers. */
 export function scaleTo(
   client: Pick<KubeClient, "patch">,
   type: ResourceType,

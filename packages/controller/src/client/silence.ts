@@ -1,12 +1,12 @@
 import type { Clock } from "@meridian/runtime";
 
-/** Watches for silence; dispose it when the talk is over. */
+/** An idle timeout. Dispose of it when the stream ends. */
 export interface Silence extends Disposable {
-  /** Something was heard. Cheap: no timer is set anew. */
+  /** Records activity. This is cheap, because the timer is not rescheduled. */
   heard(): void;
 }
 
-/** Calls `onSilence` once when nothing was heard for so long. */
+/** Calls `onIdle` once, after `ms` without activity. */
 export function expectSpeech(
   clock: Pick<Clock, "after" | "monotonicMs">,
   ms: number,

@@ -3,14 +3,14 @@ import type { Clock, HttpClientOptions, LocalSystem } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import { RotatedFiles } from "./rotated-files.ts";
 
-/** Whom a client trusts, and as whom it connects, as PEM texts. */
+/** The trusted CAs and the client certificate, in PEM format. */
 export type TlsSettings = NonNullable<HttpClientOptions["tls"]>;
 
-/** Where a connection takes its trust and identity from. Asked before each request, so it answers from memory. */
+/** Supplies TLS settings. It is called before each request, so it should cache them. */
 export interface TlsSource {
-  /** The same object as long as nothing changes. @throws ControllerError `CredentialUnavailable` */
+  /** Returns the same object until the settings change. @throws ControllerError `CredentialUnavailable` */
   current(): Promise<TlsSettings>;
-  /** A connection could not be made with what `current` gave. */
+  /** Called when a connection with the current settings failed, so that they can be reloaded. */
   expire(): void;
 }
 
@@ -19,13 +19,13 @@ export function fixedTls(settings: TlsSettings): TlsSource {
   return { current: () => Promise.resolve(settings), expire() {} };
 }
 
-/** The PEM files of a connection; a text of the fixed settings stands in for a file that is not named. */
+/** The PEM files to load. `settings` supplies the values that have no file. */
 export interface TlsFilesOptions {
   readonly settings: TlsSettings;
   readonly files: Partial<Record<"caPem" | "certificatePem" | "privateKeyPem", string>>;
 }
 
-/** Trust and identity from files that are replaced from time to time: read again each minute, and after a failure. */
+/** Loads TLS settings from files, and reloads them every minute and after a connection failure. */
 export class TlsFiles implements TlsSource {
   readonly #files: RotatedFiles;
   readonly #options: TlsFilesOptions;
@@ -74,7 +74,7 @@ export class TlsFiles implements TlsSource {
   }
 }
 
-/** False for a certificate with the key of another one, or half a file: a writer is between the two. */
+/** False if the key does not match the certificate or a file is incomplete, as happens during a rotation. */
 function isPair({ certificatePem, privateKeyPem }: TlsSettings): boolean {
   if (certificatePem === undefined || privateKeyPem === undefined) return true;
   try {

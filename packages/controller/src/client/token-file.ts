@@ -4,7 +4,7 @@ import { sameCredential } from "./credential.ts";
 import type { Credential, CredentialSource } from "./credential.ts";
 import { RotatedFiles } from "./rotated-files.ts";
 
-/** A bearer token in a file that is replaced from time to time, as the projected token of a Pod is. */
+/** A bearer token in a file that is rotated, such as a projected service account token. */
 export class TokenFile implements CredentialSource {
   readonly #files: RotatedFiles;
   readonly #path: string;

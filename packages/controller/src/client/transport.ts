@@ -14,10 +14,9 @@ import { warningsOf } from "./warning-header.ts";
 import { acceptOf, formatOfAnswer } from "./wire-format.ts";
 import type { WireFormatOfKind } from "./wire-format.ts";
 
-/** A body longer than this is not read: V8 could not hold it as one text. */
+/** Size limit for a buffered response, which must fit in one V8 string. */
 const bodyBytesMax = 256 * 1024 * 1024;
 
-/** One request, and how errors name it. */
 export interface Exchange {
   readonly method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
   /** Path and query. */
@@ -26,22 +25,20 @@ export interface Exchange {
   readonly body?: unknown;
   /** Default `application/json`. */
   readonly contentType?: string;
-  /** Default: what `format` asks for. */
+  /** Default: the media type of `format`, or JSON. */
   readonly accept?: string;
-  /** What the answer may come in beside JSON. */
+  /** A response format to accept in addition to JSON. */
   readonly format?: WireFormatOfKind | undefined;
-  /** Whether the answer may come compressed. */
+  /** Whether to accept a compressed response. */
   readonly compressed?: boolean | undefined;
 }
 
-/** What ends an exchange. */
 export interface ExchangeBounds {
   readonly signal: AbortSignal;
-  /** By the monotonic clock: no wait goes on beyond it. */
+  /** The deadline, in monotonic milliseconds. */
   readonly endsAtMs: number;
 }
 
-/** How requests leave: over which connections, below which path, as whom, how often. */
 export interface TransportOptions {
   readonly connections: ApiConnections;
   readonly basePath: string;
@@ -54,7 +51,7 @@ export interface TransportOptions {
   readonly onResponse: ((subject: RequestSubject, error?: ApiError) => void) | undefined;
 }
 
-/** Sends requests with credentials, turns failures into `ApiError`s, and repeats what may be repeated. */
+/** Sends authenticated requests, converts failures to `ApiError`, and retries when that is safe. */
 export class Transport {
   readonly #clock: Pick<Clock, "monotonicMs" | "sleep" | "after">;
   readonly #options: TransportOptions;
@@ -65,7 +62,7 @@ export class Transport {
   }
 
   /**
-   * Sends, reads the whole answer, and repeats while the server asks for it and the deadline allows it.
+   * Sends a request and reads the whole body, retrying within the deadline.
    *
    * @throws ApiError; the reason of the caller's signal
    */
@@ -80,14 +77,14 @@ export class Transport {
       reason: () => deadlineExceeded(exchange.subject, bounds.deadlineMs),
     });
     const { signal } = deadline;
-    // Awaited here: the deadline holds until the answer is read.
+    // Await here, so that the deadline is not disposed of before the body is read.
     return await this.#repeating(exchange, { signal, endsAtMs }, async () => {
       const response = await this.open(exchange, { signal, endsAtMs });
       return new TextDecoder().decode(await readOctets(response, exchange.subject, signal));
     });
   }
 
-  /** As `open`, and repeats as `text` does while there is no success. */
+  /** Like `open`, but retries failures as `text` does. */
   openPatiently(exchange: Exchange, bounds: ExchangeBounds): Promise<HttpClientResponse> {
     return this.#repeating(exchange, bounds, () => this.open(exchange, bounds));
   }
@@ -102,7 +99,7 @@ export class Transport {
       try {
         return await send();
       } catch (error) {
-        // A kept connection that the server had closed shows only when it is used: once more, on a new one.
+        // The server may have closed an idle keep-alive connection. Retry once on a new one.
         if (safe && attempt === 1 && isBrokenConnection(error) && !signal.aborted) continue;
         const delayMs = isApiError(error) ? retryDelayMs(error, { safe, attempt }) : undefined;
         if (delayMs === undefined || this.#clock.monotonicMs() + delayMs >= endsAtMs) throw error;
@@ -111,7 +108,10 @@ export class Transport {
     }
   }
 
-  /** Sends once (twice, where a credential was replaced) and returns the answer of a success with its body unread. */
+  /**
+   * Sends a request and returns a successful response with its body unread. Retries only once, after a 401, if the
+   * credential was renewed.
+   */
   async open(exchange: Exchange, bounds: ExchangeBounds): Promise<HttpClientResponse> {
     const { credentials, onResponse } = this.#options;
     const { subject } = exchange;
@@ -132,7 +132,7 @@ export class Transport {
       });
       onResponse?.(subject, error);
       if (response.status !== 401 || attempt > 1 || credentials === undefined) throw error;
-      // The 401 says more to its reader than that there is no newer credential to try.
+      // If renewal fails, the 401 is the more useful error.
       if (!(await credentials.renew(credential, signal).catch(() => false))) throw error;
       credential = await this.#credential(subject, signal);
     }
@@ -170,7 +170,7 @@ export class Transport {
       }
       return response;
     } catch (error) {
-      // Perhaps the certificates were replaced, and the server knows only the new ones.
+      // The certificates may have been rotated, so reload them.
       if (networkCode(error) === "Broken") this.#options.tls?.expire();
       throw unreachable(error, subject, signal);
     }
@@ -194,7 +194,7 @@ export class Transport {
     }
   }
 
-  /** A plugin's certificate stands in for that of the connection. */
+  /** An exec plugin's client certificate overrides the one in the TLS settings. */
   async #tls(subject: RequestSubject, credential: Credential): Promise<TlsSettings | undefined> {
     const { certificatePem, privateKeyPem } = credential;
     let tls: TlsSettings | undefined;
@@ -208,7 +208,6 @@ export class Transport {
   }
 }
 
-/** The error of a deadline that passed before the server had answered. */
 export function deadlineExceeded(subject: RequestSubject, ms: number): ApiError {
   return new ApiError({
     subject,
@@ -222,7 +221,7 @@ function credentialUnavailable(cause: unknown, subject: RequestSubject, signal?:
   return new ApiError({ subject, reason: "CredentialUnavailable", message: messageOf(cause), cause });
 }
 
-/** An error of the network with the words of the request; the signal's reason where that ended the request. */
+/** Wraps a network error in an `ApiError`, or returns the signal's reason if the request was aborted. */
 function unreachable(cause: unknown, subject: RequestSubject, signal: AbortSignal): unknown {
   if (signal.aborted) return signal.reason;
   if (isApiError(cause)) return cause;

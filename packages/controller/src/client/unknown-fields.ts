@@ -1,15 +1,15 @@
 /**
- * On objects that came in a form with a schema, and had fields that the schema does not know: how many. They are not in the
- * object, so that writing it as a whole would take them away from the one on the server. `{ ...object }` has it, too.
+ * A property of objects decoded with a schema (protobuf): the number of fields that the schema does not know. Those
+ * fields are missing from the object, so an update would delete them on the server. `{ ...object }` keeps the property.
  */
 export const unknownFields: unique symbol = Symbol("unknown fields");
 
-/** How many fields the server has of this object that this program cannot see. */
+/** The number of fields that were dropped when the object was decoded. */
 export function unknownFieldsOf(object: object): number {
   return (object as { readonly [unknownFields]?: number })[unknownFields] ?? 0;
 }
 
-/** Whether this program sees all fields that the server has of the object. */
+/** Whether the object was decoded without dropping any field. */
 export function isWhole(object: object | undefined): boolean {
   return object === undefined || unknownFieldsOf(object) === 0;
 }

@@ -1,8 +1,8 @@
 import type { HttpHeaders } from "@meridian/runtime";
 
 /**
- * The texts of the warnings that an API server sends beside its answer: a version that will go, a field that it does not
- * know. Warnings with other codes than 299 are the business of proxies (RFC 9111 §5.5, RFC 7234 §5.5.7).
+ * Parses the API server's `Warning` headers, such as for a deprecated version or an unknown field. Codes other than 299
+ * come from proxies and are ignored (RFC 9111 §5.5, RFC 7234 §5.5.7).
  */
 export function warningsOf(headers: HttpHeaders): readonly string[] {
   const value = headers["warning"];

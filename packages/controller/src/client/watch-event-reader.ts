@@ -16,7 +16,7 @@ import { readingOf } from "./object-reading.ts";
 import type { JsonSpan, ObjectReading } from "./object-reading.ts";
 import type { WatchEvent } from "./requests.ts";
 
-/** One event of a watch whose object is not decoded. The reading is valid until the call that hands it over returns. */
+/** A watch event with an undecoded object. `reading` is valid only until the callback returns. */
 export type RawWatchEvent =
   | { readonly type: ChangeType; readonly reading: ObjectReading }
   | { readonly type: "BOOKMARK"; readonly object: KubeObject }
@@ -36,7 +36,7 @@ const changeTypes: readonly (readonly [ChangeType, Uint8Array])[] = [
   ["DELETED", octetsOf('DELETED"')],
 ];
 
-/** Takes the events of a watch out of their documents. Objects stay as they came; the rest, which is rare, is parsed. */
+/** Reads watch events from JSON documents. Changed objects stay undecoded; other events are rare and are parsed. */
 export class WatchEventReader {
   readonly #kind: string;
   readonly #reader: ObjectReader;
@@ -53,7 +53,7 @@ export class WatchEventReader {
   }
 
   /**
-   * The event in a document; `undefined` for a type that a newer server may have, and for an object of another kind.
+   * Returns `undefined` for an unknown event type or an object of another kind.
    *
    * @throws ControllerError `MalformedResponse`
    */
@@ -75,7 +75,7 @@ export class WatchEventReader {
   }
 }
 
-/** The type of `{"type":"MODIFIED","object":{…}}`; `undefined` for anything else. */
+/** Fast path: returns the type of an event shaped exactly like `{"type":"MODIFIED","object":{…}}`. */
 function changeOf({
   octets,
   start,
@@ -103,7 +103,7 @@ function changeOf({
 const eventTypes: ReadonlySet<unknown> = new Set(["ADDED", "MODIFIED", "DELETED", "BOOKMARK", "ERROR"]);
 
 /**
- * The event that a document is; `undefined` for a type that a newer server may have.
+ * Validates a parsed watch event. Returns `undefined` for an unknown type, which a newer server may send.
  *
  * @throws ControllerError `MalformedResponse`
  */

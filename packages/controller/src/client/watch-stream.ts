@@ -12,29 +12,29 @@ import { WatchEventReader, parseWatchEvent } from "./watch-event-reader.ts";
 import type { RawWatchEvent } from "./watch-event-reader.ts";
 import type { WireFormatOfKind, WireReader } from "./wire-format.ts";
 
-/** An open exchange whose body is a stream of watch events. */
+/** An open watch response. */
 export interface WatchBody {
   readonly body: HttpBody;
-  /** Ends the exchange; owned by the stream from now on. */
+  /** Aborts the request. The stream takes ownership of it. */
   readonly bounds: DeadlineSignal;
   readonly subject: RequestSubject;
-  /** What the events come in; JSON where it is absent. */
+  /** The format of the events. Absent for JSON. */
   readonly format?: WireFormatOfKind | undefined;
 }
 
 /** An open watch whose objects are not decoded. */
 export interface RawWatch {
   /**
-   * Hands over each event as soon as it is there, and resolves when the stream ends or `onEvent` says `stop`. Events of
-   * unknown types, and of other kinds than the watch is for, are skipped, which `onSkipped` hears of. To be called once.
+   * Calls `onEvent` for each event as it arrives, and resolves when the stream ends or `onEvent` returns `stop`. Calls
+   * `onSkipped` instead for an event of an unknown type or of another kind. Call this only once.
    *
-   * @throws as a `WatchStream` does, and what `onEvent` throws
+   * @throws the same errors as a `WatchStream`, and any error from `onEvent`
    */
   read(onEvent: (event: RawWatchEvent) => "stop" | void, onSkipped?: () => void): Promise<void>;
   close(): void;
 }
 
-/** Reads decoded events from an open exchange. */
+/** Reads decoded events from a watch response. */
 export function openWatchStream<T extends KubeObject>(source: WatchBody): WatchStream<T> {
   const end = endOf(source);
   async function* events(): AsyncGenerator<WatchEvent<T>, void, undefined> {
@@ -53,7 +53,7 @@ export function openWatchStream<T extends KubeObject>(source: WatchBody): WatchS
   return { close: end.close, [Symbol.asyncIterator]: events };
 }
 
-/** Reads events from an open exchange as they came. */
+/** Reads undecoded events from a watch response. */
 export function openRawWatch(
   source: WatchBody,
   type: { readonly kind: string; readonly namespaced: boolean },
@@ -65,7 +65,7 @@ export function openRawWatch(
       const take = (event: RawWatchEvent | undefined): "stop" | void => {
         if (event === undefined) return onSkipped();
         if (onEvent(event) !== "stop") return undefined;
-        // It ends the exchange at once: nothing more of it is wanted.
+        // Abort the request now instead of draining the body.
         end.close();
         return "stop";
       };
@@ -95,7 +95,7 @@ function jsonWatchReader(
   });
 }
 
-/** Ends an exchange once, and knows that it did. */
+/** Returns an idempotent `close` for the request, and whether it has been called. */
 function endOf({ bounds, subject }: WatchBody): { readonly closed: boolean; readonly close: () => void } {
   let closed = false;
   return {

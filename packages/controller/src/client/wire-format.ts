@@ -3,43 +3,43 @@ import type { HttpHeaders } from "@meridian/runtime";
 import type { ObjectReading } from "./object-reading.ts";
 import type { RawWatchEvent } from "./watch-event-reader.ts";
 
-/** A form other than JSON that objects come over the wire in, of those kinds that it has a schema for. */
+/** A serialization format other than JSON, such as protobuf. */
 export interface WireFormat {
-  /** How objects of this type come in it; `undefined` where only JSON is known of it. */
+  /** Returns the format for a type, or `undefined` if it has no schema for it and JSON must be used. */
   of(type: ResourceType): WireFormatOfKind | undefined;
 }
 
-/** How objects of one kind come over the wire. Who asks for it still has to take JSON: see `formatOfAnswer`. */
+/** A serialization format for one kind. The server may still respond with JSON, so check the `Content-Type`. */
 export interface WireFormatOfKind {
   readonly mediaType: string;
-  /** Reads a list. The reading that `onItem` is given is valid until it returns. */
+  /** Creates a list reader. Each item is valid only until `onItem` returns. */
   listReader(onItem: (item: ObjectReading) => void): WireReader<ListMeta>;
   /**
-   * Reads the events of a watch; `onEvent` is given `undefined` for those to be skipped, and by "stop" is given no more.
+   * Creates a watch reader. `onEvent` receives `undefined` for a skipped event, and can return `stop` to end reading.
    */
   watchReader(onEvent: (event: RawWatchEvent | undefined) => "stop" | void): WireReader<void>;
-  /** The Status that is the body of a refusal. @throws ControllerError */
+  /** Decodes the Status in an error response. @throws ControllerError */
   readStatus(octets: Uint8Array): unknown;
 }
 
-/** Reads octets in chunks that are cut anywhere. */
+/** An incremental reader. Chunks may be split anywhere. */
 export interface WireReader<R> {
   /**
-   * Takes the next octets, which may be reused afterwards.
+   * Reads the next chunk. The caller may reuse the chunk afterwards.
    *
-   * @throws ControllerError `MalformedResponse`, `ResponseTooLarge`, and what it hands readings to
+   * @throws ControllerError `MalformedResponse`, `ResponseTooLarge`, and any error from the reader's callback
    */
   push(chunk: Uint8Array): void;
-  /** What is known at the end. @throws ControllerError `TruncatedResponse` where it is none, `MalformedResponse` */
+  /** Ends the input and returns the result. @throws ControllerError `TruncatedResponse`, `MalformedResponse` */
   finish(): R;
 }
 
-/** What to ask for: the format, and JSON of servers that do not have it. */
+/** The `Accept` header for a format, with JSON as the fallback. */
 export function acceptOf(format: WireFormatOfKind | undefined): string {
   return format === undefined ? "application/json" : `${format.mediaType}, application/json`;
 }
 
-/** The format that an answer has; `undefined` for JSON. */
+/** Returns `format` if the response uses it, or `undefined` for JSON. */
 export function formatOfAnswer(
   format: WireFormatOfKind | undefined,
   headers: HttpHeaders,

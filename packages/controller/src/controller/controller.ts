@@ -11,80 +11,80 @@ import { RunningReconciles } from "./running-reconciles.ts";
 import type { RunningReconcile } from "./running-reconciles.ts";
 import type { Source } from "./source.ts";
 
-/** What a reconcile returns: nothing more to do until something changes, or look again after so many milliseconds. */
+/** The result of a reconcile: nothing, or `requeueAfterMs` to reconcile the key again after that delay. */
 // oxlint-disable-next-line typescript/no-invalid-void-type -- a reconcile without a `return` is the usual one
 export type ReconcileResult = void | { readonly requeueAfterMs?: number };
 
 /**
- * Brings the world of one key to what it should be. It reads the present and never learns which event woke it, so lost,
- * merged and repeated events are harmless. The signal aborts when the controller stops or the deadline has passed.
+ * Moves one object towards its desired state. It is level-triggered: it receives only the key and reads the current
+ * state, so lost, merged or repeated events are harmless. The signal aborts on shutdown or at the deadline.
  */
 export type Reconcile = (key: string, signal: AbortSignal) => Promise<ReconcileResult>;
 
 /**
- * How a controller works. Waits after failures are those of the key alone (5 ms to 1000 s), as controller-runtime has them;
- * `retryRate` bounds all retries together.
+ * Options for a `Controller`. As in controller-runtime, retries use only per-key backoff (5 ms to 1000 s) unless
+ * `retryRate` sets an overall limit.
  */
 export interface ControllerOptions extends RetryOptions {
-  /** For logs, metrics and people. */
+  /** Used in logs, metrics and Events. */
   readonly name: string;
   readonly reconcile: Reconcile;
-  /** What wakes it, beside `enqueue`. Default: nothing. */
+  /** Event sources that enqueue keys. Default: none. */
   readonly sources?: readonly Source[];
-  /** Keys that are worked on at once; one key never is. Default 1. */
+  /** The number of workers. One key is never reconciled concurrently. Default 1. */
   readonly concurrency?: number;
-  /** How long the copies of the sources may take to be complete. Default 120,000. */
+  /** Timeout for the sources' caches to sync, in milliseconds. Default 120,000. */
   readonly syncMs?: number;
-  /** Aborts the signal of a reconcile that takes longer. Default 600,000. */
+  /** Timeout for one reconcile, in milliseconds, after which its signal aborts. Default 600,000. */
   readonly deadlineMs?: number;
-  /** What becomes of queued keys at a stop: dropped, since whoever starts next recounts, or worked off. Default `drop`. */
+  /** Whether shutdown drops or drains queued keys. Default `drop`, since the next start enqueues every object again. */
   readonly onStop?: "drop" | "drain";
-  /** How long a stop waits for what is running. Default 30,000. */
+  /** How long shutdown waits for running reconciles, in milliseconds. Default 30,000. */
   readonly stopMs?: number;
-  /** Tells about failures on the objects themselves, where there is a source of `watchObjects`. */
+  /** Records a Warning Event on the object when its reconcile fails. Requires a `watchObjects` source. */
   readonly events?: Pick<EventRecorder, "record">;
   readonly meter?: ControllerMeter;
 }
 
-/** Where controllers report to, for metrics: a `ControllerMetrics`. */
+/** A metrics provider for controllers, such as `ControllerMetrics`. */
 export interface ControllerMeter {
   readonly queues: WorkQueueMeter;
-  /** Called once for each controller, which can be read at any time. */
+  /** Called once per controller. The provider may read its properties at any time. */
   observe(controller: Pick<Controller, "name" | "concurrency" | "counts">): ControllerObserver;
 }
 
-/** Told of what happens in one controller. */
+/** Receives the metrics of one controller. */
 export interface ControllerObserver {
   onReconcile(run: ReconcileRun): void;
 }
 
-/** How a reconcile ended. `thrown`: it failed with what is no error, or before it gave a promise. */
+/** The outcome of a reconcile. `thrown` means that it threw synchronously or rejected with a non-Error value. */
 export interface ReconcileRun {
   readonly result: "success" | "requeue_after" | "error" | "terminal_error" | "timeout";
   readonly thrown: boolean;
   readonly ms: number;
 }
 
-/** What a controller has done so far. */
+/** A controller's reconcile totals and current queue sizes. */
 export interface ControllerCounts {
   readonly succeeded: number;
   readonly failed: number;
   readonly running: number;
   readonly queued: number;
   readonly delayed: number;
-  /** Reconciles that have not ended although their deadline has passed; included in `running`. */
+  /** Reconciles that ignored their timeout and are still running. Included in `running`. */
   readonly stuck: number;
 }
 
-/** A reconcile that does not end so long after its signal has aborted is left to itself. */
+/** How long a reconcile may keep running after its signal aborts before it is abandoned. */
 const graceMs = 5_000;
 
 /**
- * Runs a reconcile for each key that its sources or `enqueue` name. One that throws is reported and run again after a wait
- * that doubles each time (5 ms to 1000 s by default); one that returns `requeueAfterMs` is run again after that.
+ * Reconciles each key that its sources or `enqueue` add to its work queue. A failed reconcile is logged and retried
+ * with exponential backoff (5 ms to 1000 s by default). One that returns `requeueAfterMs` runs again after that delay.
  *
- * Whatever a reconcile does, the others go on: also where it throws at once, rejects with nothing or never ends. One that
- * ignores its aborted signal keeps its key, so that a key is never worked on twice at once, but not its worker.
+ * A reconcile that throws synchronously, rejects without an error or hangs does not affect other keys. If it ignores
+ * its aborted signal, its worker is freed but its key stays locked, so a key is never reconciled concurrently.
  */
 export class Controller {
   readonly name: string;
@@ -99,7 +99,7 @@ export class Controller {
   readonly #stuck = new Set<string>();
   #started = false;
   #hasSynced = false;
-  /** Set when running reconciles are told to end; then they fail for that reason. */
+  /** Set when shutdown aborts the running reconciles. Their failures are then expected and not reported. */
   #ending: { readonly reason: unknown } | undefined;
   #succeeded = 0;
   #failed = 0;
@@ -125,22 +125,22 @@ export class Controller {
     this.#running = new RunningReconciles(runtime.clock, { deadlineMs, graceMs, onIgnored });
   }
 
-  /** Asks for a run of this key. Any number of calls before that run begins are one. */
+  /** Enqueues a key. Repeated calls before its reconcile starts are deduplicated. */
   enqueue(key: string, options: AddOptions = {}): void {
     this.#queue.add(key, options);
   }
 
-  /** Asks for a run after `ms`; an earlier one that is already asked for stays, and is then the only one. */
+  /** Enqueues a key after `ms`. If the key is already scheduled, only the earlier time is kept. */
   enqueueAfter(key: string, ms: number, options: AddOptions = {}): void {
     this.#queue.addAfter(key, ms, options);
   }
 
-  /** Resolves at the first moment when no key is queued or being worked on; delayed keys do not count. */
+  /** Resolves as soon as no key is queued or being reconciled. Delayed keys do not count. */
   idle(): Promise<void> {
     return this.#queue.idle();
   }
 
-  /** Whether it has seen everything that its sources had at the start, and works. */
+  /** Whether all sources have delivered their initial objects and the workers have started. */
   get hasSynced(): boolean {
     return this.#hasSynced;
   }
@@ -157,11 +157,11 @@ export class Controller {
   }
 
   /**
-   * Waits until the copies of its sources are complete, works until the signal aborts, and resolves when the reconciles that
-   * were running have ended. The informers are run by somebody else. A controller runs once.
+   * Waits for the sources' caches to sync, then reconciles until the signal aborts. Resolves when the running
+   * reconciles have ended. It does not start the informers, and can be called only once.
    *
-   * @throws ControllerError `AlreadyRunning`; `DeadlineExceeded` where copies are not complete within `syncMs`, or
-   *   reconciles have not ended within `stopMs`
+   * @throws ControllerError `AlreadyRunning`; `DeadlineExceeded` if the caches do not sync within `syncMs` or
+   * reconciles do not end within `stopMs`
    */
   async run(signal: AbortSignal): Promise<void> {
     if (this.#started)
@@ -210,7 +210,7 @@ export class Controller {
     }
   }
 
-  /** Runs one reconcile, and gives the key back when it has ended. Resolves then, or when it is left to itself. */
+  /** Runs one reconcile. Resolves when it ends or is abandoned. */
   #run(taken: TakenKey): Promise<void> {
     return new Promise((release, reject) => {
       const running = {
@@ -225,7 +225,7 @@ export class Controller {
     });
   }
 
-  /** Never rejects: what goes wrong with one key is that key's affair. */
+  /** Never rejects, so that a failure affects only its own key. */
   async #reconcile({ taken, startedMs, stopping }: RunningReconcile): Promise<void> {
     const { key, priority } = taken;
     let reconciling: Promise<ReconcileResult> | undefined;
@@ -254,14 +254,14 @@ export class Controller {
     }
   }
 
-  /** Its worker goes on; its key stays taken. */
+  /** Frees the worker of a stuck reconcile. Its key stays locked. */
   #leave({ taken, startedMs, stopping, release }: RunningReconcile): void {
     this.#stuck.add(taken.key);
     this.#tell(taken, { error: stopping.signal.reason as unknown, startedMs, thrown: false });
     release();
   }
 
-  /** Reports a failure once, and has the key tried again unless that is no use. */
+  /** Reports a failure and requeues the key with backoff, unless the error is terminal. */
   #tell(
     { key, priority }: TakenKey,
     {
@@ -293,7 +293,7 @@ export class Controller {
     this.#record(key, error);
   }
 
-  /** A meter that fails costs its figure and nothing else. */
+  /** A failing metrics provider must not affect the reconcile. */
   #tellObserver(run: ReconcileRun): void {
     try {
       this.#observer?.onReconcile(run);
@@ -302,7 +302,7 @@ export class Controller {
     }
   }
 
-  /** Tells the failure on the object itself; where that fails as well, the log has both. */
+  /** Records a Warning Event on the object. A failure to do so is only logged. */
   #record(key: string, error: unknown): void {
     const { events } = this.#options;
     if (events === undefined) return;

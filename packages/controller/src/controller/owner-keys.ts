@@ -1,21 +1,21 @@
 import { parseApiVersion } from "@meridian/kube";
 import type { KubeObject, ResourceType } from "@meridian/kube";
 
-/** Whose objects are meant. */
+/** Selects which owner references to follow. */
 export interface OwnerOptions {
-  /** The owner's type; its version does not count, since owner references outlive versions. */
+  /** The owner's type. Its version is ignored, because owner references outlive API versions. */
   readonly owner: ResourceType;
-  /** All owners of that type, and not only the one that is the controller. Default false. */
+  /** Follows all owners of this type, not only the controlling owner. Default false. */
   readonly every?: boolean;
 }
 
 /**
- * The keys of an object's owners of one type: of the one that controls it, or of all. An owner with a namespace is in the
- * object's; one without is known by its name alone.
+ * Returns the keys of an object's owners of one type. A namespaced owner is in the object's namespace; a cluster-scoped
+ * owner's key is its name.
  */
 export function ownerKeys(object: KubeObject, { owner, every = false }: OwnerOptions): readonly string[] {
   const { ownerReferences = [], namespace } = object.metadata;
-  // An object without a namespace has no owner in one.
+  // A cluster-scoped object cannot have a namespaced owner.
   if (owner.namespaced && (namespace === undefined || namespace === "")) return [];
   return ownerReferences
     .filter(

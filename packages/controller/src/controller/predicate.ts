@@ -1,19 +1,19 @@
 import { deepEqual } from "@meridian/kube";
 import type { KubeObject } from "@meridian/kube";
 
-/** Which changes of objects are of interest. What is left out is: an absent method lets everything through. */
+/** Filters events before their keys are enqueued. An omitted method accepts all events of its type. */
 export interface Predicate<T = KubeObject> {
-  /** `initial`: the object was there before. */
+  /** `initial` is true for objects from the initial sync. */
   onAdd?(object: T, about: { readonly initial: boolean }): boolean;
-  /** `resync`: nothing has changed. */
+  /** `resync` is true for a periodic resync, in which the object has not changed. */
   onUpdate?(old: T, object: T, about: { readonly resync: boolean }): boolean;
-  /** `missed`: the deletion itself was not seen. */
+  /** `missed` is true if the delete event was not observed, so `object` is the last known state. */
   onDelete?(object: T, about: { readonly missed: boolean }): boolean;
 }
 
 /**
- * Updates that changed what is wanted of an object, and not only its status or metadata: those of `metadata.generation`.
- * Objects of a type that keeps no generation, as ConfigMaps, are let through always.
+ * Accepts updates that change `metadata.generation`, which excludes status and metadata changes. Accepts all updates
+ * for types without a generation, such as ConfigMaps.
  */
 export function generationChanged<T extends KubeObject>(): Predicate<T> {
   return {
@@ -22,22 +22,22 @@ export function generationChanged<T extends KubeObject>(): Predicate<T> {
   };
 }
 
-/** Updates that changed labels. */
+/** Accepts updates that change labels. */
 export function labelsChanged<T extends KubeObject>(): Predicate<T> {
   return { onUpdate: (old, object) => !deepEqual(old.metadata.labels, object.metadata.labels) };
 }
 
-/** Updates that changed annotations. */
+/** Accepts updates that change annotations. */
 export function annotationsChanged<T extends KubeObject>(): Predicate<T> {
   return { onUpdate: (old, object) => !deepEqual(old.metadata.annotations, object.metadata.annotations) };
 }
 
-/** Updates that changed anything: all but resyncs. */
+/** Accepts updates that change the resource version, which excludes only resyncs. */
 export function resourceVersionChanged<T extends KubeObject>(): Predicate<T> {
   return { onUpdate: (old, object) => old.metadata.resourceVersion !== object.metadata.resourceVersion };
 }
 
-/** What all of them let through. */
+/** Accepts events that all the predicates accept. */
 export function and<T>(...predicates: readonly Predicate<T>[]): Predicate<T> {
   return {
     onAdd: (object, about) => predicates.every((each) => each.onAdd?.(object, about) ?? true),
@@ -46,7 +46,7 @@ export function and<T>(...predicates: readonly Predicate<T>[]): Predicate<T> {
   };
 }
 
-/** What any of them lets through. */
+/** Accepts events that any of the predicates accepts. */
 export function or<T>(...predicates: readonly Predicate<T>[]): Predicate<T> {
   return {
     onAdd: (object, about) => predicates.some((each) => each.onAdd?.(object, about) ?? true),
@@ -55,7 +55,7 @@ export function or<T>(...predicates: readonly Predicate<T>[]): Predicate<T> {
   };
 }
 
-/** What it does not let through; so `not(generationChanged())` lets no object through that comes or goes. */
+/** Inverts a predicate for all event types, so `not(generationChanged())` also rejects every add and delete. */
 export function not<T>(predicate: Predicate<T>): Predicate<T> {
   return {
     onAdd: (object, about) => !(predicate.onAdd?.(object, about) ?? true),

@@ -1,13 +1,15 @@
 import { ControllerError } from "../controller-error.ts";
 
-/** Causes that are followed; deeper ones are left out. */
+/** Limit on the length of the `cause` chain that is followed. */
 const causesMax = 8;
 
 /**
- * An error after which trying again is no use until something changes: thrown by a reconcile, it is reported and the key is
- * left alone.
+ * Creates an error that is not worth retrying. If a reconcile throws it, the failure is reported but the key is not
+ * requeued.
  *
- *     throw terminalError("spec.schedule is no schedule", { cause });
+ * ```ts
+ * throw terminalError("spec.schedule is not a valid cron expression", { cause });
+ * ```
  */
 export function terminalError(message: string, options?: ErrorOptions): ControllerError {
   return new ControllerError("Terminal", message, options);
@@ -18,7 +20,7 @@ export function isTerminal(error: unknown): boolean {
   return causesOf(error).some((each) => each.code === "Terminal");
 }
 
-/** An error and its causes on one line, each said once. */
+/** Formats an error and its causes on one line, omitting repeated messages. */
 export function errorText(error: unknown): string {
   const causes = causesOf(error);
   if (causes.length === 0) return String(error);

@@ -2,33 +2,31 @@ import type { Clock } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import type { TakenKey } from "../queue/work-queue.ts";
 
-/** A reconcile that is under way. */
 export interface RunningReconcile {
   readonly taken: TakenKey;
-  /** By the monotonic clock. */
+  /** In monotonic milliseconds. */
   readonly startedMs: number;
-  /** To make its signal takes Node 20 3 µs, a third of an empty reconcile, and later ones next to nothing. */
+  /** Read `signal` only when needed: Node 20 creates it lazily and takes 3 µs, a third of an empty reconcile. */
   readonly stopping: AbortController;
-  /** Ends the wait of its worker. */
+  /** Frees the worker that awaits this reconcile. */
   readonly release: () => void;
 }
 
-/** When a reconcile has lasted too long, and who hears of it. */
 export interface ReconcileDeadline {
-  /** Then its signal aborts. */
+  /** Time until a reconcile's signal aborts. */
   readonly deadlineMs: number;
-  /** So long after that it is left to itself. */
+  /** Time from the abort until `onIgnored` is called, if the reconcile is still running. */
   readonly graceMs: number;
   readonly onIgnored: (running: RunningReconcile) => void;
 }
 
-/** The reconciles that are under way. All have equally long, so who began first is due first: one timer is enough. */
+/** Enforces reconcile timeouts. All have the same timeout, so they expire in start order and one timer is enough. */
 export class RunningReconciles {
   readonly #clock: Pick<Clock, "monotonicMs" | "after">;
   readonly #deadline: ReconcileDeadline;
-  /** In the order in which they began. */
+  /** Reconciles within their deadline, in start order. */
   readonly #inTime = new Map<string, RunningReconcile>();
-  /** Whose deadline has passed, and how not to leave it to itself after all. */
+  /** Reconciles past their deadline, each with a function that cancels its grace timer. */
   readonly #late = new Map<string, { readonly running: RunningReconcile; readonly cancel: () => void }>();
   #cancelTimer: (() => void) | undefined;
 
@@ -41,25 +39,22 @@ export class RunningReconciles {
     return [...this.#late.keys(), ...this.#inTime.keys()];
   }
 
-  /** Takes note of one that begins now. */
   begin(running: RunningReconcile): void {
     this.#inTime.set(running.taken.key, running);
     this.#cancelTimer ??= this.#clock.after(this.#deadline.deadlineMs, () => this.#passDeadlines());
   }
 
-  /** It has ended, in whichever way. */
   end(key: string): void {
     if (this.#inTime.delete(key)) return;
     this.#late.get(key)?.cancel();
     this.#late.delete(key);
   }
 
-  /** Tells all to end. */
   abort(reason: unknown): void {
     for (const { stopping } of this.#inTime.values()) stopping.abort(reason);
   }
 
-  /** Nothing begins any more, and whoever does not end is not watched any more. */
+  /** Cancels all timers. Reconciles that are still running are no longer tracked. */
   close(): void {
     this.#cancelTimer?.();
     for (const { cancel } of this.#late.values()) cancel();

@@ -7,28 +7,28 @@ import { ownerKeys } from "./owner-keys.ts";
 import type { OwnerOptions } from "./owner-keys.ts";
 import type { Predicate } from "./predicate.ts";
 
-/** What wakes a controller: changes of the objects in a copy. Made by `watchObjects`, `watchOwned` and `watchMapped`. */
+/** Enqueues keys for an informer's events. Create one with `watchObjects`, `watchOwned` or `watchMapped`. */
 export interface Source {
-  /** Whom it reads; several sources may share one. */
+  /** The informer to watch. Several sources may share one. */
   readonly informer: SourceInformer;
-  /** Begins to enqueue keys: those of what is there first. */
+  /** Starts enqueuing keys, beginning with the existing objects. */
   attach(queue: KeyQueue): HandlerRegistration;
-  /** The object of a key, where keys are those of the objects themselves. */
+  /** Looks up an object. Present only if the enqueued keys are those of the watched objects. */
   objectOf?(key: string): KubeObject | undefined;
 }
 
-/** What of an informer everybody may know, whatever its objects are. */
+/** The members of an informer that do not depend on its object type. */
 export type SourceInformer = Pick<
   Informer,
   "type" | "run" | "synced" | "hasSynced" | "connected" | "lagMs" | "version" | "status"
 >;
 
-/** Which changes count. Default: all. */
+/** Options for a source. Without a `predicate`, every event enqueues keys. */
 export interface SourceOptions<T> {
   readonly predicate?: Predicate<T>;
 }
 
-/** Wakes for the objects themselves, which are what the controller is about. */
+/** Enqueues the key of each changed object, like controller-runtime's `For`. */
 export function watchObjects<T extends KubeObject>(
   informer: Informer<T>,
   { predicate }: SourceOptions<T> = {},
@@ -48,7 +48,7 @@ export function watchObjects<T extends KubeObject>(
   };
 }
 
-/** Wakes for the owners of objects: the old and the new one, where an object changes hands. */
+/** Enqueues the owner of each changed object, like controller-runtime's `Owns`. If the owner changes, enqueues both. */
 export function watchOwned<T extends KubeObject>(
   informer: Informer<T>,
   options: SourceOptions<T> & OwnerOptions,
@@ -56,7 +56,7 @@ export function watchOwned<T extends KubeObject>(
   return watchMapped(informer, { ...options, keysOf: (object) => ownerKeys(object, options) });
 }
 
-/** Wakes for the keys that a function yields for an object: for those of its old state and for those of its new one. */
+/** Enqueues the keys that `keysOf` returns for the old and new state, like `EnqueueRequestsFromMapFunc`. */
 export function watchMapped<T extends KubeObject>(
   informer: Informer<T>,
   { predicate, keysOf }: SourceOptions<T> & { readonly keysOf: (object: T) => Iterable<string> },

@@ -1,30 +1,28 @@
 import { formatMicroTime, utf8Length } from "@meridian/kube";
 import type { EventSeries, KubeObject, ObjectReference, SeriesEvent } from "@meridian/kube";
 
-/** What to tell the user about an object. */
+/** The contents of an Event. */
 export interface EventNote {
   readonly type: "Normal" | "Warning";
-  /** CamelCase, one word per cause. */
+  /** Why the event occurred, as one UpperCamelCase word. */
   readonly reason: string;
-  /** What was done or tried, CamelCase. Default `Reconcile`. */
+  /** The action taken or attempted, in UpperCamelCase. Default `Reconcile`. */
   readonly action?: string;
-  /** A sentence; cut at 1024 bytes. */
+  /** A human-readable description, truncated to 1024 bytes. */
   readonly message: string;
 }
 
-/** A note, about whom, and when: by the wall clock, for people. */
+/** An event with its object and wall-clock timestamp. */
 export interface TimedNote extends EventNote {
   readonly about: ObjectReference;
   readonly atMs: number;
 }
 
-/** Who reports. */
 export interface EventSource {
   readonly component: string;
   readonly instance: string;
 }
 
-/** What is to be written. */
 export type EventWrite =
   | { readonly verb: "create"; readonly event: SeriesEvent }
   | {
@@ -33,44 +31,44 @@ export type EventWrite =
       readonly body: { readonly series: EventSeries };
     };
 
-/** The same note again and again: one Event, with the number of times. */
+/** Repeats of one event, stored as a single Event with a count. */
 interface Series {
   event: SeriesEvent;
   count: number;
-  /** By the wall clock. */
+  /** Wall-clock time of the last occurrence. */
   lastAtMs: number;
-  /** The same moment by the clock that only rises, as all that follows. */
+  /** Monotonic time of the last occurrence. `dueAtMs` is also monotonic. */
   lastSeenMs: number;
-  /** How many times the server knows of; 0: the Event is not there. */
+  /** The count last written to the server, or 0 if the Event has not been created. */
   written: number;
-  /** When the next write may follow. */
+  /** Earliest time of the next write. */
   dueAtMs: number;
-  /** The wait after the next write. */
+  /** Delay to apply after the next write. */
   gapMs: number;
 }
 
-/** Different messages of one reason about one object within `similarWithinMs`, before they are written as one event. */
+/** Distinct messages per object and reason within `similarWithinMs` before further ones are aggregated. */
 const similarMessagesMax = 10;
 const similarWithinMs = 600_000;
-/** New Events about one object: a burst, and then one per `tokenEveryMs`. */
+/** Per-object spam filter for new Events: this burst, then one per `tokenEveryMs`. */
 const burst = 25;
 const tokenEveryMs = 300_000;
-/** What did not happen for so long begins anew when it happens again. */
+/** An event that recurs after this long starts a new series. */
 const seriesEndsAfterMs = 360_000;
-/** The second time is written at once, then the number of times at growing intervals, so that it costs little. */
+/** The first repeat is written immediately. Later counts are written at growing intervals, to limit API load. */
 const gapMsFirst = 10_000;
 const gapMsMax = seriesEndsAfterMs;
-/** Remembered events, reasons and objects each; the least recently used is forgotten. */
+/** Size of each LRU cache: series, similar messages and token buckets. */
 const memoryMax = 4096;
-/** Events that wait to be written. */
+/** Limit on Events waiting to be written. */
 const dirtyMax = 1000;
-/** An event's name is an object name (253) with a suffix. */
+/** Leaves room for the suffix within the 253-character limit on names. */
 const objectNameMax = 230;
 const messageBytesMax = 1024;
 
 /**
- * Decides what notes become: the same note again is a series of one Event, many similar ones become one, and an object that
- * talks too much is not listened to. Remembers a bounded past; does no I/O.
+ * Deduplicates repeated events into a series, aggregates similar ones, and rate-limits each object, like client-go's
+ * `EventCorrelator`. Uses bounded memory and does no I/O.
  */
 export class EventCorrelator {
   readonly #source: EventSource;
@@ -78,16 +76,16 @@ export class EventCorrelator {
   readonly #buckets = new Map<string, { readonly tokens: number; readonly atMs: number }>();
   readonly #similar = new Map<string, { readonly messages: ReadonlySet<string>; readonly atMs: number }>();
   readonly #series = new Map<string, Series>();
-  /** Series of which the server does not know all yet, in the order in which they became so. */
+  /** Series with unwritten changes, in the order in which they became dirty. */
   readonly #dirty = new Set<Series>();
 
-  /** `suffix` makes the hexadecimal end of an event's name, different each time. */
+  /** `suffix` returns a unique hexadecimal suffix for an Event name. */
   constructor(source: EventSource, suffix: () => string) {
     this.#source = source;
     this.#suffix = suffix;
   }
 
-  /** Takes a note at `nowMs`; false where it is dropped, since the object talks too much or too much waits to be written. */
+  /** Returns false if the event is dropped, because its object is rate-limited or too many writes are pending. */
   add(note: TimedNote, nowMs: number): boolean {
     const { about, atMs } = note;
     const object = keyOf([about.apiVersion, about.kind, about.namespace, about.name, about.uid]);
@@ -120,7 +118,7 @@ export class EventCorrelator {
     return true;
   }
 
-  /** Events that wait to be written. */
+  /** The number of Events waiting to be written. */
   get waiting(): number {
     return this.#dirty.size;
   }
@@ -132,7 +130,7 @@ export class EventCorrelator {
     return first;
   }
 
-  /** The write that is due longest, and what to do when it has ended; undefined if none is due by `nowMs`. */
+  /** The first dirty series that is due by `nowMs`, as a write with its completion callbacks. */
   next(nowMs: number): PendingWrite | undefined {
     for (const series of this.#dirty) if (series.dueAtMs <= nowMs) return this.#pending(series, nowMs);
     return undefined;
@@ -179,7 +177,7 @@ export class EventCorrelator {
     const before = this.#similar.get(group);
     const fresh = before === undefined || atMs - before.atMs > similarWithinMs ? [] : before.messages;
     const messages = new Set(fresh);
-    // A message that has an Event of its own stays with it, as long as there is room to remember it.
+    // A message that already has its own Event keeps using it until it is evicted from the cache.
     if (messages.has(message)) {
       remember(this.#similar, group, { messages, atMs });
       return false;
@@ -198,7 +196,7 @@ export class EventCorrelator {
       kind: "Event",
       metadata: {
         name: this.#nameFor(about.name ?? ""),
-        // Events of cluster-scoped objects live in `default`, as everywhere.
+        // By convention, Events for cluster-scoped objects go in the `default` namespace.
         namespace: about.namespace === undefined || about.namespace === "" ? "default" : about.namespace,
       },
       eventTime: formatMicroTime(note.atMs),
@@ -217,19 +215,18 @@ export class EventCorrelator {
   }
 }
 
-/** A write to be made, and what to call then: exactly one of the three. */
+/** A write to perform. Call exactly one of the three callbacks when it ends. */
 export interface PendingWrite {
-  /** The Event, for whoever reports a failure. */
+  /** The Event, for logging a failure. */
   readonly about: SeriesEvent;
   readonly write: EventWrite;
   readonly onWritten: () => void;
-  /** The server has forgotten the Event: it is made anew, under another name. */
+  /** The Event has expired on the server. It will be recreated under a new name. */
   readonly onForgotten: () => void;
-  /** It cannot be written. */
+  /** The write failed permanently. */
   readonly onDropped: () => void;
 }
 
-/** How an event names an object. */
 export function referenceTo(object: KubeObject): ObjectReference {
   const { name, namespace, uid, resourceVersion } = object.metadata;
   return {
@@ -242,7 +239,7 @@ export function referenceTo(object: KubeObject): ObjectReference {
   };
 }
 
-/** As much of a text as the server takes, which counts bytes; no character is cut in two. */
+/** Truncates a message to the server's byte limit without splitting a character. */
 function cut(text: string): string {
   if (utf8Length(text) <= messageBytesMax) return text;
   const ellipsis = "…";
@@ -256,7 +253,7 @@ function cut(text: string): string {
   return kept + ellipsis;
 }
 
-/** Puts an entry at the young end of a map that forgets its oldest. */
+/** Inserts an entry into an LRU map, and evicts the oldest one if the map is full. */
 function remember<V>(memory: Map<string, V>, key: string, value: V): void {
   memory.delete(key);
   memory.set(key, value);

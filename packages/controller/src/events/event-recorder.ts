@@ -7,19 +7,19 @@ import { EventCorrelator, referenceTo } from "./event-correlation.ts";
 import type { EventNote, EventWrite, PendingWrite } from "./event-correlation.ts";
 import { noteProblem } from "./note-problem.ts";
 
-/** Who reports, and through which client. */
+/** Options for an `EventRecorder`. */
 export interface EventRecorderOptions {
   readonly client: Pick<KubeClient, "create" | "patch">;
-  /** Who reports, for example `k8gb` or `example.com/widgets`. */
+  /** The Event's `reportingController`, such as `k8gb` or `example.com/widgets`. */
   readonly component: string;
-  /** Which instance of it, for example the Pod's name. Default: `component`. */
+  /** The Event's `reportingInstance`, such as the Pod name. Default: `component`. */
   readonly instance?: string;
 }
 
-/** Attempts to write one event, and the wait between two. */
+/** Attempts to write one Event, and the delay between them. */
 const attemptsMax = 12;
 const retryMs = 10_000;
-/** How long a stop may take to write what waits. */
+/** Timeout for flushing pending Events on shutdown. */
 const flushMs = 2_000;
 
 /**
@@ -55,12 +55,12 @@ export class EventRecorder {
     this.#correlator = new EventCorrelator({ component, instance }, () => hex(runtime.random.bytes(8)));
   }
 
-  /** Notes that were never written: malformed, too much waited, the object talked too much, or the server refused. */
+  /** The number of events dropped because they were invalid, rate-limited, over the queue limit, or failed to write. */
   get dropped(): number {
     return this.#dropped;
   }
 
-  /** Takes a note about an object. Never throws: see above for what is no such thing. */
+  /** Records an event for an object. Never throws; invalid arguments are logged and counted in `dropped`. */
   record(about: KubeObject, note: EventNote): void {
     const problem = noteProblem(about, note);
     if (problem !== undefined) {
@@ -74,7 +74,7 @@ export class EventRecorder {
     else this.#dropped++;
   }
 
-  /** Writes until the signal aborts, then what still waits as far as that takes 2 s at most, and resolves. */
+  /** Writes Events until the signal aborts, then flushes pending ones for up to 2 s. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const pending = this.#correlator.next(this.#clock.monotonicMs());
@@ -98,7 +98,7 @@ export class EventRecorder {
     this.#wake = undefined;
   }
 
-  /** Tries until it is written, or there is no hope. Never throws. */
+  /** Retries until the write succeeds, fails permanently or runs out of attempts. Never throws. */
   async #writeInTime(pending: PendingWrite, signal: AbortSignal): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
@@ -107,7 +107,7 @@ export class EventRecorder {
         if (signal.aborted) return;
         if (attempt >= attemptsMax || isFinal(error)) return this.#drop(pending, error);
       }
-      // All recorders of a fleet fail together when a server goes; the jitter lets them come back apart.
+      // Jitter spreads out the retries of all the recorders that an API server outage hit at once.
       await this.#clock.sleep(retryMs * (1 - this.#random.float() / 2), signal).catch(() => {});
       if (signal.aborted) return;
     }
@@ -117,9 +117,9 @@ export class EventRecorder {
     try {
       await this.#send(write, signal);
     } catch (error) {
-      // The server forgets events after an hour: then this one begins anew.
+      // The API server deletes Events after an hour by default, so recreate this one.
       if (write.verb === "patch" && isNotFound(error)) return onForgotten();
-      // The answer to an earlier attempt was lost.
+      // AlreadyExists means that an earlier attempt succeeded but its response was lost.
       if (!(write.verb === "create" && isAlreadyExists(error))) throw error;
     }
     onWritten();
@@ -153,7 +153,7 @@ export class EventRecorder {
   }
 }
 
-/** True where trying again would end the same way. */
+/** Whether a retry would fail in the same way. */
 function isFinal(error: unknown): boolean {
   return isStatusError(error) && error.code >= 400 && error.code < 500 && error.code !== 429;
 }

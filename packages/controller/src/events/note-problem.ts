@@ -1,6 +1,6 @@
 /**
- * Why this is no note about an object that could become an Event: the first thing that is wrong. `undefined` if nothing is.
- * Whatever else the server may find, it says when the Event is written.
+ * Validates the arguments of `record`. Returns the first problem, or `undefined`. The API server does the remaining
+ * validation when the Event is written.
  */
 export function noteProblem(about: unknown, note: unknown): string | undefined {
   if (!isRecord(about)) return `expected an object with apiVersion, kind and metadata, got ${textOf(about)}`;
@@ -39,7 +39,7 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null;
 }
 
-/** Short, and never of what a value holds. */
+/** Describes a value briefly, without the contents of objects or arrays. */
 function textOf(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value.slice(0, 40));
   if (Array.isArray(value)) return "an array";

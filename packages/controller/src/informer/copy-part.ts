@@ -5,26 +5,25 @@ import type { Change } from "./delivery.ts";
 import type { RawCopy } from "./raw-copy.ts";
 import type { RawObject } from "./raw-object.ts";
 
-/** What a part of a copy tells of itself. */
 export interface CopyPartOptions<T> {
-  /** Absent: the part is the whole. */
+  /** If absent, the partition is the whole cache. */
   readonly namespace?: string | undefined;
-  /** The part is complete for the first time. */
+  /** Called when the partition first syncs. */
   readonly onComplete: () => void;
   readonly onChanges: (changes: readonly Change<T>[]) => void;
   readonly onProgress: () => void;
 }
 
-/** The part of a copy that one reflector keeps: all of it, or one namespace. */
+/** The part of a cache that one reflector maintains: the whole cache, or one namespace. */
 export class CopyPart<T extends KubeObject> implements ReflectorTarget {
   readonly #copy: RawCopy<T>;
   readonly #options: CopyPartOptions<T>;
-  /** Keys of this part begin so. */
+  /** The key prefix of this partition. */
   readonly #prefix: string;
-  /** Objects of a state that is on its way. Those that are in the copy already are the same. */
+  /** Objects of the list in progress. Unchanged objects are shared with the cache. */
   #collected = new Map<string, RawObject<T>>();
   #complete = false;
-  /** The object whose version was asked for last. */
+  /** The object from the last `versionOf` call, which saves a lookup in `apply`. */
   #asked: RawObject<T> | undefined;
 
   constructor(copy: RawCopy<T>, options: CopyPartOptions<T>) {
@@ -83,7 +82,7 @@ export class CopyPart<T extends KubeObject> implements ReflectorTarget {
 
   apply(type: "ADDED" | "MODIFIED" | "DELETED", reading: ObjectReading): void {
     const { key } = reading;
-    // The reflector has just asked for the version of what is to be changed.
+    // The reflector has usually just called `versionOf` for this key.
     const before = this.#asked?.key === key ? this.#asked : this.#copy.get(key);
     this.#asked = undefined;
     if (type !== "DELETED") {
@@ -92,7 +91,7 @@ export class CopyPart<T extends KubeObject> implements ReflectorTarget {
       this.#copy.put(after.key, after);
       this.#options.onChanges([{ key: after.key, before, after }]);
     } else {
-      // Nobody was told of an object that was not there, so nobody is told of its end.
+      // Handlers never saw this object, so they get no delete event.
       if (before === undefined) return;
       const final = this.#copy.keep(reading, before.key);
       this.#copy.delete(key);
@@ -112,12 +111,12 @@ export class CopyPart<T extends KubeObject> implements ReflectorTarget {
   }
 
   #collect(key: string, object: RawObject<T>): void {
-    // Pages of one list do not overlap, as a rule.
+    // Pages of one list normally do not overlap.
     if (this.#collected.has(key)) this.#drop(key);
     this.#collected.set(key, object);
   }
 
-  /** Lets an object go that was collected and is not in the copy. */
+  /** Releases a collected object, unless it is shared with the cache. */
   #drop(key: string): void {
     const collected = this.#collected.get(key);
     if (collected !== undefined && this.#copy.get(key) !== collected) this.#copy.release(collected);

@@ -1,21 +1,21 @@
 import type { RawObject } from "./raw-object.ts";
 
-/** How one object of the copy has changed. */
+/** A change to one cached object. */
 export interface Change<T> {
   readonly key: string;
-  /** Absent: it was not there. */
+  /** `undefined` for an add. */
   readonly before: RawObject<T> | undefined;
-  /** Absent: it is gone. */
+  /** `undefined` for a delete. */
   readonly after: RawObject<T> | undefined;
-  /** The last state of a deleted object, where the deletion itself was seen. */
+  /** The final state of a deleted object, if the delete event was observed. */
   readonly final?: RawObject<T> | undefined;
 }
 
-/** What a handler has still to be told about one object. Later changes are merged into it. */
+/** The undelivered notification for one object and handler. Later changes are merged into it. */
 export interface Pending<T> {
-  /** What the handler knows. */
+  /** The state that the handler last saw. */
   readonly before: RawObject<T> | undefined;
-  /** How it is now. */
+  /** The current state. */
   readonly after: RawObject<T> | undefined;
   readonly final: RawObject<T> | undefined;
   readonly initial: boolean;
@@ -33,12 +33,12 @@ export type Call<T> =
     }
   | { readonly event: "delete"; readonly object: RawObject<T>; readonly missed: boolean };
 
-/** What is pending after one more change: the handler still knows what it knew before the first of them. */
+/** Merges a change into a pending notification, keeping the state that the handler last saw. */
 export function mergeChange<T>(pending: Pending<T> | undefined, change: Omit<Change<T>, "key">): Pending<T> {
   return {
     before: pending === undefined ? change.before : pending.before,
     after: change.after,
-    // The first deletion is that of the object that the handler knows; those after it are of its successors.
+    // Keep the first deletion, which is of the object that the handler saw. Later ones are of recreated objects.
     final: pending?.final ?? change.final,
     initial: pending?.initial ?? false,
     resync: false,
@@ -46,8 +46,8 @@ export function mergeChange<T>(pending: Pending<T> | undefined, change: Omit<Cha
 }
 
 /**
- * The calls that take a handler from what it knows to what is. An object of the same name with another uid is another
- * object: the one goes and the other comes, also where nobody saw the moment between.
+ * Returns the handler calls for a pending notification. A changed UID means that the object was recreated, which gives
+ * a delete and an add even if the deletion was not observed.
  */
 export function callsOf<T>(pending: Pending<T>): readonly Call<T>[] {
   const { before, after, final, initial, resync } = pending;
@@ -58,14 +58,14 @@ export function callsOf<T>(pending: Pending<T>): readonly Call<T>[] {
   return [{ event: "update", old: before, object: after, resync }];
 }
 
-/** The end of the object that the handler knows; that of a successor, which came and went meanwhile, is none of its affair. */
+/** The delete call for the object that the handler saw. Ignores a `final` state that belongs to a recreated object. */
 function gone<T>(before: RawObject<T>, final: RawObject<T> | undefined): Call<T> {
   return final !== undefined && before.hasUidOf(final)
     ? { event: "delete", object: final, missed: false }
     : { event: "delete", object: before, missed: true };
 }
 
-/** What a handler knows after one of these calls. */
+/** The state that a handler has seen after a call. */
 export function knownAfter<T>(call: Call<T>): RawObject<T> | undefined {
   return call.event === "delete" ? undefined : call.object;
 }

@@ -4,19 +4,18 @@ import type { Call, Change, Pending } from "./delivery.ts";
 import type { HandlerRegistration, InformerHandler } from "./informer-handler.ts";
 import type { RawObject } from "./raw-object.ts";
 
-/** Told of a handler that threw or rejected. */
+/** Called when a handler throws or rejects. */
 export type OnHandlerError = (
   error: unknown,
   about: { readonly event: string; readonly key: string },
 ) => void;
 
-/** Counts who holds an object. */
+/** Reference counting for cached objects. */
 export interface ObjectHolder<T> {
   hold(object: RawObject<T>): void;
   release(object: RawObject<T>): void;
 }
 
-/** What a feed needs. */
 export interface HandlerFeedOptions<T> {
   readonly clock: Pick<Clock, "after">;
   readonly objects: ObjectHolder<T>;
@@ -25,14 +24,14 @@ export interface HandlerFeedOptions<T> {
   readonly onRemove: (feed: HandlerFeed<T>) => void;
 }
 
-/** A call that failed waits so long, then twice as long, and so on. */
+/** Initial and maximum exponential backoff after a failed handler call. */
 const retryMs = 1_000;
 const retryMsMax = 60_000;
 
-/** Stands behind the initial objects in the queue: when it is reached, the handler is synced. */
+/** Queued after the initial objects. The handler is synced when delivery reaches it. */
 const syncMark = Symbol("synced");
 
-/** What is to be told about an object whose last call failed. */
+/** A notification that is waiting for a retry. */
 interface Failed<T> {
   pending: Pending<T>;
   readonly failures: number;
@@ -40,20 +39,20 @@ interface Failed<T> {
 }
 
 /**
- * What one handler has still to be told, in the order in which objects first changed. Changes of one object that the
- * handler was not told of yet become one, so a slow handler costs no more than one entry per object, and misses no state
- * that lasts. Calls of one handler never overlap; handlers do not wait for each other.
+ * Queues notifications for one handler, like client-go's `processorListener`, in the order in which objects first
+ * changed. Undelivered changes to an object are merged, so a slow handler costs at most one entry per object and always
+ * sees the latest state. Calls to one handler never overlap, and handlers do not block each other.
  */
 export class HandlerFeed<T> implements HandlerRegistration {
   readonly synced: Promise<void>;
   readonly #handler: InformerHandler<T>;
   readonly #options: HandlerFeedOptions<T>;
-  /** The state that was there at first, as far as the handler is still to be told of it. It comes before the queue. */
+  /** Initial objects, delivered before the queue. `#initialAt` is the next one to deliver. */
   #initial: RawObject<T>[] = [];
   #initialAt = 0;
   readonly #queue = new Map<string | typeof syncMark, Pending<T>>();
   readonly #failed = new Map<string, Failed<T>>();
-  /** How often in a row calls about an object failed. */
+  /** Consecutive failures per key. */
   readonly #failures = new Map<string, number>();
   #resolveSynced: () => void = () => {};
   #hasSynced = false;
@@ -76,7 +75,7 @@ export class HandlerFeed<T> implements HandlerRegistration {
     return this.#initial.length - this.#initialAt + this.#queue.size + this.#failed.size;
   }
 
-  /** Queues the state that is there when the handler comes, or when the copy is complete for the first time. */
+  /** Queues the initial objects, when the handler is added or the cache first syncs. */
   present(objects: Iterable<RawObject<T>>): void {
     for (const object of objects) {
       this.#options.objects.hold(object);
@@ -104,7 +103,7 @@ export class HandlerFeed<T> implements HandlerRegistration {
     this.#drain();
   }
 
-  /** Queues every object as it is; those with something pending are told of that instead. */
+  /** Queues a resync for each object that has no pending notification. */
   resync(objects: Iterable<[string, RawObject<T>]>): void {
     this.#queueInitial();
     for (const [key, object] of objects) {
@@ -124,7 +123,7 @@ export class HandlerFeed<T> implements HandlerRegistration {
     this.#options.onRemove(this);
   }
 
-  /** No call starts any more until `resume`; resolves when the one that is running has ended. */
+  /** Pauses delivery until `resume`. Resolves when the call in progress has ended. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#draining;
@@ -146,7 +145,7 @@ export class HandlerFeed<T> implements HandlerRegistration {
 
   /** Never rejects. */
   async #deliver(): Promise<void> {
-    // Whoever changed the copy, or added the handler, finishes first.
+    // Let the code that changed the cache or added the handler finish first.
     await Promise.resolve();
     while (this.#initialAt < this.#initial.length) {
       if (this.#stopped || this.#removed) return;
@@ -155,7 +154,7 @@ export class HandlerFeed<T> implements HandlerRegistration {
     }
     this.#initial = [];
     this.#initialAt = 0;
-    // Map iteration also visits what is added while it runs.
+    // Map iteration also visits entries added during the loop.
     for (const [key, pending] of this.#queue) {
       if (this.#stopped || this.#removed) return;
       this.#queue.delete(key);
@@ -182,7 +181,7 @@ export class HandlerFeed<T> implements HandlerRegistration {
     }
   }
 
-  /** The same for an object of the initial state, of which there may be many. A promise only if the handler waits. */
+  /** Delivers one initial object. There may be many, so this returns a promise only if the handler does. */
   #addInitial(object: RawObject<T>): Promise<void> | undefined {
     const call = { event: "add", object, initial: true } as const;
     try {
@@ -205,7 +204,7 @@ export class HandlerFeed<T> implements HandlerRegistration {
     this.#retryLater(key, left);
   }
 
-  /** Puts what is left of the initial state into the queue, where changes are merged with it. */
+  /** Moves the remaining initial objects into the queue, so that changes can be merged with them. */
   #queueInitial(): void {
     if (this.#initialAt === this.#initial.length) return;
     this.#queue.delete(syncMark);
@@ -217,7 +216,7 @@ export class HandlerFeed<T> implements HandlerRegistration {
     this.#queue.set(syncMark, nothing);
   }
 
-  /** The handler still knows what it knew. Whatever happened to the object while it failed is in the queue. */
+  /** Schedules a retry of a failed notification, merged with any change that was queued during the call. */
   #retryLater(key: string, pending: Pending<T>): void {
     if (this.#removed) return;
     const newer = this.#queue.get(key);
@@ -242,7 +241,7 @@ export class HandlerFeed<T> implements HandlerRegistration {
     this.#queue.set(key, failed.pending);
   }
 
-  /** A feed that is stopped leaves no timer. */
+  /** Cancels the retry timers, so that a stopped listener leaves none behind. */
   #requeueFailed(): void {
     for (const [key, { cancel }] of this.#failed) {
       cancel();
@@ -283,7 +282,7 @@ export class HandlerFeed<T> implements HandlerRegistration {
     return running === undefined ? this.#tell(call) : running.then(() => this.#tell(call));
   }
 
-  /** Decodes for those methods only that the handler has. Who is told of a new state may look it up next. */
+  /** Decodes only if the handler has the method. New states are memoized, since the handler may look them up next. */
   #tell(call: Call<T>): void | Promise<void> {
     const handler = this.#handler;
     switch (call.event) {

@@ -5,32 +5,34 @@ import type { CollectionClient } from "../reflector/reflector-options.ts";
 import { Informer } from "./informer.ts";
 import type { InformerOptions, InformerRuntime, InformerSelection } from "./informer.ts";
 
-/** What all informers of a factory have in common. */
+/** Options shared by all informers of a factory. */
 export interface InformerFactoryOptions extends Pick<
   InformerOptions,
   "resyncMs" | "pageSize" | "watchList" | "wireFormat" | "compressed" | "onFailure"
 > {
   readonly client: CollectionClient;
-  /** Where nothing else is asked for. Absent: all namespaces. */
+  /** The namespace for informers that do not select one. Default: all namespaces. */
   readonly namespace?: string;
-  /** Applied to every object of every type: `dropManagedFields`, for example. */
+  /** Applied to every object of every type, for example `dropManagedFields`. */
   readonly transform?: <T extends KubeObject>(object: T) => T;
 }
 
 /**
- * One informer per resource and selection, shared by all who ask for it: a copy in memory and a watch on the server, and
- * not one of each per controller.
+ * Shares one informer, and so one cache and one watch, per resource and selector, like client-go's
+ * `SharedInformerFactory`.
  *
- *     const informers = new InformerFactory(runtime, { client, transform: dropManagedFields });
- *     const services = informers.informer<Service>(serviceType);
- *     const running = informers.run(signal);
- *     await informers.synced();
+ * ```ts
+ * const informers = new InformerFactory(runtime, { client, transform: dropManagedFields });
+ * const services = informers.informer<Service>(serviceType);
+ * const running = informers.run(signal);
+ * await informers.synced();
+ * ```
  */
 export class InformerFactory {
   readonly #runtime: InformerRuntime;
   readonly #options: InformerFactoryOptions;
   readonly #informers = new Map<string, Informer<KubeObject>>();
-  /** Starts an informer that is asked for while the factory runs. */
+  /** Set while the factory runs, to start informers that are requested later. */
   #start: ((informer: Informer<KubeObject>) => void) | undefined;
 
   constructor(runtime: InformerRuntime, options: InformerFactoryOptions) {
@@ -38,12 +40,12 @@ export class InformerFactory {
     this.#options = options;
   }
 
-  /** All informers that were asked for. */
+  /** All informers created so far. */
   get informers(): readonly Informer<KubeObject>[] {
     return [...this.#informers.values()];
   }
 
-  /** The informer of this selection; it runs when the factory does, also if that is asked for later. */
+  /** Returns the shared informer for a type and selection. If the factory is running, a new informer starts at once. */
   informer<T extends KubeObject = KubeObject>(
     type: ResourceType<T>,
     selection: InformerSelection = {},
@@ -59,20 +61,20 @@ export class InformerFactory {
     return informer;
   }
 
-  /** Resolves when all copies that were asked for up to now are complete. */
+  /** Resolves when all informers created so far have synced. */
   async synced(): Promise<void> {
     await Promise.all(this.informers.map((informer) => informer.synced));
   }
 
   /**
-   * Runs all informers, those to come included, until the signal aborts, and resolves when the last has ended. To be
-   * called once at a time.
+   * Runs all informers, including those created later, until the signal aborts. Resolves when all have stopped. Do not
+   * call it concurrently.
    *
-   * @throws the failure at which `onFailure` of the options says `stop`; the others are stopped then
+   * @throws the error for which `onFailure` returned `stop`, after stopping the other informers
    */
   async run(signal: AbortSignal): Promise<void> {
     using bounds = deadlineSignal(this.#runtime.clock, { signal });
-    setMaxListeners(0, bounds.signal); // one for each informer is what it is for, not a leak to warn of
+    setMaxListeners(0, bounds.signal); // One listener per informer is expected, so disable the leak warning.
     const running = new Set<Promise<void>>();
     let failure: { readonly error: unknown } | undefined;
     const ended = new Promise<void>((resolve) => {
@@ -103,7 +105,7 @@ export class InformerFactory {
   }
 }
 
-/** The same for what selects the same, in whatever order it is written. */
+/** Equivalent selections get the same key, regardless of the order of their namespaces. */
 function keyOf(type: ResourceType, selection: InformerSelection): string {
   const { namespace, namespaces = [namespace ?? null], labelSelector = "", fieldSelector = "" } = selection;
   const places = [...new Set(namespaces)].sort();

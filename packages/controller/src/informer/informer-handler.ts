@@ -1,58 +1,59 @@
 import type { KubeObject } from "@meridian/kube";
 
-/** A change by its key, for those who need no more: nothing is decoded for it. */
+/** An event with only the object's key, which avoids decoding the object. */
 export interface KeyChange {
   readonly key: string;
   readonly event: "add" | "update" | "delete";
-  /** The object was there before this handler was synced. */
+  /** The object is from this handler's initial sync. */
   readonly initial: boolean;
-  /** Nothing has changed: the handler asked to be told again from time to time. */
+  /** This is a periodic resync; the object has not changed. */
   readonly resync: boolean;
-  /** The deletion itself was not seen. */
+  /** The delete event was not observed; the deletion was inferred, for example from a relist. */
   readonly missed: boolean;
 }
 
 /**
- * What one reader of the copy wants to be told. Calls come one after another, a returned promise is awaited before the
- * next, and the copy is already at (or past) the state that a call tells of. Changes that follow each other faster than the
- * handler takes them are told as one. A call that throws or rejects is reported, and made again after a wait, with
- * whatever has changed meanwhile; other objects do not wait for it.
+ * Receives an informer's events, like client-go's `ResourceEventHandler`.
+ *
+ * Calls are sequential, and a returned promise is awaited. The cache is always at least as new as the event. If the
+ * handler falls behind, changes to an object are merged. A call that throws or rejects is logged and retried with
+ * backoff, merged with any newer changes, without blocking other objects.
  */
 export interface InformerHandler<T = KubeObject> {
-  /** `initial`: the object was there before this handler was synced. */
+  /** `initial` is true for objects from this handler's initial sync. */
   onAdd?(object: T, about: { readonly initial: boolean }): void | Promise<void>;
-  /** `resync`: nothing has changed, and the handler asked to be told again from time to time. */
+  /** `resync` is true for a periodic resync, in which the object has not changed. */
   onUpdate?(old: T, object: T, about: { readonly resync: boolean }): void | Promise<void>;
-  /** `missed`: the deletion itself was not seen, so `object` is only the last state known. */
+  /** `missed` is true if the delete event was not observed, so `object` is the last known state. */
   onDelete?(object: T, about: { readonly missed: boolean }): void | Promise<void>;
-  /** Called for each of the above, before it. */
+  /** Called for every event, before `onAdd`, `onUpdate` or `onDelete`. */
   onKey?(change: KeyChange): void | Promise<void>;
 }
 
-/** A handler that was added. */
+/** The handle that `Informer.addHandler` returns. */
 export interface HandlerRegistration {
-  /** True when everything that was there at the start has been delivered to this handler. */
+  /** True once all initial objects have been delivered to this handler. */
   readonly hasSynced: boolean;
   /** Resolves when `hasSynced` becomes true; stays pending if it never does. */
   readonly synced: Promise<void>;
-  /** Objects that the handler is still to be told of, those included that wait since a call failed. */
+  /** The number of objects with undelivered events, including those waiting for a retry. */
   readonly pending: number;
-  /** No call starts after it. */
+  /** Removes the handler. No call starts afterwards. */
   remove(): void;
 }
 
-/** Takes keys to work on; `priority` is 0 where it is left out, and the higher goes first. */
+/** Accepts keys to process. Higher priorities go first, and the default is 0. */
 export interface KeyQueue {
   enqueue(key: string, options?: { readonly priority?: number }): void;
 }
 
-/** What was there before, and what has not changed, can wait: a start or a resync must not delay news. */
+/** Initial and resync events have low priority, so that they do not delay real changes. */
 const noNewsPriority: number = -100;
 
 /**
- * A handler that enqueues keys for each object that comes, changes or goes: those of its old state and those of its new
- * one, so that whoever lost the object is told as well as whoever got it. Without `keysOf` it enqueues the key of the
- * object itself, and decodes nothing. What is no news (`initial`, `resync`) has a priority of -100.
+ * Returns a handler that enqueues keys for each add, update and delete. `keysOf` is applied to both the old and the new
+ * state, so that a previous owner is reconciled too. Without `keysOf`, it enqueues the object's own key and decodes
+ * nothing. Initial and resync events get priority -100.
  */
 export function enqueueKeys<T>(
   queue: KeyQueue,

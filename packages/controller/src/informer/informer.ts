@@ -21,82 +21,82 @@ import type { IndexFunction, Lister } from "./lister.ts";
 import { RawCopy } from "./raw-copy.ts";
 import { VersionWaiters } from "./version-waiters.ts";
 
-/** What an informer needs of the world. */
+/** The parts of the runtime that an informer uses. */
 export interface InformerRuntime {
   readonly clock: Pick<Clock, "monotonicMs" | "after" | "sleep">;
   readonly random: Pick<Random, "float">;
   readonly log: Logger;
 }
 
-/** Which objects to copy. */
+/** Selects the objects to cache. */
 export interface InformerSelection {
-  /** Absent: all namespaces. */
+  /** Default: all namespaces. */
   readonly namespace?: string;
-  /** Several namespaces in one copy, each followed on its own: for whoever may not read the others. */
+  /** Caches several namespaces with one watch each, for clients without cluster-wide RBAC permissions. */
   readonly namespaces?: readonly [string, ...string[]];
   readonly labelSelector?: string;
   readonly fieldSelector?: string;
 }
 
-/** What to copy, and how. */
+/** Options for an `Informer`. */
 export interface InformerOptions<T extends KubeObject = KubeObject> extends InformerSelection {
   readonly client: CollectionClient;
   readonly type: ResourceType<T>;
   /**
-   * Changes an object before it is stored, to save memory: `dropManagedFields`, for example. Must keep name, namespace,
-   * uid and resourceVersion. Each object is then decoded and encoded on arrival.
+   * Transforms each object before it is cached, usually to save memory. It must not change the name, namespace, UID or
+   * resource version. Any transform except `dropManagedFields` decodes and re-encodes each object on arrival.
    */
   readonly transform?: (object: T) => T;
-  /** Tells each handler of each object again this often, at least 1000. Default: never; a handler may have its own. */
+  /** Default resync period for handlers, in milliseconds (at least 1000). Default: no resync. */
   readonly resyncMs?: number;
   /** Objects per page of a list. Default 500. */
   readonly pageSize?: number;
   /**
-   * Takes the initial state as a stream where the server offers it, else as a list. Default false: a list is read as it arrives,
-   * too, and costs less.
+   * Uses a streaming list (WatchList) for the initial sync if the server supports it. Default false, because a regular
+   * list is also read incrementally and costs less.
    */
   readonly watchList?: boolean;
   /**
-   * What to ask the server for in place of JSON: `protobuf` of `@meridian/controller/protobuf`. Kinds that it does not
-   * know, and servers that do not speak it, are copied by JSON as without it.
+   * A format to request instead of JSON, such as `protobuf` from `@meridian/controller/protobuf`. Unsupported kinds and
+   * servers fall back to JSON.
    */
   readonly wireFormat?: WireFormat;
   /**
-   * Lets the server compress lists (gzip), as client-go does. Default true; false where nearly all is random, such as
-   * Secrets, or the network is faster than the compression.
+   * Accepts gzip-compressed lists, as client-go does. Default true. Disable it for incompressible data such as Secrets,
+   * or if the network is faster than the compression.
    */
   readonly compressed?: boolean;
   /**
-   * Hears of each failed list and watch, and may end the run by `stop`, which then rejects with the error. Without it no
-   * failure is the last: a 403, for example, passes when somebody grants the role.
+   * Called for each failed list or watch. Returning `stop` makes `run` reject with the error. By default every failure
+   * is retried: even a 403 clears once the RBAC permission is granted.
    */
   readonly onFailure?: (error: unknown, about: FailureNotice) => FailureVerdict;
 }
 
-/** How an informer is doing, for health checks and for people. */
+/** An informer's state and counters, for health checks and diagnostics. */
 export interface InformerStatus extends ReflectorCounts {
   readonly objects: number;
-  /** Memory that the objects take as octets; what was decoded comes on top. */
+  /** Memory allocated for the encoded objects. Excludes decoded objects. */
   readonly bytes: number;
-  /** What the copy is complete up to; of several namespaces, that of the one furthest behind. Empty before the first time. */
+  /** The cache's resource version, or the oldest one with several namespaces. Empty before the first sync. */
   readonly version: string;
-  /** Whether a watch is open now; of several namespaces, of each. */
+  /** Whether a watch is open. With several namespaces, all of their watches must be. */
   readonly connected: boolean;
   readonly hasSynced: boolean;
-  /** How often the whole collection was read again after the first time, because the history was gone or in doubt. */
+  /** The number of relists after the initial sync, caused by an expired resource version or an inconsistent watch. */
   readonly resyncs: number;
   /**
-   * Milliseconds since the server last confirmed the copy, by a list, an event or a bookmark. It grows while the copy is
-   * cut off, and, up to the next bookmark, while nothing happens. Infinity before the first word.
+   * Milliseconds since the last list, event or bookmark, or Infinity before the first. It grows while the informer is
+   * disconnected, and also between bookmarks on an idle watch.
    */
   readonly lagMs: number;
-  /** The failure of a list or watch that was seen last; it stays when things go well again. */
+  /** The most recent list or watch failure. It is not cleared on recovery. */
   readonly lastFailure: { readonly message: string; readonly agoMs: number } | undefined;
-  /** Errors of handlers, transforms and index functions. */
+  /** The number of errors thrown by handlers, transforms and index functions. */
   readonly handlerErrors: number;
 }
 
-/** A resync more often than this would only tell of what was told a moment ago. */
+/** The same minimum resync period as in client-go. */
 const resyncMsMin = 1_000;
 
 interface Feed {
@@ -107,24 +107,27 @@ interface Feed {
 /**
  * A local cache of one resource, kept up to date by list and watch and shared by any number of readers.
  *
- * Once synced, the cache at a resource version equals the server's collection at that version. A broken watch resumes without
- * a gap. After 410 Gone the informer relists and notifies handlers only of the differences. An out-of-order event is dropped
- * if the cache has that object at the same or a newer version, and otherwise causes a relist. This check compares resource
- * versions as decimal numbers, as Kubernetes allows since 1.35; it is skipped for non-numeric versions.
+ * Once synced, the cache at a resource version equals the server's collection at that version. A broken watch resumes
+ * without a gap. After 410 Gone the informer relists and notifies handlers only of the differences. An out-of-order
+ * event is dropped if the cache has that object at the same or a newer version, and otherwise causes a relist. This
+ * check compares resource versions as decimal numbers, as Kubernetes allows since 1.35; it is skipped for non-numeric
+ * versions.
  *
- * Objects are stored as the bytes that the server sent and decoded on demand. A decoded object is frozen, and shared for as
- * long as any reader holds it.
+ * Objects are stored as the bytes that the server sent and decoded on demand. A decoded object is frozen, and shared
+ * for as long as any reader holds it.
  *
- *     const services = new Informer<Service>(runtime, { client, type: serviceType });
- *     services.addHandler(enqueueKeys(controller));
- *     const running = services.run(signal);
- *     await services.synced;
- *     services.lister.list("default");
+ * ```ts
+ * const services = new Informer<Service>(runtime, { client, type: serviceType });
+ * services.addHandler(enqueueKeys(controller));
+ * const running = services.run(signal);
+ * await services.synced;
+ * services.lister.list("default");
+ * ```
  */
 export class Informer<T extends KubeObject = KubeObject> {
   readonly type: ResourceType<T>;
   readonly lister: Lister<T>;
-  /** Resolves when the copy is complete for the first time; stays pending if it never is. */
+  /** Resolves when the cache first syncs. Never rejects. */
   readonly synced: Promise<void>;
   readonly #clock: InformerRuntime["clock"];
   readonly #log: Logger;
@@ -134,7 +137,7 @@ export class Informer<T extends KubeObject = KubeObject> {
   readonly #feeds = new Map<HandlerFeed<T>, Feed>();
   readonly #waiters = new VersionWaiters((version) => this.hasReached(version));
   #resolveSynced: () => void = () => {};
-  /** Parts that were never complete yet. */
+  /** The number of partitions that have not synced yet. */
   #incomplete: number;
   #running = false;
   #handlerErrors = 0;
@@ -158,7 +161,7 @@ export class Informer<T extends KubeObject = KubeObject> {
     this.#reflectors = places.map((place) => this.#reflector(runtime, place, places.length > 1));
   }
 
-  /** True once the copy has been complete. It stays true while the server is away: see `connected` and `lagMs`. */
+  /** True once the cache has synced. It stays true if the server becomes unreachable; see `connected` and `lagMs`. */
   get hasSynced(): boolean {
     return this.#incomplete === 0;
   }
@@ -199,8 +202,8 @@ export class Informer<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Whether the copy has come to this version of the same resource, as a write answers it in `metadata.resourceVersion`:
-   * then the copy shows that write, or what became of it. False where versions are no decimals and differ.
+   * Whether the cache has reached a resource version of the same resource, such as one returned by a write. If so, it
+   * reflects that write or a later one. Non-numeric versions must be equal.
    */
   hasReached(version: string): boolean {
     return this.#reflectors.every((reflector) => {
@@ -210,14 +213,15 @@ export class Informer<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Resolves when the copy has come to this version: see `hasReached`. A controller that has written waits for its own
-   * write so, before it decides by the copy again. A write to an object that the selectors leave out is passed with the
-   * next event or bookmark, which may take a minute.
+   * Resolves when `hasReached(version)` is true, so that a controller can read its own write from the cache. If the
+   * selectors exclude the written object, this waits for the next event or bookmark, which can take a minute.
    *
-   *     const written = await createOrUpdate(client, type, { desired, signal });
-   *     await informer.waitForVersion(written.object.metadata.resourceVersion, { signal });
+   * ```ts
+   * const written = await createOrUpdate(client, type, { desired, signal });
+   * await informer.waitForVersion(written.object.metadata.resourceVersion, { signal });
+   * ```
    *
-   * @throws the signal's reason; ControllerError `NoVersion` for an object that no server has answered
+   * @throws the signal's reason; ControllerError `NoVersion` if `version` is missing or empty
    */
   async waitForVersion(
     version: string | undefined,
@@ -233,8 +237,8 @@ export class Informer<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Adds a handler at any time. It is first told of everything that is in the copy, then of each change, with nothing lost
-   * or doubled between the two. Calls begin once the informer runs.
+   * Adds an event handler at any time. It receives an add for each cached object and then every later change, without
+   * gaps or duplicates. Calls start once the informer runs.
    */
   addHandler(handler: InformerHandler<T>, options: { readonly resyncMs?: number } = {}): HandlerRegistration {
     const feed = new HandlerFeed<T>(handler, {
@@ -258,7 +262,7 @@ export class Informer<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Adds an index over all objects, present and future; they are decoded for it on arrival.
+   * Indexes all current and future objects. Each object is then decoded on arrival.
    *
    * @throws ControllerError `IndexConflict`
    */
@@ -267,10 +271,10 @@ export class Informer<T extends KubeObject = KubeObject> {
   }
 
   /**
-   * Follows the server until the signal aborts, then resolves; no handler is called after that. The copy stays readable,
-   * and another `run` goes on from it.
+   * Lists and watches until the signal aborts. No handler is called after it resolves. The cache stays readable, and a
+   * later `run` resumes from it.
    *
-   * @throws ControllerError `AlreadyRunning`; the failure at which `onFailure` says `stop`
+   * @throws ControllerError `AlreadyRunning`; the error for which `onFailure` returned `stop`
    */
   async run(signal: AbortSignal): Promise<void> {
     if (this.#running) {
@@ -285,12 +289,12 @@ export class Informer<T extends KubeObject = KubeObject> {
       this.#scheduleResync(feed);
     }
     using bounds = deadlineSignal(this.#clock, { signal });
-    setMaxListeners(0, bounds.signal); // one for each namespace is what it is for, not a leak to warn of
+    setMaxListeners(0, bounds.signal); // One listener per namespace is expected, so disable the leak warning.
     const follow = async (reflector: Reflector): Promise<void> => {
       try {
         await reflector.run(bounds.signal);
       } catch (error) {
-        // Where one part stops, the others stop, too.
+        // If one reflector stops, stop the others too.
         bounds.abort(error);
         throw error;
       }
@@ -342,7 +346,7 @@ export class Informer<T extends KubeObject = KubeObject> {
   }
 
   #publish(changes: readonly Change<T>[]): void {
-    // Whoever is not told of the state yet is told of it as it will be then.
+    // Changes before the first sync reach handlers as part of the initial objects.
     if (!this.hasSynced) return;
     for (const feed of this.#feeds.keys()) feed.change(changes);
   }
@@ -364,7 +368,7 @@ export class Informer<T extends KubeObject = KubeObject> {
 
 const noop = (): void => {};
 
-/** The older of two versions; none at all is the oldest. */
+/** The older of two resource versions. An empty version is the oldest. */
 function older(a: string, b: string): string {
   if (a === "" || b === "") return "";
   return (compareVersions(a, b) ?? 0) > 0 ? b : a;

@@ -1,26 +1,26 @@
 import type { KubeObject } from "@meridian/kube";
 
 /**
- * Reads from the copy; never asks the server. All objects are frozen and shared: copy before changing. They are decoded
- * when they are asked for, so ask for those you need: `list` of a large copy decodes all of it.
+ * Reads from an informer's cache, never from the API server. Objects are frozen and shared, so copy one before
+ * modifying it. They are decoded on demand, which makes `list` expensive on a large cache.
  *
- * @throws ControllerError `MalformedResponse` where the server had sent something that only looked like an object
+ * @throws ControllerError `MalformedResponse` if a cached object cannot be decoded
  */
 export interface Lister<T = KubeObject> {
-  /** By `namespace/name`, or `name` where the type has no namespaces. */
+  /** Gets an object by `namespace/name`, or by `name` if it is cluster-scoped. */
   get(key: string): T | undefined;
-  /** Whether there is such an object; decodes nothing. */
+  /** Whether the key exists. Decodes nothing. */
   has(key: string): boolean;
   /** The keys of all objects; decodes nothing. */
   keys(): IterableIterator<string>;
-  /** All objects, or those of one namespace, in no stated order. */
+  /** All objects, or those in one namespace, in unspecified order. */
   list(namespace?: string): readonly T[];
-  /** The objects for which the index of that name yields `value`. @throws ControllerError `UnknownIndex` */
+  /** The objects indexed under `value`. @throws ControllerError `UnknownIndex` */
   byIndex(index: string, value: string): readonly T[];
-  /** Their keys; decodes nothing. @throws ControllerError `UnknownIndex` */
+  /** The keys indexed under `value`. Decodes nothing. @throws ControllerError `UnknownIndex` */
   keysByIndex(index: string, value: string): ReadonlySet<string>;
   readonly size: number;
 }
 
-/** The values under which an index finds an object; any number of them. Must be pure. */
+/** Returns zero or more index values for an object. Must be pure. */
 export type IndexFunction<T> = (object: T) => Iterable<string>;

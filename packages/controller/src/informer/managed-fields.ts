@@ -12,9 +12,9 @@ import {
 import type { ObjectReading } from "../client/object-reading.ts";
 
 /**
- * A transform that leaves out who owns which field: a third of a typical object, and of use only to whoever applies. An
- * object that is written back without them keeps those that the server has. An informer cuts them out of the JSON, so
- * that of all transforms this one costs next to nothing.
+ * A transform that removes `metadata.managedFields`, about a third of a typical object and needed only for server-side
+ * apply. Updating an object without them leaves the server's unchanged. Informers recognize this transform and apply it
+ * without decoding, so it is nearly free.
  */
 export function dropManagedFields<T extends KubeObject>(object: T): T {
   const { managedFields: _, ...metadata } = object.metadata;
@@ -27,11 +27,11 @@ const octetsOf = (text: string): Uint8Array => new TextEncoder().encode(text);
 const metadataName: Uint8Array = octetsOf('metadata"');
 const managedFieldsName: Uint8Array = octetsOf('managedFields"');
 
-/** Cuts `metadata.managedFields` out of objects. The reading that it returns is valid until the next cut. */
+/** Removes `metadata.managedFields` from encoded JSON. Each result is valid until the next call. */
 export class ManagedFieldsCutter {
   #octets: Buffer = Buffer.alloc(0);
 
-  /** The reading without the field; `undefined` where its octets are not plain, so that the object must be decoded for it. */
+  /** Returns `undefined` if the JSON is unusual and the object must be decoded instead. */
   cut(reading: ObjectReading): ObjectReading | undefined {
     const span = managedFieldsOf(reading);
     if (span === "none") return reading;
@@ -56,7 +56,7 @@ export class ManagedFieldsCutter {
   }
 }
 
-/** Where the field stands, with one of the commas beside it. */
+/** The byte range of the field, including one adjacent comma. */
 function managedFieldsOf({
   octets,
   start,
@@ -72,7 +72,7 @@ function managedFieldsOf({
 }
 
 interface Member {
-  /** Where the member before it ends, or the first octet of the object. */
+  /** The end of the previous member, or the offset just inside the opening brace. */
   readonly start: number;
   readonly isFirst: boolean;
   readonly value: number;

@@ -1,20 +1,19 @@
-/** One index over the objects of a copy: from a value to the keys of the objects that yield it. */
+/** Maps index values to object keys. */
 export class ObjectIndex<T> {
   readonly #valuesOf: (object: T) => Iterable<string>;
   readonly #keys = new Map<string, Set<string>>();
-  /** What each object was filed under, so that it is found there again whatever the function says later. */
+  /** The values indexed for each key, so that deletion need not call the index function again. */
   readonly #filed = new Map<string, readonly string[]>();
 
   constructor(valuesOf: (object: T) => Iterable<string>) {
     this.#valuesOf = valuesOf;
   }
 
-  /** The keys filed under a value. */
   keys(value: string): ReadonlySet<string> {
     return this.#keys.get(value) ?? none;
   }
 
-  /** Files an object anew. Throws what the index function throws; the object is then filed under nothing. */
+  /** Reindexes an object. If the index function throws, the object is left unindexed and the error propagates. */
   put(key: string, object: T): void {
     this.delete(key);
     const values = [...new Set(this.#valuesOf(object))];

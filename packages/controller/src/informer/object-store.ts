@@ -3,13 +3,13 @@ import type { IndexFunction, Lister } from "./lister.ts";
 import { ObjectIndex } from "./object-index.ts";
 import type { RawObject } from "./raw-object.ts";
 
-/** Told of an index function that threw; the object is then not found by that index. */
+/** Called when an index function throws. The object is left out of that index. */
 export type OnIndexError = (error: unknown, about: { readonly index: string; readonly key: string }) => void;
 
-/** The objects of a copy by key, and the indexes over them. Each change is whole before anybody can read. */
+/** Objects by key, with their indexes, like client-go's `Indexer`. Readers never see a partly applied change. */
 export class ObjectStore<T> implements Lister<T> {
   #objects = new Map<string, RawObject<T>>();
-  /** The keys of each namespace, once somebody has asked for one. */
+  /** The namespace index, built on first use. */
   #namespaces: ObjectIndex<string> | undefined;
   readonly #indexes = new Map<string, ObjectIndex<T>>();
   readonly #onIndexError: OnIndexError;
@@ -30,7 +30,6 @@ export class ObjectStore<T> implements Lister<T> {
     return this.#objects.has(key);
   }
 
-  /** The objects as they are kept. */
   entries(): IterableIterator<[string, RawObject<T>]> {
     return this.#objects.entries();
   }
@@ -39,7 +38,7 @@ export class ObjectStore<T> implements Lister<T> {
     return this.#objects.values();
   }
 
-  /** An object as it is kept. */
+  /** Gets an object without decoding it. */
   raw(key: string): RawObject<T> | undefined {
     return this.#objects.get(key);
   }
@@ -84,7 +83,7 @@ export class ObjectStore<T> implements Lister<T> {
     for (const [key, object] of this.#objects) this.#file({ name, index }, key, object);
   }
 
-  /** Takes all these objects, of which there was none before; the map is the store's from now on. */
+  /** Fills an empty store, taking ownership of the map. */
   adopt(objects: Map<string, RawObject<T>>): void {
     this.#objects = objects;
     if (this.#namespaces !== undefined) for (const key of objects.keys()) this.#namespaces.put(key, key);
@@ -113,7 +112,7 @@ export class ObjectStore<T> implements Lister<T> {
     try {
       at.index.put(key, object.decode());
     } catch (error) {
-      // It may not be found by what it was before.
+      // Do not leave the object indexed under its old values.
       at.index.delete(key);
       this.#onIndexError(error, { index: at.name, key });
     }

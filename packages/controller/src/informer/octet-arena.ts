@@ -6,22 +6,22 @@ const firstSlabBytes = 8 * 1024;
 const slabBytesMax = 256 * 1024;
 const sparesMax = 4;
 
-/** A full slab of which less than this is held is emptied: its objects move, and its memory is given back. */
+/** A full slab is compacted when its live fraction falls below this. */
 const liveShareMin = 0.75;
 
 /**
- * Where the octets of the objects of a copy are: side by side in slabs, so that an object costs little more than its JSON.
- * Objects come and go at random, which leaves holes; a slab with too many is emptied, at the price of copying three
- * octets for each one that came. The emptied slabs are filled again, so that objects that come and go cost no new memory.
+ * Packs encoded objects into slabs, so that each costs little more than its encoded size. Releasing objects leaves
+ * holes. A slab with too many is compacted by moving its live objects out, which copies at most three bytes per byte
+ * stored. Emptied slabs are reused, so churn allocates no new memory.
  */
 export class OctetArena<T> {
   readonly #complete: CompleteObject;
   /** The slab that is being filled. */
   #open: Slab;
   #bytes = firstSlabBytes;
-  /** Octets of all objects that somebody holds. */
+  /** Total bytes of all referenced objects. */
   #live = 0;
-  /** Empty, to be filled next. */
+  /** Empty slab buffers kept for reuse. */
   readonly #spare: Buffer[] = [];
 
   constructor(complete: CompleteObject) {
@@ -29,12 +29,12 @@ export class OctetArena<T> {
     this.#open = newSlab(Buffer.allocUnsafeSlow(firstSlabBytes), complete);
   }
 
-  /** Octets of all slabs that have objects in use. */
+  /** Total bytes allocated, including spare slabs. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Copies an object in. It is held once, by the caller. */
+  /** Copies an object into the arena. The caller owns its one reference. */
   put(reading: ObjectReading, key: string = reading.key): RawObject<T> {
     const length = reading.end - reading.start;
     const slab = this.#slabFor(length);
@@ -51,7 +51,7 @@ export class OctetArena<T> {
     object.holders++;
   }
 
-  /** Whoever held the object needs it no more. After the last one nobody can decode it. */
+  /** Drops a reference. After the last one, the object can no longer be decoded. */
   release(object: RawObject<T>): void {
     if (--object.holders > 0) return;
     const { slab } = object;
@@ -83,7 +83,7 @@ export class OctetArena<T> {
     slab.objects.push(object);
   }
 
-  /** A small copy has small slabs: a new one is no larger than twice what there is. */
+  /** A small cache gets small slabs: a new slab is at most twice the size of the live data. */
   #usualSlabBytes(): number {
     let bytes = firstSlabBytes;
     while (bytes < this.#live && bytes < slabBytesMax) bytes *= 2;
@@ -110,5 +110,5 @@ const newSlab = (octets: Buffer, complete: CompleteObject): Slab => ({
   live: 0,
 });
 
-/** Where objects are that nobody holds. */
+/** The placeholder slab of released objects. */
 const noSlab: Slab = newSlab(Buffer.alloc(0), (value) => value);

@@ -8,16 +8,14 @@ import type { OnIndexError } from "./object-store.ts";
 import { OctetArena } from "./octet-arena.ts";
 import type { CompleteObject, RawObject } from "./raw-object.ts";
 
-/** How a copy keeps its objects. */
 export interface RawCopyOptions<T> {
   readonly type: ResourceType;
-  /** Changes an object before it is kept. */
   readonly transform: ((object: T) => T) | undefined;
   readonly onTransformError: (error: unknown, about: { readonly key: string }) => void;
   readonly onIndexError: OnIndexError;
 }
 
-/** The objects of a copy and the octets that they are made of. */
+/** An informer's cache: the indexed store and the arena that holds the objects' bytes. */
 export class RawCopy<T extends KubeObject> {
   readonly store: ObjectStore<T>;
   readonly #options: RawCopyOptions<T>;
@@ -32,7 +30,7 @@ export class RawCopy<T extends KubeObject> {
     this.store = new ObjectStore<T>(options.onIndexError);
   }
 
-  /** Octets in memory for the objects. */
+  /** Bytes allocated for the encoded objects. */
   get bytes(): number {
     return this.#arena.bytes;
   }
@@ -41,7 +39,7 @@ export class RawCopy<T extends KubeObject> {
     return this.store.size === 0;
   }
 
-  /** Takes all objects of a copy that has none. */
+  /** Fills an empty cache, taking ownership of the map. */
   adopt(objects: Map<string, RawObject<T>>): void {
     this.store.adopt(objects);
   }
@@ -74,7 +72,7 @@ export class RawCopy<T extends KubeObject> {
     this.#arena.release(object);
   }
 
-  /** Keeps the octets of an object, as they came or as the transform wants them. `key`: the same text, if there is one. */
+  /** Transforms an object and copies it into the arena. Pass the existing `key` string, if any, to share it. */
   keep(reading: ObjectReading, key: string = reading.key): RawObject<T> {
     const { transform } = this.#options;
     if (transform === undefined) return this.#arena.put(reading, key);
@@ -96,7 +94,7 @@ export class RawCopy<T extends KubeObject> {
     return this.#complete(format.decode(octets, start, end)) as T;
   }
 
-  /** Where the transform fails the object is kept whole: a gap in the copy would be worse. */
+  /** If the transform fails, the object is cached untransformed, which is better than omitting it. */
   #transformed(
     reading: ObjectReading,
     transform: (object: T) => T,
@@ -117,7 +115,7 @@ export class RawCopy<T extends KubeObject> {
   }
 }
 
-/** Items of the lists of built-in types say neither their version nor their kind. */
+/** List items of built-in types omit `apiVersion` and `kind`. */
 function completeObject(type: ResourceType): CompleteObject {
   const { kind } = type;
   const apiVersion = apiVersionOf(type);

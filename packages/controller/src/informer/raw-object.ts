@@ -4,38 +4,37 @@ import { ControllerError } from "../controller-error.ts";
 import type { ObjectFormat } from "../client/object-format.ts";
 import type { CompactVersion, ObjectReading } from "../client/object-reading.ts";
 
-/** A run of octets that holds objects, one behind the other. It is never written twice. */
+/** An append-only buffer of encoded objects. */
 export interface Slab {
   readonly octets: Buffer;
   readonly objects: RawObject<unknown>[];
-  /** Makes whole what a list leaves out of its items. */
   readonly complete: CompleteObject;
-  /** Octets in use, from the start. */
+  /** Bytes written so far. */
   filled: number;
-  /** Octets of objects that somebody holds. */
+  /** Bytes of objects that are still referenced. */
   live: number;
 }
 
-/** Adds to a parsed object what a list leaves out of its items, and returns it. */
+/** Fills in the `apiVersion` and `kind` that list items omit, and returns the object. */
 export type CompleteObject = (value: unknown) => unknown;
 
 /**
- * One state of one object, kept as the octets that the server sent: a fraction of what it takes as a value. It is decoded
- * when somebody wants to read it, and the value is shared for as long as anybody holds it.
+ * One version of an object, stored as the bytes that the server sent, which take a fraction of the decoded size. It is
+ * decoded on demand, and the decoded value is shared for as long as any reader holds it.
  */
 export class RawObject<T> {
   /** `namespace/name`, or `name`. */
   readonly key: string;
   readonly version: CompactVersion;
-  /** Where the octets are; they may be moved. */
+  /** The location of the bytes. Compaction changes it. */
   slab: Slab;
   at: number;
   readonly length: number;
-  /** Where the uid is, counted from `at`. */
+  /** Offset of the UID, relative to `at`. */
   readonly #uidAt: number;
   readonly #uidLength: number;
   readonly #format: ObjectFormat;
-  /** How many hold it: the copy, and feeds that are still to tell of it. */
+  /** Reference count: the cache, plus listeners with undelivered notifications. */
   holders = 0;
   #memo: WeakRef<object> | undefined;
 
@@ -53,16 +52,15 @@ export class RawObject<T> {
     this.#format = reading.format;
   }
 
-  /** As the API spells it; empty if the object has none. */
+  /** The version as a string, or "" if the object has none. */
   get resourceVersion(): string {
     return String(this.version);
   }
 
   /**
-   * The object, frozen through and through, the same for all.
+   * Returns the deeply frozen, shared object.
    *
-   * @throws ControllerError `MalformedResponse` if it cannot be decoded, or says twice and differently which state of which object
-   * it is
+   * @throws ControllerError `MalformedResponse` if it cannot be decoded, or has duplicate identity fields that disagree
    */
   decode(): T {
     const value = this.decodeOnce();
@@ -71,8 +69,8 @@ export class RawObject<T> {
   }
 
   /**
-   * As `decode`, for whoever hands the value on and expects nobody to ask for it again soon. To remember a value weakly is
-   * dear when many are decoded in one turn: all of them live until its end.
+   * Like `decode`, but does not memoize. A WeakRef keeps its target alive until the end of the current job, which is
+   * expensive when many objects are decoded at once.
    */
   decodeOnce(): T {
     const known = this.#memo?.deref();
@@ -80,7 +78,7 @@ export class RawObject<T> {
     const { octets, complete } = this.slab;
     const decoded = this.#format.decode(octets, this.at, this.at + this.length);
     const value = complete(decoded) as { readonly metadata?: ObjectMeta | null };
-    // Of two fields of one name the reader takes the first and JSON.parse the last: nobody may act on one for the other.
+    // With duplicate fields, the scanner takes the first and JSON.parse the last. Never confuse two objects.
     const differing = this.#differingField(value.metadata ?? {});
     if (differing !== undefined) {
       const message = `object ${this.key} is inconsistent: its ${differing} differs after full decoding`;
@@ -96,16 +94,16 @@ export class RawObject<T> {
     const from = this.at + this.#uidAt;
     const read = this.slab.octets.toString("utf8", from, from + this.#uidLength);
     const text = typeof uid === "string" ? uid : "";
-    // What was read stands as it does in JSON: a uid of odd characters is escaped there.
+    // The scanned UID is raw JSON, in which special characters are escaped.
     return read === text || `"${read}"` === JSON.stringify(text) ? undefined : "uid";
   }
 
-  /** `value` is what `decode` would return. */
+  /** Memoizes the decoded value, which must equal what `decode` would return. */
   remember(value: object): void {
     this.#memo = new WeakRef(value);
   }
 
-  /** Whether both are states of one object, and not of two of the same name. */
+  /** Whether both have the same UID, as opposed to one being recreated under the same name. */
   hasUidOf(other: RawObject<T>): boolean {
     return sameOctets(
       { octets: this.slab.octets, start: this.at + this.#uidAt, length: this.#uidLength },
@@ -113,7 +111,7 @@ export class RawObject<T> {
     );
   }
 
-  /** Whether a reading is of this very state. Without a version nobody knows. */
+  /** Whether `reading` has the same UID and resource version. False if there is no version. */
   isStateOf(reading: ObjectReading): boolean {
     return (
       this.version === reading.version &&
@@ -138,12 +136,12 @@ function sameOctets(a: OctetRange, b: OctetRange): boolean {
   return true;
 }
 
-/** Freezes what was just parsed, so that no part of it can be shared or be frozen yet. */
+/** Deeply freezes a freshly parsed value. Assumes that it has no shared or already frozen parts. */
 export function freezeTree<T extends object>(value: T): T {
   try {
     return freezeParts(value);
   } catch (error) {
-    // API servers let a user nest an object 10,000 deep, which is deeper than the stack.
+    // API servers accept objects nested 10,000 levels deep, which overflows the stack.
     if (!(error instanceof RangeError)) throw error;
     return freezeDeepTree(value);
   }
@@ -162,7 +160,7 @@ function freezeParts<T extends object>(value: T): T {
   return Object.freeze(value);
 }
 
-/** The same without recursion, which is slower. */
+/** A slower, iterative version of `freezeParts`. */
 function freezeDeepTree<T extends object>(value: T): T {
   const open: object[] = [value];
   for (let next = open.pop(); next !== undefined; next = open.pop()) {

@@ -1,4 +1,4 @@
-/** Those who wait until something has come far enough. */
+/** Tracks callers that are waiting for the cache to reach a resource version. */
 export class VersionWaiters {
   readonly #waiters = new Set<{ readonly version: string; readonly resolve: () => void }>();
   readonly #isReached: (version: string) => boolean;
@@ -32,7 +32,7 @@ export class VersionWaiters {
     });
   }
 
-  /** Something has come further. */
+  /** Resolves the waiters whose version has been reached. */
   check(): void {
     for (const waiter of this.#waiters) if (this.#isReached(waiter.version)) waiter.resolve();
   }

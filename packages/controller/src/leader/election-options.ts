@@ -3,36 +3,35 @@ import type { KubeClient } from "../client/kube-client.ts";
 import { ControllerError } from "../controller-error.ts";
 import type { EventNote } from "../events/event-correlation.ts";
 
-/** Which lease decides, who stands for election, and the times. The defaults are client-go's. */
+/** Options for a `LeaderElector`. The default timings are client-go's. */
 export interface LeaderElectionOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update">;
-  /** Where the lease is. */
+  /** The Lease's namespace. */
   readonly namespace: string;
-  /** The lease's name: one for each role, the same in all candidates. */
+  /** The Lease's name, which must be the same for all candidates. */
   readonly name: string;
-  /** Who this is, for people: the Pod's name. A random part is added, so that no two candidates are ever the same. */
+  /** This candidate's name, usually the Pod name. A random suffix makes its identity unique. */
   readonly candidate: string;
-  /** How long others wait for a renewal before they take the lease. Whole seconds. Default 15,000. */
+  /** How long other candidates wait for a renewal before taking over. A multiple of 1000. Default 15,000. */
   readonly leaseDurationMs?: number;
-  /** How long the leader goes on without a renewal. Default 10,000. */
+  /** How long the leader keeps leading without a successful renewal. Default 10,000. */
   readonly renewDeadlineMs?: number;
-  /** The wait between two renewals; between two tries to lead it is this to 2.2 times as long. Default 2,000. */
+  /** The interval between renewals. Acquisition is retried after 1 to 2.2 times this. Default 2,000. */
   readonly retryPeriodMs?: number;
-  /** Is told on the lease when this candidate begins and ceases to lead: an `EventRecorder`. */
+  /** An `EventRecorder`, which records Events on the Lease when this candidate starts and stops leading. */
   readonly events?: { record(about: KubeObject, note: EventNote): void };
 }
 
-/** The times of an election. */
 export interface ElectionTimes {
   readonly leaseDurationMs: number;
   readonly renewDeadlineMs: number;
   readonly retryPeriodMs: number;
 }
 
-/** How much longer than `retryPeriodMs` a wait may be, drawn anew each time, so that candidates do not come together. */
+/** The maximum jitter added to an acquisition retry, as a multiple of `retryPeriodMs`. */
 export const retryJitter = 1.2;
 
-/** @throws ControllerError `InvalidElection` for times under which two could lead, or nobody for long */
+/** @throws ControllerError `InvalidElection` if the timings could allow two leaders, or prevent renewal */
 export function electionTimes(options: Partial<ElectionTimes>): ElectionTimes {
   const { leaseDurationMs = 15_000, renewDeadlineMs = 10_000, retryPeriodMs = 2_000 } = options;
   const problems: string[] = [];

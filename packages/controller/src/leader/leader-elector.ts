@@ -10,40 +10,43 @@ import type { LeaderTerm } from "./leader-term.ts";
 import { nextStep, nothingKnown, released, viewAfter } from "./lease-record.ts";
 import type { Candidate, LeaseView, Moment } from "./lease-record.ts";
 
-/** What an election needs of the outside world. */
+/** The parts of the runtime that leader election uses. */
 export interface LeaderElectionRuntime {
   readonly clock: Clock;
   readonly random: Pick<Random, "float" | "uuid">;
   readonly log: Logger;
 }
 
-/** How an election stands, as this candidate sees it. */
+/** The state of the election, as observed by this candidate. */
 export interface LeaderStatus {
   readonly leading: boolean;
-  /** Who held the lease when it was last seen; `undefined` before that, and while nobody does. */
+  /** The last observed holder, or `undefined` if the Lease is unheld or has not been read yet. */
   readonly holder: string | undefined;
-  /** How often the lease has changed hands. */
+  /** The Lease's `leaseTransitions`. */
   readonly transitions: number;
-  /** How long the lease is lost while the work of its leader has not ended. Such a process should be ended. */
+  /** How long the leader's work has kept running since the Lease was lost. If this grows, restart the process. */
   readonly overdueMs: number;
-  /** Renewals that did not succeed at once, so that the lease had to be read. */
+  /** The number of renewals whose optimistic update failed. */
   readonly slowPaths: number;
 }
 
 /**
- * Lets one of several processes do the work, by a Lease (coordination.k8s.io/v1), as client-go does and beside it.
+ * Elects a leader with a Lease (coordination.k8s.io/v1). It is compatible with client-go candidates.
+ *
+ * `run` acquires the Lease, calls `lead(term)`, renews the Lease until `lead` ends, and releases it. If no renewal
+ * succeeds within the renew deadline, `term.signal` aborts and `run` rejects.
+ *
+ * By default, the leader steps down 10 s after *sending* its last successful renewal, and other candidates take over 15
+ * s after *observing* the last change. Each uses its own clock, so terms cannot overlap unless one clock runs 1.5 times
+ * as fast as another. Deleting the Lease does not notify the leader, so there can then be two leaders for 2 s.
  *
  * ```text
  * run ── tries until the lease is this candidate's ── lead(term) ── renews until the work has ended ── releases the lease
  *                                                        └ not renewed for 10 s: term.signal aborts, run rejects
  * ```
- *
- * The leader gives up 10 s after the *sending* of its last confirmed renewal, others take the lease 15 s after they have
- * *seen* the last change, each by its own clock: no two lead at once as long as no clock goes half as fast again as another.
- * Whoever deletes the lease dismisses a leader without telling it: for 2 s there may be two.
  */
 export class LeaderElector {
-  /** Of this elector alone: the candidate's name and a random part. */
+  /** The unique holder identity: the candidate's name and a random suffix. */
   readonly identity: string;
   readonly #clock: Clock;
   readonly #random: Pick<Random, "float">;
@@ -52,11 +55,11 @@ export class LeaderElector {
   readonly #times: ElectionTimes;
   readonly #candidate: Candidate;
   #view: LeaseView = nothingKnown;
-  /** When the newest renewal was sent that the server has confirmed. */
+  /** When the last successful renewal was sent. */
   #renewed: Moment | undefined;
   #term: RenewableTerm | undefined;
   #lostAtMs: number | undefined;
-  /** The last write may have been done or not. */
+  /** True while the outcome of the last write is unknown. */
   #unanswered = false;
   #slowPaths = 0;
   #running = false;
@@ -91,13 +94,13 @@ export class LeaderElector {
   }
 
   /**
-   * Waits until this candidate leads, and calls `lead` once. Everything that only a leader may do belongs into `lead`, and
-   * ends when `term.signal` aborts. Resolves when `lead` has ended by itself or after the signal's abort, and the lease
-   * is free for the next one; while the work is ending the lease is still renewed.
+   * Waits until this candidate is the leader, then calls `lead` once. Put all leader-only work in `lead`, and stop it
+   * when `term.signal` aborts. The Lease is still renewed during a graceful shutdown. Resolves when `lead` has returned
+   * and the Lease has been released.
    *
-   * Afterwards `run` may be called again; most programs rather end with the leadership and let themselves be restarted.
+   * `run` can be called again afterwards, but most programs exit and let the kubelet restart them.
    *
-   * @throws ControllerError `LeadershipLost` after the work has ended, `AlreadyRunning`; what `lead` throws
+   * @throws ControllerError `LeadershipLost` (after `lead` has ended) or `AlreadyRunning`; any error from `lead`
    */
   async run(signal: AbortSignal, lead: (term: LeaderTerm) => Promise<void>): Promise<void> {
     if (this.#running) {
@@ -118,7 +121,7 @@ export class LeaderElector {
     }
   }
 
-  /** Tries until this candidate leads; `undefined` when the signal aborts. */
+  /** Retries until the Lease is acquired. Resolves with `undefined` if the signal aborts first. */
   async #campaign(signal: AbortSignal): Promise<Moment | undefined> {
     const { retryPeriodMs, renewDeadlineMs } = this.#times;
     let failures = 0;
@@ -129,13 +132,13 @@ export class LeaderElector {
         failures = 0;
       } catch (error) {
         if (signal.aborted) break;
-        // Once, since it is the same until the server is back.
+        // Warn only once per outage.
         const told = { error, attempt: ++failures };
         if (failures === 1) this.#log.warn("failed to acquire lease", told);
         else this.#log.debug("failed to acquire lease", told);
       }
       const renewed = this.#renewed;
-      // An answer that comes too late makes no leader: the next attempt renews what it has brought.
+      // A response that arrives after the renew deadline does not start a term. The next attempt renews the Lease.
       if (renewed !== undefined && sinceMs(this.#clock, renewed) < renewDeadlineMs) return renewed;
       if (this.status.holder !== holder) {
         holder = this.status.holder;
@@ -176,15 +179,15 @@ export class LeaderElector {
     const { lost } = term;
     this.#tell("stopped leading");
     if (lost !== undefined) throw lost;
-    // What the abort itself made of the work is no failure.
+    // Rejecting with the abort reason is a normal shutdown.
     if (work.failed && !(signal.aborted && work.error === signal.reason)) throw work.error;
   }
 
-  /** Keeps the lease until the work has ended or the term is lost. */
+  /** Renews the Lease until the work ends or the term is lost. */
   async #renewWhileLeading(term: RenewableTerm, workEnded: AbortSignal): Promise<void> {
     const { retryPeriodMs, renewDeadlineMs } = this.#times;
     while (!workEnded.aborted && term.lost === undefined) {
-      // Sooner when the time runs out, so that a server that is back for its last second is not missed.
+      // Retry faster as the deadline nears, in case the API server recovers just before it.
       const hurriedMs = Math.max(retryPeriodMs / 4, term.remainingMs / 2);
       await this.#sleep(Math.min(retryPeriodMs, hurriedMs), workEnded);
       if (workEnded.aborted || term.lost !== undefined) return;
@@ -201,16 +204,16 @@ export class LeaderElector {
     }
   }
 
-  /** Renews or takes the lease if it may be; else only sees who has it. */
+  /** Acquires or renews the Lease if possible. Otherwise only observes its holder. */
   async #tryToHold(bounds: { readonly signal: AbortSignal; readonly deadlineMs: number }): Promise<void> {
-    // Whoever holds it knows its newest version, and needs no read.
+    // Fast path: the holder already has the latest version and can skip the read.
     if (this.#view.lease !== undefined && this.#view.record?.holderIdentity === this.identity) {
       try {
         return await this.#write(bounds);
       } catch (error) {
         if (bounds.signal.aborted) throw error;
         this.#slowPaths++;
-        // A server that does not answer would not answer a read either: the next attempt comes soon.
+        // A read would fail in the same way, so leave it to the next attempt.
         if (!isConflict(error) && !isNotFound(error)) throw error;
       }
     }
@@ -224,7 +227,7 @@ export class LeaderElector {
   }
 
   async #write(bounds: { readonly signal: AbortSignal; readonly deadlineMs: number }): Promise<void> {
-    // Before the request: whatever it takes, others may count from any moment after this one.
+    // Take the time before sending: other candidates may observe the write at any point after that.
     const sent = this.#moment();
     const step = nextStep(this.#view, this.#candidate, sent);
     if (step.do === "wait") return;
@@ -239,7 +242,7 @@ export class LeaderElector {
     if (this.#view.record?.holderIdentity === this.identity) this.#renewed = sent;
   }
 
-  /** Lets others lead without their waiting for the end of the lease. Never throws: then they wait. */
+  /** Releases the Lease so that others need not wait for it to expire. Failures are only logged. */
   async #release(): Promise<void> {
     const never = new AbortController().signal;
     const bounds = { signal: never, deadlineMs: this.#times.renewDeadlineMs / 2 };
@@ -253,7 +256,7 @@ export class LeaderElector {
           this.#log.info("released lease");
           return;
         } catch (error) {
-          // The last renewal arrived after all, or somebody else has it.
+          // On a conflict, either a late renewal was applied or another candidate holds the Lease.
           if (!isConflict(error) || attempt === 2) throw error;
           await this.#read(bounds);
         }

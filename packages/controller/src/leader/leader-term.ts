@@ -3,26 +3,25 @@ import { ControllerError } from "../controller-error.ts";
 import type { Moment } from "./lease-record.ts";
 
 /**
- * The time for which one process leads. It ends once, and does not begin again.
+ * One period of leadership. Once it ends, it never resumes.
  *
- * `leading` is the truth at the moment it is asked: it looks at the clocks. `signal` follows by timers, so after a pause of
- * the process it may be aborted a moment later: ask `leading` (or call `throwIfLost`) right before what must not be
- * done by two. What was sent before a pause may still arrive after it; only the server can refuse that, by the
- * resourceVersion that every write names.
+ * `leading` checks the clocks on every read. `signal` relies on timers, so it can abort late after the process was
+ * paused. Check `leading` or call `throwIfLost` immediately before an action that only one process may take. A request
+ * sent before a pause can still arrive after it; only a `resourceVersion` precondition protects against that.
  */
 export interface LeaderTerm {
-  /** Aborts when the term ends: by a stop (with its reason), or with a ControllerError `LeadershipLost`. */
+  /** Aborts when the term ends, with the shutdown reason or a ControllerError `LeadershipLost`. */
   readonly signal: AbortSignal;
-  /** True while nobody else can have taken the lease. */
+  /** True while no other candidate can have acquired the Lease. */
   readonly leading: boolean;
-  /** @throws ControllerError `LeadershipLost`, or the reason of the stop */
+  /** @throws ControllerError `LeadershipLost`, or the shutdown reason */
   throwIfLost(): void;
 }
 
-/** How often the clocks are compared while leading. */
+/** Interval between expiry checks while leading. */
 const checkMs = 1_000;
 
-/** A term as its elector sees it: it lasts `renewDeadlineMs` from the last renewal, unless it is renewed. */
+/** The elector's side of a term, which expires `renewDeadlineMs` after the last renewal. */
 export class RenewableTerm implements LeaderTerm {
   readonly #clock: Pick<Clock, "monotonicMs" | "now" | "after">;
   readonly #renewDeadlineMs: number;
@@ -33,14 +32,14 @@ export class RenewableTerm implements LeaderTerm {
   #lost: ControllerError | undefined;
   #cancelCheck: () => void = () => {};
 
-  /** `renewed`: when the request was sent that made the server confirm this leader. */
+  /** `renewed` is when the request that acquired the Lease was sent. */
   constructor(
     clock: Pick<Clock, "monotonicMs" | "now" | "after">,
     options: {
       readonly lease: string;
       readonly renewDeadlineMs: number;
       readonly renewed: Moment;
-      /** Called once, also where the term was stopped before and its work has not ended. */
+      /** Called at most once, even if the term was already stopped and its work is still shutting down. */
       readonly onLost: (lost: ControllerError) => void;
     },
   ) {
@@ -65,13 +64,13 @@ export class RenewableTerm implements LeaderTerm {
     this.#ending.signal.throwIfAborted();
   }
 
-  /** Set once the lease is lost; a term that was stopped while it was held is not. */
+  /** Set once the Lease is lost. Stopping a term does not set it. */
   get lost(): ControllerError | undefined {
     this.#isHeld();
     return this.#lost;
   }
 
-  /** How long the last renewal still counts. */
+  /** Time until the renew deadline. */
   get remainingMs(): number {
     return this.#renewDeadlineMs - sinceMs(this.#clock, this.#renewed);
   }
@@ -80,7 +79,7 @@ export class RenewableTerm implements LeaderTerm {
     this.#renewed = renewed;
   }
 
-  /** Ends it for a reason that is not the clocks'. */
+  /** Ends the term because the Lease was lost. */
   lose(why: string): void {
     if (this.#lost !== undefined) return;
     this.#lost = new ControllerError("LeadershipLost", `lost leader lease ${this.#lease}: ${why}`);
@@ -89,12 +88,12 @@ export class RenewableTerm implements LeaderTerm {
     this.#onLost(this.#lost);
   }
 
-  /** Ends it while the lease is still held, so that the work can end before somebody else begins. */
+  /** Ends the term while the Lease is still held, so that the work can finish before another leader starts. */
   stop(reason: unknown): void {
     this.#ending.abort(reason);
   }
 
-  /** Leaves no timer behind. */
+  /** Cancels the expiry timer. */
   close(): void {
     this.#cancelCheck();
   }
@@ -113,8 +112,8 @@ export class RenewableTerm implements LeaderTerm {
 }
 
 /**
- * The longer of what both clocks say: the monotonic clock stands still while a machine is suspended, the wall clock may be
- * set back. A wall clock that is set far ahead costs the term; what looks like a long sleep is treated as one.
+ * Elapsed time by whichever clock reports more: the monotonic clock stops while the machine is suspended, and the wall
+ * clock can be set back. A large forward jump of the wall clock looks like a suspend and ends the term.
  */
 export function sinceMs(clock: Pick<Clock, "monotonicMs" | "now">, moment: Moment): number {
   return Math.max(clock.monotonicMs() - moment.monotonicMs, clock.now() - moment.wallMs);

@@ -1,56 +1,53 @@
 import { deepEqual, formatMicroTime, leaseType } from "@meridian/kube";
 import type { Lease } from "@meridian/kube";
 
-/** What a lease says of who leads. */
 export type LeaseRecord = NonNullable<Lease["spec"]>;
 
-/** What a candidate knows of the lease. */
+/** A candidate's observed state of the Lease. */
 export interface LeaseView {
-  /** As it was last read or written; `undefined` where none is known to be there. */
+  /** The Lease as last read or written, or `undefined` if none is known to exist. */
   readonly lease: Lease | undefined;
-  /** The last record seen. It outlives its lease: whoever deletes that has not told the holder. */
+  /** The last observed spec. It is kept if the Lease is deleted, because its holder may still be leading. */
   readonly record: LeaseRecord | undefined;
-  /** Since when that record has not changed, by the candidate's own monotonic clock. */
+  /** When the spec was last seen to change, in this candidate's monotonic milliseconds. */
   readonly unchangedSinceMs: number;
 }
 
-/** Who wants to lead, and for how long a record counts. */
 export interface Candidate {
   readonly namespace: string;
   readonly name: string;
-  /** Of this candidate alone, at all times. */
+  /** Unique to this candidate, even across restarts. */
   readonly identity: string;
   readonly leaseDurationMs: number;
 }
 
-/** The candidate's clocks, read together. */
+/** Monotonic and wall-clock time, read together. */
 export interface Moment {
   readonly monotonicMs: number;
   readonly wallMs: number;
 }
 
-/** What to do about the lease. */
+/** The next action on the Lease. */
 export type LeaseStep =
-  /** Create it, or write it over the state that was seen: the server refuses if there is a newer one. */
+  /** An update carries the observed resource version, so it conflicts if the Lease has changed. */
   | { readonly do: "create" | "update"; readonly lease: Lease }
-  /** Somebody else leads, or may still believe to. */
+  /** Another candidate is the leader, or may still believe that it is. */
   | { readonly do: "wait"; readonly holder: string };
 
-/** What a candidate knows before it has asked. */
 export const nothingKnown: LeaseView = { lease: undefined, record: undefined, unchangedSinceMs: 0 };
 
-/** The view after the lease was read (or written) and its answer arrived at `nowMs` of the monotonic clock. */
+/** Updates the view from a read or write whose response arrived at monotonic time `nowMs`. */
 export function viewAfter(view: LeaseView, lease: Lease | undefined, nowMs: number): LeaseView {
   if (lease === undefined) return { ...view, lease };
   const record = lease.spec ?? {};
-  // Not the times in the record count: they are of another machine's clock. That it changed does.
+  // The spec's timestamps come from another machine's clock, so only whether it changed matters.
   const unchanged = view.record !== undefined && deepEqual(record, view.record);
   return { lease, record, unchangedSinceMs: unchanged ? view.unchangedSinceMs : nowMs };
 }
 
 /**
- * What the candidate may do now. It keeps what it holds, and takes what nobody holds or what was not renewed for the whole
- * duration that the record itself promises.
+ * Decides the next action: renew the candidate's own Lease, or acquire one that is unheld or has not been renewed
+ * within its `leaseDurationSeconds`.
  */
 export function nextStep(view: LeaseView, candidate: Candidate, now: Moment): LeaseStep {
   const { lease, record } = view;
@@ -77,12 +74,12 @@ export function nextStep(view: LeaseView, candidate: Candidate, now: Moment): Le
   };
 }
 
-/** The lease as its holder leaves it: free at once. `undefined` where the candidate does not hold it. */
+/** Returns the Lease with its holder cleared, or `undefined` if the candidate does not hold it. */
 export function released(view: LeaseView, candidate: Candidate, now: Moment): Lease | undefined {
   const { lease, record } = view;
   if (lease === undefined || record?.holderIdentity !== candidate.identity) return undefined;
   const renewTime = differentMicroTime(now.wallMs, record.renewTime);
-  // Candidates that do not know an empty holder take it as soon as the shortest duration is over.
+  // Use the minimum duration for older candidates, which wait for expiry even if the holder is empty.
   const spec: LeaseRecord = {
     ...record,
     holderIdentity: "",
@@ -93,10 +90,10 @@ export function released(view: LeaseView, candidate: Candidate, now: Moment): Le
   return { ...lease, spec };
 }
 
-/** The API has 32 bits for it, one of which is the sign. */
+/** `leaseTransitions` is an int32. */
 const transitionsEnd = 2 ** 31;
 
-/** A count that no server would take again would keep everybody from leading: it begins anew. */
+/** Resets an invalid count, which would make the server reject every update and so block all candidates. */
 function transitionsOf(record: LeaseRecord | undefined): number {
   const count: unknown = record?.leaseTransitions;
   return Number.isInteger(count) && (count as number) >= 0 && (count as number) < transitionsEnd
@@ -110,7 +107,7 @@ function hasExpired({ record, unchangedSinceMs }: LeaseView, candidate: Candidat
   return now.monotonicMs - unchangedSinceMs >= durationMs;
 }
 
-/** A clock that was set back could show the time of the last renewal again; then nobody would see that it was renewed. */
+/** Ensures that `renewTime` changes even if the clock was set back. Otherwise others could not observe the renewal. */
 function differentMicroTime(wallMs: number, last: string | undefined): string {
   const text = formatMicroTime(wallMs);
   return text === last ? formatMicroTime(wallMs + 0.0015) : text;

@@ -2,7 +2,7 @@ import { Counter, Gauge, Histogram, type Registry } from "prom-client";
 import type { ControllerMeter, ControllerObserver, ReconcileRun } from "../controller/controller.ts";
 import { WorkQueueMetrics } from "./work-queue-metrics.ts";
 
-/** controller-runtime's. */
+/** The same buckets as in controller-runtime. */
 const reconcileBuckets = [
   0.005, 0.01, 0.025, 0.05, 0.1, 0.15, 0.2, 0.25, 0.3, 0.35, 0.4, 0.45, 0.5, 0.6, 0.7, 0.8, 0.9, 1, 1.25, 1.5,
   1.75, 2, 2.5, 3, 3.5, 4, 4.5, 5, 6, 7, 8, 9, 10, 15, 20, 25, 30, 40, 50, 60,
@@ -11,8 +11,8 @@ const reconcileBuckets = [
 type Metered = Parameters<ControllerMeter["observe"]>[0];
 
 /**
- * Metrics of controllers and their queues, under the names of client-go and controller-runtime, so that the dashboards and
- * alerts for those show these as well. Make one for a registry, and give it to each controller as its `meter`.
+ * Controller and work queue metrics with the names that client-go and controller-runtime use, so existing dashboards
+ * and alerts work. Create one per registry and pass it to each controller as `meter`.
  */
 export class ControllerMetrics implements ControllerMeter {
   readonly queues: WorkQueueMetrics;
@@ -78,7 +78,7 @@ export class ControllerMetrics implements ControllerMeter {
     if (thrown) this.#panics.inc({ controller });
   }
 
-  /** Read when they are scraped. */
+  /** These gauges are computed at scrape time. */
   #gauges(registry: Registry): void {
     const registers = [registry];
     const controllers = this.#controllers;

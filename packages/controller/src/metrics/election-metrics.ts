@@ -1,7 +1,7 @@
 import { Counter, Gauge, type Registry } from "prom-client";
 import type { LeaderElector } from "../leader/leader-elector.ts";
 
-/** Registers what an election tells, under the names of client-go. */
+/** Registers leader election metrics with client-go's names. */
 export function registerElectionMetrics(
   registry: Registry,
   election: Pick<LeaderElector, "name" | "status">,

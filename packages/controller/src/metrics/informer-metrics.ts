@@ -3,8 +3,8 @@ import type { SourceInformer } from "../controller/source.ts";
 import type { InformerStatus } from "../informer/informer.ts";
 
 /**
- * Registers metrics of copies, by resource: how often they were read whole and watched (under the names of client-go's
- * reflectors), how far they are and how old. They are read when they are scraped.
+ * Registers per-resource informer metrics: list and watch counts (with client-go's reflector metric names), resource
+ * version, lag and cache size. They are computed at scrape time.
  */
 export function registerInformerMetrics(registry: Registry, informers: readonly SourceInformer[]): void {
   const names = namesOf(informers);
@@ -80,7 +80,7 @@ interface ReadMetric {
   readonly of: (status: InformerStatus) => number;
 }
 
-/** The resource, and a number where several copies are of one. */
+/** Label values: the resource name, with a `#n` suffix for further informers of the same resource. */
 function namesOf(informers: readonly SourceInformer[]): readonly string[] {
   const counts = new Map<string, number>();
   return informers.map(({ type }) => {

@@ -1,15 +1,17 @@
 import { Counter, Histogram, type Registry } from "prom-client";
 import type { Clock, HttpClient, Network } from "@meridian/runtime";
 
-/** client-go's. */
+/** The same buckets as in client-go. */
 const requestBuckets = [0.005, 0.025, 0.1, 0.25, 0.5, 1, 2, 4, 8, 15, 30, 60];
 
 /**
- * A network whose HTTP requests are counted under the names of client-go: `rest_client_requests_total` by code, method and
- * host, and `rest_client_request_duration_seconds`, until the answer begins. Give it to the client in place of the runtime's:
+ * Wraps the runtime's network to record client-go's HTTP metrics: `rest_client_requests_total` by code, method and
+ * host, and `rest_client_request_duration_seconds` up to the response headers.
  *
- *     const network = meterRequests(runtime, registry);
- *     new KubeClient({ ...runtime, network }, options);
+ * ```ts
+ * const network = meterRequests(runtime, registry);
+ * new KubeClient({ ...runtime, network }, options);
+ * ```
  */
 export function meterRequests<N extends Pick<Network, "httpClient">>(
   runtime: { readonly clock: Pick<Clock, "monotonicMs">; readonly network: N },

@@ -1,17 +1,17 @@
 import { Counter, Gauge, Histogram, exponentialBuckets, type Registry } from "prom-client";
 import type { WorkQueueMeter, WorkQueueObserver } from "../queue/work-queue.ts";
 
-/** client-go's: ten nanoseconds to a thousand seconds. */
+/** The same buckets as in client-go: 10 ns to 1000 s. */
 const buckets = exponentialBuckets(1e-8, 10, 12);
 
-/** controller-runtime has both, with the same value; client-go has `name`. */
+/** controller-runtime sets both labels to the same value; client-go has only `name`. */
 const labelNames = ["name", "controller"] as const;
 
 type Metered = Parameters<WorkQueueMeter["observe"]>[0];
 
 /**
- * Metrics of work queues under the names of client-go. Make one for a registry, and give it to each queue as its `meter`; the
- * queues of controllers are in those of `ControllerMetrics`.
+ * Work queue metrics with client-go's names. Create one per registry and pass it to each queue as `meter`.
+ * `ControllerMetrics` already includes them for controllers' queues.
  */
 export class WorkQueueMetrics implements WorkQueueMeter {
   readonly #queues: Metered[] = [];
@@ -52,7 +52,7 @@ export class WorkQueueMetrics implements WorkQueueMeter {
     const labels = { name: queue.name, controller: queue.name };
     const [add, retry] = [this.#adds.labels(labels), this.#retries.labels(labels)];
     const [wait, work] = [this.#waits.labels(labels), this.#works.labels(labels)];
-    // So that there is a series from the start, and a rate from the first event on.
+    // Initialize the series, so that `rate()` includes the first event.
     add.inc(0);
     retry.inc(0);
     this.#waits.zero(labels);
@@ -65,7 +65,7 @@ export class WorkQueueMetrics implements WorkQueueMeter {
     };
   }
 
-  /** Read when they are scraped. */
+  /** These gauges are computed at scrape time. */
   #gauges(registry: Registry): void {
     const queues = this.#queues;
     const registers = [registry];

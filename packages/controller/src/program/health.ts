@@ -2,20 +2,20 @@ import type { Controller } from "../controller/controller.ts";
 import type { SourceInformer } from "../controller/source.ts";
 import type { LeaderElector } from "../leader/leader-elector.ts";
 
-/** How old a copy may be before whoever relies on it should not be asked. */
+/** How stale an informer cache may be before the process reports that it is not ready. */
 export interface StalenessOptions {
-  /** Without an open watch: since the server last confirmed the copy. Default 60,000. */
+  /** Maximum lag without an open watch, in milliseconds. Default 60,000. */
   readonly cutMsMax?: number;
   /**
-   * With one: a server without bookmarks may say nothing for as long as a watch lasts. Default 720,000; three minutes will do
-   * where there are bookmarks, which come once a minute.
+   * Maximum lag with an open watch, in milliseconds. Default 720,000, because a watch without bookmarks can be idle
+   * until it times out. Three minutes is enough with bookmarks, which arrive once a minute.
    */
   readonly silentMsMax?: number;
 }
 
 /**
- * Whether copies are complete and fresh, for `/readyz`: true, or which are not and since when. A copy whose server has not
- * confirmed it within the bound is not, also where the connection looks well.
+ * A readiness check for `/readyz`. Returns true if all caches are synced and within their lag limit, and otherwise
+ * describes the problems. A cache can be stale even if its watch is open.
  */
 export function freshness(
   informers: readonly SourceInformer[],
@@ -32,7 +32,7 @@ export function freshness(
   return problems.length === 0 ? true : problems.join("; ");
 }
 
-/** Whether a process works, for `/healthz`: true, or what will not end without a restart. */
+/** A liveness check for `/healthz`. Returns true, or describes the problems that need a restart. */
 export function liveness(
   controllers: readonly Pick<Controller, "name" | "counts">[],
   election?: Pick<LeaderElector, "name" | "status">,
@@ -48,5 +48,5 @@ export function liveness(
   return problems.length === 0 ? true : problems.join("; ");
 }
 
-/** A leader that has lost its lease has so long to end its work. */
+/** How long the leader's work may keep running after the Lease is lost. */
 const overdueMsMax = 10_000;

@@ -10,38 +10,38 @@ import type { LeaderElector } from "../leader/leader-elector.ts";
 import { freshness, liveness } from "./health.ts";
 import type { StalenessOptions } from "./health.ts";
 
-/** What a program of controllers consists of. Whatever is left out, it does without. */
+/** The components that `runControllers` runs. Only `controllers` is required. */
 export interface ControllerProgram {
   readonly controllers: readonly Controller[];
-  /** Whose copies the controllers read; it is run with them. */
+  /** An informer factory to run with the controllers. */
   readonly factory?: Pick<InformerFactory, "run" | "informers">;
-  /** Other copies, beside those that the controllers' sources read. None of them may be run by somebody else. */
+  /** Informers to run in addition to those of the controllers' sources. None of them may be run elsewhere. */
   readonly informers?: readonly SourceInformer[];
   readonly events?: Pick<EventRecorder, "run">;
-  /** The controllers run only while this elector leads; the copies are kept all the time. */
+  /** If set, the controllers run only on the leader. Informers run on every replica. */
   readonly election?: Pick<LeaderElector, "name" | "run" | "status">;
   /** Where `/healthz`, `/readyz` and `/metrics` are served. */
   readonly health?: HealthOptions;
 }
 
-/** Where health is told, and what is bad health. */
+/** Options for the health and metrics server. */
 export interface HealthOptions extends StalenessOptions {
   readonly listen: Endpoint;
-  /** Whose metrics are told: a `Registry` of prom-client. Default: none. */
+  /** The prom-client `Registry` to serve at `/metrics`. Default: none. */
   readonly registry?: MetricsText;
-  /** Whatever else must be so before the process should be asked. */
+  /** An additional readiness check. */
   readonly ready?: () => boolean | string;
 }
 
 /**
- * Runs a program of controllers until the signal aborts: serves its health, follows its copies, waits to lead, and works. It
- * stops in the opposite order: controllers end what they do, the lease is released, events that wait are written, and the
- * copies and the listener go last. Resolves when nothing of it runs any more.
+ * Runs controllers until the signal aborts, like controller-runtime's `Manager`. It starts the health server and the
+ * informers, waits for leadership, and starts the controllers. On shutdown it stops the controllers, releases the
+ * Lease, flushes Events, and stops the informers and the health server. Resolves when everything has stopped.
  *
- * A part that fails ends the whole, since half a program is harder to notice than none.
+ * If any component fails, all are stopped, because a partial failure is harder to notice than a crash.
  *
- * @throws what the first part failed with: among others ControllerError `DeadlineExceeded` (no complete copy in time; a stop
- *   that took too long) and `LeadershipLost`, NetworkError where the listener cannot be bound
+ * @throws the first failure, such as ControllerError `DeadlineExceeded` (cache sync or shutdown timeout) or
+ * `LeadershipLost`, or NetworkError if the health port cannot be bound
  */
 export async function runControllers(
   runtime: Pick<Runtime, "clock" | "network">,
@@ -54,7 +54,7 @@ export async function runControllers(
   for (const informer of factory?.informers ?? []) own.delete(informer);
   const copiesOf = [...own, ...(factory === undefined ? [] : [factory])];
   using bounds = deadlineSignal(runtime.clock, { signal });
-  setMaxListeners(0, bounds.signal); // one for each part is what it is for, not a leak to warn of
+  setMaxListeners(0, bounds.signal); // One listener per component is expected, so disable the leak warning.
   const failures: unknown[] = [];
   const fail = (error: unknown): void => {
     failures.push(error);
@@ -105,7 +105,7 @@ async function listen(
   });
 }
 
-/** Parts that run until they are stopped. */
+/** A group of running components. */
 interface Running {
   stop(): Promise<void>;
 }
@@ -128,7 +128,7 @@ function start(
   };
 }
 
-/** Resolves when all have ended, however. */
+/** Waits for all promises to settle, passing each rejection to `fail`. */
 async function allEnded(running: readonly Promise<void>[], fail: (error: unknown) => void): Promise<void> {
   await Promise.all(running.map((each) => each.catch(fail)));
 }

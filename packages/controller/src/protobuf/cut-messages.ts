@@ -1,24 +1,18 @@
 import { ControllerError } from "../controller-error.ts";
 import { headBytesMax } from "./part-head.ts";
 
-/** What stands at a place in a stream. */
+/** Parses length-delimited messages from a byte range. */
 export interface MessageParser {
-  /**
-   * Takes the whole parts that stand from `start` to `end` and returns where the first begins that is not whole: `end` if
-   * there is none.
-   */
+  /** Consumes the complete messages in the range. Returns the offset of the first incomplete one, or `end`. */
   parse(octets: Buffer, start: number, end: number): number;
-  /** Octets of the part that is not whole; 0 where they are not known, since its head is not whole either. */
+  /** Total size of the incomplete message, or 0 if its header is incomplete too. */
   readonly wanted: number;
 }
 
 const firstBytes = 4 * 1024;
 const keptBytesMax = 64 * 1024;
 
-/**
- * Hands the parts of a stream whose chunks are cut anywhere to a parser. Whole ones stay where they came, so that most
- * octets are not copied; of what is cut one part is put together.
- */
+/** Feeds a chunked stream to a parser. Complete messages are parsed in place; only one that spans chunks is copied. */
 export class CutMessages {
   readonly #parser: MessageParser;
   #cut: Buffer = Buffer.allocUnsafeSlow(firstBytes);
@@ -28,7 +22,7 @@ export class CutMessages {
     this.#parser = parser;
   }
 
-  /** Octets of a part that is not whole. */
+  /** The number of buffered bytes of an incomplete message. */
   get rest(): number {
     return this.#filled;
   }
@@ -42,7 +36,7 @@ export class CutMessages {
     this.#append(octets, end, octets.length - end);
   }
 
-  /** Adds octets to the part that is cut; returns where the next begins, if that part is whole now. */
+  /** Appends to the buffered message and parses it once it is complete. Returns the offset of the unconsumed input. */
   #complete(octets: Buffer, at: number): number {
     const wanted = this.#parser.wanted;
     const missing = wanted === 0 ? headBytesMax : wanted - this.#filled;
@@ -51,7 +45,7 @@ export class CutMessages {
     if (this.#filled < wanted) return at + taken;
     const parsed = this.#parser.parse(this.#cut, 0, this.#filled);
     if (parsed === 0) return at + taken;
-    // Where its length was not known, octets of the next part were taken, too.
+    // If the length was unknown, some bytes of the next message may have been buffered too.
     const next = at + taken - (this.#filled - parsed);
     this.#filled = 0;
     if (this.#cut.length > keptBytesMax) this.#cut = Buffer.allocUnsafeSlow(firstBytes);

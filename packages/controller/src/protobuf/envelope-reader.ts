@@ -2,23 +2,22 @@ import { magic, readTypeMeta, refuseEncoding, typeTags, unknownTags } from "./un
 import { hasOctets } from "./wire-cursor.ts";
 import type { WireCursor } from "./wire-cursor.ts";
 
-/** Of what kind documents are expected to be. */
 export interface ExpectedKind {
   readonly apiVersion: string;
   readonly kind: string;
 }
 
 /**
- * Opens documents, most of which are of one kind: those begin with the same octets, which are compared in place of being
- * decoded. It is itself what was found last, so that opening costs no memory.
+ * Unwraps `runtime.Unknown` envelopes. Those of the expected kind share a prefix, which is compared instead of decoded.
+ * To avoid allocation, the result is left in the reader's fields.
  */
 export class EnvelopeReader {
   readonly #expected: ExpectedKind;
-  /** What a document of the kind begins with. */
+  /** The envelope prefix of the expected kind. */
   readonly #beginning: Buffer;
-  /** Whether the document is of the kind that is expected. */
+  /** Whether the last envelope holds the expected kind. */
   isOfKind = false;
-  /** Where the message in it stands. */
+  /** The byte range of the wrapped message. */
   start = 0;
   end = 0;
 
@@ -28,7 +27,7 @@ export class EnvelopeReader {
     this.#beginning = Buffer.from([...magic, unknownTags.typeMeta, type.length, ...type]);
   }
 
-  /** Opens the document that stands from where the cursor is to its end. @throws ControllerError `MalformedResponse` */
+  /** Reads the envelope in the cursor's remaining range. @throws ControllerError `MalformedResponse` */
   open(cursor: WireCursor): void {
     const { octets, at, end } = cursor;
     const beginning = this.#beginning;
@@ -37,7 +36,7 @@ export class EnvelopeReader {
       throw cursor.broken("the document lacks the Kubernetes protobuf prefix");
     }
     cursor.at += this.isOfKind ? beginning.length : magic.length;
-    // An empty message is written as no octets, and those may be left out.
+    // The `raw` field may be omitted if the message is empty.
     this.start = this.end = cursor.at;
     while (cursor.at < end) {
       const tag = cursor.size();
@@ -56,5 +55,5 @@ export class EnvelopeReader {
   }
 }
 
-/** A field with a text that is shorter than 128 octets, as all these are. */
+/** Encodes a string field. The string must be shorter than 128 bytes, so that its length takes one byte. */
 const field = (tag: number, text: string): readonly number[] => [tag, text.length, ...Buffer.from(text)];

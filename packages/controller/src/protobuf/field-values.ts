@@ -1,18 +1,17 @@
 import type { WireCursor } from "./wire-cursor.ts";
 import { wireTypes } from "./wire-cursor.ts";
 
-/** Reads a value that stands behind its tag, as JSON has it. @throws ControllerError `MalformedResponse` */
+/** Reads the value after a tag and returns its JSON representation. @throws ControllerError `MalformedResponse` */
 export type ValueReader = (cursor: WireCursor) => unknown;
 
-/** How values of one type are read. */
 export interface ScalarReader {
   readonly wireType: number;
   readonly read: ValueReader;
-  /** What JSON has where the value is not on the wire. */
+  /** The JSON value of a field that is absent on the wire. */
   readonly absent: unknown;
 }
 
-/** The types of values that are no messages, or messages that JSON has in another form, by their names in the schema. */
+/** Readers by schema type name, for scalars and for messages that have a custom JSON form. */
 export const scalarReaders: ReadonlyMap<string, ScalarReader> = new Map(
   Object.entries({
     string: delimited((cursor) => cursor.text(cursor.delimited()), ""),
@@ -39,13 +38,13 @@ function octetsOf(cursor: WireCursor, encoding: "base64" | "utf8"): string {
   return text;
 }
 
-/** A time to the second; of no time the message is empty, and JSON has null. */
+/** Reads a `metav1.Time`, which has second precision. The zero time is an empty message, and null in JSON. */
 function readTime(cursor: WireCursor): string | null {
   const instant = readInstant(cursor);
   return instant === undefined ? null : `${secondsText(cursor, instant.seconds)}Z`;
 }
 
-/** The same with six decimals. */
+/** Reads a `metav1.MicroTime`, which has six decimal places. */
 function readMicroTime(cursor: WireCursor): string | null {
   const instant = readInstant(cursor);
   if (instant === undefined) return null;
@@ -66,7 +65,7 @@ function readInstant(cursor: WireCursor): { readonly seconds: number; readonly n
   return { seconds, nanos };
 }
 
-/** The times of one object are often one: what was written last is remembered. */
+/** Caches the last formatted time, since an object's timestamps are often equal. */
 let lastText: { readonly seconds: number; readonly text: string } = { seconds: Number.NaN, text: "" };
 
 /** `2026-01-01T00:00:00` */
@@ -102,7 +101,7 @@ function readIntOrString(cursor: WireCursor): number | string {
   return isText ? text : number;
 }
 
-/** JSON as it is: what owns which field, and what only a plugin understands. */
+/** Reads embedded JSON, such as `FieldsV1` or a `RawExtension`. */
 function readJson(cursor: WireCursor): unknown {
   let text = "";
   while (cursor.at < cursor.end) {
@@ -118,7 +117,7 @@ function readJson(cursor: WireCursor): unknown {
   }
 }
 
-/** A list that is the value of a map, and so a message of its own. */
+/** Reads a string list that is wrapped in a message because it is a map value. */
 function readStrings(cursor: WireCursor): readonly string[] | null {
   const texts: string[] = [];
   while (cursor.at < cursor.end) {

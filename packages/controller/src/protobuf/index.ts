@@ -1,5 +1,5 @@
 /**
- * Protobuf in place of JSON, for copies of the kinds that Kubernetes has built in.
+ * The protobuf wire format for informers of built-in Kubernetes kinds.
  *
  * @module @meridian/controller/protobuf
  */

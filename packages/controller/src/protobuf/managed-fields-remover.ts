@@ -3,17 +3,17 @@ import { WireCursor } from "./wire-cursor.ts";
 
 const metadataTag = 0x0a;
 const managedFieldsNumber = 17;
-/** The tag and the length of the metadata. */
+/** Maximum size of the metadata field's tag and length. */
 const headBytesMax = 6;
 
-/** Takes `metadata.managedFields` out of objects: messages say how long they are, so that nothing is decoded for it. */
+/** Removes `metadata.managedFields` from encoded objects. Fields are length-delimited, so nothing is decoded. */
 export class ManagedFieldsRemover {
   readonly #cursor = new WireCursor();
   #octets: Buffer = Buffer.alloc(0);
 
   /**
-   * The reading without the field, valid until the next one; `undefined` where the field is scattered, as no server
-   * writes it.
+   * The result is valid until the next call. Returns `undefined` if the entries are not contiguous, which API servers
+   * never produce.
    *
    * @throws ControllerError `MalformedResponse`
    */
@@ -67,7 +67,7 @@ interface Range {
   readonly end: number;
 }
 
-/** Where the metadata of an object begins with its tag, and where its fields stand. */
+/** The position of an object's metadata: `from` is its tag, and `bodyAt` to `bodyEnd` its fields. */
 interface MetadataPlace {
   readonly reading: ObjectReading;
   readonly from: number;
@@ -75,7 +75,7 @@ interface MetadataPlace {
   readonly bodyEnd: number;
 }
 
-/** Where the managed fields stand, one behind the other, from where the cursor is to its end. */
+/** Finds the contiguous `managedFields` entries in the cursor's remaining range. */
 function managedFieldsIn(cursor: WireCursor): Range | "none" | undefined {
   let start = 0;
   let end = 0;

@@ -4,19 +4,19 @@ import { wireTypes } from "./wire-cursor.ts";
 
 type Value = Record<string, unknown>;
 
-/** Tags of the entry of a map. */
+/** The key tag and value field number of a map entry. */
 const keyTag = 0x0a;
 const valueNumber = 2;
 
-/** Turns messages into what JSON would have them be. */
+/** Decodes protobuf messages to their JSON representation. */
 export class MessageDecoder {
-  /** Fields that the schema does not know, in what was decoded last. */
+  /** The number of unknown fields in the current `decode` call. */
   #unknown = 0;
 
   /**
-   * The message from where the cursor is to its end.
+   * Decodes the message in the cursor's remaining range.
    *
-   * @returns how many of its fields, and of the messages in it, the schema does not know; they are left out
+   * @returns the value, and the number of fields at any depth that were dropped because the schema does not know them
    * @throws ControllerError `MalformedResponse`
    */
   decode(
@@ -53,7 +53,7 @@ export class MessageDecoder {
       const list = (value[name] ??= []) as unknown[];
       if ((tag & 7) === field.wireType) list.push(this.#one(field, cursor));
       else if ((tag & 7) !== wireTypes.delimited) throw wrongType(cursor, field);
-      // Numbers may stand together behind one tag ("Packed Repeated Fields").
+      // Repeated numbers may share one tag ("Packed Repeated Fields").
       else cursor.within(() => readPacked(field, cursor, list));
       return;
     }
@@ -71,7 +71,7 @@ export class MessageDecoder {
     return value;
   }
 
-  /** Reads a message whose length the cursor is at into a value. */
+  /** Decodes a length-delimited message into `value`. */
   #inline({ message }: FieldSchema, cursor: WireCursor, value: Value): void {
     const outer = cursor.end;
     const end = cursor.delimited();
@@ -96,7 +96,7 @@ export class MessageDecoder {
     setMember(map, key, value ?? this.#empty(field));
   }
 
-  /** What is not on the wire and is in JSON all the same. */
+  /** Fills in a field that is absent on the wire but always present in JSON. */
   #complete(field: FieldSchema, value: Value): void {
     const { name, rule, message, shape } = field;
     if (rule === "<") {
@@ -106,7 +106,7 @@ export class MessageDecoder {
     }
   }
 
-  /** A value without a field on the wire. */
+  /** The zero value of a field. */
   #empty({ message, absent, typeMeta }: FieldSchema): unknown {
     if (message === undefined) return absent;
     const value: Value = typeMeta === undefined ? {} : { ...typeMeta };
@@ -115,10 +115,10 @@ export class MessageDecoder {
   }
 }
 
-/** As Go's `omitempty` has it, for what can be on the wire. */
+/** Go's `omitempty` rule, for values that can appear on the wire. */
 const isEmpty = (value: unknown): boolean => value === "" || value === 0 || value === false || value === null;
 
-/** Keys come from whoever writes a ConfigMap, and one of them means something else in JavaScript. */
+/** Map keys are user-controlled, so `__proto__` must not set the prototype. */
 function setMember(map: Value, key: string, value: unknown): void {
   if (key === "__proto__") {
     Object.defineProperty(map, key, { value, enumerable: true, configurable: true, writable: true });

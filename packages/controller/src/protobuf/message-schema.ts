@@ -4,56 +4,54 @@ import type { ValueReader } from "./field-values.ts";
 import { wireTypes } from "./wire-cursor.ts";
 
 /**
- * When JSON shows a field, as Go writes it:
+ * When Go includes a field in JSON:
  *
- * - `=` always: null, or an empty value, where it is not on the wire (no `omitempty`, or a struct)
- * - `!` always: null where it is not on the wire (a pointer without `omitempty`)
- * - `*` where it is on the wire (a pointer)
- * - `?` where it is not empty (`omitempty`)
- * - `<` its fields stand among those of the message that it is in (`inline`)
+ * - `=` always, as null or the zero value if absent on the wire (no `omitempty`, or a struct)
+ * - `!` always, as null if absent on the wire (a pointer without `omitempty`)
+ * - `*` if present on the wire (a pointer)
+ * - `?` if not empty (`omitempty`)
+ * - `<` its fields are merged into the parent (`inline`)
  */
 export type FieldRule = "=" | "!" | "*" | "?" | "<";
 
-/** One field of a message. */
 export interface FieldSchema {
   readonly name: string;
   readonly rule: FieldRule;
   readonly shape: "one" | "list" | "map";
-  /** That of one value: of a list, of an element. */
+  /** The wire type of one value, or of one element of a list. */
   readonly wireType: number;
-  /** Reads a value that is no message. */
+  /** Set for scalar fields. */
   readonly read: ValueReader | undefined;
-  /** What a value is that is not on the wire, and no message; of a map, what a value in it is then. */
+  /** The JSON value of a scalar, or of a scalar map value, that is absent on the wire. */
   readonly absent: unknown;
-  /** The message that a value is. */
+  /** Set for message fields. */
   readonly message: MessageSchema | undefined;
-  /** Of a message that is a whole object, as the claims in a StatefulSet are: JSON says so, and the wire does not. */
+  /** Set for an embedded object, such as a StatefulSet's claim template. JSON has its type, but protobuf does not. */
   readonly typeMeta: { readonly kind: string; readonly apiVersion: string } | undefined;
 }
 
-/** One message. */
 export interface MessageSchema {
-  /** By their numbers. */
+  /** Indexed by field number. */
   readonly fields: readonly (FieldSchema | undefined)[];
-  /** Those that JSON always shows, and those that may hold such. */
+  /** Fields that are always present in JSON, and inline fields, which may contain some. */
   readonly always: readonly FieldSchema[];
 }
 
-/** The kinds of a schema, and the messages that they are made of. Each is read when it is first asked for. */
+/** The schemas of all kinds and their messages. Each message is parsed on first use. */
 export class SchemaSet {
-  /** By `apiVersion kind`, the names of their messages. */
+  /** Message names by `apiVersion kind`. */
   readonly #kinds = new Map<string, string>();
-  /** The other way round. */
+  /** The inverse of `#kinds`. */
   readonly #typeMetas = new Map<string, NonNullable<FieldSchema["typeMeta"]>>();
-  /** By their names, the lines that are not read yet. */
+  /** Unparsed field lists by message name. */
   readonly #lines = new Map<string, string>();
   readonly #messages = new Map<string, MessageSchema>();
 
   /**
-   * `text` has a line `apiVersion kind message` for each kind, an empty one, and a line for each message: its name, and its
-   * fields in the order of JSON as `1?name:string`, that is the number, the rule, the name and the type. The type is that of a
-   * value or the name of a message, which begins with a dot in the same package, behind `[]` for a list and `{}` for
-   * a map of names.
+   * `text` has one `apiVersion kind message` line per kind, a blank line, and one line per message. A message line has
+   * the name and then the fields in JSON order, each like `1?name:string`: number, rule, name and type. A type is a
+   * scalar or a message name, with a leading dot if it is in the same package. The prefix `[]` means a list, and `{}` a
+   * map with string keys.
    */
   constructor(text: string) {
     const [kinds = "", messages = ""] = text.trim().split("\n\n");
@@ -69,7 +67,7 @@ export class SchemaSet {
     }
   }
 
-  /** The message of the objects of a kind; `undefined` for kinds that are not in the schema. */
+  /** The message schema of a kind, or `undefined` for an unknown kind. */
   ofKind(apiVersion: string, kind: string): MessageSchema | undefined {
     const name = this.#kinds.get(`${apiVersion} ${kind}`);
     return name === undefined ? undefined : this.message(name);
@@ -88,7 +86,7 @@ export class SchemaSet {
     const fields: (FieldSchema | undefined)[] = [];
     const always: FieldSchema[] = [];
     const message: MessageSchema = { fields, always };
-    this.#messages.set(name, message); // before its fields: a message may hold itself
+    this.#messages.set(name, message); // Register it first, because messages can be recursive.
     const folder = name.slice(0, name.indexOf(".", name.indexOf("/")));
     for (const text of line === "" ? [] : line.split(" ")) {
       const [number, field] = this.#field(text, folder);
@@ -111,7 +109,7 @@ export class SchemaSet {
       typeMeta: scalar === undefined ? this.#typeMetas.get(messageName) : undefined,
       wireType: scalar?.wireType ?? wireTypes.delimited,
       read: scalar?.read,
-      // Go reads octets that are not there as none in a map, and as null elsewhere.
+      // Go decodes absent bytes as empty in a map, and as null elsewhere.
       absent: shape === "map" && type === "bytes" ? "" : scalar?.absent,
     };
     return [Number(number), field];

@@ -1,17 +1,17 @@
 import { ControllerError } from "../controller-error.ts";
 import { wireTypes } from "./wire-cursor.ts";
 
-/** Octets that a whole head has at most: a tag and a length, or a tag and a number. */
+/** Maximum size of a field header: a tag followed by a length or a varint. */
 export const headBytesMax = 15;
 
-/** What a field of a stream begins with: its tag, and where it stands. */
+/** The tag and byte range of a field in a stream. */
 export class PartHead {
   tag = 0;
   bodyAt = 0;
   bodyEnd = 0;
   #at = 0;
 
-  /** Reads the head that begins there; false where it is cut. @throws ControllerError `MalformedResponse` */
+  /** Reads the header at `at`. Returns false if it is incomplete. @throws ControllerError `MalformedResponse` */
   read(octets: Buffer, at: number, end: number): boolean {
     this.#at = at;
     this.tag = this.#size(octets, end);
@@ -29,7 +29,7 @@ export class PartHead {
     return this.bodyEnd > this.bodyAt;
   }
 
-  /** Octets of what says its length by its type or in itself; 0 where it is cut. */
+  /** The size of a fixed-width or varint value, or 0 if the varint is incomplete. */
   #lengthOf(wireType: number, octets: Buffer, end: number): number {
     if (wireType === wireTypes.fixed64) return 8;
     if (wireType === wireTypes.fixed32) return 4;
@@ -41,7 +41,7 @@ export class PartHead {
     throw malformed("varint is too long");
   }
 
-  /** A tag or a length; -1 where it is cut. */
+  /** Reads a tag or a length. Returns -1 if it is incomplete. */
   #size(octets: Buffer, end: number): number {
     let value = 0;
     let factor = 1;

@@ -15,7 +15,7 @@ import { ProtobufReading } from "./protobuf-reading.ts";
 import { ProtobufWatchReader } from "./protobuf-watch-reader.ts";
 import { WireCursor } from "./wire-cursor.ts";
 
-/** How objects of one built-in kind come as protobuf. */
+/** The protobuf wire format for one built-in kind. */
 export class ProtobufKind implements WireFormatOfKind {
   readonly mediaType = "application/vnd.kubernetes.protobuf";
   readonly #type: ResourceType;

@@ -10,13 +10,12 @@ import type { ProtobufReading } from "./protobuf-reading.ts";
 import { magic, readTypeMeta, refuseEncoding, unknownTags } from "./unknown-envelope.ts";
 import { WireCursor } from "./wire-cursor.ts";
 
-/** Tags of every list: its metadata, and each of its items. */
+/** The tags of every list's `metadata` and `items` fields. */
 const listMetaTag = 0x0a;
 const itemTag = 0x12;
 
-/** What a list is read with. */
 export interface ProtobufListOptions {
-  /** Of the list: others are refused. */
+  /** The expected type of the list. Any other is rejected. */
   readonly apiVersion: string;
   readonly kind: string;
   readonly reading: ProtobufReading;
@@ -25,11 +24,13 @@ export interface ProtobufListOptions {
 }
 
 /**
- * Reads a list out of the chunks of its body and hands over each item as soon as it is there. Nothing is searched: every
- * part says how long it is.
+ * Streams a protobuf list and calls `onItem` for each item as it arrives. Fields are length-delimited, so nothing is
+ * scanned. The second line shows the reader's state in each part of the response:
  *
- *     k8s\0  Unknown { typeMeta, raw: List { metadata, items, items, … }, … }
- *     start  unknown                  list                            unknown
+ * ```text
+ * k8s\0  Unknown { typeMeta, raw: List { metadata, items, items, … }, … }
+ * start  unknown                  list                                unknown
+ * ```
  */
 export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
   readonly #options: ProtobufListOptions;
@@ -37,9 +38,9 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
   readonly #cursor = new WireCursor();
   readonly #head = new PartHead();
   #place: "start" | "unknown" | "list" = "start";
-  /** Octets of the list that are still to come. */
+  /** The number of list bytes not yet consumed. */
   #listRest = 0;
-  /** Whether the answer has said that it is the list that was asked for. */
+  /** Whether the envelope has declared the expected list type. */
   #typed = false;
   #metadata: ListMeta | undefined;
   wanted = 0;
@@ -70,7 +71,7 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
     return at;
   }
 
-  /** Takes the part that begins there and returns its end; -1 where it is not whole. */
+  /** Consumes the field at `at` and returns its end, or -1 if it is incomplete. */
   #part(octets: Buffer, at: number, end: number): number {
     if (this.#place === "start") return this.#begin(octets, at, end);
     const head = this.#head;

@@ -4,7 +4,7 @@ import { compactVersion } from "../client/object-reading.ts";
 import type { CompactVersion, ObjectReading } from "../client/object-reading.ts";
 import { WireCursor } from "./wire-cursor.ts";
 
-/** Tags of the fields that are read, of every object and of its metadata. All are delimited. */
+/** The tag of `metadata`, and of the fields read from it. All are length-delimited. */
 const metadataTag = 0x0a;
 const nameTag = 0x0a;
 const namespaceTag = 0x1a;
@@ -12,16 +12,16 @@ const uidTag = 0x2a;
 const versionTag = 0x32;
 
 const slash = 0x2f;
-/** Longest key that is put together here: a namespace, a slash and a name, and much room. */
+/** Size of the reusable key buffer, ample for `namespace/name`. Longer keys allocate. */
 const keyOctetsMax = 512;
-/** So many digits fit into a number exactly. */
+/** Any integer with this many digits is a safe integer. */
 const versionDigitsMax = 15;
 
 /**
- * Reads name, namespace, uid and version out of the octets of objects, and passes over the rest. It stops at the last of
- * them: of two fields of one number, which no API server sends, it sees the first.
+ * Extracts the name, namespace, UID and resource version from a protobuf object without decoding the rest. It stops
+ * once all are found, so with duplicate fields, which no API server sends, it may see only the first.
  *
- * It is itself the reading of the last object, so that reading costs no memory.
+ * To avoid allocation, `read` returns the reader itself as the result.
  */
 export class ProtobufReading implements ObjectReading {
   readonly format: ObjectFormat;
@@ -41,7 +41,7 @@ export class ProtobufReading implements ObjectReading {
     this.#namespaced = options.namespaced;
   }
 
-  /** Reads the object that stands there. @throws ControllerError `MalformedResponse` where it is no object of the API */
+  /** @throws ControllerError `MalformedResponse` if the bytes are not a Kubernetes object */
   read(octets: Buffer, start: number, end: number): this {
     this.octets = octets;
     this.start = start;
@@ -87,14 +87,14 @@ export class ProtobufReading implements ObjectReading {
       else if (this.#namespaced) {
         namespaceStart = start;
         namespaceEnd = end;
-      } else continue; // it is written, and empty
+      } else continue; // Cluster-scoped objects still encode an empty namespace.
       missing--;
     }
     if (nameEnd === nameStart) throw noName();
     this.key = this.#keyOf({ nameStart, nameEnd, namespaceStart, namespaceEnd });
   }
 
-  /** Namespace and name become one text, not two that are joined. */
+  /** Builds the key as one flat string, not a concatenation. */
   #keyOf(at: {
     readonly nameStart: number;
     readonly nameEnd: number;
@@ -116,7 +116,7 @@ export class ProtobufReading implements ObjectReading {
   }
 }
 
-/** The version in its shortest form, mostly without its text. */
+/** Parses a resource version, usually without allocating a string. */
 function versionOf(octets: Buffer, start: number, end: number): CompactVersion {
   let value = 0;
   let at = start;

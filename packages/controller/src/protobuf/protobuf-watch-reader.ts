@@ -13,12 +13,11 @@ import { WireCursor, hasOctets } from "./wire-cursor.ts";
 const typeTag = 0x0a;
 const objectTag = 0x12;
 const rawTag = 0x0a;
-/** Before each event stands how long it is, as a number of four octets, the highest first. */
+/** Each event is preceded by its length as a big-endian uint32. */
 const frameHeadBytes = 4;
 
-/** What a watch is read with. */
 export interface ProtobufWatchOptions {
-  /** Of the objects: others are skipped. */
+  /** The expected object type. Events for other types are skipped. */
   readonly apiVersion: string;
   readonly kind: string;
   readonly reading: ProtobufReading;
@@ -27,7 +26,7 @@ export interface ProtobufWatchOptions {
   readonly readStatus: (octets: Buffer, start: number, end: number) => Status;
 }
 
-/** Reads the events of a watch out of the chunks of its body. */
+/** Streams the events of a protobuf watch. */
 export class ProtobufWatchReader implements WireReader<void>, MessageParser {
   readonly #options: ProtobufWatchOptions;
   readonly #cut = new CutMessages(this);
@@ -73,7 +72,7 @@ export class ProtobufWatchReader implements WireReader<void>, MessageParser {
     return at;
   }
 
-  /** The event that stands there; `undefined` for an unknown type, and for an object of another kind. */
+  /** Reads one event. Returns `undefined` for an unknown event type or an object of another kind. */
   #event(octets: Buffer, start: number, end: number): RawWatchEvent | undefined {
     const cursor = this.#cursor;
     cursor.reset(octets, start, end);
@@ -103,7 +102,7 @@ export class ProtobufWatchReader implements WireReader<void>, MessageParser {
     }
   }
 
-  /** Opens the document in a `RawExtension`; false where there is none. */
+  /** Unwraps the envelope in a `RawExtension`. Returns false if there is none. */
   #readExtension(cursor: WireCursor): boolean {
     const outer = cursor.end;
     const end = cursor.delimited();
@@ -133,7 +132,7 @@ const eventTypes: readonly (readonly [string, Buffer])[] = [
   "ERROR",
 ].map((type) => [type, Buffer.from(type)]);
 
-/** The type that the cursor is at; `undefined` for one that a newer server may have. */
+/** Reads the event type. Returns `undefined` for an unknown type, which a newer server may send. */
 function readType(cursor: WireCursor): string | undefined {
   const { octets } = cursor;
   const end = cursor.delimited();

@@ -8,17 +8,20 @@ import { schemaText } from "./schema-text.ts";
 let schemas: SchemaSet | undefined;
 
 /**
- * The protobuf wire format for informers. `kinds` lists what it covers: the stable versions of the built-in kinds. It is a
- * separate entry point, so programs that do not import it do not load the schemas.
+ * The protobuf wire format for informers. `kinds` lists what it covers: the stable versions of the built-in kinds. It
+ * is a separate entry point, so programs that do not import it do not load the schemas.
  *
- * Decoded objects equal their JSON form except for field order. Fields that are newer than the schemas are hidden and counted
- * under the symbol `unknownFields`. `client.update` rejects such an object with `InvalidRequest`; `createOrUpdate` and
- * `writeStatus` reread it as JSON. The result of a custom transform is not marked. Use JSON if you need to read newer fields.
+ * Decoded objects equal their JSON form except for field order. Fields that are newer than the schemas are hidden and
+ * counted under the symbol `unknownFields`. `client.update` rejects such an object with `InvalidRequest`;
+ * `createOrUpdate` and `writeStatus` reread it as JSON. The result of a custom transform is not marked. Use JSON if you
+ * need to read newer fields.
  *
- *     new Informer(runtime, { client, type: configMapType, wireFormat: protobuf });
+ * ```ts
+ * new Informer(runtime, { client, type: configMapType, wireFormat: protobuf });
+ * ```
  */
 export const protobuf: WireFormat & { readonly kinds: readonly string[] } = {
-  /** All of them, as `apps/v1 Deployment`. */
+  /** The supported kinds, such as `apps/v1 Deployment`. */
   get kinds() {
     return allSchemas().kinds;
   },

@@ -1,23 +1,22 @@
 import { ControllerError } from "../controller-error.ts";
 
-/** What stands behind a tag (protobuf encoding, "Message Structure"). */
+/** Wire types (protobuf encoding guide, "Message Structure"). */
 export const wireTypes = { varint: 0, fixed64: 1, delimited: 2, fixed32: 5 } as const;
 
-/** Walks over the octets of protobuf messages, and never past the end that it is given. */
+/** Reads protobuf values, never past `end`. */
 export class WireCursor {
   octets: Buffer = Buffer.alloc(0);
   at = 0;
-  /** One past the message that is being read. */
+  /** The exclusive end of the current message. */
   end = 0;
 
-  /** Begins anew. */
   reset(octets: Buffer, start: number, end: number): void {
     this.octets = octets;
     this.at = start;
     this.end = end;
   }
 
-  /** A tag or a length. @throws ControllerError `MalformedResponse` */
+  /** Reads a tag or a length. @throws ControllerError `MalformedResponse` */
   size(): number {
     if (this.at < this.end) {
       const octet = this.octets[this.at] as number;
@@ -37,7 +36,7 @@ export class WireCursor {
     throw this.broken("varint is too long");
   }
 
-  /** A whole number of 64 bits with a sign, as near as a number comes to it: as JSON is read. */
+  /** Reads an int64, rounding to the nearest number as JSON.parse does. */
   integer(): number {
     let low = 0;
     let high = 0;
@@ -54,14 +53,14 @@ export class WireCursor {
     throw this.broken("varint is too long");
   }
 
-  /** One past what a length that is read here delimits. */
+  /** Reads a length prefix and returns the end offset of the field. */
   delimited(): number {
     const length = this.size();
     if (length > this.end - this.at) throw this.broken("a field extends past the end of its message");
     return this.at + length;
   }
 
-  /** Reads what a length delimits; `read` sees its end as the end. */
+  /** Calls `read` with the cursor limited to the next length-delimited field. */
   within<R>(read: (cursor: this) => R): R {
     const outer = this.end;
     const end = this.delimited();
@@ -72,7 +71,7 @@ export class WireCursor {
     return value;
   }
 
-  /** Passes what stands behind a tag. */
+  /** Skips the value that follows `tag`. */
   skip(tag: number): void {
     switch (tag & 7) {
       case wireTypes.varint:
@@ -90,7 +89,7 @@ export class WireCursor {
     }
   }
 
-  /** The text up to there. */
+  /** Reads a string up to `end`. */
   text(end: number): string {
     const { octets, at } = this;
     this.at = end;
@@ -112,14 +111,14 @@ export class WireCursor {
   }
 }
 
-/** Whether these octets stand there, and not past the end of all. */
+/** Whether the bytes at `at` start with `expected`. */
 export function hasOctets(octets: Uint8Array, at: number, expected: Uint8Array): boolean {
   for (let index = 0; index < expected.length; index++)
     if (octets[at + index] !== expected[index]) return false;
   return true;
 }
 
-/** Most texts are short and ASCII, and looking costs less than the decoding that it saves. */
+/** Most strings are short ASCII, and checking for that is cheaper than UTF-8 decoding. */
 function isShortAscii(octets: Buffer, start: number, end: number): boolean {
   if (end - start > 64) return false;
   let seen = 0;

@@ -3,26 +3,23 @@ import type { Clock } from "@meridian/runtime";
 interface Delay {
   readonly key: string;
   readonly readyAtMs: number;
-  /** Of two with one time, the first goes first. */
+  /** Insertion order, which breaks ties. */
   readonly order: number;
-  /** Where it stands in the heap. */
+  /** The index in the heap. */
   at: number;
 }
 
-/**
- * Keys that are due later, each once. They stand in a heap, and one timer waits for the first of them, however many there
- * are.
- */
+/** A set of delayed keys, kept in a min-heap with a single timer for the earliest. */
 export class DelayedKeys {
   readonly #clock: Pick<Clock, "monotonicMs" | "after">;
   readonly #onDue: (key: string) => void;
-  /** A binary heap: the parent of `at` is at `(at - 1) >> 1`, and none is due before its parent. */
+  /** A binary min-heap: the parent of `at` is `(at - 1) >> 1`. */
   readonly #heap: Delay[] = [];
   readonly #delays = new Map<string, Delay>();
   #order = 0;
   #timer: { readonly atMs: number; readonly cancel: () => void } | undefined;
 
-  /** `onDue` is called with each key at its time; the key is no longer here then. */
+  /** `onDue` is called when a key is due, after it has been removed. */
   constructor(clock: Pick<Clock, "monotonicMs" | "after">, onDue: (key: string) => void) {
     this.#clock = clock;
     this.#onDue = onDue;
@@ -32,7 +29,7 @@ export class DelayedKeys {
     return this.#heap.length;
   }
 
-  /** Sets when a key is due, in place of what was set before. */
+  /** Schedules a key, replacing any earlier schedule for it. */
   set(key: string, readyAtMs: number): void {
     if (this.#delays.get(key)?.readyAtMs === readyAtMs) return;
     this.#remove(key);
@@ -66,7 +63,7 @@ export class DelayedKeys {
     return true;
   }
 
-  /** Has the timer ring when the first key is due. */
+  /** Sets the timer for the earliest key. */
   #arm(): void {
     const atMs = this.#heap[0]?.readyAtMs;
     if (this.#timer?.atMs === atMs) return;

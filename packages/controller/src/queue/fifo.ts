@@ -1,4 +1,4 @@
-/** A first-in-first-out list with constant time at both ends, which `Array.shift` has not. */
+/** A FIFO queue with amortized constant-time `shift`, unlike `Array.shift`. */
 export class Fifo<T> {
   #items: T[] = [];
   #head = 0;
@@ -16,7 +16,7 @@ export class Fifo<T> {
     const item = this.#items[this.#head];
     this.#items[this.#head] = undefined as T;
     this.#head++;
-    // Half of it used up: move the rest down. Each item is moved at most once per doubling.
+    // Compact once half of the array is consumed, which keeps the amortized cost constant.
     if (this.#head * 2 >= this.#items.length) {
       this.#items = this.#items.slice(this.#head);
       this.#head = 0;

@@ -1,11 +1,10 @@
-/** The place of one item in a list. */
 export interface Link<T> {
   readonly item: T;
   previous: Link<T> | undefined;
   next: Link<T> | undefined;
 }
 
-/** A list from whose middle an item can be taken in constant time, by the link that `push` returned. */
+/** A doubly linked list. `push` returns a link that `remove` unlinks in constant time. */
 export class LinkedList<T> {
   #first: Link<T> | undefined;
   #last: Link<T> | undefined;
@@ -26,7 +25,7 @@ export class LinkedList<T> {
     return link;
   }
 
-  /** Must be called once for a link, and by no other list. */
+  /** The link must belong to this list and must not have been removed already. */
   remove({ previous, next }: Link<T>): void {
     if (previous === undefined) this.#first = next;
     else previous.next = next;

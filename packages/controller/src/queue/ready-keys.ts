@@ -1,7 +1,7 @@
 import { LinkedList } from "./linked-list.ts";
 import type { Link } from "./linked-list.ts";
 
-/** The namespaces that have keys of one priority, in the order of their turns. */
+/** The keys of one priority. `turns` is the round-robin order of its namespaces. */
 interface Level {
   readonly priority: number;
   readonly turns: LinkedList<Lane>;
@@ -9,7 +9,7 @@ interface Level {
   size: number;
 }
 
-/** The keys of one namespace and priority. None is empty. */
+/** The keys of one namespace and priority. Never empty. */
 interface Lane {
   readonly namespace: string;
   readonly level: Level;
@@ -17,28 +17,27 @@ interface Lane {
   turn: Link<Lane> | undefined;
 }
 
-/** Where a key is. */
 interface Place {
   readonly lane: Lane;
   readonly link: Link<string>;
 }
 
 /**
- * Keys that are ready, each once: the highest priority first, within it one of each namespace in turn, and within that first
- * in, first out. So ten thousand keys of one namespace delay a key of another by one.
+ * The set of ready keys, ordered by priority, then round-robin across namespaces, then FIFO. So 10,000 keys in one
+ * namespace delay a key in another by only one position.
  *
- * A step takes constant time, however many keys and namespaces there are; only different priorities must be few.
+ * Operations take constant time in the number of keys and namespaces, and linear time in the number of priorities.
  */
 export class ReadyKeys {
   readonly #places = new Map<string, Place>();
-  /** The highest first; none is empty. */
+  /** Non-empty levels, highest priority first. */
   readonly #levels: Level[] = [];
 
   get size(): number {
     return this.#places.size;
   }
 
-  /** How many keys there are of each priority. */
+  /** The number of keys per priority. */
   depths(): ReadonlyMap<number, number> {
     return new Map(this.#levels.map(({ priority, size }) => [priority, size]));
   }
@@ -47,7 +46,7 @@ export class ReadyKeys {
     return this.#places.has(key);
   }
 
-  /** Adds a key as the last of its namespace. One that is there with another priority is moved to the end of that. */
+  /** Appends a key to its namespace. A key that is queued with another priority moves to the end of the new one. */
   put(key: string, priority: number): void {
     const present = this.#places.get(key);
     if (present !== undefined) {
@@ -59,7 +58,7 @@ export class ReadyKeys {
     lane.level.size++;
   }
 
-  /** Takes the key whose turn it is. */
+  /** Removes and returns the next key. */
   take(): { readonly key: string; readonly priority: number } | undefined {
     const lane = this.#levels[0]?.turns.first;
     const key = lane?.keys.first;
@@ -98,7 +97,7 @@ export class ReadyKeys {
     return level;
   }
 
-  /** Takes a key from its lane, and what is empty then from what holds it. */
+  /** Removes a key from its lane, and removes the lane and level if they become empty. */
   #remove({ lane, link }: Place): void {
     const { level } = lane;
     lane.keys.remove(link);
@@ -111,7 +110,7 @@ export class ReadyKeys {
   }
 }
 
-/** Of `namespace/name`; keys without a slash are of one namespace. */
+/** Keys without a slash all share the empty namespace. */
 function namespaceOf(key: string): string {
   const slash = key.indexOf("/");
   return slash === -1 ? "" : key.slice(0, slash);

@@ -2,20 +2,20 @@ import type { Clock } from "@meridian/runtime";
 import { RequestRate } from "../client/request-rate.ts";
 import type { RateLimit } from "../client/request-rate.ts";
 
-/** How long a key waits after it failed: the longer of what its own failures and what all retries together ask for. */
+/** Retry backoff. A failed key waits for the longer of its own exponential backoff and the overall rate limit. */
 export interface RetryOptions {
-  /** Wait after the first failure of a key; doubles with each. Default 5. */
+  /** The delay after a key's first failure, which doubles with each further failure. Default 5. */
   readonly firstRetryMs?: number;
-  /** Longest wait for the key's own failures. Default 1,000,000. */
+  /** The maximum per-key delay. Default 1,000,000. */
   readonly retryMsMax?: number;
-  /** All retries of all keys: so many a second in the long run, and at once. */
+  /** The overall rate limit for retries of all keys. */
   readonly retryRate?: RateLimit | "unlimited";
 }
 
-/** client-go's bound on all retries of a queue. */
+/** The same overall limit as client-go's default rate limiter. */
 const retryRateDefault: RateLimit = { qps: 10, burst: 100 };
 
-/** Counts the failures of keys, and says how long each waits. */
+/** Counts failures per key and computes retry delays. */
 export class RetryDelays {
   readonly #firstRetryMs: number;
   readonly #retryMsMax: number;
@@ -29,7 +29,7 @@ export class RetryDelays {
     this.#rate = retryRate === "unlimited" ? undefined : new RequestRate(clock, retryRate);
   }
 
-  /** Counts one more failure, and returns the wait after it in ms. */
+  /** Records a failure and returns the retry delay in milliseconds. */
   fail(key: string): number {
     const failures = this.of(key);
     this.#failures.set(key, failures + 1);

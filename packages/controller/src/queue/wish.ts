@@ -1,22 +1,21 @@
 /**
- * What is asked for a key and not handed out yet. A key has at most one such wish, beside which it may be with a worker:
+ * A pending request to process a key. A key has at most one, even while a worker is processing it:
  *
- *     absent --add--> waiting --take--> running --done--> absent
- *                                        |  ^
- *                                       add take
- *                                        v  |
- *                      running, and waiting --done--> waiting
+ * ```text
+ * absent --add--> waiting --take--> running --done--> absent
+ * running --add--> running and waiting --done--> waiting
+ * ```
  *
- * So it is never queued twice nor worked on twice at once, and what is added during a run is one more run after it.
+ * So a key is never queued twice or processed concurrently, and adds during processing cause one more run.
  */
 export interface Wish {
-  /** The higher goes first. */
+  /** Higher values go first. */
   readonly priority: number;
-  /** By the clock that only rises; not handed out earlier. */
+  /** The earliest time to process the key, in monotonic milliseconds. */
   readonly readyAtMs: number;
 }
 
-/** Two wishes are one: as urgent as the more urgent of both, and due as early as the earlier. */
+/** Merges two adds of one key, keeping the higher priority and the earlier time. */
 export function mergeWishes(before: Wish | undefined, wish: Wish): Wish {
   if (before === undefined) return wish;
   const priority = Math.max(before.priority, wish.priority);

@@ -7,61 +7,58 @@ import { ReadyKeys } from "./ready-keys.ts";
 import { RetryDelays } from "./retry-delays.ts";
 import type { RetryOptions } from "./retry-delays.ts";
 
-/**
- * How long keys that failed wait, and where the queue reports to. Retries are by default bounded as client-go's are: 10 a
- * second, 100 at once.
- */
+/** Options for a `WorkQueue`. As in client-go, `retryRate` defaults to 10 per second with a burst of 100. */
 export interface WorkQueueOptions extends RetryOptions {
-  /** For metrics. Default: empty. */
+  /** The `name` label of the queue's metrics. Default: empty. */
   readonly name?: string;
   readonly meter?: WorkQueueMeter;
 }
 
-/** Where queues report to, for metrics: a `WorkQueueMetrics`. */
+/** A metrics provider for work queues, such as `WorkQueueMetrics`. */
 export interface WorkQueueMeter {
-  /** Called once for each queue, which can be read at any time. */
+  /** Called once per queue. The provider may read its properties at any time. */
   observe(queue: Pick<WorkQueue, "name" | "depths" | "runningMs">): WorkQueueObserver;
 }
 
-/** Told of what happens in one queue. */
+/** Receives the metrics of one queue. */
 export interface WorkQueueObserver {
-  /** A key that was not waited for has been added. */
+  /** Called when a key is added that was not already pending. */
   onAdd(): void;
-  /** A worker got a key that was ready for so long. */
+  /** Called when a worker takes a key, with the time since it became ready. */
   onTake(waitedMs: number): void;
-  /** A worker gave a key back that it had for so long. */
+  /** Called when a worker finishes a key, with the processing time. */
   onDone(workedMs: number): void;
-  /** A key has failed. */
+  /** Called when a key is requeued after a failure. */
   onRetry(): void;
 }
 
-/** How urgently a key is added. */
+/** Options for adding a key. */
 export interface AddOptions {
-  /** The higher goes first. Default 0. */
+  /** Higher values go first. Default 0. */
   readonly priority?: number;
 }
 
-/** A key that a worker has. */
+/** A key that a worker is processing. */
 export interface TakenKey {
   readonly key: string;
   readonly priority: number;
 }
 
-/** What the queue knows of one key. */
+/** The state of one key. */
 interface Entry {
   wish: Wish | undefined;
-  /** Since when the wish is ready; for the observer. */
+  /** When the key became ready, for the queue duration metric. */
   readySinceMs: number;
-  /** Since when a worker has the key. */
+  /** When a worker took the key, or `undefined` if it is not being processed. */
   takenAtMs: number | undefined;
 }
 
 /**
- * Keys to work on. The highest priority goes first, within it namespaces take turns, within one it is first in, first out.
- * Adds of a key that waits are one: the higher priority counts, and the earlier time. A key that is added while a worker
- * has it is handed out once more when that worker is done, never to two workers at once.
+ * A deduplicating, rate-limited priority queue of keys, like client-go's `workqueue`.
  *
- * Bounded by the number of distinct keys, which is that of the objects behind them.
+ * Keys are served by priority, then round-robin across namespaces, then FIFO. Adding a pending key again keeps the
+ * higher priority and the earlier time. A key added while it is being processed is requeued after `done`, so two
+ * workers never process it at once. The queue's size is bounded by the number of distinct keys.
  */
 export class WorkQueue {
   readonly name: string;
@@ -72,7 +69,7 @@ export class WorkQueue {
   readonly #ready = new ReadyKeys();
   readonly #delayed: DelayedKeys;
   readonly #takers = new Fifo<(taken: TakenKey | undefined) => void>();
-  /** The entries of keys that a worker has. */
+  /** The entries of keys that are being processed. */
   readonly #taken = new Set<Entry>();
   #idleWaiters: (() => void)[] = [];
   #shutDown = false;
@@ -88,27 +85,27 @@ export class WorkQueue {
     this.#observer = options.meter?.observe(this);
   }
 
-  /** Keys that wait for a worker. */
+  /** The number of keys that are ready for a worker. */
   get length(): number {
     return this.#ready.size;
   }
 
-  /** How many of them have each priority. */
+  /** The number of ready keys per priority. */
   get depths(): ReadonlyMap<number, number> {
     return this.#ready.depths();
   }
 
-  /** Keys that a worker has. */
+  /** The number of keys being processed. */
   get running(): number {
     return this.#taken.size;
   }
 
-  /** Keys that are due later. */
+  /** The number of keys that are due later. */
   get delayed(): number {
     return this.#delayed.size;
   }
 
-  /** How long each worker has had its key by now, in ms. */
+  /** How long each key in progress has been processed, in milliseconds. */
   runningMs(): readonly number[] {
     const nowMs = this.#clock.monotonicMs();
     return Array.from(this.#taken, ({ takenAtMs = nowMs }) => nowMs - takenAtMs);
@@ -119,13 +116,13 @@ export class WorkQueue {
     this.#wish(key, { priority: options.priority ?? 0, readyAtMs: -Infinity });
   }
 
-  /** Adds a key after `ms`; at once where that is not positive. An earlier add of it stays, and is then the only one. */
+  /** Adds a key after `ms`, or immediately if `ms` is not positive. If it is already pending, the earlier time wins. */
   addAfter(key: string, ms: number, options: AddOptions = {}): void {
     const readyAtMs = ms > 0 ? this.#clock.monotonicMs() + ms : -Infinity;
     this.#wish(key, { priority: options.priority ?? 0, readyAtMs });
   }
 
-  /** Adds a key that failed, after a wait that doubles with each failure until `forget`. Returns the wait in ms. */
+  /** Requeues a failed key with exponential backoff, which `forget` resets. Returns the delay in milliseconds. */
   addRateLimited(key: string, options: AddOptions = {}): number {
     const waitMs = this.#retries.fail(key);
     this.#observer?.onRetry();
@@ -133,7 +130,7 @@ export class WorkQueue {
     return waitMs;
   }
 
-  /** The key is well: its next failure counts as its first. */
+  /** Resets a key's backoff. */
   forget(key: string): void {
     this.#retries.forget(key);
   }
@@ -143,14 +140,14 @@ export class WorkQueue {
     return this.#retries.of(key);
   }
 
-  /** Resolves with the next key, which is the caller's until `done`; with `undefined` once shut down and empty. */
+  /** Waits for the next key. Call `done` after processing it. Resolves with `undefined` once shut down and empty. */
   take(): Promise<TakenKey | undefined> {
     const next = this.takeNow();
     if (next !== undefined || this.#shutDown) return Promise.resolve(next);
     return new Promise((resolve) => this.#takers.push(resolve));
   }
 
-  /** The next key, which is the caller's until `done`; `undefined` where none is ready. */
+  /** Like `take`, but returns `undefined` instead of waiting. */
   takeNow(): TakenKey | undefined {
     const next = this.#ready.take();
     const entry = next && this.#entries.get(next.key);
@@ -163,7 +160,7 @@ export class WorkQueue {
     return next;
   }
 
-  /** Gives a key back. It is queued again if it was added since it was taken. */
+  /** Marks a key as processed. It is requeued if it was added in the meantime. */
   done(key: string): void {
     const entry = this.#entries.get(key);
     if (entry?.takenAtMs === undefined) return;
@@ -175,15 +172,15 @@ export class WorkQueue {
     this.#checkIdle();
   }
 
-  /** Resolves at the first moment when no key is queued or with a worker; delayed keys do not count. */
+  /** Resolves as soon as no key is ready or being processed. Delayed keys do not count. */
   idle(): Promise<void> {
     if (this.#ready.size + this.#taken.size === 0) return Promise.resolve();
     return new Promise((resolve) => this.#idleWaiters.push(resolve));
   }
 
   /**
-   * Takes no more keys and forgets the delayed ones. With `drop`, the queued ones as well; else workers still get them.
-   * Resolves when every key has been given back. May be called again.
+   * Stops accepting keys and discards delayed ones. Ready keys are drained, or discarded with `drop`. Resolves when the
+   * queue is idle. May be called more than once.
    */
   shutDown(options: { readonly drop?: boolean } = {}): Promise<void> {
     this.#shutDown = true;
@@ -212,7 +209,7 @@ export class WorkQueue {
     if (entry.wish !== before && entry.takenAtMs === undefined) this.#settle(key, entry);
   }
 
-  /** Puts a key that nobody has where its wish belongs. */
+  /** Moves a key that is not being processed to the ready or the delayed set. */
   #settle(key: string, entry: Entry): void {
     const { wish } = entry;
     if (wish === undefined) return;

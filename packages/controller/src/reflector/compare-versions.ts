@@ -1,8 +1,8 @@
 /**
- * Orders two resourceVersions of one collection: negative, zero or positive; `undefined` where they cannot be ordered.
+ * Compares two resource versions of one collection. Returns `undefined` if they are not comparable.
  *
- * Since Kubernetes 1.35 (KEP-5504) clients may compare versions of one resource as decimal integers of any length.
- * A server whose versions are something else is followed as well, only without this check.
+ * Since Kubernetes 1.35 (KEP-5504), clients may compare a resource's versions as decimal integers of any length.
+ * Servers with other version formats still work, but without the ordering check.
  */
 export function compareVersions(a: string, b: string): number | undefined {
   if (a === b) return 0;

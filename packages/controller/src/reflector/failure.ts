@@ -3,23 +3,23 @@ import { isApiError } from "../client/api-error.ts";
 import { retryAfterMs } from "../client/response-status.ts";
 
 /**
- * What a failed list or watch means for the place in the history.
+ * The class of a list or watch failure, which determines how the reflector resumes.
  *
- * - `expired`: the history from our version on is gone (410, or reasons Expired and Gone, whatever the HTTP status).
- * - `too large`: this server has not reached our version.
- * - `busy`: the server asks to be left alone (429).
- * - `unreachable`: there was no answer at all.
- * - `ended`: a stream that was open has ended or broken; everything before its end was received.
- * - `refused`: the request itself is wrong for this server (4xx).
+ * - `expired`: the resource version was compacted (410, or reason Expired or Gone with any HTTP status).
+ * - `too large`: this server has not reached the resource version.
+ * - `busy`: the server is throttling requests (429).
+ * - `unreachable`: there was no response.
+ * - `ended`: an open watch ended or broke; no earlier event was lost.
+ * - `refused`: the server rejects the request itself (4xx).
  * - `other`: anything else.
  */
 export interface Failure {
   readonly kind: "expired" | "too large" | "busy" | "unreachable" | "ended" | "refused" | "other";
-  /** What the server asked for. */
+  /** The retry delay that the server requested. */
   readonly retryAfterMs?: number;
 }
 
-/** Classifies an error of a list, of the opening of a watch, or of an open watch. */
+/** Classifies a list or watch error. `opened` means that the watch had already been established. */
 export function failureOf(error: unknown, options: { readonly opened?: boolean } = {}): Failure {
   if (isExpired(error)) return { kind: "expired" };
   if (isTooLargeResourceVersion(error)) return { kind: "too large" };
@@ -33,7 +33,7 @@ export function failureOf(error: unknown, options: { readonly opened?: boolean }
 
 function kindOfCode(code: number): Failure["kind"] {
   if (code === 429) return "busy";
-  // 401 and 403 may pass when a token or a role arrives; they say nothing about the request's form.
+  // 401 and 403 can clear when a token or RBAC permission arrives; they do not mean that the request is invalid.
   return code >= 400 && code < 500 && code !== 401 && code !== 403 && code !== 408 ? "refused" : "other";
 }
 

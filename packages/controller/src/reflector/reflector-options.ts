@@ -5,28 +5,27 @@ import type { WireFormat } from "../client/wire-format.ts";
 import type { Failure } from "./failure.ts";
 
 /**
- * The copy that a reflector keeps. All calls are synchronous, and none may throw. Readings are valid until the call
- * returns.
+ * The cache that a reflector writes to. Methods are synchronous and must not throw. A reading is valid only during the
+ * call.
  */
 export interface ReflectorTarget {
-  /** One more object of a state that is on its way, or one that is gone from it again. */
+  /** Adds an object to the list in progress. `uncollect` removes one. */
   collect(reading: ObjectReading): void;
   uncollect(key: string): void;
-  /** That state will not be: whatever was collected is to be forgotten. */
+  /** Abandons the list in progress. */
   discard(): void;
-  /** The collection is exactly what was collected. */
+  /** Replaces the cache's contents with the collected objects. */
   replace(): void;
   apply(type: "ADDED" | "MODIFIED" | "DELETED", reading: ObjectReading): void;
-  /** The version of an object in the copy. */
+  /** The resource version of a cached object. */
   versionOf(key: string): string | undefined;
-  /** The version of the copy, or the connection to its server, may have changed. */
+  /** Called when the cache's resource version or connection state may have changed. */
   progressed(): void;
 }
 
-/** The requests that a reflector sends. */
+/** The client methods that an informer uses. */
 export type CollectionClient = Pick<KubeClient, "listRaw" | "watchRaw">;
 
-/** What to follow. */
 export interface ReflectorOptions {
   readonly client: CollectionClient;
   readonly type: ResourceType;
@@ -38,41 +37,40 @@ export interface ReflectorOptions {
   readonly watchList: boolean;
   readonly wireFormat?: WireFormat | undefined;
   readonly compressed?: boolean | undefined;
-  /** Hears of each failure. What it throws is reported and changes nothing. */
+  /** Called for each failure. If it throws, the error is logged and ignored. */
   readonly onFailure?: ((error: unknown, about: FailureNotice) => FailureVerdict) | undefined;
 }
 
-/** What a failed list or watch leads to by itself. */
+/** Describes a list or watch failure and how the informer will recover. */
 export interface FailureNotice {
   readonly kind: Failure["kind"];
-  /** Whether everything is read again, or the watch goes on from the version of the copy. */
+  /** Whether the informer will relist, or resume the watch from the cache's resource version. */
   readonly next: "list" | "watch";
-  /** How many have followed each other without a pause of two minutes; 0 if this one counts as none. */
+  /** Consecutive failures, reset after two minutes without one. 0 if this failure is retried without backoff. */
   readonly failures: number;
 }
 
-/** `stop` ends the run, which rejects with the error; everything else lets it go on. */
+/** `stop` makes `run` reject with the error. Any other value lets it retry. */
 export type FailureVerdict = "stop" | void;
 
-/** The failure that was seen last. */
 export interface LastFailure extends FailureNotice {
   readonly message: string;
-  /** On the monotonic clock. */
+  /** In monotonic milliseconds. */
   readonly atMs: number;
 }
 
-/** What a reflector has seen. */
+/** An informer's list and watch counters. */
 export interface ReflectorCounts {
-  /** Times that the whole collection was taken, as a list or as a stream. */
+  /** Completed lists, including streaming lists. */
   readonly replaces: number;
-  /** Watches that the server has opened. */
+  /** Watches opened. */
   readonly watches: number;
-  /** Times that the history was gone when it was needed. */
+  /** Expired resource version errors (410 Gone). */
   readonly expired: number;
   readonly events: number;
   readonly bookmarks: number;
-  /** Events of another kind than was asked for, or of a type that is newer than this code. */
+  /** Events skipped because of an unexpected object kind or an unknown event type. */
   readonly skipped: number;
-  /** Failures of any kind, each followed by another attempt. */
+  /** Failed lists and watches. */
   readonly failures: number;
 }

@@ -4,58 +4,58 @@ import { compareVersions } from "./compare-versions.ts";
 import type { Failure } from "./failure.ts";
 
 /**
- * Where a reflector is in following a collection.
+ * The reflector's position in the list and watch cycle.
  *
  *     empty ----first page----> listing --last page--> watching <--end, broken, busy--+
  *       ^  \--------only page---------------------------^  |   \----------------------+
  *       |                                                  | expired, refused, out of order
  *       +--------------------------------------------------+
- *     streaming --marked bookmark--> watching        (where the initial state comes as a stream)
+ *     streaming --marked bookmark--> watching        (streaming list)
  *
- * `version` is the one to ask for next: `"0"` (any) at first, later the last one seen, and `""` (the newest) where the
- * server could not serve that one.
+ * `version` is the resource version for the next request: `"0"` (any) at first, then the last one seen, or `""` (most
+ * recent) if the server could not serve that one.
  */
 export type ReflectorPlace =
-  /** Nothing is asked yet. `whole`: without pages, since the history went away between two. */
+  /** Nothing has been listed yet. `whole` disables pagination, for example after a continue token expired. */
   | { readonly at: "empty"; readonly version: string; readonly whole: boolean }
   | {
       readonly at: "listing";
       readonly version: string;
       readonly whole: boolean;
       readonly continueToken: string;
-      /** Version of the first page: with an inconsistent continuation the later ones may be newer. */
+      /** The first page's version. After an inconsistent continuation, later pages may be newer. */
       readonly listVersion: string;
     }
   /** The initial state arrives as ADDED events. */
   | { readonly at: "streaming"; readonly version: string }
-  /** `initial`: opened without a version, so that the ADDED events at its start are the state, in no order. */
+  /** `initial`: opened without a version, so the watch starts with unordered ADDED events for existing objects. */
   | { readonly at: "watching"; readonly version: string; readonly initial: boolean };
 
-/** All that a reflector remembers. A plain value: each step makes the next one. */
+/** The reflector's immutable state. Each step returns a new one. */
 export interface ReflectorState {
   readonly place: ReflectorPlace;
   readonly backoff: Backoff;
-  /** What must pass before the next request. */
+  /** The backoff to wait out before the next request. */
   readonly pause: { readonly failures: number; readonly atLeastMs: number } | undefined;
-  /** Whether to ask for the initial state as a stream; false for good once the server has shown that it cannot. */
+  /** Whether to use a streaming list. Permanently false once the server has shown that it does not support one. */
   readonly streams: boolean;
 }
 
-/** What happened. Times are monotonic. */
+/** An input to the state machine. Times are monotonic. */
 export type ReflectorInput =
   | { readonly seen: "page"; readonly version: string; readonly continueToken: string; readonly atMs: number }
   | {
       readonly seen: "event";
       readonly type: "ADDED" | "MODIFIED" | "DELETED" | "BOOKMARK";
       readonly version: string;
-      /** The bookmark that ends the initial state of a stream. */
+      /** True for the bookmark that ends a streaming list's initial events. */
       readonly endsInitial: boolean;
-      /** The version of this object in the copy, if it is there. */
+      /** The cached version of this object, if any. */
       readonly storedVersion: string | undefined;
       readonly atMs: number;
     }
   | { readonly seen: "failure"; readonly failure: Failure; readonly atMs: number }
-  /** A watch that was open is over; `failure` is set if the server said why. */
+  /** An open watch has ended. `failure.kind` is `ended` unless an error gave another reason. */
   | {
       readonly seen: "watch end";
       readonly failure: Failure;
@@ -66,24 +66,22 @@ export type ReflectorInput =
   | { readonly seen: "pause over" };
 
 /**
- * What to do with the objects that came with the input: `collect` them beside the copy, `replace` the copy with what was
- * collected, `apply` the event to the copy, `leave` the stream that they came by, or nothing.
+ * What to do with the input's objects: `collect` them for the list in progress, `replace` the cache with the collected
+ * objects, `apply` the event to the cache, `leave` (close) the watch, or nothing.
  */
 export type ReflectorEffect = "collect" | "replace" | "apply" | "leave" | "none";
 
-/** What an input leads to. */
 export interface ReflectorStep {
   readonly state: ReflectorState;
   readonly effect: ReflectorEffect;
 }
 
-/** A reflector that has done nothing yet. */
 export function initialReflectorState(options: { readonly streams: boolean }): ReflectorState {
   const { streams } = options;
   return { place: emptyPlace("0", streams), backoff: noFailures, pause: undefined, streams };
 }
 
-/** The next state, and what is to be done with the objects at hand. Pure. */
+/** The pure transition function: returns the next state and the effect to perform. */
 export function reflectorStep(state: ReflectorState, input: ReflectorInput): ReflectorStep {
   switch (input.seen) {
     case "pause over":
@@ -101,7 +99,7 @@ export function reflectorStep(state: ReflectorState, input: ReflectorInput): Ref
   }
 }
 
-/** Pages are for versions that mean "any" or "the newest"; a limit turns "not older than N" into "exactly N". */
+/** Paginate only for "any" and "most recent", because `limit` turns "not older than N" into "exactly N". */
 export function isPaged(place: { readonly version: string; readonly whole: boolean }): boolean {
   return !place.whole && (place.version === "" || place.version === "0");
 }
@@ -120,7 +118,7 @@ function afterPage(state: ReflectorState, page: Seen<"page">): ReflectorStep {
     };
   }
   if (place.at === "listing" && place.continueToken === page.continueToken) {
-    // A server that hands out the same page for ever: take the list in one piece.
+    // The server returned the same continue token again, so list without pagination.
     return unchanged(pausing(state, { at: "empty", version: place.version, whole: true }, page));
   }
   const { version, whole } = place;
@@ -138,7 +136,7 @@ function afterEvent(state: ReflectorState, event: Seen<"event">): ReflectorStep 
   if (place.at !== "watching") return unchanged(state);
 
   const effect = event.type === "BOOKMARK" ? "none" : "apply";
-  // Each object of the initial block has its own old version: resuming from one would skip the others.
+  // Initial events carry each object's own old version. Resuming from one would skip the other objects.
   if (place.initial) return { state: event.type === "ADDED" ? state : moved(state, event.version), effect };
   if (event.version === "") return { state, effect };
 
@@ -148,14 +146,14 @@ function afterEvent(state: ReflectorState, event: Seen<"event">): ReflectorStep 
   return isKnown(event) ? unchanged(state) : outOfOrder(state, event);
 }
 
-/** True for an event of the past whose object the copy already has in this or a newer state. */
+/** True for a replayed event that the cache already reflects. */
 function isKnown(event: Seen<"event">): boolean {
   if (event.storedVersion === undefined) return event.type === "DELETED";
   const order = compareVersions(event.storedVersion, event.version);
   return order !== undefined && (order > 0 || (order === 0 && event.type !== "DELETED"));
 }
 
-/** The stream went back in time: a confused proxy, or a server that was restored from a backup. Trust nothing. */
+/** The watch went back in time, because of a faulty proxy or a restored backup. Relist from the latest version. */
 function outOfOrder(state: ReflectorState, at: { readonly atMs: number }): ReflectorStep {
   return { state: soon(state, emptyPlace("", state.streams), at), effect: "leave" };
 }
@@ -165,7 +163,7 @@ function afterListFailure(state: ReflectorState, { failure, atMs }: Seen<"failur
   const at = { atMs, ...retryAfter(failure) };
   switch (failure.kind) {
     case "expired":
-      // The pages outlived the history: once more without pages, and then from the newest version.
+      // If the continue token expired, retry without pagination. Otherwise list the latest version.
       if (place.at === "listing" && !place.whole)
         return { ...state, place: { ...listAt(place.version), whole: true } };
       return place.version === "" ? pausing(state, listAt(""), at) : { ...state, place: listAt("") };
@@ -188,7 +186,7 @@ function afterWatchFailure(state: ReflectorState, { failure, atMs }: Seen<"failu
   const at = { atMs, ...retryAfter(failure) };
   if (failure.kind === "busy" || failure.kind === "unreachable") return pausing(state, place, at);
   if (place.at === "streaming") {
-    // The classic list does what the stream could not. Whoever refuses the form refuses it for good.
+    // Fall back to a regular list, permanently if the server rejected the streaming request itself.
     const streams = failure.kind !== "refused" && state.streams;
     return { ...state, streams, place: listAt(version === "" ? "0" : version) };
   }
@@ -204,9 +202,9 @@ function afterWatchFailure(state: ReflectorState, { failure, atMs }: Seen<"failu
   }
 }
 
-/** A watch that lasted less cannot be told from a server that ends each at once. */
+/** A watch that ends sooner than this counts as a failure, to avoid reconnecting in a tight loop. */
 const shortWatchMs = 1000;
-/** A watch that lasted so long went well: what goes wrong after it does not follow what went wrong before it. */
+/** A watch that lasts this long resets the backoff. */
 const steadyWatchMs = 10_000;
 
 function afterWatchEnd(before: ReflectorState, end: Seen<"watch end">): ReflectorState {
@@ -214,7 +212,7 @@ function afterWatchEnd(before: ReflectorState, end: Seen<"watch end">): Reflecto
   if (end.failure.kind !== "ended")
     return afterWatchFailure(state, { seen: "failure", failure: end.failure, atMs: end.atMs });
   const { place } = state;
-  // Opened, and over before its marked bookmark: such a server may never send one.
+  // The watch ended before the initial-events-end bookmark, so this server may never send one.
   if (place.at === "streaming")
     return { ...state, streams: false, place: listAt(place.version === "" ? "0" : place.version) };
   if (end.lastedMs >= shortWatchMs) return state;
@@ -228,20 +226,20 @@ interface FailedAt {
   readonly retryAfterMs?: number;
 }
 
-/** Goes to `place` after a wait. */
+/** Moves to `place` after a backoff. */
 function pausing(state: ReflectorState, place: ReflectorPlace, at: FailedAt): ReflectorState {
   const backoff = afterFailure(state.backoff, at.atMs);
   return { ...state, place, backoff, pause: { failures: backoff.failures, atLeastMs: at.retryAfterMs ?? 0 } };
 }
 
-/** Goes to `place` at once where nothing failed lately, else after a wait: for what is no fault of the server's. */
+/** Like `pausing`, but skips the backoff after a first failure. For errors that do not indicate a server problem. */
 function soon(state: ReflectorState, place: ReflectorPlace, at: FailedAt): ReflectorState {
   const next = pausing(state, place, at);
   if (next.backoff.failures > 1 || at.retryAfterMs !== undefined) return next;
   return { ...next, pause: undefined };
 }
 
-/** The collection is to be taken anew: as a stream, or as a list. */
+/** The starting point for a relist, streaming or regular. */
 function emptyPlace(version: string, streams: boolean): ReflectorPlace {
   return streams ? { at: "streaming", version: version === "0" ? "" : version } : listAt(version);
 }
@@ -252,7 +250,7 @@ const listAt = (version: string): Extract<ReflectorPlace, { readonly at: "empty"
   whole: false,
 });
 
-/** The copy is complete up to `version`. Without one, as some aggregated servers have it, the next watch starts anew. */
+/** Resumes the watch from `version`. If there is none, as with some aggregated servers, the next watch starts over. */
 const moved = (state: ReflectorState, version: string): ReflectorState => ({
   ...state,
   place: { at: "watching", version, initial: version === "" || version === "0" },

@@ -20,14 +20,14 @@ import type {
 import { initialReflectorState, isPaged, reflectorStep } from "./reflector-state.ts";
 import type { ReflectorEffect, ReflectorInput, ReflectorPlace, ReflectorState } from "./reflector-state.ts";
 
-/** A server that streams the initial state and then says nothing for so long never will. */
+/** Idle timeout for a streaming list. */
 const silentStreamMs = 10_000;
-/** One that has not said by then that the state is complete never will: it does not know that it should. */
+/** Overall timeout for a streaming list. A server that ignores `sendInitialEvents` never marks its end. */
 const endlessStreamMs = 60_000;
 
 /**
- * Lists a collection, follows its changes, and does so again whenever the stream breaks or the history is gone. What to
- * do next is decided by `reflectorStep`; this class does it. No failure ends it, only the signal does.
+ * Lists and watches one collection, reconnecting or relisting as needed, like client-go's `Reflector`. `reflectorStep`
+ * makes the decisions and this class does the I/O. Failures are retried unless `onFailure` returns `stop`.
  */
 export class Reflector {
   readonly #clock: Pick<Clock, "monotonicMs" | "after" | "sleep">;
@@ -72,12 +72,12 @@ export class Reflector {
     return this.#connected;
   }
 
-  /** What the copy is complete up to; empty before the first time. */
+  /** The resource version that the cache is synced to. Empty before the first sync. */
   get version(): string {
     return this.#version;
   }
 
-  /** The failure seen last; it stays when things go well again. */
+  /** The most recent failure. It is not cleared on recovery. */
   get lastFailure(): LastFailure | undefined {
     return this.#lastFailure;
   }
@@ -86,12 +86,12 @@ export class Reflector {
     return this.#counts;
   }
 
-  /** Milliseconds since the server last said anything about the collection. */
+  /** Milliseconds since the last response, event or bookmark. */
   silentMs(): number {
     return this.#clock.monotonicMs() - this.#heardAtMs;
   }
 
-  /** Follows until the signal aborts, then resolves. @throws the failure at which `onFailure` says `stop` */
+  /** Runs until the signal aborts. @throws the error for which `onFailure` returned `stop` */
   async run(signal: AbortSignal): Promise<void> {
     try {
       while (!signal.aborted) {
@@ -126,7 +126,7 @@ export class Reflector {
       ...this.#selection,
       ...{ signal, wireFormat, compressed },
       ...(isPaged(place) ? { limit: pageSize } : {}),
-      // The continuation carries the version itself; both together are refused.
+      // A continue token already encodes the version, and the server rejects a request with both.
       ...(place.at === "listing"
         ? { continueToken: place.continueToken }
         : place.version === ""
@@ -201,9 +201,9 @@ export class Reflector {
     this.#log.warn("watch closed immediately", { lastedMs: input.lastedMs, events, version: place.version });
   }
 
-  /** Takes events until the stream ends or the machine leaves it. @throws what the stream throws, or its ERROR event. */
+  /** Reads events until the watch ends or the state machine leaves it. @throws a stream error or an ERROR event */
   async #follow(stream: RawWatch, abort: (reason: unknown) => void): Promise<"ended" | "left"> {
-    // While the initial state comes as a stream, silence is a failure; in a watch it is normal.
+    // An idle stream is a failure only during a streaming list.
     const giveUp = (why: string): void => {
       if (this.#state.place.at === "streaming") abort(incompleteStream(why));
     };
@@ -285,7 +285,7 @@ export class Reflector {
     return effect;
   }
 
-  /** Takes one step of the machine. Replacing the copy happens here, since both pages and bookmarks lead to it. */
+  /** Advances the state machine. The cache is replaced here, because both pages and bookmarks can trigger that. */
   #step(input: ReflectorInput): ReflectorEffect {
     const { state, effect } = reflectorStep(this.#state, input);
     this.#state = state;
@@ -309,7 +309,7 @@ export class Reflector {
     if (input.failure.kind === "expired") this.#counts.expired++;
     this.#step(input);
     const { place, pause } = this.#state;
-    // A watch that ends in its middle is resumed without a gap: nobody needs to know of it.
+    // A failure that is retried immediately is routine and loses no events.
     const level = pause === undefined ? "debug" : "warn";
     this.#log[level](message, { error, failure: input.failure.kind, next: place.at, version: place.version });
     const notice: FailureNotice = {

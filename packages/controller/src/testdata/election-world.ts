@@ -10,26 +10,26 @@ import { LeaderElector } from "../leader/leader-elector.ts";
 import type { LeaderTerm } from "../leader/leader-term.ts";
 import { ApiTruth } from "../testing/truth/api-truth.ts";
 
-/** A process that stands for election, and what became of it. */
+/** A running candidate and its observed behaviour. */
 export interface Runner {
   readonly node: SimNode;
   readonly elector: LeaderElector;
   readonly client: KubeClient;
-  /** The terms so far, the newest last. */
+  /** Its terms so far, oldest first. */
   readonly terms: readonly LeaderTerm[];
   readonly told: readonly EventNote[];
   readonly stop: () => void;
-  /** The outcome of its run. */
+  /** Resolves when `run` has settled. */
   readonly ended: Promise<void>;
   readonly outcome: () => "runs" | "stopped" | Error;
 }
 
-/** Candidates on machines of their own, and one API server. */
+/** A simulated API server, with each candidate on its own node. */
 export class ElectionWorld {
   readonly simulation: Simulation;
   readonly truth: ApiTruth;
   readonly logged: SimLogLine[] = [];
-  /** Answers in the server's place while it is set. */
+  /** If set, handles requests instead of the API server. */
   instead: HttpHandler | undefined;
 
   private constructor(seed: number) {
@@ -71,7 +71,7 @@ export class ElectionWorld {
     return this.simulation.node({ name, addresses: [address], clockRate });
   }
 
-  /** Starts a process on a machine. `work` runs while it leads; by default until it has to end. */
+  /** Starts a candidate on a node. `work` runs while it leads, by default until the term ends. */
   run(
     node: SimNode,
     options: Partial<LeaderElectionOptions> & { readonly work?: (term: LeaderTerm) => Promise<void> } = {},

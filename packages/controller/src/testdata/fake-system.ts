@@ -1,18 +1,17 @@
 import type { Command, CommandResult, LocalSystem } from "@meridian/runtime";
 
-/** A machine of files in memory and commands that are functions. */
+/** A `LocalSystem` with in-memory files and fake commands. */
 export interface FakeSystem extends LocalSystem {
   readonly files: Map<string, string>;
   readonly ran: Command[];
-  /** Reads of each path so far. */
+  /** The number of reads per path. */
   readonly reads: Map<string, number>;
 }
 
-/** What the machine has at the start. */
 export interface FakeSystemOptions {
   readonly files?: Readonly<Record<string, string>>;
   readonly environment?: LocalSystem["environment"];
-  /** Runs a command; its text is printed, an error is that of the system. */
+  /** Fakes a command. A string result is its stdout, and a rejection is a failure to spawn it. */
   readonly run?: (command: Command, count: number) => Promise<string | Partial<CommandResult>>;
 }
 
@@ -54,7 +53,7 @@ export function fakeSystem(options: FakeSystemOptions = {}): FakeSystem {
   };
 }
 
-/** As the system says that there is no such file or command. */
+/** An ENOENT error. */
 export function missing(path: string): Error {
   return Object.assign(new Error(`ENOENT: no such file or directory, '${path}'`), { code: "ENOENT" });
 }

@@ -10,7 +10,7 @@ import { TruthServer } from "./truth-server.ts";
 
 export { configMaps };
 
-/** A truth, and a copy of it across a simulated network. */
+/** A fake API server and an informer, connected by a simulated network. */
 export interface Fleet {
   readonly simulation: Simulation;
   readonly truth: TruthServer;
@@ -20,13 +20,13 @@ export interface Fleet {
   readonly logged: readonly SimLogLine[];
   /** Starts the informer. */
   readonly start: () => void;
-  /** Stops it, and resolves when it has ended. */
+  /** Stops the informer and waits for it. */
   readonly stop: () => Promise<void>;
-  /** Lets the time go on. */
+  /** Advances simulated time. */
   readonly pass: (ms: number) => Promise<void>;
-  /** Whether the copy holds exactly the objects of the truth now. */
+  /** Whether the cache equals the server's current state. */
   readonly isEqual: () => boolean;
-  /** Whether the copy at its version is the truth at that version (always true of a correct copy, once synced). */
+  /** Whether the cache equals the server's state at the cache's version. Must always hold once synced. */
   readonly isFaithful: () => boolean;
 }
 

@@ -1,10 +1,9 @@
-/** A certificate and its key. */
 export interface KeyPair {
   readonly certificatePem: string;
   readonly privateKeyPem: string;
 }
 
-/** Two self-signed certificates with their keys, for tests of what reads them. Nothing trusts them. */
+/** Two untrusted self-signed certificates with their keys. */
 export const keyPairs: readonly [KeyPair, KeyPair] = [
   {
     certificatePem: `-----BEGIN CERTIFICATE-----

@@ -4,18 +4,15 @@ interface NaiveWish {
   readonly readyAtMs: number;
 }
 
-/**
- * A work queue as slow and plain as it can be: lists that are searched from the start. Nothing of it is taken from the real
- * one, which must do the same.
- */
+/** A simple, slow reference model of `WorkQueue` that shares no code with it. */
 export class NaiveQueue {
   nowMs = 0;
   readonly held: Set<string> = new Set();
-  /** What is asked for and not handed out, in no order. */
+  /** Pending adds, unordered. */
   #wishes: NaiveWish[] = [];
-  /** Keys that are ready, in the order in which they became so at their priority. */
+  /** Ready keys, in the order in which they became ready at their priority. */
   #line: { readonly key: string; readonly priority: number }[] = [];
-  /** When each namespace last came, or had its turn, by priority; who waits longest is next. */
+  /** When each priority and namespace was last added or served. The least recent goes next. */
   readonly #turns = new Map<string, number>();
   #turn = 0;
 
@@ -26,7 +23,7 @@ export class NaiveQueue {
       priority: Math.max(before.priority, priority),
       readyAtMs: Math.min(before.readyAtMs, this.nowMs + afterMs),
     };
-    // One that is due at another time than before is behind those that were due then already.
+    // A rescheduled key goes after the keys already due at that time.
     if (wish.readyAtMs === before.readyAtMs) {
       this.#wishes = this.#wishes.map((each) => (each.key === key ? wish : each));
     } else {
@@ -68,7 +65,7 @@ export class NaiveQueue {
 
   done(key: string): void {
     this.held.delete(key);
-    // It begins to wait only now: of keys that are due at the same time it is the last.
+    // The key starts waiting only now, so it goes after other keys that are due at the same time.
     const wish = this.#wishes.find((each) => each.key === key);
     if (wish !== undefined) this.#wishes = [...this.#wishes.filter((each) => each !== wish), wish];
     this.#update([key]);

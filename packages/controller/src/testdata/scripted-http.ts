@@ -2,37 +2,37 @@ import { silentLogger } from "@meridian/runtime";
 import type { HttpClient, HttpClientOptions, HttpClientRequest, HttpClientResponse, HttpHeaders, Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 
-/** One thing that a scripted body does. */
+/** One step of a scripted response body. */
 export type BodyStep =
-  /** These octets arrive. A value that is no text arrives as a line of JSON. */
+  /** Sends a chunk. Values other than strings and bytes are sent as a JSON line. */
   | { readonly send: unknown }
   | { readonly waitMs: number }
   /** The connection breaks. */
   | { readonly fail: Error };
 
-/** One scripted answer; without `steps` the body is empty. After the last step the body ends, unless it stays open. */
+/** A scripted response. The body ends after the last step unless `open` is set. */
 export interface ScriptedAnswer {
   readonly status?: number;
   readonly headers?: HttpHeaders;
-  /** The headers come this much later. */
+  /** Delay before the headers. */
   readonly delayMs?: number;
   readonly steps?: readonly BodyStep[];
-  /** The body never ends by itself. */
+  /** Keeps the body open after the last step. */
   readonly open?: boolean;
 }
 
-/** Answers the n-th request (from 0); an error is what the network says. */
+/** Returns the response to the n-th request (from 0), or a network error. */
 export type Script = (request: HttpClientRequest, count: number) => ScriptedAnswer | Error;
 
-/** A world whose only server does what a script says, and the requests that it got. */
+/** A simulation with one scripted HTTP server, which records its requests. */
 export interface ScriptedWorld {
   readonly simulation: Simulation;
   readonly runtime: Runtime;
   readonly requests: readonly HttpClientRequest[];
-  /** The parameters of each request to a path that contains `part`. */
+  /** The query parameters of each request whose target contains `part`. */
   readonly queries: (part: string) => readonly Readonly<Record<string, string>>[];
   readonly clientOptions: readonly HttpClientOptions[];
-  /** Bodies that are open now. */
+  /** The number of open response bodies. */
   readonly openBodies: () => number;
 }
 
@@ -85,7 +85,7 @@ export function scriptedWorld(script: Script): ScriptedWorld {
   };
 }
 
-/** An answer whose whole body is this value as JSON. */
+/** A response with a JSON body. */
 export function json(value: unknown, status = 200, headers: HttpHeaders = {}): ScriptedAnswer {
   return { status, headers, steps: [{ send: value }] };
 }

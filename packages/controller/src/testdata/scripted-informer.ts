@@ -6,20 +6,22 @@ import { configMaps } from "./fleet.ts";
 import { json, scriptedWorld } from "./scripted-http.ts";
 import type { BodyStep, ScriptedAnswer, ScriptedWorld } from "./scripted-http.ts";
 
-/** An informer whose server does what a script says, and what a handler of it was told. */
+/** An informer on a scripted server, with a handler that records its calls. */
 export interface ScriptedInformer extends ScriptedWorld {
   readonly informer: Informer<ConfigMap>;
-  /** `add a@5`, `update a@5 a@6`, `delete a@6`, each with ` initial`, ` resync` or ` missed` behind it where it is. */
+  /**
+   * Handler calls: `add a@5`, `update a@5 a@6` or `delete a@6`, followed by ` initial`, ` resync` or ` missed` if set.
+   */
   readonly told: string[];
-  /** `list 0`, `list ""`, `list next page`, `watch 5`, in the order in which they were asked for. */
+  /** Requests in order: `list 0`, `list ""`, `list next page`, `watch 5`. */
   readonly asked: () => readonly string[];
   readonly pass: (ms: number) => Promise<void>;
-  /** Names with versions, as the copy has them. */
+  /** The cached objects as `name@version`. */
   readonly copy: () => readonly string[];
   readonly stop: () => Promise<void>;
 }
 
-/** Follows a server that gives these answers in turn, and then a watch that stays open. */
+/** Starts an informer whose server sends these responses in order, and then a watch that stays open. */
 export function scriptedInformer(
   answers: readonly (ScriptedAnswer | Error)[],
   options: Partial<InformerOptions<ConfigMap>> = {},
@@ -60,7 +62,7 @@ export function scriptedInformer(
   };
 }
 
-/** A list at a version; items are written `name@version`, with the name as uid unless `name@version#uid` says another. */
+/** A list response. Items are written `name@version` or `name@version#uid`; the UID defaults to the name. */
 export function listOf(version: string, items: readonly string[], continueToken?: string): ScriptedAnswer {
   return json({
     kind: "ConfigMapList",
@@ -75,19 +77,18 @@ export function eventOf(type: string, item: string): BodyStep {
   return { send: { type, object: { kind: "ConfigMap", apiVersion: "v1", ...objectOf(item) } } };
 }
 
-/** A bookmark; `initialEnd`: the one that ends the initial state of a stream. */
+/** A bookmark. `initialEnd` marks the end of a streaming list's initial events. */
 export function bookmarkOf(version: string, initialEnd = false): BodyStep {
   const annotations = { "k8s.io/initial-events-end": "true" };
   const metadata = { resourceVersion: version, ...(initialEnd && { annotations }) };
   return { send: { type: "BOOKMARK", object: { kind: "ConfigMap", apiVersion: "v1", metadata } } };
 }
 
-/** A Status of a failure. */
 export function failureStatus(code: number, reason: string, message = ""): object {
   return { kind: "Status", apiVersion: "v1", metadata: {}, status: "Failure", code, reason, message };
 }
 
-/** A watch that ends by itself after a while. */
+/** A watch that ends 60 s after its last step. */
 export function watchOf(...steps: readonly BodyStep[]): ScriptedAnswer {
   return { steps: [...steps, { waitMs: 60_000 }] };
 }

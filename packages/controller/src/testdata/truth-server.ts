@@ -4,14 +4,14 @@ import type { HttpHandler, Runtime } from "@meridian/runtime";
 import { FaultyHttp } from "../testing/faults/faulty-http.ts";
 import { ApiTruth } from "../testing/truth/api-truth.ts";
 
-/** ConfigMaps of namespace `n` in the testing kit's API, in the words of the tests of copies. */
+/** A convenience wrapper around `ApiTruth` for informer tests, with ConfigMaps in namespace `n`. */
 export class TruthServer {
   readonly api: ApiTruth;
-  /** To be put before the clients. */
+  /** The fault injector to put in front of clients. */
   readonly box: FaultyHttp;
-  /** The next requests are answered by these, oldest first. */
+  /** Errors to return for the next requests, in order. */
   readonly refusals: StatusError[] = [];
-  /** Every request is answered 503. */
+  /** If true, every request gets a 503. */
   isAway = false;
 
   constructor(runtime: Pick<Runtime, "clock" | "random">) {
@@ -51,12 +51,12 @@ export class TruthServer {
     this.api.remove(configMaps, { namespace: "n", name });
   }
 
-  /** A write to some other collection of the same store. */
+  /** Advances the resource version, as a write to another collection would. */
   tick(): void {
     this.api.tick();
   }
 
-  /** Loses the history up to now. */
+  /** Compacts the history up to the current version. */
   compact(): void {
     this.api.compact();
   }
@@ -65,7 +65,7 @@ export class TruthServer {
     this.api.bookmark();
   }
 
-  /** Delivers a change of the past to all watches once more: the last one, or one so many before it. */
+  /** Replays a past event on all watches: the last one, or the one `back` events before it. */
   repeat(back: number): void {
     this.box.repeat(back);
   }
@@ -76,7 +76,7 @@ export class TruthServer {
     else this.api.endWatches();
   }
 
-  /** Ends all watches by an ERROR event. */
+  /** Fails all watches with an ERROR event. */
   failWatches({ status }: StatusError): void {
     const { code, reason, message } = status;
     this.box.failWatches({
@@ -94,7 +94,7 @@ export class TruthServer {
   };
 }
 
-/** Some refusals that a server under stress gives. */
+/** Typical errors from an overloaded server. */
 export const refusals: Readonly<Record<string, () => StatusError>> = {
   busy: () => tooManyRequests("later", 1),
   broken: () => internalError("etcd is away"),

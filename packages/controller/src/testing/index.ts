@@ -1,5 +1,5 @@
 /**
- * What tests of controllers need: a clock that stands still, an API in memory, a network that fails, random programs.
+ * Test tools for controllers: a fake clock, an in-memory API server, fault injection and randomized informer tests.
  *
  * @module @meridian/controller/testing
  */

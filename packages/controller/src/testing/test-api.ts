@@ -8,20 +8,20 @@ import { testRuntime } from "./test-runtime.ts";
 import type { TestRuntime, TestRuntimeOptions } from "./test-runtime.ts";
 import { ApiTruth } from "./truth/api-truth.ts";
 
-/** What a test's API serves, and how its client is. */
+/** Options for `testApi`. */
 export interface TestApiOptions extends TestRuntimeOptions {
-  /** Every kind that is read or written: also those of Events and Leases, if there are any. */
+  /** Every type that the test reads or writes, including Events and Leases if it uses them. */
   readonly types: readonly ResourceType[];
   /**
-   * What comes of a request for a kind that `types` lacks. `fail`, the default: it is answered 404, and every wait of the
-   * clock rejects and says which kind it was, since a controller would ask again and again without a word. `answer`: it is
-   * answered 404, for a controller that is to meet that.
+   * How to treat a request for a type that is not in `types`. Both modes respond with 404. `fail`, the default, also
+   * makes the clock's `advance`, `until` and `outcome` reject and name the type, because a controller would otherwise
+   * retry silently. Use `answer` to test how a controller handles a missing resource.
    */
   readonly unserved?: "fail" | "answer";
   readonly client?: Omit<KubeClientOptions, "origin">;
 }
 
-/** An API in memory, a client of it, and what is between the two. */
+/** An in-memory API server (`truth`), a client, and a fault injector between them (`box`). */
 export interface TestApi extends TestRuntime {
   readonly truth: ApiTruth;
   readonly box: FaultyHttp;
@@ -29,7 +29,7 @@ export interface TestApi extends TestRuntime {
 }
 
 /**
- * Everything that the test of a controller needs, in one process and without any real time.
+ * Sets up a controller test that runs in one process on simulated time.
  *
  * ```ts
  * const { runtime, clock, truth, client, box } = testApi({ types: [services, configMaps] });

@@ -2,23 +2,23 @@ import type { Clock, Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import type { SimLogLine, SimNode } from "@meridian/runtime/sim";
 
-/** What a runtime for tests starts from. */
+/** Options for `testRuntime`. */
 export interface TestRuntimeOptions {
-  /** Everything random follows from it. Default 1. */
+  /** The seed for all randomness. Default 1. */
   readonly seed?: number;
-  /** The wall time at the start, in ms since the epoch. Default 2026-01-01T00:00:00Z. */
+  /** The initial wall-clock time, in epoch milliseconds. Default 2026-01-01T00:00:00Z. */
   readonly startTimeMs?: number;
 }
 
-/** A runtime in which nothing happens by itself: its time goes on when the test says so. */
+/** A deterministic runtime whose time advances only when the test advances it. */
 export interface TestRuntime {
   readonly runtime: Runtime;
   readonly clock: FakeClock;
-  /** Everything that was logged, the oldest first. */
+  /** All log lines, oldest first. */
   readonly logged: readonly SimLogLine[];
 }
 
-/** Makes a runtime for tests: its clock, its random numbers, its log, and a network and a disk with nobody else. */
+/** Creates a test runtime with a fake clock, seeded randomness, a captured log, and an isolated network and disk. */
 export function testRuntime(options: TestRuntimeOptions = {}): TestRuntime {
   const logged: SimLogLine[] = [];
   const simulation = new Simulation({
@@ -30,7 +30,7 @@ export function testRuntime(options: TestRuntimeOptions = {}): TestRuntime {
   return { runtime: node.runtime, clock: new FakeClock(simulation, node), logged };
 }
 
-/** A clock that stands still until it is told to go on; it then goes from timer to timer without waiting. */
+/** A clock that advances only on request, jumping from timer to timer without real waiting. */
 export class FakeClock implements Clock {
   readonly #simulation: Simulation;
   readonly #node: SimNode;
@@ -60,17 +60,17 @@ export class FakeClock implements Clock {
     return this.#node.runtime.clock.after(ms, callback);
   }
 
-  /** How many timers wait: 0 after everything was stopped, if nothing was left behind. */
+  /** The number of pending timers. Assert that it is 0 after shutdown to detect leaks. */
   get pendingTimers(): number {
     return this.#simulation.pendingTimers;
   }
 
-  /** Lets so much time pass. One timer fires after the other, and what follows from each settles before the next. */
+  /** Advances time by `ms`. Timers fire in order, and the promises that each triggers settle before the next. */
   advance(ms: number): Promise<void> {
     return this.#simulation.run({ untilMs: this.#simulation.nowMs + ms });
   }
 
-  /** Lets time pass until something holds. @throws Error when it does not within the time (default ten minutes) */
+  /** Advances time until the condition holds. @throws Error if that exceeds `withinMs` (default ten minutes) */
   until(
     condition: () => boolean,
     { withinMs = 600_000 }: { readonly withinMs?: number } = {},
@@ -78,17 +78,17 @@ export class FakeClock implements Clock {
     return this.#simulation.run({ until: condition, untilMs: this.#simulation.nowMs + withinMs });
   }
 
-  /** Lets time pass until the promise has settled, and returns its outcome. */
+  /** Advances time until the promise settles, and returns its result. */
   outcome<T>(promise: Promise<T>, { withinMs = 600_000 }: { readonly withinMs?: number } = {}): Promise<T> {
     return this.#simulation.complete(promise, { untilMs: this.#simulation.nowMs + withinMs });
   }
 
-  /** Ends the wait that is under way and all later ones with this error: for fakes that know why a test cannot succeed. */
+  /** Makes current and future calls that advance time reject with this error. Lets a fake fail a test early. */
   fail(error: Error): void {
     this.#failure ??= error;
   }
 
-  /** Sets the wall clock ahead or back; the monotonic clock goes on as it did. */
+  /** Steps the wall clock forwards or backwards without affecting the monotonic clock. */
   jumpWall(ms: number): void {
     this.#node.skewMs += ms;
   }

@@ -8,27 +8,28 @@ import { deadlineSignal } from "../deadline-signal.ts";
 import { Informer } from "../informer/informer.ts";
 import type { InformerRuntime } from "../informer/informer.ts";
 
-/** Which object to wait for, and until when. */
+/** Options for `waitFor`. */
 export interface WaitForOptions<T extends KubeObject> {
   readonly type: ResourceType<T>;
   readonly namespace?: string;
   readonly name: string;
-  /** Given the present state, or `undefined` while there is no such object. What it throws ends the waiting. */
+  /** The condition. It receives `undefined` while the object does not exist. If it throws, `waitFor` rejects. */
   readonly until: (object: T | undefined) => boolean;
   readonly signal?: AbortSignal;
-  /** Default 60,000. */
+  /** Timeout in milliseconds. Default 60,000. */
   readonly deadlineMs?: number;
 }
 
 /**
- * Resolves with the first state of an object that fulfils a condition: at once where it does already, else as soon as it
- * changes so. Watches that break are resumed; none is left when it has resolved or rejected. States in between may be
- * left out, so ask for what lasts.
+ * Waits until an object meets a condition, and resolves with that state. Broken watches are resumed, and none stays
+ * open afterwards. Intermediate states may be skipped, so wait for a condition that persists.
  *
- *     await waitFor(runtime, client, { type: jobType, namespace, name, until: (job) => job?.status?.succeeded === 1 });
- *     await waitFor(runtime, client, { type: podType, namespace, name, until: (pod) => pod === undefined }); // gone
+ * ```ts
+ * await waitFor(runtime, client, { type: jobType, namespace, name, until: (job) => job?.status?.succeeded === 1 });
+ * await waitFor(runtime, client, { type: podType, namespace, name, until: (pod) => pod === undefined }); // deleted
+ * ```
  *
- * @throws ControllerError `DeadlineExceeded`; ApiError where the object may not be read; what `until` throws; the
+ * @throws ControllerError `DeadlineExceeded`; ApiError if the object cannot be read; any error from `until`; the
  * signal's reason
  */
 export async function waitFor<T extends KubeObject = KubeObject>(
@@ -51,7 +52,7 @@ export async function waitFor<T extends KubeObject = KubeObject>(
   });
   const { signal } = bounds;
 
-  // A refusal shows here, as one: an informer would try again for ever. Most conditions are fulfilled at once.
+  // Get first: it surfaces errors such as 403, which an informer would retry forever, and is usually enough.
   const first = await absentIfNotFound(client.get<T>(type, ref, { signal }));
   if (until(first)) return first;
 
@@ -76,7 +77,7 @@ export async function waitFor<T extends KubeObject = KubeObject>(
   const lookAgain = (): void => look(informer.lister.get(objectKey(ref)));
   const handler = informer.addHandler({ onKey: lookAgain });
   const following = informer.run(signal);
-  // Gone between the reading and the first list: no handler is told of what was never there.
+  // An object deleted between the get and the first list produces no event.
   void informer.synced.then(lookAgain);
   await following;
   handler.remove();

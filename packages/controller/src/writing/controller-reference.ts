@@ -3,12 +3,12 @@ import type { KubeObject, OwnerReference, ResourceType } from "@meridian/kube";
 import { ControllerError } from "../controller-error.ts";
 
 /**
- * The object with `owner` as its controller, as controller-runtime's `SetControllerReference` makes it: it is collected with
- * its owner, and wakes it where it is watched by `watchOwned`. A reference to the owner that is there already, be it to one of
- * the same name that lived before, is replaced.
+ * Returns the object with `owner` as its controller, like controller-runtime's `SetControllerReference`. The object is
+ * then garbage-collected with its owner, and `watchOwned` enqueues the owner when it changes. An existing reference to
+ * an owner of the same kind and name is replaced, even if its UID differs.
  *
- * @throws ControllerError `AlreadyOwned` where another object controls it; `InvalidOwner` where the owner is in another
- *   namespace, or does not come from the server and so has no uid
+ * @throws ControllerError `AlreadyOwned` if the object has another controller; `InvalidOwner` if the owner is in
+ * another namespace or has no UID
  */
 export function setControllerReference<T extends KubeObject>(
   object: T,
@@ -37,7 +37,7 @@ export function setControllerReference<T extends KubeObject>(
   };
 }
 
-/** @throws ControllerError `AlreadyOwned` where an object has a controller that is not this one */
+/** @throws ControllerError `AlreadyOwned` if the object has a different controller */
 export function throwIfControlledByAnother(object: KubeObject, controller: OwnerReference): void {
   const { ownerReferences = [] } = object.metadata;
   const other = ownerReferences.find(
@@ -51,7 +51,7 @@ export function throwIfControlledByAnother(object: KubeObject, controller: Owner
   );
 }
 
-/** Those references and these, each in the place of one to the same object: two writers would else reorder them for ever. */
+/** Merges owner references, replacing matches in place. Otherwise two writers could keep reordering the list. */
 export function withOwners(
   current: readonly OwnerReference[] | undefined = [],
   desired: readonly OwnerReference[],
@@ -61,7 +61,7 @@ export function withOwners(
   return [...kept, ...added];
 }
 
-/** Versions and uids do not count: references outlive versions, and one to an owner that is gone is of no use any more. */
+/** Ignores API version and UID: references outlive versions, and one to a deleted owner should be replaced. */
 function areOfOneObject(a: OwnerReference, b: OwnerReference): boolean {
   const groupOf = ({ apiVersion }: OwnerReference): string => parseApiVersion(apiVersion).group;
   return a.kind === b.kind && a.name === b.name && groupOf(a) === groupOf(b);

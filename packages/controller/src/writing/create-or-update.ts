@@ -6,27 +6,27 @@ import type { KubeClient } from "../client/kube-client.ts";
 import { throwIfControlledByAnother, withOwners } from "./controller-reference.ts";
 import { KeptWrites, contentOf, writeKey } from "./kept-writes.ts";
 
-/** What should be there. */
+/** Options for `createOrUpdate`. */
 export interface CreateOrUpdateOptions<T extends KubeObject> {
-  /** The object to create where there is none. Its name and namespace say which object is meant. */
+  /** The object to create if it does not exist. Its name and namespace identify the object. */
   readonly desired: T;
-  /** The wanted object, made from the present one without changing it. Default: `withDesired(current, desired)`. */
+  /** Returns the desired object without modifying `current`. Default: `withDesired(current, desired)`. */
   readonly mutate?: (current: T) => T;
   /**
-   * The object as a lister knows it: where that is as wanted, nothing is sent at all, and where a lister knows of none
-   * (`undefined`, said so), it is created without a look. Left out: it is read first.
+   * The cached object, typically from a lister. If it is up to date, no request is sent. An explicit `undefined`
+   * creates the object without reading it first. If the option is omitted, the object is read from the server.
    */
   readonly current?: T | undefined;
   readonly signal?: AbortSignal;
 }
 
-/** What was done, and the object as it is now. */
+/** The outcome of `createOrUpdate` and the resulting object. */
 export interface CreateOrUpdateResult<T extends KubeObject> {
   readonly outcome: "created" | "updated" | "unchanged";
   readonly object: T;
 }
 
-/** Rounds of reading and writing before a conflict is the caller's. */
+/** Attempts before a conflict is thrown to the caller. */
 const attemptsMax = 5;
 
 /**
@@ -63,7 +63,7 @@ export async function createOrUpdate<T extends KubeObject>(
     return { outcome: wanted === undefined ? "created" : "updated", object };
   };
 
-  // Of what its copy cannot see in full nothing could be left as it is.
+  // Reread a cached object that has unknown fields, because an update would delete them.
   let known = isWhole(options.current) ? options.current : undefined;
   let isMissed = "current" in options && options.current === undefined;
   for (let attempt = 1; ; attempt++) {
@@ -89,8 +89,8 @@ export async function createOrUpdate<T extends KubeObject>(
 }
 
 /**
- * The present object with all that `desired` says: its labels, annotations and owner references are added to those
- * present, and each other top-level field that it has replaces the present one. Status and the rest of the metadata stay.
+ * Merges `desired` into `current`. Labels, annotations, finalizers and owner references are added to the existing ones,
+ * and other top-level fields are replaced. The status and the remaining metadata are kept.
  */
 export function withDesired<T extends KubeObject>(current: T, desired: T): T {
   const {
@@ -120,7 +120,7 @@ function withDesiredMetadata(current: ObjectMeta, desired: ObjectMeta): ObjectMe
   };
 }
 
-/** Types without a status subresource have it written with the rest, where `mutate` changes it. */
+/** For types without a status subresource, a status that `mutate` changes is written with the rest. */
 function statusOf(object: KubeObject & { readonly status?: unknown }): unknown {
   return object.status;
 }

@@ -3,22 +3,22 @@ import type { KubeObject, ResourceType } from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
 import type { KubeClient } from "../client/kube-client.ts";
 
-/** Which finalizer of which object. */
+/** Options for `ensureFinalizer` and `removeFinalizer`. */
 export interface FinalizerOptions<T extends KubeObject> {
-  /** The object as it is known; from a lister will do. */
+  /** The object, which may come from a lister. */
   readonly object: T;
   /** A qualified name, for example `example.com/records`. */
   readonly finalizer: string;
   readonly signal?: AbortSignal;
 }
 
-/** Rounds of reading and writing before a conflict is the caller's. */
+/** Attempts before a conflict is thrown to the caller. */
 const attemptsMax = 5;
 
 /**
- * Makes sure that an object cannot go before `removeFinalizer`, and returns it; `undefined` where it is gone, or another one by
- * now. Do this, and wait for it, before anything is made outside that has to be taken back. Writes nothing where the
- * finalizer is there, or the object is being deleted, which forbids new ones.
+ * Adds a finalizer and returns the object, or `undefined` if it was deleted or recreated. Await this before creating
+ * external resources that need cleanup. Writes nothing if the finalizer is present or the object is being deleted, when
+ * new finalizers are forbidden.
  */
 export function ensureFinalizer<T extends KubeObject>(
   client: Pick<KubeClient, "get" | "patch">,
@@ -36,8 +36,8 @@ export function ensureFinalizer<T extends KubeObject>(
 }
 
 /**
- * Lets an object go as far as this finalizer is concerned, and returns it; `undefined` where it is gone, or another one by now.
- * Do this when everything made outside has been taken back. Writes nothing where the finalizer is not there.
+ * Removes a finalizer and returns the object, or `undefined` if it was deleted or recreated. Call this after cleaning
+ * up external resources. Writes nothing if the finalizer is absent.
  */
 export function removeFinalizer<T extends KubeObject>(
   client: Pick<KubeClient, "get" | "patch">,
@@ -52,15 +52,12 @@ export function removeFinalizer<T extends KubeObject>(
   });
 }
 
-/**
- * Patches the list of finalizers on the condition that the object is still the state that it was read from: what others add or
- * remove at the same time is neither lost nor brought back.
- */
+/** Patches the finalizers with a resource version precondition, so that concurrent changes are not overwritten. */
 async function changeFinalizers<T extends KubeObject>(
   client: Pick<KubeClient, "get" | "patch">,
   type: ResourceType,
   options: FinalizerOptions<T> & {
-    /** The new list; `undefined`: nothing is to change. */
+    /** Returns the new list, or `undefined` for no change. */
     readonly change: (metadata: T["metadata"]) => readonly string[] | undefined;
   },
 ): Promise<T | undefined> {

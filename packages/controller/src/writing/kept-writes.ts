@@ -1,24 +1,24 @@
 import { deepEqual, objectKey } from "@meridian/kube";
 import type { KubeObject, ObjectMeta, ResourceType } from "@meridian/kube";
 
-/** An object that was written: as it was wanted once it was there, and as the server keeps it. */
+/** The desired and the stored state of an object after a write. */
 interface KeptWrite {
   readonly wanted: unknown;
   readonly stored: unknown;
 }
 
-/** Objects of one client; the one written longest ago is forgotten, and written once more than needed. */
+/** Entries per client. Evicting the oldest costs one redundant write. */
 const writesMax = 4096;
 
 /**
- * Remembers what a server made of objects that it does not keep as they are written: it adds defaults, drops fields that it
- * does not know, or has somebody change them on the way. Such an object looks as if it had to be written for ever; by this it
- * is known that writing it again changes nothing, as long as both what is wanted and what is there stay as they were.
+ * Remembers writes that the server stored differently, because of defaulting, pruning or mutating webhooks. Such an
+ * object never equals its desired state. But if neither the desired nor the stored state has changed since the last
+ * write, writing again is known to be a no-op.
  */
 export class KeptWrites {
   readonly #kept = new Map<string, KeptWrite>();
 
-  /** Those of one client, which live as long as it does. */
+  /** Returns the client's cache, which lives as long as the client. */
   static of(client: object): KeptWrites {
     const known = byClient.get(client);
     if (known !== undefined) return known;
@@ -37,7 +37,7 @@ export class KeptWrites {
     return kept !== undefined && deepEqual(kept.stored, current) && deepEqual(kept.wanted, wanted);
   }
 
-  /** Takes note of a write: `stored` is what the server answered, `wanted` what would be wanted of that. */
+  /** Records a write. `stored` is the server's response, and `wanted` is the desired state computed from it. */
   keep(key: string, { wanted, stored }: KeptWrite): void {
     this.#kept.delete(key);
     if (deepEqual(wanted, stored)) return;
@@ -52,7 +52,7 @@ export class KeptWrites {
 
 const byClient = new WeakMap<object, KeptWrites>();
 
-/** What of an object its writers decide: all but its status and what the server counts. */
+/** An object without its status, resource version, generation and managed fields. */
 export function contentOf(object: KubeObject): object {
   const { status: _status, metadata, ...fields } = object as KubeObject & { readonly status?: unknown };
   const {
@@ -64,7 +64,7 @@ export function contentOf(object: KubeObject): object {
   return { ...fields, metadata: kept };
 }
 
-/** Names a part of an object among all that one client writes. */
+/** The cache key for an object's content or status. */
 export function writeKey(type: ResourceType, metadata: ObjectMeta, part: "content" | "status"): string {
   return `${part} ${type.plural}.${type.group} ${objectKey(metadata)}`;
 }

@@ -1,19 +1,19 @@
 import { isConflict } from "@meridian/kube";
 import type { Clock, Random } from "@meridian/runtime";
 
-/** How often and until when to try. */
+/** Options for `retryOnConflict`. */
 export interface ConflictRetryOptions {
   /** Default 5. */
   readonly attemptsMax?: number;
   readonly signal?: AbortSignal;
 }
 
-/** Wait between two attempts, plus up to a tenth: client-go's. Long enough for a watch event to arrive. */
+/** The delay between attempts, plus up to 10% jitter, as in client-go. Long enough for a watch event to arrive. */
 const waitMs = 10;
 
 /**
- * Runs `attempt` again while it fails with a 409 Conflict. It must read the newest state itself, or the next write
- * conflicts as well. The last conflict is thrown.
+ * Retries `attempt` while it fails with 409 Conflict, like client-go's `RetryOnConflict`. Each attempt must reread the
+ * object, or it conflicts again. Throws the last conflict when the attempts run out.
  */
 export async function retryOnConflict<R>(
   runtime: { readonly clock: Pick<Clock, "sleep">; readonly random: Pick<Random, "float"> },

@@ -8,26 +8,26 @@ import { KeptWrites, writeKey } from "./kept-writes.ts";
 /** An object with a status. */
 export type WithStatus = KubeObject & { readonly status?: unknown };
 
-/** Whose status, and what it should be. */
+/** Options for `writeStatus`. */
 export interface WriteStatusOptions<T extends WithStatus> {
-  /** The object as it is known; from a lister will do. */
+  /** The object, which may come from a lister. */
   readonly object: T;
-  /** The wanted status, made from the present one without changing it. Called again where somebody else wrote first. */
+  /** Returns the desired status without modifying the object. Called again after a conflict. */
   readonly status: (object: T) => T["status"];
   readonly signal?: AbortSignal;
 }
 
-/** What was done, and the object as it is now: `undefined` where it is gone, or another one of its name by now. */
+/** The outcome of `writeStatus` and the resulting object. `gone` means that it was deleted or recreated. */
 export type WriteStatusResult<T> =
   | { readonly outcome: "updated" | "unchanged"; readonly object: T }
   | { readonly outcome: "gone"; readonly object: undefined };
 
-/** Rounds of reading and writing before a conflict is the caller's. */
+/** Attempts before a conflict is thrown to the caller. */
 const attemptsMax = 5;
 
 /**
- * Makes the status of an object what it should be, and writes nothing where it already is. A write that conflicts starts again
- * from the newest state. Nothing but the status is written.
+ * Updates an object's status subresource, and skips the write if nothing would change. After a conflict, it rereads the
+ * object and retries.
  */
 export async function writeStatus<T extends WithStatus>(
   client: Pick<KubeClient, "get" | "updateStatus">,
@@ -44,7 +44,7 @@ export async function writeStatus<T extends WithStatus>(
     const read = await absentIfNotFound(client.get<T>(type, ref, bounds));
     return read?.metadata.uid === uid ? read : undefined;
   };
-  // What its copy cannot see in full would lose the rest.
+  // Reread a cached object that has unknown fields, because an update would delete them.
   let current = isWhole(object) ? object : await newest();
   for (let attempt = 1; current !== undefined; attempt++) {
     const wanted = status(current);

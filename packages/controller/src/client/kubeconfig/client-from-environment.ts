@@ -5,18 +5,20 @@ import type { KubeconfigOptions } from "./connection-from-kubeconfig.ts";
 import { inClusterConnection, isInCluster } from "./in-cluster.ts";
 import { loadKubeconfig } from "./load-kubeconfig.ts";
 
-/** Where to look, and what to choose there. */
+/** Options for `clientFromEnvironment`. */
 export interface EnvironmentOptions extends KubeconfigOptions {
   readonly system: LocalSystem;
-  /** A kubeconfig that was named on the command line, for example: nothing else is looked at. */
+  /** An explicit kubeconfig path, such as from `--kubeconfig`. Overrides all other sources. */
   readonly kubeconfig?: string;
 }
 
 /**
- * The client that a program run by hand or in a Pod wants: from the kubeconfig named; else from the variable `KUBECONFIG`;
- * else, in a Pod, as its service account; else from `~/.kube/config`.
+ * Creates a client from the first of: the `kubeconfig` option, the `KUBECONFIG` variable, the Pod's service account,
+ * and `~/.kube/config`.
  *
- *     await using client = await clientFromEnvironment(runtime, { system: nodeLocalSystem() });
+ * ```ts
+ * await using client = await clientFromEnvironment(runtime, { system: nodeLocalSystem() });
+ * ```
  *
  * @throws ControllerError `InvalidKubeconfig`, `UnsupportedCredential`
  */

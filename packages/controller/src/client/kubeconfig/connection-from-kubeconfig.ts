@@ -14,18 +14,18 @@ import type { Kubeconfig } from "./kubeconfig.ts";
 import type { KubeconfigEntry } from "./kubeconfig-entry.ts";
 import { oidcCredentialsOf } from "./oidc-credentials.ts";
 
-/** How to use a kubeconfig. */
+/** Options for creating a client from a kubeconfig. */
 export interface KubeconfigOptions extends Pick<
   KubeClientOptions,
   "userAgent" | "deadlineMs" | "rateLimit" | "onWarning" | "onResponse"
 > {
   /** Default: the file's `current-context`. */
   readonly context?: string;
-  /** Reads the files and runs the plugins that the kubeconfig names, and tells of proxies; needed only for those. */
+  /** Needed only to read referenced files, run exec plugins and read the proxy environment variables. */
   readonly system?: LocalSystem;
 }
 
-/** A client of the kubeconfig's current (or the named) context. @throws ControllerError as `connectionFromKubeconfig` */
+/** Creates a client for a kubeconfig context. @throws ControllerError as `connectionFromKubeconfig` does */
 export function clientFromKubeconfig(
   runtime: Pick<Runtime, "clock" | "network">,
   kubeconfig: Kubeconfig | string,
@@ -95,12 +95,12 @@ function named(entries: ReadonlyMap<string, KubeconfigEntry>, list: string, name
   );
 }
 
-/** Without a scheme, what is encrypted where there is something to encrypt with, as in client-go. */
+/** As in client-go, a server without a scheme uses HTTPS if any TLS setting is present. */
 function originOf(cluster: KubeconfigEntry, hasTls: boolean): string {
   const server = cluster.text("server");
   if (server === undefined) throw cluster.invalid("server is required");
   const origin = server.includes("://") ? server : `${hasTls ? "https" : "http"}://${server}`;
-  // They would not be sent, but stand in messages.
+  // Credentials in the URL would not be sent, but would leak into error messages.
   if (server.includes("@"))
     throw cluster.invalid("server must not contain a username or password; set them in the user entry");
   if (!URL.canParse(origin) || !/^https?:\/\//.test(origin)) {

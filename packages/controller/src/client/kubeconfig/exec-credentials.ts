@@ -4,40 +4,40 @@ import { ControllerError } from "../../controller-error.ts";
 import type { Credential, CredentialSource } from "../credential.ts";
 import { sameCredential } from "../credential.ts";
 
-/** A plugin of a kubeconfig that prints what to log in with. */
+/** The configuration of an exec credential plugin. */
 export interface ExecPlugin {
   /** `user "admin"`, for messages. */
   readonly label: string;
-  /** A name to look up, or an absolute path. */
+  /** An absolute path, or a name to look up in PATH. */
   readonly command: string;
   readonly args: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
   readonly apiVersion: string;
-  /** What its author says to somebody who does not have it. */
+  /** Shown if the command is not found. */
   readonly installHint?: string;
   /** Whether the plugin may prompt on the terminal. */
   readonly interactive?: boolean;
-  /** Told to the plugin where it wants to know the cluster. */
+  /** Cluster information for a plugin that sets `provideClusterInfo`. */
   readonly cluster?: () => Promise<object>;
 }
 
 interface Held {
   readonly credential: Credential;
-  /** By the wall clock: ask for another one from now on. Absent: it lasts until the server refuses it. */
+  /** Wall-clock time at which to renew. If absent, the credential is used until the server rejects it. */
   readonly renewAtMs?: number;
   readonly expiresAtMs?: number;
 }
 
 /** Long enough for a person to complete a device code login. client-go has no limit, so a hung plugin blocks it forever. */
 const timeoutMs = 30 * 60_000;
-/** A plugin that has just failed, or just been asked again, is not run for the next request: it would say the same. */
+/** Minimum interval between runs. An immediate rerun would give the same result. */
 const pauseMs = 1000;
-/** Longest piece of what a plugin complains about that goes into an error's message. */
+/** Limit on the plugin's stderr output quoted in an error message. */
 const complaintCharactersMax = 500;
 
 /**
- * Logs in with what a plugin prints (`client.authentication.k8s.io/v1`, KEP-541). It runs when there is nothing yet, when
- * nine tenths of the credential's life are over, and when the server has refused the credential; never twice at once.
+ * Gets credentials from an exec plugin (`client.authentication.k8s.io/v1`, KEP-541). The plugin runs on first use, at
+ * 90% of the credential's lifetime, and after a 401. It never runs concurrently.
  */
 export class ExecCredentials implements CredentialSource {
   readonly #clock: Pick<Clock, "now" | "monotonicMs">;
@@ -47,7 +47,7 @@ export class ExecCredentials implements CredentialSource {
   #held: Held | undefined;
   #failure: unknown;
   #endedAtMs = Number.NEGATIVE_INFINITY;
-  /** When the plugin last ran since the server had refused what it gave before. */
+  /** When a 401 last caused the plugin to run, in monotonic milliseconds. */
   #renewedAtMs = Number.NEGATIVE_INFINITY;
   #running: Promise<Held> | undefined;
 
@@ -156,7 +156,7 @@ export class ExecCredentials implements CredentialSource {
     try {
       answer = JSON.parse(printed);
     } catch {
-      // The parser would quote what was printed, which may be a token.
+      // Omit the parser's error, which quotes the output and could leak a token.
       throw this.#failed("output is not valid JSON");
     }
     const { kind, apiVersion, status } = (answer ?? {}) as ExecCredentialAnswer;
@@ -180,7 +180,7 @@ export class ExecCredentials implements CredentialSource {
         ? { certificatePem: clientCertificateData, privateKeyPem: String(clientKeyData) }
         : {}),
     };
-    // Without a time it lasts until it is refused; null is what some plugins print for no time.
+    // Without an expiry, the credential is used until it is rejected. Some plugins print null for no expiry.
     if (expirationTimestamp === undefined || expirationTimestamp === null || expirationTimestamp === "") {
       return { credential };
     }

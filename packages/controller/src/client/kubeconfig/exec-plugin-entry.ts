@@ -9,7 +9,7 @@ const apiVersions: readonly string[] = [
   "client.authentication.k8s.io/v1beta1",
 ];
 
-/** The plugin that a user of a kubeconfig names. @throws ControllerError `InvalidKubeconfig`, `UnsupportedCredential` */
+/** Reads a kubeconfig user's `exec` entry. @throws ControllerError `InvalidKubeconfig`, `UnsupportedCredential` */
 export function execCredentialsOf(
   runtime: Pick<Runtime, "clock">,
   system: LocalSystem,
@@ -35,7 +35,7 @@ export function execCredentialsOf(
   const installHint = exec.text("installHint");
   return new ExecCredentials(runtime.clock, system, {
     label: exec.place.label.replace(/^exec of /, ""),
-    // A path is relative to the kubeconfig; a bare name is looked up.
+    // A path is relative to the kubeconfig; a bare name is looked up in PATH.
     command: /[/\\]/.test(command) ? resolvePath(exec.place.folder, command) : command,
     args: exec.texts("args"),
     environment: Object.fromEntries(
@@ -50,7 +50,7 @@ export function execCredentialsOf(
 
 const configExtension = "client.authentication.k8s.io/exec";
 
-/** The cluster as plugins are told of it: all that is needed to reach it, and what its entry says to plugins. */
+/** Builds `spec.cluster` of the ExecCredential: the connection settings and the cluster's exec extension. */
 async function clusterInfo(system: LocalSystem, cluster: KubeconfigEntry): Promise<object> {
   const caFile = cluster.file("certificate-authority");
   const caData =

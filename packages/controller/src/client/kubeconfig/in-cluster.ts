@@ -4,19 +4,19 @@ import { ControllerError } from "../../controller-error.ts";
 import { TlsFiles } from "../tls-source.ts";
 import { TokenFile } from "../token-file.ts";
 
-/** Where kubelet puts what a Pod's service account needs. */
+/** Where the kubelet mounts the service account's token, CA and namespace. */
 const accountFolder = "/var/run/secrets/kubernetes.io/serviceaccount";
 
-/** True in a Pod that has a service account. */
+/** Whether the process runs in a Pod, judging by `KUBERNETES_SERVICE_HOST` and `KUBERNETES_SERVICE_PORT`. */
 export function isInCluster(system: Pick<LocalSystem, "environment">): boolean {
   return serverOf(system) !== undefined;
 }
 
 /**
- * The connection of a Pod to its own cluster, as its service account: address from the environment, token and CA from
- * files, both followed when kubelet replaces them. No proxy is used.
+ * Returns client options for the Pod's service account, like client-go's `rest.InClusterConfig`. The token and CA files
+ * are reloaded when the kubelet rotates them. No proxy is used.
  *
- * @throws ControllerError `InvalidKubeconfig` outside of a Pod
+ * @throws ControllerError `InvalidKubeconfig` outside a Pod
  */
 export async function inClusterConnection(
   runtime: Pick<Runtime, "clock">,

@@ -1,6 +1,5 @@
 import { ControllerError } from "../../controller-error.ts";
 
-/** The error of a kubeconfig that cannot be used, with what is wrong and in which file. */
 export function invalidKubeconfig(
   what: string,
   from: { readonly path?: string; readonly cause?: unknown } = {},

@@ -2,7 +2,7 @@ import { decodeText, parseBoolean, trimPassword } from "@meridian/runtime";
 import { invalidKubeconfig } from "./invalid-kubeconfig.ts";
 import { resolvePath } from "./kubeconfig-path.ts";
 
-/** Where an entry stands. */
+/** The name and source file of a kubeconfig entry. */
 export interface EntryPlace {
   /** `user "admin"`, for messages. */
   readonly label: string;
@@ -11,12 +11,12 @@ export interface EntryPlace {
   readonly folder?: string;
 }
 
-/** One context, cluster or user of a kubeconfig: fields by name, checked when they are read. Empty texts count as absent. */
+/** A context, cluster or user in a kubeconfig. Fields are validated when read. Empty strings count as absent. */
 export class KubeconfigEntry {
   readonly place: EntryPlace;
   readonly #fields: Readonly<Record<string, unknown>>;
 
-  /** @throws ControllerError `InvalidKubeconfig` where it is no mapping */
+  /** @throws ControllerError `InvalidKubeconfig` if `fields` is not a mapping */
   constructor(fields: unknown, place: EntryPlace) {
     if (typeof fields !== "object" || fields === null || Array.isArray(fields)) {
       throw invalidKubeconfig(`${place.label} must be a mapping`, place);
@@ -30,7 +30,7 @@ export class KubeconfigEntry {
     return value !== undefined && value !== null && value !== "";
   }
 
-  /** @throws ControllerError `InvalidKubeconfig` where it is something else */
+  /** @throws ControllerError `InvalidKubeconfig` if the value is not a string */
   text(field: string): string | undefined {
     const value = this.#fields[field];
     if (value === undefined || value === null || value === "") return undefined;
@@ -56,26 +56,26 @@ export class KubeconfigEntry {
     return value;
   }
 
-  /** A file, relative to the kubeconfig's folder as written, with that folder as given back. */
+  /** Reads a file path and resolves it against the kubeconfig's directory. */
   file(field: string): string | undefined {
     const path = this.text(field);
     return path === undefined ? undefined : resolvePath(this.place.folder, path);
   }
 
-  /** The text behind a base64 field. */
+  /** Reads and decodes a base64 field. */
   decoded(field: string): string | undefined {
     const value = this.text(field);
     return value === undefined ? undefined : decodeText(Buffer.from(value, "base64"), { lossy: true });
   }
 
-  /** A mapping inside. */
+  /** Reads a nested mapping. */
   entry(field: string): KubeconfigEntry | undefined {
     const value = this.#fields[field];
     if (value === undefined || value === null) return undefined;
     return new KubeconfigEntry(value, { ...this.place, label: `${field} of ${this.place.label}` });
   }
 
-  /** Mappings in a list inside. */
+  /** Reads a list of mappings. */
   items(field: string): readonly KubeconfigEntry[] {
     const value = this.#fields[field] ?? [];
     if (!Array.isArray(value)) throw this.invalid(`${field} must be a list`);
@@ -85,7 +85,7 @@ export class KubeconfigEntry {
     );
   }
 
-  /** Any value as it stands there. */
+  /** Reads a field without validating it. */
   value(field: string): unknown {
     return this.#fields[field];
   }

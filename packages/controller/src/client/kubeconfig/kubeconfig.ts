@@ -4,8 +4,8 @@ import { folderOf } from "./kubeconfig-path.ts";
 import { KubeconfigEntry } from "./kubeconfig-entry.ts";
 
 /**
- * A kubeconfig, from one file or merged from several, as far as it could be checked without using it. Names are the keys;
- * what stands behind them is read by `connectionFromKubeconfig`.
+ * A parsed or merged kubeconfig, with entries by name. Only its structure has been validated;
+ * `connectionFromKubeconfig` validates the entries that it uses.
  */
 export interface Kubeconfig {
   readonly currentContext: string | undefined;
@@ -14,16 +14,16 @@ export interface Kubeconfig {
   readonly users: ReadonlyMap<string, KubeconfigEntry>;
 }
 
-/** The place of a kubeconfig's text. */
+/** Where a kubeconfig was read from. */
 export interface KubeconfigSource {
-  /** The file that the text is from: paths in it are relative to its folder, and renewed tokens are written to it. */
+  /** Relative paths are resolved against this file's directory, and refreshed OIDC tokens are written to it. */
   readonly path?: string;
 }
 
 /**
- * Reads the text of one kubeconfig. An empty text is an empty kubeconfig.
+ * Parses a kubeconfig. Empty text gives an empty kubeconfig.
  *
- * @throws ControllerError `InvalidKubeconfig`; the text itself, which may hold secrets, never stands in the message
+ * @throws ControllerError `InvalidKubeconfig`. The message never quotes the text, which may contain secrets.
  */
 export function parseKubeconfig(text: string, source: KubeconfigSource = {}): Kubeconfig {
   let config: unknown;
@@ -47,7 +47,7 @@ export function parseKubeconfig(text: string, source: KubeconfigSource = {}): Ku
   };
 }
 
-/** Several kubeconfigs as one, as kubectl merges them: whoever names something first has named it. */
+/** Merges kubeconfigs as kubectl does: the first definition of a name wins. */
 export function mergeKubeconfigs(configs: readonly Kubeconfig[]): Kubeconfig {
   const merged = (list: "contexts" | "clusters" | "users"): ReadonlyMap<string, KubeconfigEntry> =>
     new Map(configs.toReversed().flatMap((config) => [...config[list]]));

@@ -5,8 +5,8 @@ import type { Kubeconfig } from "./kubeconfig.ts";
 import { resolvePath } from "./kubeconfig-path.ts";
 
 /**
- * Reads the kubeconfig that kubectl would use: the file named; else those of the variable `KUBECONFIG`, merged, of which
- * some, but not all, may be missing; else `~/.kube/config`, which may be missing, too (an empty kubeconfig then).
+ * Loads the kubeconfig that kubectl would use: `path` if given, else the files in `KUBECONFIG` merged (at least one
+ * must exist), else `~/.kube/config` (treated as empty if missing).
  *
  * @throws ControllerError `InvalidKubeconfig`
  */

@@ -11,15 +11,15 @@ import type { KubeconfigEntry } from "./kubeconfig-entry.ts";
 import { refreshIdToken } from "./oidc-refresh.ts";
 import type { OidcIssuer, OidcTokens } from "./oidc-refresh.ts";
 
-/** A token that ends so soon is as good as over, as client-go has it. */
+/** As in client-go, a token this close to expiry counts as expired. */
 const expirySlackMs = 10_000;
-/** Another process that renews the tokens of the same file has this long. */
+/** How long to wait for another process to release the kubeconfig lock. */
 const lockWaitMs = 10_000;
 const lockPollMs = 100;
-/** A provider that did not help is not asked again for the next request. */
+/** Minimum delay before retrying a failed refresh. */
 const pauseMs = 1_000;
 
-/** The tokens that a user of a kubeconfig logs in with, and where to renew them. @throws ControllerError `InvalidKubeconfig` */
+/** Reads a kubeconfig user's `oidc` auth provider. @throws ControllerError `InvalidKubeconfig` */
 export function oidcCredentialsOf(
   runtime: Pick<Runtime, "clock" | "network">,
   system: LocalSystem,
@@ -52,7 +52,7 @@ export function oidcCredentialsOf(
 
 interface OidcOptions {
   readonly userName: string;
-  /** The kubeconfig that the tokens stand in. */
+  /** The kubeconfig file that holds the tokens. */
   readonly path: string | undefined;
   readonly tokens: OidcTokens;
   readonly issuer: OidcIssuer;
@@ -60,10 +60,11 @@ interface OidcOptions {
 }
 
 /**
- * Logs in with an id token of an OpenID provider, and renews it with the refresh token beside it. Many providers take a
- * refresh token only once. So the kubeconfig is locked (`<file>.lock`, as kubectl does it) and read again before: perhaps
- * somebody else has renewed. And the new tokens are written to it after, or the next process would be locked out. Tokens
- * that came without a file are never renewed.
+ * Authenticates with an OIDC ID token and refreshes it when it expires.
+ *
+ * Many providers accept a refresh token only once. So a refresh locks the kubeconfig (`<file>.lock`, as kubectl does),
+ * rereads it in case another process has already refreshed, and writes the new tokens back for the next process. Tokens
+ * that were not loaded from a file are never refreshed.
  */
 class OidcCredentials implements CredentialSource {
   readonly #runtime: Pick<Runtime, "clock" | "network">;
@@ -71,7 +72,7 @@ class OidcCredentials implements CredentialSource {
   readonly #options: OidcOptions;
   readonly #closing = new AbortController();
   #tokens: OidcTokens;
-  /** A refresh token that could not be written: the one in the file is used up. */
+  /** A refresh token that could not be saved. The one in the file has already been used. */
   #unwritten: string | undefined;
   #renewing: Promise<OidcTokens> | undefined;
   #failure: { readonly error: unknown; readonly atMs: number } | undefined;
@@ -171,7 +172,7 @@ class OidcCredentials implements CredentialSource {
     );
   }
 
-  /** Where the config of this user is in the file. */
+  /** The YAML path of this user's auth provider config. */
   #pathInside(config: unknown): readonly (string | number)[] {
     const { users } = (config ?? {}) as { readonly users?: readonly { readonly name?: unknown }[] };
     const index = users?.findIndex((user) => user.name === this.#options.userName) ?? -1;
@@ -226,7 +227,7 @@ function tokensAt(config: unknown, path: readonly (string | number)[]): OidcToke
   };
 }
 
-/** When a JSON Web Token ends, by the wall clock (RFC 7519 §4.1.4); `undefined` where it does not say. */
+/** A JWT's `exp` claim (RFC 7519 §4.1.4) in epoch milliseconds, or `undefined` if it has none. */
 function expiryOf(token: string): number | undefined {
   try {
     const claims: unknown = JSON.parse(Buffer.from(token.split(".")[1] ?? "", "base64url").toString());

@@ -1,13 +1,12 @@
 import type { HttpClientRequest, Runtime } from "@meridian/runtime";
 import { deadlineSignal } from "../../deadline-signal.ts";
 
-/** Tokens of an OpenID provider. */
 export interface OidcTokens {
   readonly idToken?: string;
   readonly refreshToken?: string;
 }
 
-/** An OpenID provider, and as which of its clients to ask it. */
+/** An OpenID provider and the client credentials to use with it. */
 export interface OidcIssuer {
   readonly url: string;
   readonly clientId: string;
@@ -21,10 +20,10 @@ const deadlineMs = 30_000;
 const answerBytesMax = 1024 * 1024;
 
 /**
- * Gets a new id token for a refresh token (OpenID Connect Core 1.0 §12), at the token endpoint that the provider's
- * configuration names (OpenID Connect Discovery 1.0 §4).
+ * Exchanges a refresh token for a new ID token (OpenID Connect Core 1.0 §12) at the token endpoint in the provider's
+ * discovery document (OpenID Connect Discovery 1.0 §4).
  *
- * @throws Error that says what the provider answered, without tokens
+ * @throws Error describing the provider's response, without any token
  */
 export async function refreshIdToken(
   runtime: Pick<Runtime, "clock" | "network">,
@@ -89,7 +88,7 @@ async function askJson(
   }
   const fields = answer as Record<string, unknown>;
   if (response.status === 200) return fields;
-  // RFC 6749 §5.2: `invalid_grant` is what a refresh token that was used before gets.
+  // RFC 6749 §5.2: a reused refresh token gives `invalid_grant`.
   throw new Error(
     `${origin}${pathname} returned HTTP ${response.status}: ${typeof fields["error"] === "string" ? fields["error"] : "no error code"}`,
   );

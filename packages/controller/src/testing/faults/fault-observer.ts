@@ -1,17 +1,17 @@
 import type { EventFault } from "./fault.ts";
 
-/** A fault and the event of a watch that it befalls. */
+/** A fault and the watch event that it was applied to. */
 export interface BefallenEvent {
   readonly fault: EventFault;
-  /** The event as the server sent it, with its line feed. */
+  /** The event as the server sent it, including the newline. */
   readonly line: Uint8Array;
-  /** False: a delay that has only begun; it is told once more when the event goes on. */
+  /** False at the start of a delay. The observer is called again, with true, when the event is delivered. */
   readonly over: boolean;
 }
 
-/** Who is told of what a box does. Both are called in the middle of it, so they must not throw. */
+/** Observes a `FaultyHttp`. The callbacks run synchronously during its work and must not throw. */
 export interface FaultObserver {
-  /** The mode, the watches that are open or the events held back may be others now. Comes often. */
+  /** Called, frequently, when `mode`, `watches` or `heldEvents` may have changed. */
   readonly onChange?: () => void;
   readonly onEventFault?: (befallen: BefallenEvent) => void;
 }

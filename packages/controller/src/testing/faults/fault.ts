@@ -1,43 +1,43 @@
 import type { HttpClientRequest, HttpHeaders } from "@meridian/runtime";
 
-/** How a watch is ended from between: as a server ends it, inside a document, or as a connection that breaks. */
+/** How to end a watch: cleanly, in the middle of a document, or with a connection reset. */
 export type CutKind = "clean" | "inside" | "broken";
 
-/** An answer in the server's place: a Status, as API servers refuse. */
+/** An injected error response, sent as a Status. */
 export interface Refusal {
   readonly code: number;
   readonly reason?: string;
   readonly message?: string;
-  /** Said in the Status and as a header. */
+  /** Sent both in the Status and as a `Retry-After` header. */
   readonly retryAfterSeconds?: number;
   readonly headers?: HttpHeaders;
 }
 
-/** What befalls one request and its answer. */
+/** A fault to inject into one request. */
 export type RequestFault =
   | { readonly do: "refuse"; readonly with: Refusal }
-  /** It never gets to the server. */
+  /** The request never reaches the server. */
   | { readonly do: "unreachable" }
-  /** The server does it, and the connection breaks before its answer is there. */
+  /** The server processes the request, but the connection breaks before the response. */
   | { readonly do: "loseAnswer" }
-  /** The server does it, and nothing is ever heard of it again. */
+  /** The server processes the request, but the response never arrives. */
   | { readonly do: "swallow" }
-  /** Half of the answer comes, and then its end, or the end of the connection. */
+  /** Half of the response arrives, and then it ends cleanly or the connection breaks. */
   | { readonly do: "truncate"; readonly how: "clean" | "broken" }
-  /** The answer comes later; those of other requests overtake it. */
+  /** The response is delayed, so later responses can overtake it. */
   | { readonly do: "delay"; readonly ms: number };
 
-/** What befalls one event of a watch. */
+/** A fault to inject into one watch event. */
 export type EventFault =
-  /** The connection breaks in the middle of it. */
+  /** The connection breaks in the middle of the event. */
   | { readonly do: "break" }
   | { readonly do: "double" }
-  /** It keeps what follows waiting, in order. */
+  /** The event is delayed, and later events wait behind it. */
   | { readonly do: "delay"; readonly ms: number }
-  /** It is missing, and nobody notices: what no honest network does, so a checker must. */
+  /** The event is silently dropped. TCP never does this, so use it to verify that a test detects lost events. */
   | { readonly do: "drop" };
 
-/** Refusals that every client meets one day. */
+/** Common API server errors. */
 export const refusals: {
   readonly [
     name in "expired" | "unauthorized" | "busy" | "broken" | "unavailable" | "tooLargeVersion"
@@ -48,11 +48,11 @@ export const refusals: {
   busy: { code: 429, reason: "TooManyRequests", message: "too many requests", retryAfterSeconds: 1 },
   broken: { code: 500, reason: "InternalError", message: "storage is unavailable" },
   unavailable: { code: 503, reason: "ServiceUnavailable", message: "starting" },
-  // Old servers say it in the message only.
+  // Old servers report this only in the message.
   tooLargeVersion: { code: 504, reason: "Timeout", message: "Too large resource version: 9, current: 8" },
 };
 
-/** The Status of a refusal, as it stands in an answer or in an ERROR event. */
+/** The Status for an error response or ERROR event. */
 export function statusOfRefusal({ code, reason, message, retryAfterSeconds }: Refusal): object {
   return {
     kind: "Status",
@@ -66,7 +66,6 @@ export function statusOfRefusal({ code, reason, message, retryAfterSeconds }: Re
   };
 }
 
-/** Whether a request asks for a watch. */
 export function isWatch({ target }: HttpClientRequest): boolean {
   return /[?&]watch=(?:1|true)\b/.test(target);
 }

@@ -1,23 +1,23 @@
 import type { LineKind } from "./watch-line.ts";
 
-/** Octets on their way. */
+/** A buffered part of a response body. */
 export interface Piece {
   readonly octets: Uint8Array;
-  /** What it is where it is a whole line of a watch: on such ones faults may fall. */
+  /** Set if the piece is a complete watch line, which event faults can apply to. */
   readonly line?: LineKind;
 }
 
-/** Octets that wait between server and client at most; then the server has to wait, as TCP would have it. */
+/** Buffer limit, beyond which the server gets backpressure as with TCP. */
 const heldBytesMax = 1024 * 1024;
 
-/** Lines of the past that are kept at least: enough to repeat one. A long run must not keep everything that was ever said. */
+/** The minimum number of past lines kept for replay. Older ones are dropped to bound memory. */
 const pastMax = 100;
 
-/** One request that is under way, with what has come of its answer and has not been let through. */
+/** An in-flight request and the buffered, undelivered part of its response. */
 export class FaultyExchange {
-  /** Aborts when the exchange broke, or when the caller's signal does. */
+  /** Aborts when the request fails or the caller's signal aborts. */
   readonly signal: AbortSignal;
-  /** What came through on watches of the same objects, the oldest first. */
+  /** Events delivered on watches of the same selection, oldest first. */
   readonly past: Uint8Array[];
   readonly #own = new AbortController();
   readonly #callers: AbortSignal | undefined;
@@ -36,12 +36,12 @@ export class FaultyExchange {
     if (callers?.aborted === true) this.#onAbort();
   }
 
-  /** What is to be let through next. */
+  /** The next piece to deliver. */
   get first(): Piece | undefined {
     return this.#pieces[0];
   }
 
-  /** Events that wait here. */
+  /** The number of buffered watch events. */
   get waitingEvents(): number {
     return this.#pieces.filter(({ line }) => line === "event").length;
   }
@@ -53,48 +53,47 @@ export class FaultyExchange {
     this.#move();
   }
 
-  /** Takes the first piece away. */
   shift(): void {
     this.#bytes -= this.#pieces.shift()?.octets.length ?? 0;
     this.#move();
   }
 
-  /** Adds a line to the past. */
+  /** Records a delivered line for replay. */
   remember(line: Uint8Array): void {
     this.past.push(line);
     if (this.past.length > 2 * pastMax) this.past.splice(0, pastMax);
   }
 
-  /** Nothing comes any more; what is here is still delivered, and then the error, if there is one. */
+  /** Ends the response. Buffered pieces are still delivered, followed by the error, if any. */
   end(error?: unknown): void {
     this.#end ??= error === undefined ? {} : { error };
     this.#move();
   }
 
-  /** True when the answer is over and nothing of it is left. @throws what ended it, if that was a failure */
+  /** True when the response has ended and is fully delivered. @throws the error that ended it, if any */
   get over(): boolean {
     if (this.#pieces.length > 0 || this.#end === undefined) return false;
     if ("error" in this.#end) throw this.#end.error;
     return true;
   }
 
-  /** Breaks the exchange at once. */
+  /** Aborts the request immediately. */
   fail(error: unknown): void {
     this.#own.abort(error);
     this.#move();
   }
 
-  /** Resolves when something came, went or ended. */
+  /** Resolves at the next change to the buffer or its state. */
   moved(): Promise<void> {
     return new Promise((resolve) => this.#wake.push(resolve));
   }
 
-  /** Resolves when there is room for more. */
+  /** Resolves when the buffer is within its limit. */
   async room(): Promise<void> {
     while (this.#bytes > heldBytesMax && !this.signal.aborted) await this.moved();
   }
 
-  /** The reader has left: nothing is received any more. */
+  /** Aborts the request after the client has stopped reading. */
   close(reason: unknown): void {
     this.#callers?.removeEventListener("abort", this.#onAbort);
     this.fail(reason);

@@ -19,23 +19,24 @@ import { changedBookmark, lineKind } from "./watch-line.ts";
 import { WatchPast } from "./watch-past.ts";
 import { withHttpClient } from "./with-http-client.ts";
 
-/** A fault that waits for its request. */
+/** A queued fault and the requests that it applies to. */
 interface WaitingFault {
   readonly fault: RequestFault;
   readonly meant: (request: HttpClientRequest) => boolean;
 }
 
-/** Which requests a fault is for. */
+/** Selects the requests that a fault applies to. */
 export interface FaultAim {
-  /** How many requests in a row. Default 1. */
+  /** The number of consecutive matching requests. Default 1. */
   readonly times?: number;
-  /** Default: any. */
+  /** Default: all requests. */
   readonly only?: (request: HttpClientRequest) => boolean;
 }
 
 /**
- * A middlebox between clients and their API server that does what networks and servers under stress do, when it is told to.
- * Neither end knows of it.
+ * A fault-injecting proxy between clients and their API server, transparent to both.
+ *
+ * Response bodies are split into chunks at random offsets unless `chunks` is `"whole"`.
  *
  * ```ts
  * const box = new FaultyHttp(runtime);
@@ -45,15 +46,13 @@ export interface FaultAim {
  * box.failWatches(refusals.expired);                          // an ERROR event inside a 200
  * box.silence();                                              // a black hole, until box.connect()
  * ```
- *
- * Octets are cut and joined at random places, as connections do it, unless `chunks` is "whole".
  */
 export class FaultyHttp {
-  /** Bookmarks do not come through, but for the one that ends the initial state. */
+  /** Drops all bookmarks except the one that ends a streaming list's initial events. */
   suppressBookmarks = false;
-  /** The bookmark that ends the initial state comes without its mark, as through some proxies. */
+  /** Strips the `k8s.io/initial-events-end` annotation from its bookmark, as some proxies do. */
   stripInitialEventsEnd = false;
-  /** Each answer waits for a time between these, so that answers overtake each other. */
+  /** Delays each response by a random time in this range, so that responses are reordered. */
   answerDelayMs: { readonly min: number; readonly max: number } = { min: 0, max: 0 };
   readonly #clock: Pick<Clock, "sleep" | "monotonicMs">;
   readonly #random: Pick<Random, "uint32" | "float">;
@@ -86,29 +85,29 @@ export class FaultyHttp {
     return this.#mode;
   }
 
-  /** How many watches are open. */
+  /** The number of open watches. */
   get watches(): number {
     return this.#watches.size;
   }
 
-  /** When the newest watch was answered, by the clock's `monotonicMs`; `-Infinity` before the first. */
+  /** Monotonic time at which the latest watch got its response, or `-Infinity` before the first. */
   get watchAnsweredMs(): number {
     return this.#watchAnsweredMs;
   }
 
-  /** Events of watches that came from the server and have not been let through. */
+  /** The number of watch events received from the server but not yet delivered. */
   get heldEvents(): number {
     let held = 0;
     for (const exchange of this.#exchanges) held += exchange.waitingEvents;
     return held;
   }
 
-  /** The runtime with this box before its HTTP clients. */
+  /** Returns a runtime whose HTTP clients go through this proxy. */
   inFrontOf(runtime: Runtime): Runtime {
     return withHttpClient(runtime, (options) => this.client(runtime.network.httpClient(options)));
   }
 
-  /** A client with this box before it. */
+  /** Wraps an HTTP client so that it goes through this proxy. */
   client(inner: HttpClient): HttpClient {
     return {
       request: (request) => this.#request(inner, request),
@@ -116,13 +115,13 @@ export class FaultyHttp {
     };
   }
 
-  /** Breaks what is under way; new exchanges wait, as a dial does that nobody answers, until `connect`. */
+  /** Breaks all in-flight requests. New ones hang, like an unanswered dial, until `connect`. */
   cut(): void {
     this.#leaveOpen("cut");
     for (const exchange of [...this.#exchanges]) exchange.fail(broken());
   }
 
-  /** Lets nothing through in either direction and breaks nothing; at `connect` all of it comes. */
+  /** Stalls all traffic without breaking connections. It is delivered after `connect`. */
   silence(): void {
     this.#leaveOpen("silent");
   }
@@ -143,12 +142,12 @@ export class FaultyHttp {
     }
   }
 
-  /** Sends an ERROR event on the watches that are open now, and leaves them open. */
+  /** Sends an ERROR event on all open watches without closing them. */
   failWatches(refusal: Refusal): void {
     this.forge(`${JSON.stringify({ type: "ERROR", object: statusOfRefusal(refusal) })}\n`);
   }
 
-  /** Delivers to each watch a line of its past once more: the last one, or one so many before it. */
+  /** Replays a past event on each watch: the last one, or the one `back` events before it. */
   repeat(back: number): void {
     for (const watch of this.#watches) {
       const octets = watch.past.at(-1 - back);
@@ -156,32 +155,32 @@ export class FaultyHttp {
     }
   }
 
-  /** Delivers octets to each watch that no server sent. */
+  /** Injects arbitrary text into each open watch. */
   forge(text: string): void {
     for (const watch of this.#watches) watch.push(piece(text));
   }
 
-  /** Holds everything up from now on for so long; what waits then arrives at once and in order. */
+  /** Stalls all traffic for `ms`, then delivers it in order. */
   hold(ms: number): void {
     this.#heldUntilMs = Math.max(this.#heldUntilMs, this.#clock.monotonicMs() + ms);
   }
 
-  /** The next requests (that are meant) meet this fault; faults for the same request meet it in turn. */
+  /** Injects a fault into the next matching requests. Queued faults are applied in order, one per request. */
   befallRequest(fault: RequestFault, { times = 1, only = () => true }: FaultAim = {}): void {
     for (let count = 0; count < times; count++) this.#requestFaults.push({ fault, meant: only });
   }
 
-  /** The next event of a watch meets this fault. */
+  /** Injects a fault into the next watch event. */
   befallEvent(fault: EventFault): void {
     this.#eventFaults.push(fault);
   }
 
-  /** Forgets the faults that wait for an event. */
+  /** Clears the queued event faults. */
   spareEvents(): void {
     this.#eventFaults.length = 0;
   }
 
-  /** Forgets the faults that have not met anything, and lets everything through. */
+  /** Clears all faults and restores normal traffic. */
   calm(): void {
     this.#requestFaults.length = 0;
     this.spareEvents();
@@ -252,7 +251,7 @@ export class FaultyHttp {
     if (ms > 0) await this.#clock.sleep(ms, signal);
   }
 
-  /** Takes what the server sends: a watch by lines, everything else as it comes. */
+  /** Buffers the server's response: line by line for a watch, and otherwise chunk by chunk. */
   async #receive(
     response: HttpClientResponse,
     how: {
@@ -280,12 +279,12 @@ export class FaultyHttp {
       if (cutter.rest.length > 0) exchange.push({ octets: cutter.rest });
       exchange.end();
     } catch (error) {
-      // What is here already still arrives; the failure comes after it.
+      // Buffered data is delivered before the error.
       exchange.end(error);
     }
   }
 
-  /** The body as the client gets it. */
+  /** The response body that the client reads. */
   async *#body(exchange: FaultyExchange): AsyncGenerator<Uint8Array, void> {
     try {
       for (;;) {
@@ -319,7 +318,7 @@ export class FaultyHttp {
       await this.#passable(exchange.signal);
       this.#observer.onEventFault?.({ fault, line, over: true });
     }
-    // Not before: what is late is still held back.
+    // Dequeue only now, so that a delayed event still counts as held.
     this.#take(exchange);
     if (fault?.do === "drop") return;
     if (fault?.do === "break") {
@@ -339,7 +338,7 @@ export class FaultyHttp {
     return this.#chunks === "whole" ? [octets] : randomChunks(octets, this.#random);
   }
 
-  /** Resolves when the box lets something through; rejects when the signal aborts. */
+  /** Resolves when traffic may flow. Rejects if the signal aborts. */
   async #passable(signal: AbortSignal): Promise<void> {
     for (;;) {
       signal.throwIfAborted();
@@ -366,5 +365,4 @@ function broken(): NetworkError {
   return new NetworkError("Broken", "connection reset by an injected fault");
 }
 
-/** An answer that does not come. */
 const never = (): Promise<void> => new Promise(() => {});

@@ -1,10 +1,9 @@
-/** What waits until it is opened. */
+/** A promise that is resolved by calling `open`. */
 export interface Gate {
   readonly opened: Promise<void>;
   readonly open: () => void;
 }
 
-/** One that is closed. */
 export function gate(): Gate {
   let open = (): void => {};
   const opened = new Promise<void>((resolve) => (open = resolve));

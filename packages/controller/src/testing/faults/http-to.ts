@@ -1,7 +1,7 @@
 import { NetworkError } from "@meridian/runtime";
 import type { HttpClient, HttpHandler } from "@meridian/runtime";
 
-/** An HTTP client whose requests are calls of a handler: no network, no time between. */
+/** An HTTP client that calls a handler directly, without a network or any delay. */
 export function httpTo(handler: HttpHandler): HttpClient {
   const closing = new AbortController();
   return {
@@ -40,6 +40,6 @@ async function* chunks(
     signal.throwIfAborted();
     yield chunk;
   }
-  // A handler ends its body when the client goes; to the client that is no end.
+  // A handler ends its body on abort, but the client must see an error and not a clean end.
   signal.throwIfAborted();
 }

@@ -1,5 +1,5 @@
 /**
- * What networks and servers under stress do to clients, on request, on any runtime.
+ * HTTP fault injection for Kubernetes clients, on any runtime.
  *
  * @module @meridian/controller/faults
  */

@@ -1,10 +1,10 @@
 const lineFeed = 10;
 
-/** Cuts octets that arrive in any portions into lines, each with its line feed. */
+/** Splits a chunked byte stream into lines, keeping the newlines. */
 export class LineCutter {
   #parts: Uint8Array[] = [];
 
-  /** The lines that are complete now. The octets may be reused afterwards. */
+  /** Returns the lines that this chunk completes. The caller may reuse the chunk afterwards. */
   push(octets: Uint8Array): readonly Uint8Array[] {
     const lines: Uint8Array[] = [];
     let start = 0;
@@ -17,13 +17,12 @@ export class LineCutter {
     return lines;
   }
 
-  /** What came after the last line feed. */
+  /** The bytes after the last newline. */
   get rest(): Uint8Array {
     return joined(this.#parts);
   }
 }
 
-/** One array of several. */
 export function joined(parts: readonly Uint8Array[]): Uint8Array {
   const whole = new Uint8Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;

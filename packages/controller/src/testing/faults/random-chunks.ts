@@ -1,6 +1,6 @@
 import type { Random } from "@meridian/runtime";
 
-/** Octets as connections deliver them: mostly as they are, some in two pieces, and some one by one. */
+/** Randomly yields the bytes whole, in two pieces, or one at a time. */
 export function* randomChunks(
   octets: Uint8Array,
   random: Pick<Random, "uint32">,

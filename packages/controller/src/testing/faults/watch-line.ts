@@ -1,14 +1,13 @@
-/** What a line of a watch tells of: an object, how far the watch has come, or something else. */
 export type LineKind = "event" | "bookmark" | "other";
 
-/** Tells by the beginning of a line, where servers say it. */
+/** Classifies a line by the `type` field, which servers send first. */
 export function lineKind(line: Uint8Array): LineKind {
   const type = /"type"\s*:\s*"(\w+)"/.exec(new TextDecoder().decode(line.subarray(0, 64)))?.[1] ?? "";
   if (type === "BOOKMARK") return "bookmark";
   return ["ADDED", "MODIFIED", "DELETED"].includes(type) ? "event" : "other";
 }
 
-/** What a box does to bookmarks. */
+/** The bookmark faults to apply. */
 export interface BookmarkChanges {
   readonly suppressBookmarks: boolean;
   readonly stripInitialEventsEnd: boolean;
@@ -16,7 +15,7 @@ export interface BookmarkChanges {
 
 const initialEventsEnd = "k8s.io/initial-events-end";
 
-/** The bookmark as it goes on; `undefined`: it does not. */
+/** Applies the faults to a bookmark. Returns `undefined` if it is dropped. */
 export function changedBookmark(line: Uint8Array, changes: BookmarkChanges): Uint8Array | undefined {
   if (!changes.suppressBookmarks && !changes.stripInitialEventsEnd) return line;
   const event = JSON.parse(new TextDecoder().decode(line)) as Bookmark;

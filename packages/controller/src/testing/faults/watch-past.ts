@@ -1,10 +1,10 @@
 import type { HttpClientRequest } from "@meridian/runtime";
 
-/** What came through on watches, the oldest first. Watches of the same objects have one past. */
+/** Delivered watch events, oldest first. Watches with the same path and selectors share one history. */
 export class WatchPast {
   readonly #lines = new Map<string, Uint8Array[]>();
 
-  /** The past of the objects that a watch is about. Whoever delivers a line adds it. */
+  /** Returns the mutable history for a watch request. */
   of({ target }: HttpClientRequest): Uint8Array[] {
     const [path = "", search] = target.split("?");
     const query = new URLSearchParams(search);

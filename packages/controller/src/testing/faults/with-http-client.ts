@@ -1,6 +1,6 @@
 import type { Network, Runtime } from "@meridian/runtime";
 
-/** The runtime with other HTTP clients. */
+/** Returns a runtime with a different HTTP client factory. */
 export function withHttpClient(runtime: Runtime, httpClient: Network["httpClient"]): Runtime {
   const { network } = runtime;
   const other: Network = {

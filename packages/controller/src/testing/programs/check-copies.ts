@@ -5,23 +5,25 @@ import type { ModelOptions } from "./play-program.ts";
 import { randomProgram } from "./program.ts";
 import type { Act, Program } from "./program.ts";
 
-/** How many programs to play, and which. */
+/** Options for `checkCopies`. */
 export interface CheckOptions<T extends KubeObject = KubeObject> extends ModelOptions<T> {
-  /** Default 50. */
+  /** The number of programs to run. Default 50. */
   readonly runs?: number;
-  /** The same seed plays the same programs. Default 1. */
+  /** The same seed generates the same programs. Default 1. */
   readonly seed?: number;
-  /** Acts of a program, at most. Default 60. */
+  /** The maximum number of steps per program. Default 60. */
   readonly length?: number;
 }
 
-/** Attempts to find a shorter program that fails as well. */
+/** Limit on attempts to shrink a failing program. */
 const shrinksMax = 400;
 
 /**
- * Plays random programs of writes, cuts, compactions and refusals over copies of a collection and your handlers, and checks
- * that every copy ends equal to the truth and that each handler saw a history that could have happened: no update before the
- * add, nothing after the delete, the final state last.
+ * Property test for informer handlers. Runs random programs of writes, disconnects, compactions and error responses.
+ * Checks that every cache converges to the API server's state, and that each handler sees a valid sequence: no update
+ * before the add, nothing after the delete, and the final state last.
+ *
+ * @throws Error containing a shrunk failing program, which `playProgram` can replay
  *
  * ```ts
  * test("the addresses follow the services, whatever happens", () =>
@@ -29,13 +31,11 @@ const shrinksMax = 400;
  *     type: services,
  *     object: ({ name, namespace, labels, value }) => service(name, namespace, labels, `10.0.0.${value % 250}`),
  *     subject: () => {
- *       const book = new AddressBook();
- *       return { handler: book.handler, check: (objects) => assert.deepEqual(book.addresses(), addressesOf(objects)) };
+ *       const index = new AddressIndex();
+ *       return { handler: index.handler, check: (objects) => assert.deepEqual(index.addresses(), addressesOf(objects)) };
  *     },
  *   }));
  * ```
- *
- * @throws Error with a short program that fails, to be played again by `playProgram`
  */
 export async function checkCopies<T extends KubeObject = KubeObject>(
   options: CheckOptions<T> = {},
@@ -67,7 +67,7 @@ async function failureOf<T extends KubeObject>(
   }
 }
 
-/** Leaves acts out, many and then few, as long as the rest fails. */
+/** Removes steps, in ever smaller groups, for as long as the program still fails. */
 async function shrunk<T extends KubeObject>(program: Program, options: ModelOptions<T>): Promise<Program> {
   let acts: readonly Act[] = program.acts;
   let attempts = 0;

@@ -3,13 +3,16 @@ import type { KubeObject } from "@meridian/kube";
 import type { InformerHandler } from "../../informer/informer-handler.ts";
 
 /**
- * A handler that checks whether what it is told could have happened, and passes it on: nothing is updated or deleted that
- * was not added, nothing is added twice, each update starts from the state told before, another uid is another object,
- * versions do not go back, and no call begins before the last has ended. A call that the inner handler fails does not count,
- * since it is made again.
+ * Wraps a handler and checks its sequence of calls:
+ *
+ * - Each object is added once, before any update or delete.
+ * - Each update starts from the previously delivered state, keeps the UID, and does not go back in version.
+ * - Calls do not overlap.
+ *
+ * A call that fails in the inner handler is not recorded, since it will be retried.
  */
 export class HandlerHistory<T extends KubeObject = KubeObject> {
-  /** What to give to `informer.addHandler`. */
+  /** The handler to pass to `informer.addHandler`. */
   readonly handler: InformerHandler<T>;
   readonly #objects = new Map<string, T>();
   readonly #problems: string[] = [];
@@ -37,22 +40,22 @@ export class HandlerHistory<T extends KubeObject = KubeObject> {
     };
   }
 
-  /** What could not have happened, in words. */
+  /** Descriptions of the violations found so far. */
   get problems(): readonly string[] {
     return this.#problems;
   }
 
-  /** Calls that succeeded so far. */
+  /** The number of successful calls. */
   get calls(): number {
     return this.#calls;
   }
 
-  /** What there is, for all that the handler was told. */
+  /** The current objects according to the handler's events. */
   get objects(): ReadonlyMap<string, T> {
     return this.#objects;
   }
 
-  /** @throws Error with the first problem, or with what differs where the objects told are not exactly these */
+  /** @throws Error with the first violation, or if the handler's objects differ from `expected` */
   check(expected: Iterable<T>): void {
     if (this.#problems.length > 0) throw new Error(`invalid sequence of handler calls: ${this.#problems[0]}`);
     const told = [...this.#objects.values()].map(stateOf).sort().join("\n");
@@ -118,7 +121,7 @@ function stateOf({ metadata }: KubeObject): string {
   return `${objectKey(metadata)} ${metadata.uid}@${metadata.resourceVersion}`;
 }
 
-/** Versions are decimal numbers since Kubernetes 1.35 says so; any other cannot be compared. */
+/** Versions are decimal numbers since Kubernetes 1.35. Others cannot be compared. */
 function versionOf({ metadata }: KubeObject): number {
   const version = Number(metadata.resourceVersion);
   return Number.isNaN(version) ? Infinity : version;

@@ -12,28 +12,28 @@ import { ApiTruth } from "../truth/api-truth.ts";
 import { HandlerHistory } from "./handler-history.ts";
 import type { Act, Program } from "./program.ts";
 
-/** What a program is played over. */
+/** Options for `playProgram`. */
 export interface ModelOptions<T extends KubeObject = KubeObject> {
-  /** What the collection holds. Default: ConfigMaps. */
+  /** The resource type. Default: ConfigMaps. */
   readonly type?: ResourceType;
-  /** An object of that type; `value` is another one at each write. `labels` have to be among its labels. */
+  /** Builds an object of that type. `value` differs on each write. The object must carry the given `labels`. */
   readonly object?: (at: ModelObject) => T;
-  /** What is to be tested: made anew for each handler of each copy. Default: a handler that does nothing. */
+  /** Creates the code under test, once per handler of each informer. Default: a no-op handler. */
   readonly subject?: (world: ModelWorld) => ModelSubject<T>;
-  /** Changes the informers. */
+  /** Overrides for the informers' options. */
   readonly informer?: Partial<InformerOptions<T>>;
-  /** Called at the end, when everything has come to rest: throws where something is not as it should be. */
+  /** A final assertion, called after all faults have ended and the caches have converged. */
   readonly atRest?: (world: ModelWorld) => void | Promise<void>;
 }
 
 /** A handler under test. */
 export interface ModelSubject<T extends KubeObject = KubeObject> {
   readonly handler: InformerHandler<T>;
-  /** Called at the end with the objects that there are for the handler's copy: throws where it has arrived somewhere else. */
+  /** A final assertion, called with the server's objects that match this handler's informer. */
   readonly check?: (objects: readonly T[]) => void | Promise<void>;
 }
 
-/** What an object of the model is to be made from. */
+/** The inputs for building a test object. */
 export interface ModelObject {
   readonly name: string;
   readonly namespace: string;
@@ -41,21 +41,20 @@ export interface ModelObject {
   readonly value: number;
 }
 
-/** Where a program is played. */
+/** The simulated environment in which a program runs. */
 export interface ModelWorld {
   readonly truth: ApiTruth;
   readonly box: FaultyHttp;
-  /** Of the process that the copies are in. */
+  /** The runtime of the process that runs the informers. */
   readonly runtime: Runtime;
   readonly client: KubeClient;
   readonly type: ResourceType;
 }
 
 const shownLabel = { shown: "yes" };
-/** Where objects are, by their names. */
 const namespaceOf = (name: string): string => (name < "d" ? "model" : "other");
 
-/** Which part of the collection a copy follows; the first two are there from the start. */
+/** The selections that informers cycle through. The first two are started with every program. */
 const parts: readonly Part[] = [
   { selection: {}, selects: () => true },
   {
@@ -63,7 +62,7 @@ const parts: readonly Part[] = [
     selects: ({ metadata }) => metadata.labels?.["shown"] === "yes",
   },
   { selection: { namespace: "model" }, selects: ({ metadata }) => metadata.namespace === "model" },
-  // Each namespace has a version of its own, and the copy's is only that of the one furthest behind.
+  // Each namespace has its own resource version, and the informer reports only the oldest.
   { selection: { namespaces: ["model", "other"] }, selects: () => true, ofSeveralVersions: true },
 ];
 
@@ -77,14 +76,13 @@ interface Part {
   readonly ofSeveralVersions?: true;
 }
 
-/** A copy, and which part of the collection it follows. */
+/** An informer with its selection and handlers. */
 interface Followed<T extends KubeObject> {
   readonly informer: Informer<T>;
   readonly part: Part;
   readonly listeners: Listener<T>[];
 }
 
-/** A handler of a copy. */
 interface Listener<T extends KubeObject> {
   readonly history: HandlerHistory<T>;
   readonly subject: ModelSubject<T> | undefined;
@@ -92,10 +90,10 @@ interface Listener<T extends KubeObject> {
 }
 
 /**
- * Plays a program. At each moment every synced copy has to be the collection at the copy's version; in the end, when all
- * faults are over, every copy and what every handler was told have to equal the truth.
+ * Runs a program. At every step, each synced cache must equal the server's state at the cache's version. After all
+ * faults have ended, every cache and every handler must have converged to the server's current state.
  *
- * @throws Error that says what was wrong
+ * @throws Error describing the violation
  */
 export async function playProgram<T extends KubeObject = KubeObject>(
   program: Program,
@@ -159,7 +157,7 @@ class Play<T extends KubeObject> {
       case "tick":
         return truth.tick();
       case "compact":
-        // All that is known up to now, and a little more, is too old.
+        // Advance the version first, so that every version seen so far expires.
         truth.tick();
         return truth.compact();
       case "bookmark":
@@ -213,13 +211,13 @@ class Play<T extends KubeObject> {
     }
   }
 
-  /** Ends all faults, lets everything come to rest, and compares. */
+  /** Ends all faults, waits for convergence, and checks the final state. */
   async end(): Promise<void> {
     const { truth, box, type, client } = this.#world;
     const simulation = this.#simulation;
     box.calm();
     simulation.heal();
-    // The longest that anything may take: a watch that was made silent, and the waits behind it.
+    // Long enough for the slowest recovery: a stalled watch timing out, plus backoff.
     await simulation.run({ untilMs: simulation.nowMs + 900_000 });
     for (const { informer, part, listeners } of this.#copies) {
       await simulation.run({ until: () => informer.connected, untilMs: simulation.nowMs + 60_000 });
@@ -271,7 +269,9 @@ class Play<T extends KubeObject> {
     copy.listeners.push({ history, subject, registration: copy.informer.addHandler(history.handler) });
   }
 
-  /** Of the first copy the newest handler but its first; it may know anything from then on, but nothing impossible. */
+  /**
+   * Removes the first informer's newest handler, keeping at least one. Its history may be incomplete but must be valid.
+   */
   #removeHandler(): void {
     const [copy] = this.#copies;
     if (copy === undefined || copy.listeners.length < 2) return;
@@ -309,7 +309,7 @@ function plainObject<T extends KubeObject>(
   return object as unknown as T;
 }
 
-/** Content and version of all objects, so that a copy with the right versions and a wrong content is noticed, too. */
+/** Serializes contents as well as versions, to catch a cache that has the right versions with the wrong contents. */
 function statesOf(objects: readonly KubeObject[]): string {
   const lines = objects.map(({ metadata, ...object }) => {
     const { name, namespace: place, uid, resourceVersion, labels } = metadata;

@@ -2,18 +2,18 @@ import type { Random } from "@meridian/runtime";
 import type { CutKind, EventFault, RequestFault } from "../faults/fault.ts";
 import { refusals } from "../faults/fault.ts";
 
-/** One act of a program against a server, what is between, and its copies. */
+/** One step of a test program, acting on the server, the network or the informers. */
 export type Act =
-  /** A write at the server; `shown` objects are in the selected part of the collection. */
+  /** Creates or updates an object. `shown` objects match the label selector that some informers use. */
   | { readonly do: "put"; readonly name: string; readonly shown: boolean }
   | { readonly do: "remove"; readonly name: string }
-  /** `tick` is a write to another collection; `compact` loses the history up to now. */
+  /** `tick` simulates a write to another collection; `compact` expires all earlier resource versions. */
   | {
       readonly do:
         "tick" | "compact" | "bookmark" | "end watches" | "garbage" | "silence" | "cut" | "connect";
     }
   | { readonly do: "partition" | "heal" | "no bookmarks" | "no initial end" | "overtaking" | "calm" }
-  /** Another handler on the first copy, its end, or another copy. */
+  /** Adds or removes a handler on the first informer, or starts another informer (`copy`). */
   | { readonly do: "handler" | "remove handler" | "copy" }
   | { readonly do: "cut watches"; readonly how: CutKind }
   | { readonly do: "befall request"; readonly fault: RequestFault }
@@ -22,7 +22,7 @@ export type Act =
   | { readonly do: "repeat"; readonly back: number }
   | { readonly do: "hold" | "pass"; readonly ms: number };
 
-/** A program, and everything else that its outcome depends on. */
+/** A reproducible test program: its steps, seed and informer settings. */
 export interface Program {
   readonly seed: number;
   readonly watchList: boolean;
@@ -30,7 +30,7 @@ export interface Program {
   readonly acts: readonly Act[];
 }
 
-/** A program of up to `length` acts. The same numbers give the same program. */
+/** Generates a program of up to `length` steps, deterministically from `random`. */
 export function randomProgram(random: Pick<Random, "uint32">, length: number = 60): Program {
   const pick = <T>(choices: readonly T[]): T => choices[random.uint32() % choices.length] as T;
   const total = kinds.reduce((sum, { weight }) => sum + weight, 0);
@@ -55,7 +55,7 @@ type Draw = <T>(choices: readonly T[]) => T;
 const names = ["a", "b", "c", "d", "e"];
 const refusalNames = Object.keys(refusals) as readonly (keyof typeof refusals)[];
 
-/** How often each kind of act is. Faults that no honest network has are not among them. */
+/** The relative frequency of each step. Faults that real networks do not have, such as dropped events, are excluded. */
 const kinds: readonly { readonly weight: number; readonly make: (pick: Draw) => Act }[] = [
   { weight: 14, make: (pick) => ({ do: "put", name: pick(names), shown: pick([true, false]) }) },
   { weight: 7, make: (pick) => ({ do: "remove", name: pick(names) }) },

@@ -27,34 +27,36 @@ import { watchResponse } from "./truth-watch.ts";
 import type { OpenWatch, Selects } from "./truth-watch.ts";
 import { createdObject, patchedObject, updatedObject } from "./truth-writes.ts";
 
-/** What a truth serves. */
+/** Options for `ApiTruth`. */
 export interface ApiTruthOptions {
-  /** Every kind that requests may mean; all others are answered 404. */
+  /** The types to serve. Requests for others get a 404. */
   readonly types: readonly ResourceType[];
-  /** Hears of each request for another kind: which it was, and what to do. */
+  /** Called with an explanatory message for each request for an unserved type. */
   readonly onUnserved?: (message: string) => void;
   readonly clock: Pick<Clock, "now" | "after">;
-  /** Default 10. */
+  /** The initial resource version. Default 10. */
   readonly firstVersion?: number;
 }
 
-/** Requests answered so far, by what they asked for. */
+/** Request counts by verb. */
 export interface TruthCounts {
   readonly get: number;
-  /** Pages, each of which is a request. */
+  /** Each page counts as one request. */
   readonly list: number;
   readonly watch: number;
   readonly write: number;
 }
 
 /**
- * An API server for tests of controllers: any kinds, no schemas, all in memory, and one history that everything can be
- * compared with. It keeps the rules of reads, watches and writes that clients rely on: one version for the whole store,
- * consistent pages, conflicts, watches from any version that is not compacted, selectors, initial events, finalizers,
- * generations and status subresources. It knows no defaults, no admission, no garbage collection; server-side apply and
- * strategic patches are merge patches here.
+ * An in-memory fake API server for controller tests. It serves any kind without a schema, and keeps its full history so
+ * that tests can compare a cache with any past version.
  *
- * Use `handler` with `network.serveHttp`, or a `FaultyHttp` over `httpTo(truth.handler)` without any network.
+ * It implements a single resource version for the whole store, consistent pagination, conflicts, watches from any
+ * uncompacted version, selectors, initial events, finalizers, generations and status subresources. It has no
+ * defaulting, admission or garbage collection, and treats server-side apply and strategic merge patches as merge
+ * patches.
+ *
+ * Pass `handler` to `network.serveHttp`, or use `httpTo(truth.handler)` to skip the network.
  */
 export class ApiTruth {
   readonly #types: readonly ResourceType[];
@@ -81,12 +83,12 @@ export class ApiTruth {
     return { ...this.#counts };
   }
 
-  /** Watches that are open now. */
+  /** The number of open watches. */
   get openWatches(): number {
     return this.#watches.size;
   }
 
-  /** Creates or replaces an object as it is, without any rules but version and uid. Returns it as stored. */
+  /** Creates or replaces an object without validation, setting only its version, UID and creation time. */
   put<T extends KubeObject>(object: T): T {
     const type = this.#typeOf(object);
     const before = this.#history.get(type, objectKey(object.metadata));
@@ -96,7 +98,7 @@ export class ApiTruth {
     return this.#history.put(type, { ...object, metadata: { ...object.metadata, uid, creationTimestamp } });
   }
 
-  /** Deletes an object, whatever its finalizers say. */
+  /** Deletes an object, ignoring its finalizers. */
   remove(type: ResourceType, ref: { readonly namespace?: string; readonly name: string }): void {
     this.#history.remove(type, objectKey(ref));
   }
@@ -113,22 +115,22 @@ export class ApiTruth {
     return [...this.#history.stateAt(type, version).values()] as T[];
   }
 
-  /** Calls `observer` at each change. The returned function ends it. */
+  /** Calls `observer` for each change. Returns a function that unsubscribes it. */
   observe(observer: (change: TruthChange) => void): () => void {
     return this.#history.observe(observer);
   }
 
-  /** A write to something that nobody here sees: the version moves. */
+  /** Advances the resource version, as a write to another collection would. */
   tick(): void {
     this.#history.tick();
   }
 
-  /** Loses the history up to now: watches and pages of before are answered 410. */
+  /** Compacts the history, so that watches and continue tokens from earlier versions get 410 Gone. */
   compact(): void {
     this.#history.compact(this.#history.version);
   }
 
-  /** Goes back to a version of before, as a server does whose store is restored from a backup. Every watch ends. */
+  /** Rolls back to an earlier version, as when etcd is restored from a backup, and ends all watches. */
   restore(version: number): void {
     this.#history.restore(version);
     this.endWatches();
@@ -139,7 +141,7 @@ export class ApiTruth {
     for (const watch of this.#watches) watch.bookmark();
   }
 
-  /** Ends every watch, as a server does that closes. */
+  /** Ends all watches cleanly, as on an API server shutdown. */
   endWatches(): void {
     for (const watch of [...this.#watches]) watch.end();
   }
@@ -194,7 +196,7 @@ export class ApiTruth {
     throw methodNotAllowedHere();
   }
 
-  /** Stores what a write made, unless it changed nothing; without its last finalizer a deleted object goes. */
+  /** Stores a write unless it is a no-op. Removes a terminating object once it has no finalizers. */
   #store(type: ResourceType, before: KubeObject | undefined, after: KubeObject): HttpResponse {
     if (after === before) return json(200, after);
     const stored = this.#history.put(type, after);
@@ -248,7 +250,7 @@ export class ApiTruth {
         resourceVersion: String(version),
         ...(rest > 0 ? { continue: JSON.stringify([version, last]) } : {}),
       },
-      // As servers send built-in kinds: the list's kind says what its items are.
+      // As in lists of built-in kinds, items omit `apiVersion` and `kind`.
       items: page.map(([, { apiVersion: _apiVersion, kind: _kind, ...item }]) => item),
     });
   }

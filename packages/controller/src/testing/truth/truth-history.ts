@@ -1,19 +1,19 @@
 import { objectKey } from "@meridian/kube";
 import type { KubeObject, ResourceType } from "@meridian/kube";
 
-/** One write, as it became a version. */
+/** One write to the fake API server. */
 export interface TruthChange {
   readonly version: number;
   readonly type: ResourceType;
   /** `namespace/name`, or `name`. */
   readonly key: string;
-  /** Absent: deleted. */
+  /** The new state, or `undefined` for a delete. */
   readonly object: KubeObject | undefined;
-  /** What was there before; absent: nothing. */
+  /** The previous state, or `undefined` for a create. */
   readonly before: KubeObject | undefined;
 }
 
-/** All objects of a server that exists in memory only, and everything that ever happened to them. */
+/** The fake API server's objects and their complete history. */
 export class TruthHistory {
   #changes: TruthChange[] = [];
   readonly #now = new Map<string, Map<string, KubeObject>>();
@@ -30,7 +30,7 @@ export class TruthHistory {
     return this.#version;
   }
 
-  /** Watches and continued lists from before this version are too old. */
+  /** Watches and continue tokens from before this version have expired. */
   get compactedAt(): number {
     return this.#compactedAt;
   }
@@ -39,7 +39,7 @@ export class TruthHistory {
     this.#compactedAt = Math.max(this.#compactedAt, version);
   }
 
-  /** Forgets everything after a version, as a store does that is restored from a backup: versions come again. */
+  /** Discards all changes after a version, like a restore from backup. Later versions are then reused. */
   restore(version: number): void {
     const types = new Map(this.#changes.map(({ type }) => [collectionOf(type), type]));
     for (const [collection, type] of types) this.#now.set(collection, new Map(this.stateAt(type, version)));
@@ -48,12 +48,12 @@ export class TruthHistory {
     this.#compactedAt = Math.min(this.#compactedAt, version);
   }
 
-  /** A version that belongs to nothing here. */
+  /** Advances the version without changing any object. */
   tick(): number {
     return ++this.#version;
   }
 
-  /** Writes an object in its next version, and tells the observers. Returns it with that version. */
+  /** Stores an object at the next version, notifies observers, and returns the stored object. */
   put<T extends KubeObject>(type: ResourceType, object: T): T {
     const stored = withVersion(object, this.#version + 1);
     this.#commit(type, objectKey(object.metadata), stored);
@@ -72,7 +72,7 @@ export class TruthHistory {
     return this.#now.get(collectionOf(type))?.get(key);
   }
 
-  /** The collection as it was at a version, sorted by key. Versions that were compacted stay known here. */
+  /** The collection at a version, sorted by key. Works for compacted versions too. */
   stateAt(type: ResourceType, version: number): ReadonlyMap<string, KubeObject> {
     const collection = collectionOf(type);
     const state =
@@ -100,7 +100,7 @@ export class TruthHistory {
     return found.reverse();
   }
 
-  /** Calls `observer` at each change, before whoever made it goes on. The returned function ends it. */
+  /** Calls `observer` synchronously for each change. Returns a function that unsubscribes it. */
   observe(observer: (change: TruthChange) => void): () => void {
     this.#observers.add(observer);
     return () => void this.#observers.delete(observer);
@@ -119,7 +119,7 @@ export class TruthHistory {
   }
 }
 
-/** Collections are told apart by group and plural: all versions of a group show the same objects. */
+/** Compares group and plural only, since all API versions of a resource share the same objects. */
 export function isSameCollection(one: ResourceType, other: ResourceType): boolean {
   return collectionOf(one) === collectionOf(other);
 }
@@ -128,7 +128,6 @@ function collectionOf({ group, plural }: ResourceType): string {
   return `${plural}.${group}`;
 }
 
-/** The object with another `resourceVersion`. */
 export function withVersion<T extends KubeObject>(object: T, version: number): T {
   return { ...object, metadata: { ...object.metadata, resourceVersion: String(version) } };
 }

@@ -2,13 +2,13 @@ import type { ResourceType } from "@meridian/kube";
 import { badRequest, unknownPath } from "@meridian/kube";
 import type { HttpRequest } from "@meridian/runtime";
 
-/** A request to the API, taken apart. */
+/** A parsed API request. */
 export interface TruthRequest {
   readonly method: string;
   readonly type: ResourceType;
-  /** Absent: all namespaces, or a type without any. */
+  /** `undefined` for all namespaces or a cluster-scoped type. */
   readonly namespace: string | undefined;
-  /** Absent: the collection is meant. */
+  /** `undefined` for a collection request. */
   readonly name: string | undefined;
   readonly subresource: string | undefined;
   readonly query: URLSearchParams;
@@ -17,7 +17,7 @@ export interface TruthRequest {
   readonly signal: AbortSignal;
 }
 
-/** The request in a path of one of these types, or the kind that they lack. @throws StatusError 404 for any other path */
+/** Parses a request, or names the resource if it is not in `types`. @throws StatusError 404 for any other path */
 export function parseTruthRequest(
   request: HttpRequest,
   types: readonly ResourceType[],
@@ -54,7 +54,7 @@ export function parseTruthRequest(
 
 const namespaceSubresources: ReadonlySet<string> = new Set(["status", "finalize"]);
 
-/** The path names a kind by its plural; what is written says more. */
+/** Describes the requested resource, adding the kind from the body if there is one. */
 function kindText({ body, method }: HttpRequest, collection: string): string {
   if (method !== "POST" && method !== "PUT") return collection;
   try {

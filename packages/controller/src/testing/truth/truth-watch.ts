@@ -5,18 +5,16 @@ import { isSameCollection, withVersion } from "./truth-history.ts";
 import type { TruthChange, TruthHistory } from "./truth-history.ts";
 import type { TruthRequest } from "./truth-request.ts";
 
-/** Which objects a request means. */
+/** Whether an object matches a request's namespace and selectors. */
 export type Selects = (object: KubeObject) => boolean;
 
-/** An open watch. */
 export interface OpenWatch {
   readonly type: ResourceType;
-  /** Sends a bookmark of the server's version. */
+  /** Sends a bookmark at the server's current version. */
   readonly bookmark: () => void;
   readonly end: () => void;
 }
 
-/** What a watch is made from. */
 export interface WatchSource {
   readonly history: TruthHistory;
   readonly clock: Pick<Clock, "after">;
@@ -25,13 +23,13 @@ export interface WatchSource {
   readonly onEnd: (watch: OpenWatch) => void;
 }
 
-/** Answers a watch: the initial state if it is asked for, what has happened since, and what happens. @throws StatusError 410 */
+/** Serves a watch: the initial events if requested, then past changes, then live ones. @throws StatusError 410 */
 export function watchResponse(request: TruthRequest, source: WatchSource): HttpResponse {
   const { history, selects } = source;
   const { query, type } = request;
   const streams = query.get("sendInitialEvents") === "true";
   const asked = query.get("resourceVersion") ?? "";
-  // Without a version, or with 0, a watch begins with what is there.
+  // A watch without a version, or from 0, starts with the existing objects.
   const initial = streams || asked === "" || asked === "0";
   const from = initial ? history.version : Number(asked);
   if (from > history.version) throw tooLargeResourceVersion(asked, String(history.version));
@@ -52,7 +50,7 @@ export function watchResponse(request: TruthRequest, source: WatchSource): HttpR
   };
 }
 
-/** Listens from now on: what happens before the body is first read is in it. */
+/** Subscribes immediately, so that changes before the first read of the body are not lost. */
 function watchBody(
   lines: string[],
   { type, query, signal }: TruthRequest,
@@ -97,7 +95,7 @@ function watchBody(
   })();
 }
 
-/** What a change is to those who see a part of the collection: who leaves the part is deleted for them. */
+/** The events for a change under a selector. An object that stops matching is reported as deleted. */
 function changeLines({ object, before, version }: TruthChange, selects: Selects): readonly string[] {
   const was = before !== undefined && selects(before);
   const is = object !== undefined && selects(object);

@@ -15,19 +15,18 @@ import type { Json, KubeObject } from "@meridian/kube";
 import { jsonBody } from "./truth-request.ts";
 import type { TruthRequest } from "./truth-request.ts";
 
-/** An object with the halves that servers treat apart. */
 interface WritableObject extends KubeObject {
   readonly spec?: unknown;
   readonly status?: unknown;
 }
 
-/** What a new object gets from its server. */
+/** The server-assigned values of a new object. */
 export interface Creation {
   readonly uid: string;
   readonly nowMs: number;
 }
 
-/** The object of a POST, as it is to be stored. @throws StatusError */
+/** The object to store for a POST. @throws StatusError */
 export function createdObject(
   request: TruthRequest,
   present: (key: { readonly name: string }) => KubeObject | undefined,
@@ -45,14 +44,14 @@ export function createdObject(
   return newObject(sent, { name, ...creation });
 }
 
-/** The object of a PUT. @throws StatusError */
+/** The object to store for a PUT. @throws StatusError */
 export function updatedObject(request: TruthRequest, before: KubeObject | undefined): KubeObject {
   const sent = sentObject(request, jsonBody(request));
   if (before === undefined) throw notFound(request.type, request.name ?? "");
   return changedObject(request, before, sent);
 }
 
-/** The object of a PATCH; one that is applied may be new. @throws StatusError */
+/** The object to store for a PATCH. An apply patch may create it. @throws StatusError */
 export function patchedObject(
   request: TruthRequest,
   before: KubeObject | undefined,
@@ -87,7 +86,7 @@ function newObject(sent: KubeObject, { name, uid, nowMs }: Creation & { readonly
   };
 }
 
-/** What becomes of `before`: only the half that was addressed changes. Returns `before` itself where nothing does. */
+/** Applies a write to either the status or the rest of the object. Returns `before` itself for a no-op. */
 function changedObject(request: TruthRequest, before: WritableObject, sent: WritableObject): KubeObject {
   const { type, name = "" } = request;
   const { uid, resourceVersion } = sent.metadata;
@@ -117,7 +116,7 @@ function changedObject(request: TruthRequest, before: WritableObject, sent: Writ
   return deepEqual(after, before) ? before : after;
 }
 
-/** Metadata that no client changes. */
+/** Metadata that clients cannot change. */
 function ownedByServer({ metadata }: KubeObject): Partial<KubeObject["metadata"]> {
   const { name, namespace, uid, resourceVersion, creationTimestamp, deletionTimestamp, generation } =
     metadata;
@@ -125,7 +124,7 @@ function ownedByServer({ metadata }: KubeObject): Partial<KubeObject["metadata"]
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }
 
-/** The object that a body means, with its kind and its place. @throws StatusError 400, 422 */
+/** Validates a request body and fills in its type, namespace and name. @throws StatusError 400, 422 */
 function sentObject(request: TruthRequest, value: unknown): WritableObject {
   if (typeof value !== "object" || value === null || Array.isArray(value))
     throw badRequest("the request body is not a JSON object");
@@ -153,7 +152,7 @@ function sentObject(request: TruthRequest, value: unknown): WritableObject {
   return object;
 }
 
-/** kube-apiserver takes six decimals and no other number of them. */
+/** kube-apiserver requires exactly six decimal places in a MicroTime. */
 function checkMicroTimes(object: WritableObject): void {
   const spec = (object.spec ?? {}) as Readonly<Record<string, unknown>>;
   for (const field of ["acquireTime", "renewTime"]) {
