@@ -8,7 +8,7 @@ async function* chunksOf(octets: Uint8Array, cuts: readonly number[]): AsyncGene
   let from = 0;
   for (const cut of [...new Set(cuts)].sort((a, b) => a - b)) {
     if (cut <= from || cut >= octets.length) continue;
-    // A reader may reuse its buffer as soon as the next chunk is asked for.
+    // The producer may reuse its buffer once the next chunk is requested.
     const buffer = octets.slice(from, cut);
     yield buffer;
     buffer.fill(0x7b);
@@ -30,7 +30,7 @@ async function decode(
   return documents;
 }
 
-test("documents cut at any octet, also inside a character, come out whole and in order", async () => {
+test("decodes documents split at any byte, even inside a character", async () => {
   const documents = [{ a: 'ü€😀"\\' }, { nested: [{ b: "}{][" }, []] }, {}, { "": "\\\\" }];
   for (const gap of ["", "\n", " \r\n\t"]) {
     const text = documents.map((document) => JSON.stringify(document)).join(gap);
@@ -46,7 +46,7 @@ test("documents cut at any octet, also inside a character, come out whole and in
   }
 });
 
-test("any objects survive any cuts", async () => {
+test("decodes arbitrary objects with arbitrary chunk boundaries", async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(
@@ -84,13 +84,13 @@ for (const [name, text, code] of failures) {
   });
 }
 
-test("what came before a fault is delivered, also from the same chunk", async () => {
+test("delivers the documents before an error in the same chunk", async () => {
   const stream = decodeJsonStream(chunksOf(new TextEncoder().encode('{"a":1}{"b":2} oops'), []));
   assert.deepEqual([(await stream.next()).value, (await stream.next()).value], [{ a: 1 }, { b: 2 }]);
   await assert.rejects(stream.next(), { code: "MalformedResponse" });
 });
 
-test("what came before a broken end is delivered", async () => {
+test("delivers the documents before a truncated one", async () => {
   const seen: unknown[] = [];
   const reading = async (): Promise<void> => {
     for await (const document of decodeJsonStream(chunksOf(new TextEncoder().encode('{"a":1}{"b'), [])))
@@ -100,7 +100,7 @@ test("what came before a broken end is delivered", async () => {
   assert.deepEqual(seen, [{ a: 1 }]);
 });
 
-test("octets that are no UTF-8 are MalformedResponse", async () => {
+test("invalid UTF-8 is MalformedResponse", async () => {
   const octets = new Uint8Array([0x7b, 0x22, 0xff, 0x22, 0x3a, 0x31, 0x7d]);
   await assert.rejects(decodeJsonStream(chunksOf(octets, [])).next(), { code: "MalformedResponse" });
 });

@@ -45,7 +45,7 @@ const status = (code: number, reason: string, more: object = {}): object => ({
   ...more,
 });
 
-test("each verb is the request that the API knows", async () => {
+test("each verb sends the expected HTTP request", async () => {
   const { client: kube, requests } = client(() => json(webObject), {
     token: "secret",
     origin: "https://h:1/base/",
@@ -81,7 +81,7 @@ test("each verb is the request that the API knows", async () => {
   });
 });
 
-test("subresources, server-side apply and collections have requests of their own", async () => {
+test("subresources, server-side apply and deleteCollection send the expected requests", async () => {
   const { client: kube, requests } = client(() => json(webObject));
   const pods: ResourceType = { ...configMaps, plural: "pods", kind: "Pod" };
   const eviction = { apiVersion: "policy/v1", kind: "Eviction", metadata: web };
@@ -124,7 +124,7 @@ test("a review is created without a name", async () => {
   assert.equal(requests[0]?.target, "/apis/authentication.k8s.io/v1/selfsubjectreviews");
 });
 
-test("an apply that conflicts says whose the fields are", async () => {
+test("an apply conflict names the managers of the conflicting fields", async () => {
   const causes = [
     { reason: "FieldManagerConflict", message: 'conflict with "kubectl"', field: ".spec.replicas" },
   ];
@@ -138,7 +138,7 @@ test("an apply that conflicts says whose the fields are", async () => {
   });
 });
 
-test("what is read by a type that knows its objects is known to the compiler, and a mistake is found", async () => {
+test("the resource type determines the object type at compile time", async () => {
   const { client: kube } = client(() => json({ ...webObject, data: { a: "1" }, items: [] }));
   const { data } = await kube.get(configMapType, web);
   assert.equal(data?.["a"], "1");
@@ -146,11 +146,11 @@ test("what is read by a type that knows its objects is known to the compiler, an
   await kube.update(secretType, secret);
   const made = await kube.create(configMapType, { apiVersion: "v1", kind: "ConfigMap", metadata: web });
   assert.equal(made.data?.["a"], "1", "what is written yields what the type says, not what was sent");
-  // @ts-expect-error -- a Service is no ConfigMap's business
+  // @ts-expect-error -- a Service is not a ConfigMap
   await kube.update(configMapType, { apiVersion: "v1", kind: "Service", metadata: web, data: 7 });
 });
 
-test("warnings of the server are handed over with what they are about", async () => {
+test("onWarning receives server warnings with the request's subject", async () => {
   const warned: string[] = [];
   const { client: kube } = client(
     () => json(webObject, 200, { warning: '299 - "v1beta1 is deprecated", 299 - "unknown field \\"x\\""' }),
@@ -160,7 +160,7 @@ test("warnings of the server are handed over with what they are about", async ()
   assert.deepEqual(warned, ["get configmaps: v1beta1 is deprecated", 'get configmaps: unknown field "x"']);
 });
 
-test("a client that was closed says so, and asks nobody", async () => {
+test("a closed client rejects without sending a request", async () => {
   const { client: kube, requests } = client(() => json(webObject));
   await kube[Symbol.asyncDispose]();
   await assert.rejects(kube.get(configMaps, web), { name: "ApiError", reason: "Closed" });
@@ -168,7 +168,7 @@ test("a client that was closed says so, and asks nobody", async () => {
   assert.equal(requests.length, 0);
 });
 
-test("a list fills in what the wire leaves out, and takes null for no items", async () => {
+test("list fills in apiVersion and kind, and treats null items as empty", async () => {
   const items = [{ metadata: { name: "a" } }, { apiVersion: "v9", kind: "Other", metadata: { name: "b" } }];
   const answers = [
     { kind: "ConfigMapList", apiVersion: "v1", metadata: { resourceVersion: "5" }, items },
@@ -192,7 +192,7 @@ test("a list fills in what the wire leaves out, and takes null for no items", as
   assert.deepEqual((await kube.list(configMaps)).items, []);
 });
 
-test("a refusal names verb, resource, namespace and name, and what the server said", async () => {
+test("an error includes the verb, resource, namespace, name and server message", async () => {
   const { client: kube } = client(() => json(status(404, "NotFound", { details: { name: "web" } }), 404));
   await assert.rejects(kube.get(configMaps, web), {
     name: "ApiError",
@@ -207,7 +207,7 @@ test("a refusal names verb, resource, namespace and name, and what the server sa
   });
 });
 
-test("an answer of something else becomes a Status that names the attempt", async () => {
+test("a non-Status error response is converted to a Status", async () => {
   const { client: kube } = client(() => ({ status: 502, steps: [{ send: "<h1>Bad\n gateway</h1>" }] }));
   await assert.rejects(kube.get(gslbs, web), {
     code: 502,
@@ -215,14 +215,14 @@ test("an answer of something else becomes a Status that names the attempt", asyn
   });
 });
 
-test("an answer that is no object is refused", async () => {
+test("a response that is not a Kubernetes object is rejected", async () => {
   for (const body of ["pong", "[]", "null", "{}"]) {
     const { client: kube } = client(() => ({ steps: [{ send: body }] }));
     await assert.rejects(kube.get(configMaps, web), { reason: "MalformedResponse", code: 0 });
   }
 });
 
-test("an empty name never leaves the client, since it would mean the whole collection", async () => {
+test("an empty name is rejected, since it would address the whole collection", async () => {
   const { client: kube, requests } = client(() => json(webObject));
   await assert.rejects(kube.delete(configMaps, { namespace: "default", name: "" }), {
     reason: "InvalidRequest",
@@ -239,7 +239,7 @@ test("an empty name never leaves the client, since it would mean the whole colle
   assert.equal(requests.length, 0);
 });
 
-test("429 is obeyed for any verb, with the wait that the server names", async () => {
+test("any verb is retried after a 429, honouring Retry-After", async () => {
   const { client: kube, simulation } = client((_, count) =>
     count < 2 ? json(status(429, "TooManyRequests"), 429, { "retry-after": "3" }) : json(webObject),
   );
@@ -252,7 +252,7 @@ const once = (code: number, reason: string): Script => {
   return (_, count) => (count === 0 ? refusal : json(webObject));
 };
 
-test("a 5xx with Retry-After is repeated for reads, and for writes where the server cannot have begun", async () => {
+test("a 5xx with Retry-After is retried for reads, and for writes only on 503", async () => {
   const attempts: readonly (readonly [number, string, "get" | "update", number])[] = [
     [503, "ServiceUnavailable", "get", 2],
     [503, "ServiceUnavailable", "update", 2],
@@ -269,14 +269,14 @@ test("a 5xx with Retry-After is repeated for reads, and for writes where the ser
   }
 });
 
-test("a server that is busy for ever is asked ten times", async () => {
+test("a persistent 429 is attempted ten times", async () => {
   const busy = json(status(429, "TooManyRequests"), 429, { "retry-after": "1" });
   const { client: kube, simulation, requests } = client(() => busy);
   await assert.rejects(simulation.complete(kube.get(configMaps, web)), { code: 429 });
   assert.equal(requests.length, 10);
 });
 
-test("a wait beyond the deadline is not begun", async () => {
+test("does not wait for a retry that would be past the deadline", async () => {
   const { client: kube, simulation } = client(() =>
     json(status(429, "TooManyRequests"), 429, { "retry-after": "60" }),
   );
@@ -284,7 +284,7 @@ test("a wait beyond the deadline is not begun", async () => {
   assert.equal(simulation.nowMs, 0);
 });
 
-test("a version that the server lacks is the caller's to change, so it is not repeated", async () => {
+test("a too large resource version error is not retried", async () => {
   const causes = [{ reason: "ResourceVersionTooLarge" }];
   const { client: kube, requests } = client(() =>
     json(status(504, "Timeout", { details: { causes, retryAfterSeconds: 1 } }), 504),
@@ -293,7 +293,7 @@ test("a version that the server lacks is the caller's to change, so it is not re
   assert.equal(requests.length, 1);
 });
 
-test("a server that never answers meets the deadline, slow headers and slow bodies alike", async () => {
+test("the deadline covers both slow headers and slow bodies", async () => {
   for (const script of [
     (): object => ({ delayMs: 10 ** 9 }),
     (): object => ({ steps: [{ send: "{" }], open: true }),
@@ -308,7 +308,7 @@ test("a server that never answers meets the deadline, slow headers and slow bodi
   }
 });
 
-test("the caller's signal ends a request with its reason and leaves no timer", async () => {
+test("aborting rejects with the signal's reason and leaves no timer", async () => {
   const { client: kube, simulation } = client(() => ({ open: true }));
   const stop = new AbortController();
   const reason = new Error("enough");
@@ -318,7 +318,7 @@ test("the caller's signal ends a request with its reason and leaves no timer", a
   assert.equal(simulation.pendingTimers, 0);
 });
 
-test("an unreachable server is named with the attempt, and the network's error is the cause", async () => {
+test("a network error becomes Unreachable, with the request and the cause", async () => {
   const refused = new NetworkError("Refused", "connection refused by 10.0.0.2:6443");
   const { client: kube } = client(() => refused);
   await assert.rejects(kube.update(configMaps, webObject), {
@@ -328,7 +328,7 @@ test("an unreachable server is named with the attempt, and the network's error i
   });
 });
 
-test("a kept connection that had died is no failure of a read", async () => {
+test("a read is retried after a stale keep-alive connection breaks", async () => {
   const { client: kube } = client((_, count) =>
     count === 0 ? new NetworkError("Broken", "reset") : json(webObject),
   );
@@ -343,7 +343,7 @@ test("a token never appears in an error", async () => {
   );
 });
 
-test("any path can be read, as JSON or as text", async () => {
+test("getRaw reads any path as JSON or text", async () => {
   const { client: kube } = client(({ target }) =>
     target === "/version" ? json({ major: "1" }) : { steps: [{ send: "ok" }] },
   );

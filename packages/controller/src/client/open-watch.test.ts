@@ -22,7 +22,7 @@ const event = (type: string, version: string): object => ({
   object: { apiVersion: "v1", kind: "ConfigMap", metadata: { ...web, resourceVersion: version } },
 });
 
-test("a watch flows beyond the deadline of requests and ends when the server ends it", async () => {
+test("a watch outlives the request deadline and ends when the server closes it", async () => {
   const steps = [
     { send: event("ADDED", "1") },
     { waitMs: 100_000 },
@@ -43,7 +43,7 @@ test("a watch flows beyond the deadline of requests and ends when the server end
   assert.deepEqual([openBodies(), simulation.pendingTimers], [0, 0]);
 });
 
-test("a watch that its server forgets is ended here, a little after its time", async () => {
+test("the client closes a watch that the server leaves open past its timeout", async () => {
   const { client: kube, simulation } = client(() => ({ open: true }));
   const reading = async (): Promise<void> => {
     for await (const _ of await kube.watch(configMapType, { timeoutSeconds: 300 }));
@@ -52,7 +52,7 @@ test("a watch that its server forgets is ended here, a little after its time", a
   assert.equal(simulation.nowMs, 310_000);
 });
 
-test("leaving or closing a watch ends its exchange", async () => {
+test("leaving the loop or closing a watch aborts its request", async () => {
   for (const leave of ["break", "close"]) {
     const {
       client: kube,
@@ -72,7 +72,7 @@ test("leaving or closing a watch ends its exchange", async () => {
   }
 });
 
-test("a watch without headers meets the deadline, and one that is refused throws its Status", async () => {
+test("a watch times out without headers, and throws the Status if rejected", async () => {
   const slow = client(() => ({ delayMs: 10 ** 9 }));
   await assert.rejects(slow.simulation.complete(slow.client.watch(configMapType)), {
     reason: "DeadlineExceeded",
@@ -83,7 +83,7 @@ test("a watch without headers meets the deadline, and one that is refused throws
   assert.equal(gone.simulation.pendingTimers, 0);
 });
 
-test("a broken watch says so after the events that came", async () => {
+test("a broken watch throws after delivering the events received", async () => {
   const { client: kube } = client(() => ({
     steps: [{ send: event("ADDED", "1") }, { fail: new NetworkError("Broken", "reset by peer") }],
   }));

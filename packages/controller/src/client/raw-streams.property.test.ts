@@ -14,7 +14,7 @@ import { WatchEventReader } from "./watch-event-reader.ts";
 
 const numRuns = Number(process.env["MERIDIAN_RUNS"] ?? 300);
 
-/** Cuts octets anywhere; a reader may reuse its buffer as soon as the next chunk is asked for. */
+/** Splits bytes at the given offsets, and overwrites each chunk once the next is requested. */
 async function* chunksOf(octets: Uint8Array, cuts: readonly number[]): AsyncGenerator<Uint8Array> {
   let from = 0;
   for (const cut of [...new Set(cuts)].sort((a, b) => a - b)) {
@@ -43,7 +43,7 @@ const fields = fc.dictionary(
   { maxKeys: 4 },
 );
 
-/** Fields in any order: an API server may write them so. */
+/** Reorders fields, since an API server may send them in any order. */
 const shuffled = (object: object, order: readonly number[]): object => {
   const entries = Object.entries(object).map((entry, at) => [order[at % order.length] ?? 0, entry] as const);
   return Object.fromEntries(entries.sort(([a], [b]) => a - b).map(([, entry]) => entry));
@@ -82,7 +82,7 @@ const named = fc
 const spacing = fc.constantFrom(undefined, 1, "\t", "\r\n ");
 const cuts = fc.array(fc.nat(3000), { maxLength: 40 });
 
-/** What is to be found in the octets of an object. */
+/** Asserts that a reading matches the object. */
 function checkReading(reading: ObjectReading, object: KubeObject): void {
   const octets = reading.octets.subarray(reading.start, reading.end);
   assert.deepEqual(JSON.parse(octets.toString()), JSON.parse(JSON.stringify(object)));
@@ -93,7 +93,7 @@ function checkReading(reading: ObjectReading, object: KubeObject): void {
   assert.equal(JSON.parse(`"${reading.octets.toString("utf8", reading.uidStart, reading.uidEnd)}"`), uid);
 }
 
-test("items of any list are found, whatever they hold, however the list is laid out, wherever it is cut", async () => {
+test("list items are found with any content, layout and chunk boundaries", async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(named, { maxLength: 5 }),
@@ -123,7 +123,7 @@ test("items of any list are found, whatever they hold, however the list is laid 
   );
 });
 
-test("events of any watch are found, whatever they hold, however they are laid out, wherever they are cut", async () => {
+test("watch events are found with any content, layout and chunk boundaries", async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(
@@ -166,7 +166,7 @@ test("events of any watch are found, whatever they hold, however they are laid o
   );
 });
 
-test("what is no list is told from a list without items", async () => {
+test("a non-list is distinguished from an empty list", async () => {
   const read = (json: string): Promise<unknown> =>
     readListStream(chunksOf(Buffer.from(json), []), () => assert.fail("there is no item"));
   for (const json of [
@@ -195,7 +195,7 @@ test("what is no list is told from a list without items", async () => {
   }
 });
 
-test("objects of other kinds are skipped, and those without a name refused", () => {
+test("objects of other kinds are skipped, and those without a name are rejected", () => {
   const read = (object: unknown): unknown => {
     const octets = Buffer.from(JSON.stringify(object));
     const reader = new ObjectReader({ namespaced: false, kind: "Thing" });

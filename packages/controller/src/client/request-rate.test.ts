@@ -6,7 +6,7 @@ import type { ApiError } from "./api-error.ts";
 import { KubeClient } from "./kube-client.ts";
 import { RequestRate } from "./request-rate.ts";
 
-test("a burst leaves at once, and then so many a second", async () => {
+test("allows a burst, then the configured rate", async () => {
   const { simulation, runtime } = scriptedWorld(() => json({}));
   const rate = new RequestRate(runtime.clock, { qps: 5, burst: 10 });
   const waits = Array.from({ length: 13 }, () => rate.take(10_000));
@@ -18,7 +18,7 @@ test("a burst leaves at once, and then so many a second", async () => {
   );
 });
 
-test("what would have to wait too long takes no turn", () => {
+test("a request that would wait too long consumes no token", () => {
   const { runtime } = scriptedWorld(() => json({}));
   const rate = new RequestRate(runtime.clock, { qps: 1, burst: 1 });
   assert.equal(rate.take(0), 0);
@@ -26,7 +26,7 @@ test("what would have to wait too long takes no turn", () => {
   assert.equal(rate.take(1000), 1000);
 });
 
-test("a limit that lets nothing through is refused", () => {
+test("a limit that allows no requests is rejected", () => {
   const { runtime } = scriptedWorld(() => json({}));
   for (const limit of [
     { qps: 0, burst: 1 },
@@ -37,7 +37,7 @@ test("a limit that lets nothing through is refused", () => {
   }
 });
 
-test("requests of a client leave in their order at its rate, and none leaves too late", async () => {
+test("client requests are sent in order at the rate limit, and never past their deadline", async () => {
   const sentAtMs: number[] = [];
   const world = scriptedWorld(() => {
     sentAtMs.push(world.simulation.nowMs);
@@ -64,7 +64,7 @@ test("requests of a client leave in their order at its rate, and none leaves too
   );
 });
 
-test("a request that gives up while it waits for its turn is not sent", async () => {
+test("a request aborted while waiting for a token is not sent", async () => {
   const world = scriptedWorld(() => json({ metadata: { name: "a" } }));
   const client = new KubeClient(world.runtime, { origin: "https://h", rateLimit: { qps: 1, burst: 1 } });
   const ref = { namespace: "n", name: "a" };

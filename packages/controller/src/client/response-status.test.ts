@@ -14,7 +14,7 @@ const errorOf = (status: object | string): ApiError =>
     subject: { verb: "get", resource: "pods", namespace: "n", name: "a" },
   });
 
-test("a Status with fields of other types than the API's is an error like any other", () => {
+test("a Status with mistyped fields still gives an ApiError", () => {
   const noText = { toString: 1, valueOf: 1 };
   for (const strange of [noText, 5, null, true, ["x"]]) {
     const error = errorOf({
@@ -31,7 +31,7 @@ test("a Status with fields of other types than the API's is an error like any ot
   assert.equal(errorOf(`{"kind":"Status","message":"m","__proto__":{"code":200}}`).code, 429);
 });
 
-test("a Status that comes in another form than JSON is the same error", () => {
+test("a protobuf Status gives the same error as a JSON one", () => {
   const { json, protobuf: body } = recordedAnswers.refusal;
   const subject = { verb: "list", resource: "configmaps" };
   const format = protobuf.of(configMapType);
@@ -41,7 +41,7 @@ test("a Status that comes in another form than JSON is the same error", () => {
   assert.deepEqual([broken.code, broken.reason], [400, "BadRequest"]);
 });
 
-test("a wait that is no number of seconds is none", () => {
+test("an invalid retryAfterSeconds is ignored", () => {
   for (const retryAfterSeconds of ["NaN", "x", "5", {}, null, true, -1, 0, 0.000001, 1e300]) {
     const error = errorOf({ kind: "Status", details: { retryAfterSeconds } });
     assert.equal(retryAfterMs(error), undefined, JSON.stringify(retryAfterSeconds));
@@ -49,7 +49,7 @@ test("a wait that is no number of seconds is none", () => {
   assert.equal(retryAfterMs(errorOf({ kind: "Status", details: { retryAfterSeconds: 5 } })), 5_000);
 });
 
-test("no answer makes a message that fills a log", () => {
+test("long error messages are truncated", () => {
   const long = "m".repeat(10_000_000);
   for (const body of [long, { kind: "Status", message: long, reason: long }]) {
     const error = errorOf(body);

@@ -32,7 +32,7 @@ const core = {
             }),
             aggregatedResource("events", "Event", { shortNames: ["ev"] }),
             aggregatedResource("nodes", "Node", { scope: "Cluster" }),
-            // A resource that is only there for its subresources has no kind of its own.
+            // A resource that exists only for its subresources has no kind.
             { resource: "odd", scope: "Namespaced", verbs: [] },
           ],
         },
@@ -106,7 +106,7 @@ for (const [name, script, requests] of [
   ["new", modern, 2],
   ["old", old, 6],
 ] as const) {
-  test(`a ${name} server tells its resources, its preferences and what it does not know, in ${requests} requests`, async () => {
+  test(`discovery on a ${name} server finds resources, preferred versions and failures in ${requests} requests`, async () => {
     const { client, requests: sent } = world(script);
     const { resources, failures } = await discover(client);
     assert.equal(sent.length, requests);
@@ -125,7 +125,7 @@ for (const [name, script, requests] of [
   });
 }
 
-test("objects, kinds and words of people are found", async () => {
+test("maps objects, kinds and kubectl-style names to resources", async () => {
   const { mapper, requests } = world(modern);
   const path = async (
     asked: Promise<{ group: string; version: string; plural: string }>,
@@ -153,7 +153,7 @@ test("objects, kinds and words of people are found", async () => {
   assert.equal(requests.length, 2);
 });
 
-test("a kind that was not there is asked for again, but not for each question", async () => {
+test("an unknown kind triggers rate-limited rediscovery", async () => {
   let installed = false;
   const widgets = {
     metadata: { name: "example.com" },
@@ -178,14 +178,14 @@ test("a kind that was not there is asked for again, but not for each question", 
   assert.equal(requests.length, 4);
 });
 
-test("questions that come at once share one round of requests", async () => {
+test("concurrent lookups share one discovery", async () => {
   const { mapper, requests } = world(modern);
   const pod = { apiVersion: "v1", kind: "Pod" };
   await Promise.all(Array.from({ length: 50 }, () => mapper.typeOf(pod)));
   assert.equal(requests.length, 2);
 });
 
-test("a server that does not answer is the caller's error, and the next question asks again", async () => {
+test("a discovery failure is thrown, and the next lookup retries", async () => {
   let away = true;
   const { mapper } = world((request, count) =>
     away ? json({ kind: "Status", reason: "Forbidden" }, 403) : modern(request, count),

@@ -18,7 +18,7 @@ const status = (code: number, reason: string): object => ({
 
 interface World extends ScriptedWorld {
   readonly system: FakeSystem;
-  /** Tokens that the server takes. */
+  /** Tokens that the server accepts. */
   readonly good: Set<string>;
   readonly get: () => Promise<unknown>;
   /** The tokens of the requests so far. */
@@ -57,7 +57,7 @@ test("a token file is read at most once a minute while its token is good (kubern
   assert.equal(new Set(sent()).size, 1);
 });
 
-test("a token that was replaced is sent a minute later at the latest, and no request fails (kubernetes-client/javascript#1240)", async () => {
+test("a rotated token is used within a minute, and no request fails (kubernetes-client/javascript#1240)", async () => {
   const { system, simulation, good, get, sent } = world("one");
   await get();
   system.files.set(path, "two");
@@ -71,7 +71,7 @@ test("a token that was replaced is sent a minute later at the latest, and no req
   assert.deepEqual([...new Set(sent())], ["one", "two"]);
 });
 
-test("a 401 has the file read at once, and the request sent again with the new token", async () => {
+test("a 401 reloads the file and retries with the new token", async () => {
   const { system, good, get, sent } = world("one");
   await get();
   system.files.set(path, "two");
@@ -81,7 +81,7 @@ test("a 401 has the file read at once, and the request sent again with the new t
   assert.deepEqual(sent(), ["one", "one", "two"]);
 });
 
-test("a 401 with nothing new to send is the caller's, after one request", async () => {
+test("a 401 is not retried if the token has not changed", async () => {
   const { good, get, sent } = world("one");
   good.clear();
   await assert.rejects(get(), { name: "ApiError", code: 401, reason: "Unauthorized" });
@@ -97,7 +97,7 @@ test("an empty, missing or half-written file is never sent: the last good token 
     await simulation.run({ untilMs: simulation.nowMs + 61_000 });
     await get();
   }
-  // A writer that is not done when the file is looked at.
+  // The file is still being written when it is reloaded.
   system.files.set(path, "four.fi");
   await simulation.run({ untilMs: simulation.nowMs + 61_000 });
   good.add("four.five.six");
@@ -106,7 +106,7 @@ test("an empty, missing or half-written file is never sent: the last good token 
   assert.deepEqual([...new Set(sent())], ["one.two.three", "four.five.six"]);
 });
 
-test("requests go on with the token that is known while the file is read again (kube-rs/kube#829)", async () => {
+test("requests use the cached token during a reload (kube-rs/kube#829)", async () => {
   const { system, simulation, runtime, get } = world("one");
   await get();
   await simulation.run({ untilMs: 61_000 });
@@ -117,7 +117,7 @@ test("requests go on with the token that is known while the file is read again (
   const first = source.current();
   letGo();
   await first;
-  // From here on every look at the file hangs.
+  // From now on, every read of the file hangs.
   const stuck = { ...slow, readFile: () => new Promise<Uint8Array>(() => {}) };
   Object.assign(slow, stuck);
   await simulation.run({ untilMs: 130_000 });
@@ -127,7 +127,7 @@ test("requests go on with the token that is known while the file is read again (
   }
 });
 
-test("a Pod without a token says where it should be", async () => {
+test("the error for a missing token names the file", async () => {
   const { system, simulation, runtime } = world("one");
   const source = new TokenFile(runtime.clock, system, "/nowhere");
   await assert.rejects(simulation.complete(source.current()), {

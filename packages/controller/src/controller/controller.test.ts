@@ -31,7 +31,7 @@ function bench(
   return benchOf(async (key, signal, runtime) => reconcile(key, signal, runtime), options);
 }
 
-/** As `bench`, with a function that need not give a promise. */
+/** Like `setup`, but `reconcile` is not wrapped in an async function. */
 function benchOf(
   reconcile: (key: string, signal: AbortSignal, runtime: Runtime) => Promise<ReconcileResult>,
   options: Partial<ControllerOptions> = {},
@@ -61,7 +61,7 @@ function benchOf(
   };
 }
 
-test("adds before a run begins are one run, and an add during it is one more", async () => {
+test("adds before a reconcile are deduplicated, and an add during it causes one more", async () => {
   const { simulation, controller, runs } = bench((_, __, { clock }) => clock.sleep(100));
   for (let count = 0; count < 5; count++) controller.enqueue("a");
   simulation.schedule(50, () => {
@@ -72,7 +72,7 @@ test("adds before a run begins are one run, and an add during it is one more", a
   assert.deepEqual(runs, ["a@0", "a@100"]);
 });
 
-test("as many keys as allowed are worked on at once, and never one key twice", async () => {
+test("reconciles up to `concurrency` keys at once, but never one key concurrently", async () => {
   let most = 0;
   const now = new Set<string>();
   const { simulation, controller } = bench(
@@ -91,7 +91,7 @@ test("as many keys as allowed are worked on at once, and never one key twice", a
   assert.equal(most, 3);
 });
 
-test("a key that fails is run again with doubling waits, logged each time with its cause, until it is well", async () => {
+test("a failing key is retried with exponential backoff and logged until it succeeds", async () => {
   let failures = 0;
   const cause = new Error("no peer");
   const { simulation, controller, runs, logged } = bench(() => {
@@ -131,7 +131,7 @@ test("one failing key does not hold up the others", async () => {
   assert.deepEqual(runs, ["bad@0", "good@0"]);
 });
 
-test("a key that asks for it is run again after a while, and earlier if something changes", async () => {
+test("requeueAfterMs requeues the key, and an earlier add takes precedence", async () => {
   const { simulation, controller, runs } = bench(() => ({ requeueAfterMs: 1000 }));
   controller.enqueue("a");
   simulation.schedule(300, () => controller.enqueue("a"));
@@ -139,7 +139,7 @@ test("a key that asks for it is run again after a while, and earlier if somethin
   assert.deepEqual(runs, ["a@0", "a@300", "a@1300"]);
 });
 
-test("a stop waits for what is running, tells it, and begins nothing more", async () => {
+test("shutdown aborts and awaits running reconciles, and starts no more", async () => {
   const { simulation, controller, runs, logged, stop, running } = bench(async (_, signal, { clock }) => {
     await clock.sleep(100);
     assert.ok(signal.aborted);
@@ -156,7 +156,7 @@ test("a stop waits for what is running, tells it, and begins nothing more", asyn
   assert.deepEqual([logged.length, simulation.pendingTimers], [0, 0]);
 });
 
-test("a reconcile that takes too long is told so and counts as failed", async () => {
+test("a reconcile that times out is aborted and counts as failed", async () => {
   const { simulation, controller, logged } = bench((_, signal, { clock }) => clock.sleep(10_000, signal), {
     deadlineMs: 100,
   });
@@ -165,7 +165,7 @@ test("a reconcile that takes too long is told so and counts as failed", async ()
   assert.equal((logged[0]?.fields["error"] as { code?: string } | undefined)?.code, "DeadlineExceeded");
 });
 
-test("each reconcile has the whole of its deadline, whenever it began and whoever ended before", async () => {
+test("each reconcile gets its full timeout, independently of the others", async () => {
   const aborted: string[] = [];
   const { simulation, controller, stop, running } = bench(
     async (key, signal, { clock }) => {
@@ -189,7 +189,7 @@ test("a controller runs once", async () => {
   await assert.rejects(controller.run(new AbortController().signal), { code: "AlreadyRunning" });
 });
 
-test("what is thrown at once, or is no error at all, is that key's affair as well", async () => {
+test("synchronous throws and non-Error rejections affect only their own key", async () => {
   const thrown = [
     () => {
       throw new TypeError("at once");
@@ -213,7 +213,7 @@ test("what is thrown at once, or is no error at all, is that key's affair as wel
   );
 });
 
-test("a reconcile that never ends loses its worker after its deadline, but keeps its key", async () => {
+test("a stuck reconcile frees its worker but keeps its key locked", async () => {
   let end = (): void => {};
   const { simulation, controller, runs, logged, stop, running } = benchOf(
     (key) => (key === "endless" ? new Promise((resolve) => (end = resolve)) : Promise.resolve()),
@@ -243,7 +243,7 @@ test("a reconcile that never ends loses its worker after its deadline, but keeps
   assert.deepEqual([controller.counts.stuck, simulation.pendingTimers], [0, 0]);
 });
 
-test("a terminal error is told and not tried again until something changes", async () => {
+test("a terminal error is logged and not retried until the key is enqueued again", async () => {
   const { simulation, controller, runs, logged } = bench(() => {
     throw terminalError("spec.size is negative");
   });
@@ -259,7 +259,7 @@ test("a terminal error is told and not tried again until something changes", asy
   assert.equal(runs.length, 2);
 });
 
-test("a stop that drains works off what is queued, and then drops the rest", async () => {
+test("a draining shutdown processes queued keys until its timeout, then drops the rest", async () => {
   const { simulation, controller, runs, stop, running } = bench(
     (_, signal, { clock }) => clock.sleep(100, signal),
     {
@@ -275,7 +275,7 @@ test("a stop that drains works off what is queued, and then drops the rest", asy
   assert.deepEqual([simulation.nowMs, simulation.pendingTimers], [300, 0]);
 });
 
-test("a stop waits for what is running only so long", async () => {
+test("shutdown waits for running reconciles only until stopMs", async () => {
   const { simulation, controller, stop, running } = benchOf(() => new Promise(() => {}), { stopMs: 2000 });
   controller.enqueue("n/a");
   simulation.schedule(50, stop);
@@ -283,7 +283,7 @@ test("a stop waits for what is running only so long", async () => {
   assert.equal(simulation.nowMs, 2050);
 });
 
-test("a key that fails keeps its priority, so that a start with many bad objects does not delay news", async () => {
+test("a failing key keeps its priority, so that initial failures do not delay new changes", async () => {
   const { simulation, controller, runs } = bench(async (key, _, { clock }) => {
     await clock.sleep(10);
     if (key === "bad") throw new Error("bad");
@@ -297,7 +297,7 @@ test("a key that fails keeps its priority, so that a start with many bad objects
   assert.deepEqual(runs, ["bad@0", "x@11", "y@21", "z@31", "bad@41"]);
 });
 
-test("a controller never loses a wake-up, whatever storm it is in", async () => {
+test("no enqueue is lost under heavy load", async () => {
   const { simulation, controller, runtime } = bench(
     async (key, _, { clock, random }) => {
       seen.set(key, wanted.get(key) ?? 0);
@@ -320,7 +320,7 @@ test("a controller never loses a wake-up, whatever storm it is in", async () => 
   assert.deepEqual([controller.counts.queued, controller.counts.running], [0, 0]);
 });
 
-test("a meter that fails costs its figures, and neither a retry nor the controller", async () => {
+test("a failing metrics provider affects neither retries nor the controller", async () => {
   const registry = new Registry();
   const { queues } = new ControllerMetrics(registry);
   const onReconcile = (): never => {

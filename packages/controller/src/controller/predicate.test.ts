@@ -42,7 +42,7 @@ const cases: readonly (readonly [string, Predicate, ObjectMeta, readonly boolean
 ];
 
 for (const [name, predicate, now, expected] of cases) {
-  test(`a predicate decides about additions, updates and deletions: ${name}`, () => {
+  test(`a predicate filters adds, updates and deletes: ${name}`, () => {
     assert.deepEqual(verdicts(predicate, old, now), expected);
   });
 }
@@ -57,7 +57,7 @@ const app = {
 const owned = (owners: readonly OwnerReference[], namespace?: string): KubeObject =>
   object({ name: "x", ...(namespace === undefined ? {} : { namespace }), ownerReferences: owners });
 
-test("an owner is known by group and kind, whatever the version, and by being the controller", () => {
+test("owners are matched by group, kind and controller flag, ignoring the version", () => {
   const reference = (more: Partial<OwnerReference>): OwnerReference => ({
     apiVersion: "apps/v1beta1",
     kind: "App",
@@ -80,7 +80,7 @@ test("an owner is known by group and kind, whatever the version, and by being th
   assert.deepEqual(ownerKeys(object({ name: "x" }), { owner: app }), []);
 });
 
-test("a terminal error is one also as a cause, and an error is told with its causes, each once", () => {
+test("isTerminal follows causes, and errorText lists each cause once", () => {
   const cause = new Error("no route");
   const terminal = terminalError("spec.a is wrong", { cause });
   assert.equal(errorText(terminal), "spec.a is wrong: no route");

@@ -8,7 +8,7 @@ import type { ControllerOptions } from "./controller.ts";
 import { watchMapped, watchObjects, watchOwned } from "./source.ts";
 import type { Source } from "./source.ts";
 
-/** A controller over a copy; what it ran, as `key@priority order`, and how it stops. */
+/** Runs a controller on an informer and records its reconciles. */
 async function bench(
   sources: (world: Fleet) => readonly Source[],
   options: Partial<ControllerOptions> = {},
@@ -28,7 +28,7 @@ async function bench(
   return { ...world, runs, controller, ran };
 }
 
-test("it waits for the copy, sees everything that is there, and then each change", async () => {
+test("waits for the cache to sync, then reconciles existing objects and each change", async () => {
   const world = await bench(({ informer }) => [watchObjects(informer)]);
   for (const name of ["a", "b"]) world.truth.put(name, {});
   await world.pass(100);
@@ -43,7 +43,7 @@ test("it waits for the copy, sees everything that is there, and then each change
   await world.stop();
 });
 
-test("what was there at the start waits for what is news", async () => {
+test("new changes are reconciled before initial objects", async () => {
   const world = await bench(({ informer }) => [watchObjects(informer)], {
     reconcile: async (key) => {
       await world.runtime.clock.sleep(100);
@@ -60,13 +60,13 @@ test("what was there at the start waits for what is news", async () => {
   await world.stop();
 });
 
-test("a copy that does not come in time ends the controller, which says what it waits for", async () => {
+test("a cache sync timeout stops the controller and names the resource", async () => {
   const world = await bench(({ informer }) => [watchObjects(informer)]);
   await world.pass(120_001);
   await assert.rejects(world.ran, { code: "DeadlineExceeded", message: /test.*120000.*configmaps/ });
 });
 
-test("two sources of one copy do not mix up their keys, and one that fails for an object is asked again", async () => {
+test("two sources on one informer keep their keys apart, and a failing source is retried", async () => {
   let failures = 2;
   const world = await bench(({ informer }) => [
     watchObjects(informer, { predicate: { onAdd: ({ metadata }) => metadata.name === "a" } }),
@@ -86,7 +86,7 @@ test("two sources of one copy do not mix up their keys, and one that fails for a
   await world.stop();
 });
 
-test("two controllers of one copy have their own keys, each serial", async () => {
+test("two controllers on one informer have independent queues", async () => {
   const first = await bench(({ informer }) => [watchObjects(informer)]);
   const runs: string[] = [];
   const second = new Controller(first.runtime, {
@@ -115,7 +115,7 @@ test("two controllers of one copy have their own keys, each serial", async () =>
   await first.stop();
 });
 
-test("an object that changes hands wakes both owners", async () => {
+test("an owner change enqueues both owners", async () => {
   const queued: string[] = [];
   const informer = {
     addHandler: (handler: { onUpdate?: (old: KubeObject, now: KubeObject, about: object) => void }) => {
@@ -138,7 +138,7 @@ function ownedBy(name: string): ConfigMap {
   };
 }
 
-test("a failure is told on the object, with its cause, and every time", async () => {
+test("each failure is recorded as an Event on the object, with its cause", async () => {
   const told: string[] = [];
   const world = await bench(({ informer }) => [watchObjects(informer)], {
     reconcile: async () => {
@@ -157,7 +157,7 @@ test("a failure is told on the object, with its cause, and every time", async ()
   await world.stop();
 });
 
-test("an object that cannot be told of its failure does not end the worker", async () => {
+test("a failure to record an Event does not stop the worker", async () => {
   let failures = 0;
   const world = await bench(({ informer }) => [watchObjects(informer)], {
     reconcile: async (key) => {

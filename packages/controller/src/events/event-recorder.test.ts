@@ -18,13 +18,13 @@ const gslb: KubeObject = {
 };
 const note = { type: "Warning", reason: "InvalidHost", message: "host x is outside every zone" } as const;
 
-/** Events as a server keeps them. */
+/** A fake API server that stores Events. */
 class EventServer {
   readonly stored = new Map<string, SeriesEvent>();
   writes = 0;
   /** Thrown by the next writes. */
   readonly failures: Error[] = [];
-  /** So many of the next writes are done, and not answered. */
+  /** The number of upcoming writes that succeed but lose their response. */
   losesAnswers = 0;
 
   readonly client = {
@@ -81,7 +81,7 @@ function bench(): {
   return { simulation, server, recorder, logged, stop };
 }
 
-test("a note becomes an Event about its object", async () => {
+test("record creates an Event for the object", async () => {
   const { simulation, server, recorder, stop } = bench();
   recorder.record(gslb, note);
   await simulation.run({ untilMs: 1000 });
@@ -111,7 +111,7 @@ test("a note becomes an Event about its object", async () => {
   await stop();
 });
 
-test("what is no note about an object is logged and ignored, and what follows is written", async () => {
+test("invalid events are logged and ignored, and later ones are written", async () => {
   const { simulation, server, recorder, logged, stop } = bench();
   const record = recorder.record.bind(recorder) as (about?: unknown, note?: unknown) => void;
   const { metadata, ...unnamed } = gslb;
@@ -155,7 +155,7 @@ const seriesOf = (server: EventServer): readonly string[] =>
 const countsOf = (server: EventServer): readonly number[] =>
   server.all().map(({ series }) => series?.count ?? 1);
 
-test("the same note again is a series of its Event, told at once and then at growing intervals", async () => {
+test("repeats form a series that is written immediately and then at growing intervals", async () => {
   const { simulation, server, recorder, stop } = bench();
   recorder.record(gslb, note);
   await simulation.run({ untilMs: 5000 });
@@ -175,7 +175,7 @@ test("the same note again is a series of its Event, told at once and then at gro
   assert.equal(simulation.pendingTimers, 0);
 });
 
-test("a series goes on under another name where the server has forgotten its Event", async () => {
+test("a series continues under a new name after its Event expires", async () => {
   const { simulation, server, recorder, stop } = bench();
   recorder.record(gslb, note);
   await simulation.run({ untilMs: 1000 });
@@ -186,7 +186,7 @@ test("a series goes on under another name where the server has forgotten its Eve
   await stop();
 });
 
-test("an answer that was lost does not make two Events", async () => {
+test("a lost response does not create a duplicate Event", async () => {
   const { simulation, server, recorder, stop } = bench();
   server.losesAnswers = 1;
   recorder.record(gslb, note);
@@ -195,7 +195,7 @@ test("an answer that was lost does not make two Events", async () => {
   await stop();
 });
 
-test("a server that is away is waited for, one that refuses is not", async () => {
+test("transient errors are retried, and permanent ones are not", async () => {
   const { simulation, server, recorder } = bench();
   server.failures.push(
     serviceUnavailable("later"),
@@ -208,7 +208,7 @@ test("a server that is away is waited for, one that refuses is not", async () =>
   assert.deepEqual([server.all().length, recorder.dropped, server.writes], [1, 1, 4]);
 });
 
-test("recording never waits and never fails: beyond its limit notes are dropped and counted", async () => {
+test("record never blocks or throws, and counts the events that it drops over the limit", async () => {
   const { simulation, server, recorder, stop } = bench();
   server.failures.push(...Array.from({ length: 100 }, () => new Error("away")));
   for (let count = 0; count < 5000; count++)
@@ -219,7 +219,7 @@ test("recording never waits and never fails: beyond its limit notes are dropped 
   assert.equal(simulation.pendingTimers, 0);
 });
 
-test("a stop writes what waits, if that is soon done", async () => {
+test("shutdown flushes pending Events within a timeout", async () => {
   const { simulation, server, recorder, stop } = bench();
   recorder.record(gslb, note);
   await simulation.run({ untilMs: 10 });
@@ -237,7 +237,7 @@ test("a stop writes what waits, if that is soon done", async () => {
   );
 });
 
-/** A correlator whose writes are done at once, and as what each note ends. */
+/** A correlator whose writes succeed immediately. `next` records an event and describes the resulting write. */
 function correlator(): { next: (message: string, more?: Partial<TimedNote>) => string } {
   let names = 0;
   const subject = new EventCorrelator({ component: "k8gb", instance: "k8gb" }, () => String(names++));
@@ -266,7 +266,7 @@ test("more than ten different messages of one reason become one Event", () => {
   assert.equal(next("m12", { atMs: 600_001 }), "create shop.12: m12");
 });
 
-test("an object may have 25 new Events at once and then one each five minutes; others are not concerned", () => {
+test("each object gets a burst of 25 new Events, then one per five minutes", () => {
   const { next } = correlator();
   const said = Array.from({ length: 30 }, (_, at) => next("m", { reason: `R${at}` }));
   assert.equal(said.filter((line) => line !== "nothing").length, 25);
@@ -277,7 +277,7 @@ test("an object may have 25 new Events at once and then one each five minutes; o
   assert.equal(next("m", { reason: "S3", atMs: 300_001 }), "nothing");
 });
 
-test("names and messages keep to their limits, and cluster-scoped objects to the namespace default", () => {
+test("names and messages are truncated, and cluster-scoped objects use the default namespace", () => {
   const subject = new EventCorrelator({ component: "k8gb", instance: "k8gb" }, () => "f".repeat(16));
   const about = { kind: "Zone", name: `${"a".repeat(229)}.${"b".repeat(20)}` };
   subject.add({ ...note, message: "\u{1f600}\u3042".repeat(500), about, atMs: 0 }, 0);

@@ -15,7 +15,7 @@ import {
   watchOf,
 } from "../testdata/scripted-informer.ts";
 
-/** What users of client-go and of kube-apiserver met, as far as a client can show it (`k8s#`, `client-go#`). */
+/** Regression tests for client-side issues reported against kube-apiserver (`k8s#`) and client-go (`client-go#`). */
 
 const expired = { status: 410, steps: [{ send: failureStatus(410, "Expired") }] };
 
@@ -23,7 +23,7 @@ for (const [name, details] of Object.entries({
   "k8s#107133": { causes: [{ reason: "ResourceVersionTooLarge", message: "Too large resource version" }] },
   "k8s#92537, k8s#94316 (without the cause)": undefined,
 })) {
-  test(`${name}: a server that is behind the copy is asked for its newest state`, async () => {
+  test(`${name}: relists the latest version if the server is behind the cache`, async () => {
     const message = "Timeout: Too large resource version: 900, current: 7";
     const tooLarge = { ...failureStatus(504, "Timeout", message), ...(details !== undefined && { details }) };
     const { asked, pass, copy, informer } = scriptedInformer([
@@ -39,7 +39,7 @@ for (const [name, details] of Object.entries({
   });
 }
 
-test("k8s#129266: the first 410 leads to a list, and a list that is too old as well to the newest state", async () => {
+test("k8s#129266: a 410 causes a relist, and a second 410 a list of the latest version", async () => {
   const { asked, pass, copy } = scriptedInformer([
     listOf("5", ["a@5"]),
     expired,
@@ -51,7 +51,7 @@ test("k8s#129266: the first 410 leads to a list, and a list that is too old as w
   assert.deepEqual(copy(), ["a@8"]);
 });
 
-test("k8s#140890: a streamed state whose end is never marked is listed instead, though its server goes on talking", async () => {
+test("k8s#140890: a streaming list without an end marker falls back to a list, even if events keep arriving", async () => {
   const chatter = Array.from({ length: 60 }, (_, at) => [
     bookmarkOf(String(10 + at)),
     { waitMs: 5_000 },
@@ -67,7 +67,7 @@ test("k8s#140890: a streamed state whose end is never marked is listed instead, 
   assert.deepEqual(copy(), ["a@5"]);
 });
 
-test("k8s#129408: what happens between list and watch is told, since the test server honours the version", async () => {
+test("k8s#129408: changes between the list and the watch are delivered", async () => {
   const { truth, informer, start, simulation, pass, isEqual } = await fleet();
   for (const name of ["a", "b"]) truth.put(name, { v: "1" });
   start();
@@ -79,7 +79,7 @@ test("k8s#129408: what happens between list and watch is told, since the test se
   assert.ok(isEqual());
 });
 
-test("k8s#86015: what a list finds changed is told to handlers without resync, too", async () => {
+test("k8s#86015: changes found by a relist also reach handlers without resync", async () => {
   const { told, pass } = scriptedInformer([
     listOf("5", ["a@5", "b@3"]),
     expired,
@@ -89,7 +89,7 @@ test("k8s#86015: what a list finds changed is told to handlers without resync, t
   assert.deepEqual(told.slice(2), ["update a@5 a@8"]);
 });
 
-test("k8s#115658, k8s#27004: an object that came and went before its handler heard of it is told of in whole or not at all", async () => {
+test("k8s#115658, k8s#27004: a short-lived object gives both an add and a delete, or neither", async () => {
   const { truth, informer, start, pass, runtime, isEqual } = await fleet();
   truth.put("slow", { v: "1" });
   const known = new Set<string>();
@@ -139,7 +139,7 @@ test("client-go#1312: a resync reaches exactly the handlers that are due, from t
   assert.equal(truth.lists, 1, "the server is not asked");
 });
 
-test("client-go#1330: a handler that never comes back costs one entry per object, and stopping frees it", async () => {
+test("client-go#1330: a hung handler costs one entry per object, which is freed on removal", async () => {
   const arena = new OctetArena<unknown>((value) => value);
   const feed = new HandlerFeed<unknown>(
     { onKey: () => new Promise(() => {}) },

@@ -6,9 +6,9 @@ import { fleet } from "../testdata/fleet.ts";
 import { json } from "../testdata/scripted-http.ts";
 import { eventOf, failureStatus, listOf, scriptedInformer, watchOf } from "../testdata/scripted-informer.ts";
 
-/** What users of kubernetes-fluent-client (`kfc#`) and Pepr (`pepr#`) met. */
+/** Regression tests for issues reported against kubernetes-fluent-client (`kfc#`) and Pepr (`pepr#`). */
 
-test("pepr#745: a watch that reacts to nothing is replaced from within, without lists for the sake of liveness", async () => {
+test("pepr#745: an unresponsive watch is reopened without a relist", async () => {
   const { asked, pass, informer, told } = scriptedInformer([
     listOf("5", ["a@5"]),
     { open: true },
@@ -24,7 +24,7 @@ test("pepr#745: a watch that reacts to nothing is replaced from within, without 
   assert.ok(informer.connected);
 });
 
-test("pepr#283: one change is told once, also if its event comes again, on this stream and on the next", async () => {
+test("pepr#283: a duplicate event is delivered once, on the same watch or the next", async () => {
   const { told, pass } = scriptedInformer([
     listOf("5", ["a@5"]),
     watchOf(eventOf("MODIFIED", "a@6"), eventOf("MODIFIED", "a@6")),
@@ -34,7 +34,7 @@ test("pepr#283: one change is told once, also if its event comes again, on this 
   assert.deepEqual(told, ["add a@5 initial", "update a@5 a@6", "update a@6 a@7"]);
 });
 
-test("kfc#979, kfc#987: Retry-After is waited for, the place in the history is kept, and no event is lost", async () => {
+test("kfc#979, kfc#987: honours Retry-After and resumes without losing events", async () => {
   const busy = json(failureStatus(429, "TooManyRequests"), 429, { "retry-after": "20" });
   const { asked, told, pass } = scriptedInformer([
     listOf("5", ["a@5"]),
@@ -51,7 +51,7 @@ test("kfc#979, kfc#987: Retry-After is waited for, the place in the history is k
   assert.deepEqual(told, ["add a@5 initial", "update a@5 a@6"]);
 });
 
-test("kfc#1043, kfc#1000: failures of any kind in a row are each followed by another attempt", async () => {
+test("kfc#1043, kfc#1000: consecutive failures of any kind are all retried", async () => {
   const { asked, pass, informer, copy } = scriptedInformer([
     listOf("5", ["a@5"]),
     { steps: [{ waitMs: 5_000 }, { fail: new NetworkError("Broken", "reset") }] },
@@ -68,7 +68,7 @@ test("kfc#1043, kfc#1000: failures of any kind in a row are each followed by ano
   assert.ok(asked().length >= 8);
 });
 
-test("kfc#1105: an object whose delivery failed is told again until it is taken, and others do not wait for it", async () => {
+test("kfc#1105: a failed handler call is retried without blocking other objects", async () => {
   const { truth, informer, start, pass } = await fleet();
   for (const name of ["bad", "good"]) truth.put(name, { v: "1" });
   const told: string[] = [];
@@ -93,7 +93,7 @@ test("kfc#1105: an object whose delivery failed is told again until it is taken,
   await pass(7_000);
   const calls = told.splice(0);
   assert.ok(calls.includes("update good 1 2"));
-  // After 1, 2 and 4 s, with the newest state, and still as an addition: the handler has never taken it.
+  // Retried after 1, 2 and 4 s with the latest state, and still as an add, since no call has succeeded.
   assert.deepEqual(
     calls.filter((call) => call.includes("bad")),
     ["add bad=2", "add bad=2", "add bad=2"],
@@ -109,7 +109,7 @@ test("kfc#1105: an object whose delivery failed is told again until it is taken,
   assert.deepEqual(told.slice(1), ["update bad 2 3"]);
 });
 
-test("kfc#1105: a list is never begun while another is under way", async () => {
+test("kfc#1105: lists never overlap", async () => {
   const slow = { ...listOf("5", ["a@5"]), delayMs: 20_000 };
   const { asked, pass } = scriptedInformer([slow, { open: true }], { resyncMs: 1_000 });
   await pass(19_000);
@@ -118,7 +118,7 @@ test("kfc#1105: a list is never begun while another is under way", async () => {
   assert.deepEqual(asked(), ["list 0", "watch 5"]);
 });
 
-test("kfc#424: many reconnects leave one open stream and no memory of those before", async () => {
+test("kfc#424: many reconnects leave one open stream and leak nothing", async () => {
   const { pass, openBodies, informer } = scriptedInformer([
     listOf("5", ["a@5"]),
     ...Array.from({ length: 500 }, (_, at) => ({
@@ -150,7 +150,7 @@ test("kfc#440: a failure is followed by one request, never by two at a time", as
   assert.deepEqual(asked(), ["list 0", ...[5, 6, 7, 8, 9, 10].map((version) => `watch ${version}`)]);
 });
 
-test("kfc#258: what was deleted in a gap is told, and what was created again is another object", async () => {
+test("kfc#258: deletes during a disconnect are delivered, and a recreated object is a delete and an add", async () => {
   const { told, pass, copy } = scriptedInformer([
     listOf("5", ["a@1", "b@2#one", "c@3"]),
     { status: 410, steps: [{ send: failureStatus(410, "Expired") }] },
@@ -161,7 +161,7 @@ test("kfc#258: what was deleted in a gap is told, and what was created again is 
   assert.deepEqual(copy(), ["b@8", "c@3"]);
 });
 
-test("pepr#1119: handlers of one collection never mix, and the calls of each about one object never overlap", async () => {
+test("pepr#1119: handlers are independent, and each one's calls for an object never overlap", async () => {
   const { truth, informer, start, pass, runtime } = await fleet();
   const calls: Record<string, string[]> = { first: [], second: [] };
   const running = new Set<string>();

@@ -18,9 +18,9 @@ import {
   watchOf,
 } from "../testdata/scripted-informer.ts";
 
-/** What users of the official JavaScript client met (`js#` is an issue of kubernetes-client/javascript). */
+/** Regression tests for issues reported against kubernetes-client/javascript (`js#`). */
 
-test("js#596: a connection on which nothing comes through is noticed within 30 s, and every change is told once", async () => {
+test("js#596: a stalled connection is detected within 30 s, and each change is delivered once", async () => {
   const { truth, informer, start, pass, simulation } = await fleet();
   truth.put("a", { v: "1" });
   const told: string[] = [];
@@ -46,7 +46,7 @@ test("js#596: a connection on which nothing comes through is noticed within 30 s
   assert.equal(informer.resyncs, 0);
 });
 
-test("js#596: a quiet watch whose connection is sound is not opened again for the sake of liveness", async () => {
+test("js#596: an idle watch on a healthy connection is not reopened", async () => {
   const { truth, informer, start, pass } = await fleet();
   start();
   await pass(290_000);
@@ -54,7 +54,7 @@ test("js#596: a quiet watch whose connection is sound is not opened again for th
   assert.ok(informer.connected);
 });
 
-test("js#958: a watch that ends after its time is opened again from the last version, without a list", async () => {
+test("js#958: a watch that times out resumes from the last version without a relist", async () => {
   const { asked, told, pass } = scriptedInformer([
     listOf("5", ["a@4"]),
     watchOf(eventOf("MODIFIED", "a@7")),
@@ -65,7 +65,7 @@ test("js#958: a watch that ends after its time is opened again from the last ver
   assert.deepEqual(told, ["add a@4 initial", "update a@4 a@7", "update a@7 a@8"]);
 });
 
-test("js#1496: a connection that is reset in the middle of a stream is an incident, not the end", async () => {
+test("js#1496: recovers from a connection reset during a watch", async () => {
   const reset = new NetworkError("Broken", "connection reset by peer");
   const { asked, told, pass, informer } = scriptedInformer([
     listOf("5", []),
@@ -79,7 +79,7 @@ test("js#1496: a connection that is reset in the middle of a stream is an incide
   assert.ok(informer.connected);
 });
 
-test("js#3020: no timer of a whole request ends a watch whose events flow", async () => {
+test("js#3020: the request timeout does not end an active watch", async () => {
   const steps = Array.from({ length: 200 }, (_, at) => [
     eventOf("MODIFIED", `a@${6 + at}`),
     { waitMs: 1000 },
@@ -90,7 +90,7 @@ test("js#3020: no timer of a whole request ends a watch whose events flow", asyn
   assert.ok(informer.status.events >= 195);
 });
 
-test("js#2665: a server that accepts and never answers is given up after the deadline, and asked again", async () => {
+test("js#2665: a request that gets no response times out and is retried", async () => {
   const silence = { delayMs: 10 ** 9 };
   const { asked, pass, copy } = scriptedInformer([silence, listOf("5", ["a@5"]), silence, watchOf()]);
   await pass(29_000);
@@ -100,18 +100,18 @@ test("js#2665: a server that accepts and never answers is given up after the dea
   assert.deepEqual(copy(), ["a@5"]);
 });
 
-test("js#2367: each watch has a time limit on both sides", async () => {
+test("js#2367: each watch has a server-side and a client-side timeout", async () => {
   const { queries, pass, informer, asked } = scriptedInformer([listOf("5", []), { open: true }]);
   await pass(1000);
   const seconds = Number(queries("watch=1")[0]?.["timeoutSeconds"]);
   assert.ok(seconds >= 300 && seconds <= 600, String(seconds));
-  // The server keeps the stream open beyond the time that it was given: the client does not.
+  // The server keeps the watch open past its timeout, so the client closes it.
   await pass((seconds + 20) * 1000);
   assert.deepEqual(asked(), ["list 0", "watch 5", "watch 5"]);
   assert.ok(informer.connected);
 });
 
-test("js#2424: bookmarks keep a quiet copy young, and a list of what is known tells nobody", async () => {
+test("js#2424: bookmarks keep an idle cache current, and an unchanged relist calls no handler", async () => {
   const { asked, told, pass } = scriptedInformer([
     listOf("5", ["a@4"]),
     watchOf(bookmarkOf("900")),
@@ -123,7 +123,7 @@ test("js#2424: bookmarks keep a quiet copy young, and a list of what is known te
   assert.deepEqual(told, ["add a@4 initial"]);
 });
 
-test("js#288: a stream leaves nothing behind of the objects that went through it", () => {
+test("js#288: the scanner does not retain streamed objects", () => {
   const scanner = new ContainerScanner({
     containerBytesMax: 2 ** 24,
     between: documentStart,
@@ -135,7 +135,7 @@ test("js#288: a stream leaves nothing behind of the objects that went through it
   assert.ok(scanner.octets.length <= small, String(scanner.octets.length));
 });
 
-test("js#2893: all watches of a client go through one HTTP client, however often they are opened again", async () => {
+test("js#2893: reconnecting watches reuse one HTTP client", async () => {
   const { clientOptions, pass, requests, openBodies } = scriptedInformer([
     listOf("5", []),
     ...Array.from({ length: 1000 }, () => ({ steps: [{ waitMs: 2000 }] })),
@@ -146,7 +146,7 @@ test("js#2893: all watches of a client go through one HTTP client, however often
   assert.ok(openBodies() <= 1);
 });
 
-test("js#680: an API that is gone for an hour rejects nothing that nobody handles, and is found again", async () => {
+test("js#680: recovers from a one-hour outage without unhandled rejections", async () => {
   const refused = new NetworkError("Refused", "connection refused");
   const heard: unknown[] = [];
   const { pass, copy, informer } = scriptedInformer(
@@ -188,7 +188,7 @@ for (const [name, status] of Object.entries({
 }
 
 for (const code of [401, 403, 429, 500, 503]) {
-  test(`js R22: a watch that is answered with ${code} is not the last, and its user hears of it`, async () => {
+  test(`js R22: a watch that fails with ${code} is reported and retried`, async () => {
     const heard: string[] = [];
     const refusal = json(failureStatus(code, "SomeReason"), code);
     const { pass, informer, copy } = scriptedInformer(
@@ -202,7 +202,7 @@ for (const code of [401, 403, 429, 500, 503]) {
   });
 }
 
-test("js R22: the user's hook may end the run", async () => {
+test("js R22: onFailure can stop the informer", async () => {
   const world = scriptedWorld(() => json(failureStatus(403, "Forbidden"), 403));
   const informer = new Informer<ConfigMap>(world.runtime, {
     client: new KubeClient(world.runtime, { origin: "https://h" }),
@@ -213,7 +213,7 @@ test("js R22: the user's hook may end the run", async () => {
   await world.simulation.complete(ended);
 });
 
-test("js R26: an object that was deleted and created again in a gap is two objects, not one that changed", async () => {
+test("js R26: an object recreated during a disconnect is a delete and an add, not an update", async () => {
   const { told, pass } = scriptedInformer([
     listOf("5", ["a@5#first"]),
     { status: 410, steps: [{ send: failureStatus(410, "Expired") }] },
@@ -223,7 +223,7 @@ test("js R26: an object that was deleted and created again in a gap is two objec
   assert.deepEqual(told, ["add a@5 initial", "delete a@5 missed", "add a@8"]);
 });
 
-test("js R27: a deletion that only a list shows is told with the last state known, and says so", async () => {
+test("js R27: a deletion found by a relist is marked as missed and has the last known state", async () => {
   const { told, pass } = scriptedInformer([
     listOf("5", ["a@5"]),
     { status: 410, steps: [{ send: failureStatus(410, "Expired") }] },
@@ -233,7 +233,7 @@ test("js R27: a deletion that only a list shows is told with the last state know
   assert.deepEqual(told, ["add a@5 initial", "delete a@5 missed"]);
 });
 
-test("js R28: the end of an object that nobody was told of is told to nobody, and keys of two namespaces never meet", async () => {
+test("js R28: a delete of an unknown object is ignored, and keys of different namespaces never collide", async () => {
   const other = {
     kind: "ConfigMap",
     metadata: { name: "a", namespace: "m", uid: "m", resourceVersion: "7" },

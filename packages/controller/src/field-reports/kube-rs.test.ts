@@ -13,7 +13,7 @@ import {
   watchOf,
 } from "../testdata/scripted-informer.ts";
 
-/** What users of kube-rs (`kube-rs#`) and of what is built on its ideas met. */
+/** Regression tests for issues reported against kube-rs (`kube-rs#`) and Vector (`vector#`). */
 
 for (const selection of [{}, { labelSelector: "app=x", fieldSelector: "metadata.name!=y" }]) {
   test(`kube-rs#1524: pages are followed to the last, with ${JSON.stringify(selection)}`, async () => {
@@ -33,7 +33,7 @@ for (const selection of [{}, { labelSelector: "app=x", fieldSelector: "metadata.
   });
 }
 
-test("kube-rs#1042: a version that cannot be watched leads to a list, as an HTTP status and as an event alike", async () => {
+test("kube-rs#1042: an expired version causes a relist, as an HTTP status or as an ERROR event", async () => {
   const status = failureStatus(410, "Expired");
   for (const refusal of [
     json(status, 410),
@@ -45,7 +45,7 @@ test("kube-rs#1042: a version that cannot be watched leads to a list, as an HTTP
   }
 });
 
-test("kube-rs#1577: following one object that is not there is complete, and shows that it is absent", async () => {
+test("kube-rs#1577: an informer for a single missing object syncs with an empty cache", async () => {
   const { pass, informer, queries } = scriptedInformer([listOf("5", []), watchOf(eventOf("ADDED", "a@6"))], {
     namespace: "n",
     fieldSelector: "metadata.name=a",
@@ -60,7 +60,7 @@ test("kube-rs#1577: following one object that is not there is complete, and show
   assert.ok(informer.lister.has("n/a"));
 });
 
-test("kube-rs#1844, kube-rs#1882: a state that comes as a stream is told as one that comes as a list, again and again", async () => {
+test("kube-rs#1844, kube-rs#1882: streaming lists give the same handler calls as regular lists, also on relist", async () => {
   const expired = { status: 410, steps: [{ send: failureStatus(410, "Expired") }] };
   const changes = [eventOf("MODIFIED", "a@6"), { waitMs: 5_000 }];
   const listed = scriptedInformer([
@@ -93,7 +93,7 @@ test("kube-rs#1844, kube-rs#1882: a state that comes as a stream is told as one 
   assert.ok(streamed.asked().every((request) => request.startsWith("watch")));
 });
 
-test("kube-rs#1193: a list whose items are null is empty, and a list without items is none", async () => {
+test("kube-rs#1193: null items mean an empty list, and missing items are an error", async () => {
   const { pass, informer, copy } = scriptedInformer([
     json({ metadata: { resourceVersion: "5" } }),
     json({ metadata: { resourceVersion: "6" }, items: null }),
@@ -104,7 +104,7 @@ test("kube-rs#1193: a list whose items are null is empty, and a list without ite
   assert.deepEqual([informer.hasSynced, copy(), informer.version], [true, [], "6"]);
 });
 
-test("kube-rs#1316: whatever changes in a storm, the last state of each object is reconciled", async () => {
+test("kube-rs#1316: the final state of each object is reconciled under heavy churn", async () => {
   const { truth, informer, start, pass, runtime, simulation } = await fleet();
   const reconciled = new Map<string, string | undefined>();
   const controller = new Controller(runtime, {
@@ -135,14 +135,14 @@ test("kube-rs#1316: whatever changes in a storm, the last state of each object i
   await simulation.complete(running);
 });
 
-test("kube-rs#286: an object that changes for ever is in the copy once", async () => {
+test("kube-rs#286: a constantly changing object is cached once", async () => {
   const changes = Array.from({ length: 100 }, (_, at) => eventOf("MODIFIED", `a@${6 + at}`));
   const { pass, informer, copy } = scriptedInformer([listOf("5", ["a@5"]), { steps: changes, open: true }]);
   await pass(1_000);
   assert.deepEqual([informer.lister.size, copy()], [1, ["a@105"]]);
 });
 
-test("vector#5877, vector#5885: an ERROR event without a version is heard, whatever the HTTP status was", async () => {
+test("vector#5877, vector#5885: an ERROR event without a version is handled regardless of the HTTP status", async () => {
   const { asked, pass, informer } = scriptedInformer([
     listOf("5", ["a@5"]),
     {

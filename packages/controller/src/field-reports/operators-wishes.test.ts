@@ -6,9 +6,9 @@ import { registerInformerMetrics } from "../metrics/informer-metrics.ts";
 import { freshness } from "../program/health.ts";
 import { fleet } from "../testdata/fleet.ts";
 
-/** What people who run controllers ask for again and again, in the threads about watches that hang above all (js#596). */
+/** Health checks and metrics that users often request, especially in reports of hung watches (js#596). */
 
-test("js#596: a health check fails when no word of the server came in time, although the watch looks well", async () => {
+test("js#596: readiness fails if the cache is stale, even with an open watch", async () => {
   const { truth, informer, start, stop, pass } = await fleet();
   truth.put("a", {});
   assert.match(String(freshness([informer])), /configmaps cache has not synced/);
@@ -30,7 +30,7 @@ test("js#596: a health check fails when no word of the server came in time, alth
   await stop();
 });
 
-test("each copy tells its version, the age of the last word, and how often it was watched, read again and too late", async () => {
+test("informer metrics report the version, lag, and watch, list and expiry counts", async () => {
   const { truth, informer, start, stop, pass } = await fleet();
   const registry = new Registry();
   registerInformerMetrics(registry, [informer]);

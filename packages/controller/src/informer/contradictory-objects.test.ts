@@ -9,7 +9,7 @@ for (const [field, metadata] of [
   ["uid", `${names},"uid":"u","resourceVersion":"5","uid":"w"`],
   ["resourceVersion", `"resourceVersion":"4",${names},"uid":"u","resourceVersion":"5","resourceVersion":"6"`],
 ] as const) {
-  test(`an object that says its ${field} twice and differently is read by nobody, and the others by all`, async () => {
+  test(`an object with conflicting duplicate ${field} fields is unreadable, without affecting others`, async () => {
     const list = `{"metadata":{"resourceVersion":"5"},"items":[{"metadata":{${metadata}}},${well}]}`;
     const { informer, told, pass, stop } = scriptedInformer([{ steps: [{ send: list }] }], {
       watchList: false,

@@ -4,7 +4,7 @@ import type { ConfigMap } from "@meridian/kube";
 import { HandlerHistory } from "../testing/programs/handler-history.ts";
 import { fleet } from "../testdata/fleet.ts";
 
-test("a slow handler is told of the end of the object it knows, not of a successor's that came and went meanwhile", async () => {
+test("a slow handler gets the delete of the object it saw, not of a short-lived replacement", async () => {
   const { truth, informer, start, pass, runtime } = await fleet();
   const told: string[] = [];
   const history = new HandlerHistory<ConfigMap>({

@@ -42,7 +42,7 @@ function factory(options: Partial<InformerFactoryOptions> = {}): {
   };
 }
 
-test("who asks for the same is given the same, and its server is asked once", async () => {
+test("equal selections share one informer and one list", async () => {
   const { informers, lists, pass, world } = factory({ transform: dropManagedFields });
   const first = informers.informer<ConfigMap>(configMaps);
   assert.equal(informers.informer(configMaps), first);
@@ -71,7 +71,7 @@ test("who asks for the same is given the same, and its server is asked once", as
   assert.equal(world.openBodies(), 0);
 });
 
-test("many informers of a factory, and many namespaces of one, are not taken for a leak of listeners", async () => {
+test("many informers or namespaces cause no listener leak warning", async () => {
   const { informers, pass, world } = factory();
   const warnings: string[] = [];
   const onWarning = ({ message }: Error): void => void warnings.push(message);
@@ -90,7 +90,7 @@ test("many informers of a factory, and many namespaces of one, are not taken for
   assert.deepEqual(warnings, []);
 });
 
-test("the factory's namespace holds where none is asked for", async () => {
+test("the factory's namespace is the default", async () => {
   const { informers, lists, pass } = factory({ namespace: "home" });
   informers.informer(configMaps);
   informers.informer(configMaps, { namespaces: ["a"] });
@@ -99,7 +99,7 @@ test("the factory's namespace holds where none is asked for", async () => {
   assert.deepEqual(lists(), ["/api/v1/namespaces/home/configmaps", "/api/v1/namespaces/a/configmaps"]);
 });
 
-test("a failure that is to end a run ends all of it, with its error", async () => {
+test("a stop from onFailure stops all informers and rejects with the error", async () => {
   const heard: string[] = [];
   const { informers, pass, world } = factory({
     onFailure: (_, { kind, next }) => {

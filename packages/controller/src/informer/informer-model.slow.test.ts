@@ -12,7 +12,7 @@ const transforms: Readonly<Record<string, (object: ConfigMap) => ConfigMap>> = {
 };
 
 for (const [name, transform] of Object.entries(transforms)) {
-  test(`whatever happens, ${name} a copy that equals the truth, and old states are those told before`, () =>
+  test(`under any faults, ${name} a cache that equals the server's state, and old states match earlier events`, () =>
     checkCopies<ConfigMap>({
       runs,
       seed: 5,
@@ -33,7 +33,7 @@ for (const [name, transform] of Object.entries(transforms)) {
           handler: {
             onAdd: tell,
             onUpdate(old, object) {
-              // Octets that were moved, or filled again too early, would show here.
+              // This would catch bytes corrupted by compaction or by reusing a slab too early.
               assert.deepEqual(old, told.get(object.metadata.name));
               tell(object);
             },

@@ -9,7 +9,7 @@ import { Informer } from "./informer.ts";
 
 const never = (): AbortSignal => new AbortController().signal;
 
-test("whoever has written waits until the copy has come to the write, however it comes there", async () => {
+test("waitForVersion resolves when the cache reaches the version, by any route", async () => {
   const { truth, informer, start, pass, simulation } = await fleet();
   truth.put("a", { v: "1" });
   const reached: string[] = [];
@@ -44,7 +44,7 @@ test("whoever has written waits until the copy has come to the write, however it
   assert.deepEqual(reached.slice(2), ["by a bookmark", "at once"]);
 });
 
-test("waiting ends with its signal and leaves nothing behind", async () => {
+test("aborting waitForVersion rejects and leaks nothing", async () => {
   const { informer, start, pass, truth, simulation } = await fleet();
   start();
   await pass(1000);
@@ -61,7 +61,7 @@ test("waiting ends with its signal and leaves nothing behind", async () => {
   await pass(1000);
 });
 
-test("several namespaces are one copy, as far as the last of them, and complete when all are", async () => {
+test("a multi-namespace cache has the oldest version and syncs when all namespaces have", async () => {
   const objects = (namespace: string, version: string): object => ({
     metadata: { name: "o", namespace, uid: namespace, resourceVersion: version },
   });

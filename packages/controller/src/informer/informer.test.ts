@@ -7,7 +7,7 @@ import { refusals } from "../testdata/truth-server.ts";
 import { enqueueKeys } from "./informer-handler.ts";
 import type { InformerHandler } from "./informer-handler.ts";
 
-/** A handler that writes down what it is told. */
+/** A handler that records its calls. */
 function recorder(): {
   readonly lines: string[];
   readonly handler: InformerHandler<ConfigMap>;
@@ -27,7 +27,7 @@ function recorder(): {
   };
 }
 
-test("the copy is listed, followed, and told of in order", async () => {
+test("lists, watches, and notifies handlers in order", async () => {
   const { truth, informer, start, pass, isEqual, stop } = await fleet({ pageSize: 2 });
   for (const name of ["a", "b", "c", "d", "e"]) truth.put(name, { v: "1" });
   const { handler, take } = recorder();
@@ -53,7 +53,7 @@ test("the copy is listed, followed, and told of in order", async () => {
   assert.equal(informer.connected, false);
 });
 
-test("items are complete and frozen through and through", async () => {
+test("items have apiVersion and kind and are deeply frozen", async () => {
   const { truth, informer, start, pass } = await fleet();
   truth.put("a", { v: "1" });
   start();
@@ -63,7 +63,7 @@ test("items are complete and frozen through and through", async () => {
   assert.throws(() => (a.data["v"] = "2"), TypeError);
 });
 
-test("a handler that comes late is told of everything that is there, then of what follows, and may leave", async () => {
+test("a late handler receives the existing objects and later changes, and can be removed", async () => {
   const { truth, informer, start, pass } = await fleet();
   truth.put("a", { v: "1" });
   start();
@@ -84,7 +84,7 @@ test("a handler that comes late is told of everything that is there, then of wha
   assert.deepEqual(take(), []);
 });
 
-test("deletions that nobody saw are told with the last state known, and replacements as two objects", async () => {
+test("missed deletes carry the last known state, and a recreated object is a delete and an add", async () => {
   const { truth, informer, start, pass, isEqual } = await fleet();
   for (const name of ["gone", "replaced", "changed", "same"]) truth.put(name, { v: "1" });
   const { handler, take } = recorder();
@@ -112,7 +112,7 @@ test("deletions that nobody saw are told with the last state known, and replacem
   assert.ok(isEqual());
 });
 
-test("a relist of what is known wakes nobody", async () => {
+test("an unchanged relist calls no handler", async () => {
   const { truth, informer, start, pass } = await fleet();
   truth.put("a", { v: "1" });
   const { handler, take } = recorder();
@@ -130,7 +130,7 @@ test("a relist of what is known wakes nobody", async () => {
   assert.equal(informer.lister.get("n/a"), before, "even the object is the same");
 });
 
-test("bookmarks carry a quiet copy over a compaction", async () => {
+test("bookmarks let an idle watch resume after a compaction", async () => {
   const { truth, informer, start, pass } = await fleet();
   truth.put("a", { v: "1" });
   start();
@@ -144,7 +144,7 @@ test("bookmarks carry a quiet copy over a compaction", async () => {
   assert.deepEqual([informer.resyncs, informer.version], [0, String(truth.version)]);
 });
 
-test("a handler that is resynced is told of everything again, at its own pace", async () => {
+test("each handler is resynced at its own period", async () => {
   const { truth, informer, start, pass } = await fleet();
   truth.put("a", { v: "1" });
   const [often, never] = [recorder(), recorder()];
@@ -156,7 +156,7 @@ test("a handler that is resynced is told of everything again, at its own pace", 
   assert.deepEqual(never.lines, ["add a=1 initial"]);
 });
 
-test("a handler that throws or rejects is reported, and neither it nor others miss anything", async () => {
+test("a handler that throws or rejects is logged, and no handler misses an event", async () => {
   const { truth, informer, start, pass, logged } = await fleet();
   truth.put("a", { v: "1" });
   truth.put("b", { v: "1" });
@@ -181,7 +181,7 @@ test("a handler that throws or rejects is reported, and neither it nor others mi
   assert.deepEqual(take(), ["add a=1 initial", "add b=1 initial"]);
 });
 
-test("a slow handler is called one at a time, and told of the difference since its last call", async () => {
+test("a slow handler is called sequentially, with its pending changes merged", async () => {
   const { truth, informer, start, pass, runtime } = await fleet();
   truth.put("a", { v: "1" });
   truth.put("b", { v: "1" });
@@ -212,7 +212,7 @@ test("a slow handler is called one at a time, and told of the difference since i
   assert.deepEqual(lines, ["add a=1", "add b=3", "update a 1 3"]);
 });
 
-test("indexes hold at every moment, for objects before and after they were added", async () => {
+test("indexes stay consistent for objects cached before and after addIndex", async () => {
   const { truth, informer, start, pass, logged } = await fleet();
   truth.put("a", { v: "x" });
   truth.put("b", { v: "x" });
@@ -255,7 +255,7 @@ function fail(): never {
   throw new Error("cannot index");
 }
 
-test("a transform saves memory, and one that fails costs nothing but a report", async () => {
+test("a transform is applied, and its failure is only logged", async () => {
   const transform = (object: ConfigMap): ConfigMap => {
     if (object.metadata.name === "b") fail();
     return { ...object, data: { v: "short" } };
@@ -272,7 +272,7 @@ test("a transform saves memory, and one that fails costs nothing but a report", 
   assert.equal(informer.status.handlerErrors, 1);
 });
 
-test("an informer that was stopped calls nobody, stays readable, and goes on from its copy", async () => {
+test("a stopped informer calls no handler, stays readable, and resumes from its cache", async () => {
   const { truth, informer, start, stop, pass, isEqual, simulation } = await fleet();
   truth.put("a", { v: "1" });
   const { handler, take } = recorder();
@@ -295,7 +295,7 @@ test("an informer that was stopped calls nobody, stays readable, and goes on fro
   await simulation.complete(running);
 });
 
-test("an informer that stops leaves no timer and no open exchange", async () => {
+test("a stopped informer leaves no timer or open request", async () => {
   const { truth, informer, start, stop, pass, simulation, client } = await fleet({ resyncMs: 1000 });
   truth.put("a", { v: "1" });
   informer.addHandler({});
@@ -307,7 +307,7 @@ test("an informer that stops leaves no timer and no open exchange", async () => 
   assert.equal(simulation.pendingTimers, 0);
 });
 
-test("a copy that streams its initial state is equal to one that lists it", async () => {
+test("a streaming list gives the same cache as a regular list", async () => {
   const { truth, informer, start, pass, isEqual } = await fleet({ watchList: true });
   for (const name of ["a", "b", "c"]) truth.put(name, { v: "1" });
   const { handler, take } = recorder();

@@ -8,7 +8,7 @@ import { ManagedFieldsCutter, dropManagedFields } from "./managed-fields.ts";
 
 const managedFields = [{ manager: "m", fieldsV1: { "f:data": { ".": {}, 'f:"}]': {} } } }];
 
-test("managed fields are cut out of any object as if it had been decoded for it", () => {
+test("removing managedFields from JSON bytes matches removing them after decoding", () => {
   const cutter = new ManagedFieldsCutter();
   const fields = fc.dictionary(fc.string(), fc.jsonValue(), { maxKeys: 3 });
   fc.assert(

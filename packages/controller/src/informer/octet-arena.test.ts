@@ -15,7 +15,7 @@ const object = (name: string, size: number): ConfigMap => ({
 
 const newArena = (): OctetArena<ConfigMap> => new OctetArena((value) => value);
 
-test("whatever comes and goes, what is held stays what it was", () => {
+test("referenced objects stay intact through any puts and releases", () => {
   fc.assert(
     fc.property(
       fc.array(fc.record({ name: fc.nat(20), size: fc.nat(9_000), keep: fc.boolean() }), { maxLength: 300 }),
@@ -43,7 +43,7 @@ test("whatever comes and goes, what is held stays what it was", () => {
   );
 });
 
-test("a copy whose objects are replaced for ever takes no more memory than at first, and little more than its JSON", () => {
+test("memory stays close to the encoded size under constant churn", () => {
   const arena = newArena();
   const size = 700;
   const octets = readingOf(object("o0000", size)).octets.length;
@@ -60,7 +60,7 @@ test("a copy whose objects are replaced for ever takes no more memory than at fi
     objects[at] = arena.put(readingOf(object(before.key.slice(2), size)));
     arena.release(before);
   }
-  // 1 MiB of spare slabs, and the holes that are not worth filling yet.
+  // Allow for 1 MiB of spare slabs and for holes below the compaction threshold.
   assert.ok(
     arena.bytes < least * 1.35 + 2 ** 20,
     `${arena.bytes} for ${least} after ten times as many changes`,
@@ -69,7 +69,7 @@ test("a copy whose objects are replaced for ever takes no more memory than at fi
   assert.ok(arena.bytes <= 2 ** 21, `${arena.bytes} for nothing`);
 });
 
-test("an object is decoded once for all who hold it, and frozen", () => {
+test("an object is decoded once, shared and frozen", () => {
   const arena = newArena();
   const raw = arena.put(readingOf(object("a", 1)));
   const value = raw.decode();
@@ -77,7 +77,7 @@ test("an object is decoded once for all who hold it, and frozen", () => {
   assert.ok(Object.isFrozen(value) && Object.isFrozen(value.metadata) && Object.isFrozen(value.data));
 });
 
-test("an object of the same name is another one if its uid is", () => {
+test("objects with the same name are distinguished by UID", () => {
   const arena = newArena();
   const put = (uid: string | undefined): RawObject<ConfigMap> => {
     const value = object("a", 1);

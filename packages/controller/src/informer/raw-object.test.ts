@@ -16,7 +16,7 @@ function rawObject(text: string): RawObject<KubeObject> {
 
 const metadata = `"name":"a","namespace":"n","uid":"u","resourceVersion":"5"`;
 
-test("an object that says twice and differently which one it is, or of which state, is never taken for either", () => {
+test("an object with conflicting duplicate identity fields fails to decode", () => {
   const hostile = [
     `{"kind":"Pod","metadata":{${metadata}},"metadata":{"name":"b","namespace":"n"}}`,
     `{"kind":"Pod","metadata":{${metadata}},"metadata":null}`,
@@ -38,7 +38,7 @@ test("an object that says twice and differently which one it is, or of which sta
   }
 });
 
-test("an object may name itself twice and alike, and have fields that are called as those of all objects", () => {
+test("matching duplicate fields and keys such as __proto__ are accepted", () => {
   const text = `{"kind":"Pod","metadata":{${metadata},"name":"a","uid":"u","resourceVersion":"5","labels":{"__proto__":"x","constructor":"y"}},"__proto__":{"z":1}}`;
   const value = rawObject(text).decode();
   assert.equal(JSON.stringify(value.metadata.labels), `{"__proto__":"x","constructor":"y"}`);
@@ -46,7 +46,7 @@ test("an object may name itself twice and alike, and have fields that are called
   assert.equal(Object.isFrozen(Object.getOwnPropertyDescriptor(value, "__proto__")?.value), true);
 });
 
-test("an object is read whole whatever its uid and its version look like, and without them", () => {
+test("an object with an unusual or missing UID or version decodes correctly", () => {
   const plain = [
     `"uid":"u","resourceVersion":"007"`,
     `"uid":"","resourceVersion":""`,
@@ -59,7 +59,7 @@ test("an object is read whole whatever its uid and its version look like, and wi
   }
 });
 
-test("an object that is nested as deep as an API server lets it be is decoded and frozen to its bottom", () => {
+test("a very deeply nested object is decoded and fully frozen", () => {
   for (const [open, close] of [
     [`{"a":`, "}"],
     ["[", "]"],
@@ -76,7 +76,7 @@ test("an object that is nested as deep as an API server lets it be is decoded an
   }
 });
 
-test("what goes wrong while freezing is not taken for depth", () => {
+test("other errors while freezing are not mistaken for a stack overflow", () => {
   const broken = Object.defineProperty({}, "x", {
     enumerable: true,
     get: () => assert.fail("it cannot be read"),

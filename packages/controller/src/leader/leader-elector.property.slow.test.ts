@@ -12,7 +12,7 @@ const seed = Number(process.env["MERIDIAN_SEED"] ?? 20_261_130);
 const machines = ["a", "b", "c"] as const;
 type Machine = (typeof machines)[number];
 
-/** One act of a random program against candidates, their machines, the network and the server. */
+/** One step of a random program, acting on candidates, their nodes, the network or the server. */
 type Act =
   | { readonly do: "pass"; readonly ms: number }
   | {
@@ -77,19 +77,19 @@ const act: fc.Arbitrary<Act> = fc.oneof(
 
 interface Scenario {
   readonly seed: number;
-  /** How fast the clocks go. */
+  /** The rate of each node's clock. */
   readonly rates: readonly number[];
-  /** Whether leaders ask the clocks before each act, or believe their signal alone. */
+  /** Whether leaders rely only on `term.signal` instead of checking `term.leading` before each action. */
   readonly trusting: boolean;
 }
 
-/** A machine and the process on it. */
+/** A node and the candidate that runs on it. */
 class Place {
   readonly node: SimNode;
   readonly #world: ElectionWorld;
   readonly #trusting: boolean;
   runner: Runner | undefined;
-  /** The world's time when it last ran again after a pause. */
+  /** The simulation time at which it last resumed from a pause. */
   resumedAtMs = -Infinity;
   suspended = false;
 
@@ -122,13 +122,13 @@ class Place {
     this.resumedAtMs = this.#world.simulation.nowMs;
   }
 
-  /** Whether its code, if it ran at this moment, would do what only a leader may. */
+  /** Whether the process would act as the leader right now. */
   acts(rate: number): boolean {
     const term = this.runner?.terms.at(-1);
     if (term === undefined || !this.node.running || this.node.paused) return false;
     if (!this.#trusting) return term.leading;
-    // What has just been woken is told by its timers, which come before anything else that is due; a suspended machine's
-    // within its next second.
+    // After a pause, the term's timer aborts the signal before any other timer fires. After a suspend, that takes up to
+    // one second.
     const graceMs = this.suspended ? 1_001 / rate : 0;
     if (this.#world.simulation.nowMs - this.resumedAtMs <= graceMs) return term.leading;
     return !term.signal.aborted;
@@ -172,7 +172,7 @@ async function play(acts: readonly Act[], scenario: Scenario): Promise<{ readonl
     at(name).resume();
     at(name).node.skewMs = 0;
   }
-  // Connections that the cuts have left half open, the longest wait of a candidate, and the end of a dead leader's lease.
+  // Wait out half-open connections, the longest retry delay, and a dead leader's Lease.
   await world.pass(180_000);
   for (const place of places.values()) place.start();
   await world.pass(60_000);
@@ -243,10 +243,10 @@ async function perform(
 }
 
 const program = fc.array(act, { minLength: 15, maxLength: 60, size: "max" });
-// The renew deadline is two thirds of the lease: clocks may differ by almost as much.
+// The renew deadline is two thirds of the lease duration, so clock rates may differ by almost that ratio.
 const rates = fc.array(fc.constantFrom(0.85, 1, 1.2), { minLength: 3, maxLength: 3 });
 
-test(`whatever happens to processes, clocks and network, no two lead at once, and in the end one does (${runs} programs, seed ${seed})`, async () => {
+test(`under any process, clock and network faults, terms never overlap and a leader emerges (${runs} programs, seed ${seed})`, async () => {
   let terms = 0;
   await fc.assert(
     fc.asyncProperty(
@@ -261,8 +261,8 @@ test(`whatever happens to processes, clocks and network, no two lead at once, an
   assert.ok(terms >= runs, `the lease changed hands only ${terms} times`);
 });
 
-test("the check for two leaders notices clocks that differ by more than an election can bear", async () => {
-  // The leader's clock is so slow that its ten seconds are longer than the fifteen of the others.
+test("the overlap check detects clock drift beyond the tolerated ratio", async () => {
+  // The leader's clock is so slow that its 10 s last longer than the others' 15 s.
   const scenario = { seed: 1, rates: [0.5, 1.2, 1.2], trusting: false };
   const acts: readonly Act[] = [
     { do: "stop", machine: "b" },

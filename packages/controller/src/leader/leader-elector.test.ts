@@ -5,7 +5,7 @@ import { ElectionWorld } from "../testdata/election-world.ts";
 import { electionTimes } from "./election-options.ts";
 import type { LeaderTerm } from "./leader-term.ts";
 
-test("the first candidate leads, the second waits, and follows at once when the first stops", async () => {
+test("the first candidate leads, and the second takes over promptly when it stops", async () => {
   const world = await ElectionWorld.start();
   const first = world.run(world.machine("a", "10.0.0.2"));
   await world.pass(1_000);
@@ -20,13 +20,13 @@ test("the first candidate leads, the second waits, and follows at once when the 
   assert.equal(first.outcome(), "stopped");
   const { holderIdentity, leaseDurationSeconds } = world.lease?.spec ?? {};
   assert.deepEqual([holderIdentity, leaseDurationSeconds], ["", 1]);
-  // The next try of the second: two seconds, or up to 2.2 times as many.
+  // The second candidate retries after 2 s to 4.4 s.
   await world.pass(4_500);
   assert.equal(second.elector.status.leading, true);
   assert.equal(world.lease?.spec?.leaseTransitions, 1);
 });
 
-test("js#828: what is written is what kube-apiserver takes: six decimals in both times, whole seconds", async () => {
+test("js#828: the Lease has six-decimal timestamps and whole seconds, as kube-apiserver requires", async () => {
   const world = await ElectionWorld.start();
   world.run(world.machine("a", "10.0.0.2"), { leaseDurationMs: 30_000 });
   await world.pass(10_000);
@@ -56,7 +56,7 @@ test("a leader renews without reading, and a candidate only reads", async () => 
   assert.equal(world.holder, leader.elector.identity);
 });
 
-test("somebody who touches the lease costs a read, not the leadership", async () => {
+test("an external update of the Lease causes a read, not a loss of leadership", async () => {
   const world = await ElectionWorld.start();
   const leader = world.run(world.machine("a", "10.0.0.2"));
   await world.pass(1_000);
@@ -68,7 +68,7 @@ test("somebody who touches the lease costs a read, not the leadership", async ()
   assert.deepEqual(world.lease?.metadata.labels, { touched: "yes" });
 });
 
-test("an outage that is shorter than the renew deadline is survived", async () => {
+test("the leader survives an outage shorter than the renew deadline", async () => {
   const world = await ElectionWorld.start();
   const leader = world.run(world.machine("a", "10.0.0.2"));
   await world.pass(10_000);
@@ -79,7 +79,7 @@ test("an outage that is shorter than the renew deadline is survived", async () =
   assert.deepEqual([leader.elector.status.leading, leader.terms.length], [true, 1]);
 });
 
-test("in a longer one the leader gives up before anybody may follow it, and says why", async () => {
+test("in a longer outage, the leader steps down before another candidate can take over", async () => {
   const world = await ElectionWorld.start();
   const a = world.machine("a", "10.0.0.2");
   const leader = world.run(a);
@@ -97,7 +97,7 @@ test("in a longer one the leader gives up before anybody may follow it, and says
   assert.equal(outcome.message, "lost leader lease n/role: not renewed within 10000 ms");
 });
 
-test("the time of a leader counts from the sending of a renewal, however late its answer comes", async () => {
+test("the renew deadline counts from sending a renewal, not from its response", async () => {
   const world = await ElectionWorld.start();
   const { simulation, truth } = world;
   const leader = world.run(world.machine("a", "10.0.0.2"));
@@ -118,7 +118,7 @@ test("the time of a leader counts from the sending of a renewal, however late it
   assert.ok(lastedMs <= 10_000 && lastedMs > 9_900, `it lasted ${lastedMs} ms`);
 });
 
-test("a process that was paused for too long knows before it does anything", async () => {
+test("a process paused past the deadline sees the loss before it acts", async () => {
   const world = await ElectionWorld.start();
   const a = world.machine("a", "10.0.0.2");
   const acted: boolean[] = [];
@@ -141,7 +141,7 @@ test("a process that was paused for too long knows before it does anything", asy
   assert.deepEqual(acted, [false]);
 });
 
-test("a machine that was suspended knows it by its wall clock", async () => {
+test("a suspend is detected through the wall clock", async () => {
   const world = await ElectionWorld.start();
   const a = world.machine("a", "10.0.0.2");
   const leader = world.run(a);
@@ -154,7 +154,7 @@ test("a machine that was suspended knows it by its wall clock", async () => {
   assert.equal(leader.terms[0]?.signal.aborted, true);
 });
 
-test("the signal of a suspended machine's leader aborts within a second, even if nobody asks", async () => {
+test("after a suspend, the term's signal aborts within a second without being polled", async () => {
   const world = await ElectionWorld.start();
   const a = world.machine("a", "10.0.0.2");
   const leader = world.run(a);
@@ -167,7 +167,7 @@ test("the signal of a suspended machine's leader aborts within a second, even if
   assert.equal(leader.terms[0]?.signal.aborted, true);
 });
 
-test("clocks that jump change nothing for who waits, and cost a leader its term only when it seems to have slept", async () => {
+test("wall clock jumps do not affect candidates, and end a term only if they look like a suspend", async () => {
   const world = await ElectionWorld.start();
   const [a, b] = [world.machine("a", "10.0.0.2"), world.machine("b", "10.0.0.3")];
   const leader = world.run(a);
@@ -187,7 +187,7 @@ test("clocks that jump change nothing for who waits, and cost a leader its term 
   assert.equal(other.elector.status.leading, true, "the lease was released, since the work had ended");
 });
 
-test("while the work ends the lease is renewed, and only then released", async () => {
+test("the Lease is renewed until the work ends, then released", async () => {
   const world = await ElectionWorld.start();
   const a = world.machine("a", "10.0.0.2");
   const slow = async (term: LeaderTerm): Promise<void> => {
@@ -205,7 +205,7 @@ test("while the work ends the lease is renewed, and only then released", async (
   assert.deepEqual([leader.outcome(), other.elector.status.leading], ["stopped", true]);
 });
 
-test("the log says when a lease was given back, and nothing of it where none was held or it could not be", async () => {
+test("a release is logged only if the Lease was held and the release succeeded", async () => {
   const world = await ElectionWorld.start();
   const givenBack = (): readonly string[] =>
     world.logged.filter(({ message }) => message === "released lease").map(({ node }) => node);
@@ -229,7 +229,7 @@ test("the log says when a lease was given back, and nothing of it where none was
   assert.equal(world.logged.at(-1)?.message, "failed to release lease");
 });
 
-test("work that goes on after the leadership is lost is overdue", async () => {
+test("work that continues after leadership is lost is overdue", async () => {
   const world = await ElectionWorld.start();
   const a = world.machine("a", "10.0.0.2");
   const leader = world.run(a, { work: () => new Promise(() => {}) });
@@ -241,7 +241,7 @@ test("work that goes on after the leadership is lost is overdue", async () => {
   assert.equal(world.logged.filter(({ message }) => message === "leadership lost").length, 1);
 });
 
-test("work that was told to stop, and during which the lease is lost, is overdue as well", async () => {
+test("work is also overdue if the Lease is lost during shutdown", async () => {
   const world = await ElectionWorld.start();
   const a = world.machine("a", "10.0.0.2");
   const leader = world.run(a, { work: () => a.runtime.clock.sleep(60_000) });
@@ -254,7 +254,7 @@ test("work that was told to stop, and during which the lease is lost, is overdue
   assert.match(String(leader.outcome()), /LeadershipLost|not renewed within/);
 });
 
-test("who has lost may stand again", async () => {
+test("a candidate can run again after losing leadership", async () => {
   const world = await ElectionWorld.start();
   const leader = world.run(world.machine("a", "10.0.0.2"));
   await world.pass(1_000);
@@ -271,7 +271,7 @@ test("who has lost may stand again", async () => {
   assert.deepEqual([leader.elector.status.overdueMs, world.holder], [0, ""]);
 });
 
-test("work that ends by itself or fails releases the lease, and its error is the run's", async () => {
+test("the Lease is released when the work returns or fails, and run rethrows its error", async () => {
   const world = await ElectionWorld.start();
   const a = world.machine("a", "10.0.0.2");
   const done = world.run(a, { work: async () => {} });
@@ -289,13 +289,13 @@ test("work that ends by itself or fails releases the lease, and its error is the
   );
 });
 
-test("a stop in the middle of the first write leaves no lease behind", async () => {
+test("stopping during the first write leaves the Lease unheld", async () => {
   const world = await ElectionWorld.start();
   const { truth, simulation } = world;
   let stop = (): void => {};
   world.instead = async (request) => {
     const answer = await truth.handler(request);
-    // The server has done it, and nobody will read that.
+    // The server has applied the write, but the client never sees the response.
     if (request.method === "POST") stop();
     return answer;
   };
@@ -305,7 +305,7 @@ test("a stop in the middle of the first write leaves no lease behind", async () 
   assert.deepEqual([runner.outcome(), runner.terms.length, world.holder], ["stopped", 0, ""]);
 });
 
-test("a leader whose lease is given to another ends at once", async () => {
+test("the term ends immediately when the Lease has another holder", async () => {
   const world = await ElectionWorld.start();
   const leader = world.run(world.machine("a", "10.0.0.2"));
   await world.pass(1_000);
@@ -317,7 +317,7 @@ test("a leader whose lease is given to another ends at once", async () => {
   assert.equal(world.holder, "usurper");
 });
 
-test("a deleted lease is made again by its leader, and by nobody else who has seen it", async () => {
+test("a deleted Lease is recreated by its leader, not by candidates that had observed it", async () => {
   const world = await ElectionWorld.start();
   const leader = world.run(world.machine("a", "10.0.0.2"));
   await world.pass(1_000);
@@ -331,7 +331,7 @@ test("a deleted lease is made again by its leader, and by nobody else who has se
   assert.equal(world.holder, leader.elector.identity);
 });
 
-test("identities differ although names do not, and one elector runs once at a time", async () => {
+test("identities are unique for equal names, and run cannot be called concurrently", async () => {
   const world = await ElectionWorld.start();
   const a = world.machine("a", "10.0.0.2");
   const [one, two] = [world.run(a), world.run(a)];
@@ -342,7 +342,7 @@ test("identities differ although names do not, and one elector runs once at a ti
   );
 });
 
-test("after a stop nothing is left: no timer, no exchange, no listener", async () => {
+test("stopping leaves no timer, request or listener", async () => {
   const world = await ElectionWorld.start();
   const leader = world.run(world.machine("a", "10.0.0.2"));
   const waiting = world.run(world.machine("b", "10.0.0.3"));
@@ -366,7 +366,7 @@ const badTimes: readonly { readonly times: Parameters<typeof electionTimes>[0]; 
   ];
 
 for (const { times, problem } of badTimes) {
-  test(`an election with ${JSON.stringify(times)} is refused`, () => {
+  test(`the timings ${JSON.stringify(times)} are rejected`, () => {
     assert.throws(() => electionTimes(times), { code: "InvalidElection", message: problem });
   });
 }

@@ -97,7 +97,7 @@ for (const { name, view, expected } of steps) {
   });
 }
 
-test("a count of transitions that the API could not take again begins anew, and keeps nobody from leading", () => {
+test("an invalid or overflowing leaseTransitions is reset and does not block acquisition", () => {
   for (const [strange, next] of [
     [2 ** 31 - 2, 2 ** 31 - 1],
     [2 ** 31 - 1, 0],
@@ -114,13 +114,13 @@ test("a count of transitions that the API could not take again begins anew, and 
   }
 });
 
-test("fields of the record that this version does not know are kept", () => {
+test("unknown fields of the Lease spec are preserved", () => {
   const step = nextStep(seen({ ...held, strategy: "OldestEmulationVersion" }, 15_000), candidate, now);
   assert.ok(step.do === "update");
   assert.equal(step.lease.spec?.strategy, "OldestEmulationVersion");
 });
 
-test("an expiry is counted from when the record changed, not from when it was read last, and not from a new label", () => {
+test("expiry counts from the last spec change, not from the last read or a metadata change", () => {
   let view = viewAfter(nothingKnown, lease(held), 1_000);
   view = viewAfter(view, lease(held, "8"), 9_000);
   assert.equal(view.unchangedSinceMs, 1_000);
@@ -129,7 +129,7 @@ test("an expiry is counted from when the record changed, not from when it was re
   assert.equal(view.unchangedSinceMs, 10_000);
 });
 
-test("a lease is released only by who holds it", () => {
+test("only the holder releases a Lease", () => {
   assert.equal(released(seen(held, 0), candidate, now), undefined);
   assert.equal(released(nothingKnown, candidate, now), undefined);
   assert.deepEqual(released(seen({ ...held, holderIdentity: "me" }, 0), candidate, now)?.spec, {

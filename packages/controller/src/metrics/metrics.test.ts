@@ -16,7 +16,7 @@ import { WorkQueueMetrics } from "./work-queue-metrics.ts";
 const linesOf = async (registry: Registry): Promise<readonly string[]> =>
   (await registry.metrics()).split("\n");
 
-test("requests are counted by code, method and host, also those without an answer", async () => {
+test("requests are counted by code, method and host, including network failures", async () => {
   const answers = [
     json({ metadata: { name: "a" } }),
     json(notFound(configMaps, "b").status, 404),
@@ -41,7 +41,7 @@ test("requests are counted by code, method and host, also those without an answe
   assert.ok(lines.includes('rest_client_request_duration_seconds_count{verb="GET",host="10.0.0.1:6443"} 3'));
 });
 
-test("an election tells whether it leads", async () => {
+test("election metrics report leadership", async () => {
   const registry = new Registry();
   const status = { leading: false, holder: undefined, transitions: 0, overdueMs: 0, slowPaths: 2 };
   const election = { name: "lease", status };
@@ -53,7 +53,7 @@ test("an election tells whether it leads", async () => {
   assert.ok(lines.includes('leader_election_slowpath_total{name="lease"} 2'));
 });
 
-test("a queue without a controller tells of itself by its name", async () => {
+test("a standalone queue's metrics are labelled with its name", async () => {
   const { runtime, simulation } = scriptedWorld(() => json({}));
   const registry = new Registry();
   const queue = new WorkQueue(runtime, { name: "mails", meter: new WorkQueueMetrics(registry) });
@@ -77,7 +77,7 @@ test("a queue without a controller tells of itself by its name", async () => {
   assert.equal(Math.round(Number(longest?.split(" ")[1])), 2);
 });
 
-test("names end as Prometheus wants them, two controllers share a registry, and depth is told by priority", async () => {
+test("names follow Prometheus conventions, controllers share a registry, and depth is per priority", async () => {
   const { runtime } = scriptedWorld(() => json({}));
   const registry = new Registry();
   const meter = new ControllerMetrics(registry);

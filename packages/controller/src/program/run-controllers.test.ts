@@ -21,7 +21,7 @@ interface Bench extends Fleet {
   readonly ask: (path: string) => Promise<string>;
 }
 
-/** A program of one controller with all that belongs to it. */
+/** Runs one controller with its informer and health server. */
 async function bench(more: Partial<ControllerProgram> = {}, deadlineMs = 600_000): Promise<Bench> {
   const world = await fleet();
   const { simulation, runtime } = world;
@@ -61,7 +61,7 @@ async function bench(more: Partial<ControllerProgram> = {}, deadlineMs = 600_000
   };
 }
 
-test("a program follows its copies, works, tells its health, and stops without a trace", async () => {
+test("runs informers and controllers, serves health, and stops cleanly", async () => {
   const { truth, pass, runs, ask, end, simulation, running } = await bench();
   truth.put("a", {});
   await pass(5000);
@@ -73,7 +73,7 @@ test("a program follows its copies, works, tells its health, and stops without a
   await assert.rejects(ask("/healthz"), { code: "Refused" });
 });
 
-test("copies of a factory are run by it, together with those that controllers read beside it", async () => {
+test("runs the factory's informers together with those of other sources", async () => {
   const world = await fleet();
   const { simulation, runtime, truth } = world;
   const factory = new InformerFactory(runtime, { client: world.client });
@@ -95,7 +95,7 @@ test("copies of a factory are run by it, together with those that controllers re
   await simulation.complete(running);
 });
 
-test("readiness ends when a copy was not confirmed in time, and comes back with the server", async () => {
+test("readiness fails while a cache is stale, and recovers with the server", async () => {
   const { truth, pass, ask } = await bench();
   truth.put("a", {});
   await pass(5000);
@@ -120,7 +120,7 @@ test("readiness ends when a copy was not confirmed in time, and comes back with 
   assert.equal(await ask("/readyz"), "200 ok", "bookmarks are word enough");
 });
 
-test("a reconcile that will not end makes the process unhealthy, which a restart helps", async () => {
+test("a stuck reconcile fails the liveness check", async () => {
   const { truth, pass, ask } = await bench({}, 1000);
   truth.put("endless", {});
   await pass(4000);
@@ -132,7 +132,7 @@ test("a reconcile that will not end makes the process unhealthy, which a restart
   );
 });
 
-test("a part that fails ends the whole, and the program says with what", async () => {
+test("a failing component stops everything, and its error is thrown", async () => {
   const { running, simulation, controller } = await bench({
     events: { run: async () => Promise.reject(new ControllerError("AlreadyRunning", "the recorder")) },
   });
@@ -165,7 +165,7 @@ test("controllers work only while they lead, and the lease is released after the
   assert.deepEqual(told, ["work has ended"]);
 });
 
-test("a program of many parts is not taken for a leak of listeners", async () => {
+test("many components cause no listener leak warning", async () => {
   const { runtime, simulation, client } = await fleet();
   const warnings: string[] = [];
   const onWarning = ({ message }: Error): void => void warnings.push(message);

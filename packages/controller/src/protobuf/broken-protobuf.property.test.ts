@@ -12,7 +12,7 @@ import { protobuf } from "./protobuf.ts";
 const deploymentType: ResourceType = {
   ...{ group: "apps", version: "v1", plural: "deployments", kind: "Deployment", namespaced: true },
 };
-/** Octets that were overwritten, added or taken away. */
+/** Random overwrites, insertions and deletions of bytes. */
 const damages = fc.array(
   fc.record({
     at: fc.nat(),
@@ -38,7 +38,7 @@ interface Damage {
   readonly removed: number;
 }
 
-/** Reads to the end, and looks at all that is handed over. What is thrown must be the error of a broken stream. */
+/** Reads the whole input. Any error must be one of the expected stream errors. */
 function readAll(octets: Uint8Array, step: number, reader: WireReader<unknown>): void {
   try {
     for (let at = 0; at < octets.length; at += step) reader.push(octets.subarray(at, at + step));
@@ -53,7 +53,7 @@ function assertBroken(error: unknown): void {
   assert.ok(["MalformedResponse", "TruncatedResponse", "ResponseTooLarge"].includes(error.code), error.code);
 }
 
-/** Decodes and cuts a reading, whatever it is worth. */
+/** Decodes a possibly corrupt object and removes its managed fields. */
 function look(reading: ObjectReading): void {
   const { format, octets, start, end, uidStart, uidEnd } = reading;
   assert.ok((start <= uidStart && uidStart <= uidEnd && uidEnd <= end) || uidEnd === 0);
@@ -73,7 +73,7 @@ function look(reading: ObjectReading): void {
   }
 }
 
-test("a damaged list is read, or refused as a broken stream is", () => {
+test("a corrupt list is either read or rejected with a stream error", () => {
   for (const [name, type] of [
     ["configMaps", configMapType],
     ["deployments", deploymentType],
@@ -90,7 +90,7 @@ test("a damaged list is read, or refused as a broken stream is", () => {
   }
 });
 
-test("a damaged watch is read, or refused as a broken stream is", () => {
+test("a corrupt watch is either read or rejected with a stream error", () => {
   fc.assert(
     fc.property(damages, steps, (all, step) => {
       const octets = damaged(recordedAnswers.watch.protobuf, all);
@@ -104,7 +104,7 @@ test("a damaged watch is read, or refused as a broken stream is", () => {
   );
 });
 
-test("any octets are refused, or read as something", () => {
+test("arbitrary bytes are either read or rejected with a stream error", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), steps, (octets, step) => {
       const format = protobuf.of(deploymentType);

@@ -13,7 +13,7 @@ demo/v1.Inlined 7?inlined:string 8=inlinedAlways:int
 demo/v1.Thing 1?text:string 2=number:int 3*pointer:int 4!nullable:string 5?list:[]int 6=rows:[].Inner 9<:.Inlined 10?flags:{}bool 11?inners:{}.Inner 12=inner:.Inner 13?octets:{}bytes 14*port:IntOrString 15?at:Time 16*micro:MicroTime 17?sizes:{}Quantity 18*json:Json 19?lists:{}Strings 20?raw:bytes
 `);
 
-/** A field: a number and a text, a whole number, or the fields of a message. */
+/** A field number and its value: a string, an integer, bytes or a nested message. */
 type Field = readonly [number, string | number | bigint | Uint8Array | readonly Field[]];
 
 const varint = (value: bigint): number[] => {
@@ -47,7 +47,7 @@ function decode(fields: readonly Field[]): { readonly value: object; readonly un
   return new MessageDecoder().decode(schema, cursor);
 }
 
-/** What JSON always shows. */
+/** The fields that are always present in JSON. */
 const bare = {
   ...{ number: 0, nullable: null, rows: null, inlinedAlways: 0, inner: { always: "" } },
 };
@@ -145,7 +145,7 @@ for (const [name, { fields, value }] of Object.entries(cases)) {
   test(`decoding: ${name}`, () => assert.deepEqual(decode(fields), { value, unknownFields: 0 }));
 }
 
-test("decoding: an object in another says its kind", () => {
+test("decoding: an embedded object gets its apiVersion and kind", () => {
   const sets = new SchemaSet(`
 demo/v1 Claim demo/v1.Claim
 demo/v1 Set demo/v1.Set
@@ -160,7 +160,7 @@ demo/v1.Set 1?claims:[].Claim
   assert.deepEqual(value, { claims: [{ kind: "Claim", apiVersion: "demo/v1", name: "data" }] });
 });
 
-test("fields that the schema does not know are left out and counted, in messages, too", () => {
+test("unknown fields are dropped and counted, including in nested messages", () => {
   const decoded = decode([
     [1, "a"],
     [99, "new"],
@@ -183,5 +183,5 @@ const broken: Readonly<Record<string, readonly Field[]>> = {
 };
 
 for (const [name, fields] of Object.entries(broken)) {
-  test(`refused: ${name}`, () => assert.throws(() => decode(fields), { code: "MalformedResponse" }));
+  test(`rejects: ${name}`, () => assert.throws(() => decode(fields), { code: "MalformedResponse" }));
 }

@@ -10,10 +10,10 @@ import { createOrUpdate } from "../writing/create-or-update.ts";
 import { writeStatus } from "../writing/write-status.ts";
 import { protobuf } from "./protobuf.ts";
 
-/** A field of number 100, as a newer server may write it. */
+/** Field number 100, which a newer server might send. */
 const newerField: Buffer = Buffer.from([0xa2, 0x06, 1, 0x78]);
 
-/** The first recorded ConfigMap as a copy shows it where its server has one field more. */
+/** The first recorded ConfigMap, decoded with one extra unknown field. */
 function partlySeen(): ConfigMap {
   let object: unknown;
   const reader = protobuf.of(configMapType)?.listReader(({ octets, start, end, format }) => {
@@ -39,7 +39,7 @@ function clientOf(object: KubeObject): {
   };
 }
 
-test("an object with a field of a newer server says so, also where it is spread, and nowhere else", () => {
+test("the unknownFields marker survives a spread and is otherwise invisible", () => {
   const object = partlySeen();
   assert.equal(unknownFieldsOf(object), 1);
   assert.equal(unknownFieldsOf({ ...object, data: {} }), 1);
@@ -48,7 +48,7 @@ test("an object with a field of a newer server says so, also where it is spread,
   assert.equal(unknownFieldsOf({ metadata: {} }), 0);
 });
 
-test("such an object does not replace the one on the server", async () => {
+test("update rejects an object with unknown fields", async () => {
   const object = partlySeen();
   const server = clientOf(object);
   for (const refused of [
@@ -59,7 +59,7 @@ test("such an object does not replace the one on the server", async () => {
   assert.deepEqual(server.requests, []);
 });
 
-test("what writes for a controller reads such an object anew", async () => {
+test("createOrUpdate and writeStatus reread an object with unknown fields", async () => {
   const current = partlySeen();
   const whole = JSON.parse(JSON.stringify(current)) as ConfigMap;
   const creating = clientOf(whole);

@@ -29,7 +29,7 @@ function formatOf(type: ResourceType): WireFormatOfKind {
 
 const decoded = ({ format, octets, start, end }: ObjectReading): unknown => format.decode(octets, start, end);
 
-/** What a reading tells without decoding. */
+/** The fields of a reading that are available without decoding. */
 const identity = (reading: ObjectReading): object => ({
   key: reading.key,
   version: String(reading.version),
@@ -49,12 +49,12 @@ function pushed(
   for (let at = 0; at < octets.length; at += step) {
     const chunk = octets.slice(at, at + step);
     reader.push(chunk);
-    chunk.fill(0xff); // whoever kept it, and not a copy, would see
+    chunk.fill(0xff); // Exposes a reader that keeps the chunk without copying it.
   }
 }
 
 for (const name of listNames) {
-  test(`a list of ${name} is the same as in JSON, however it is cut`, () => {
+  test(`a list of ${name} matches its JSON form with any chunk size`, () => {
     const { json, protobuf } = recordedAnswers.lists[name];
     assert.ok(json.items.length > 0);
     for (const step of steps) {
@@ -72,7 +72,7 @@ for (const name of listNames) {
   });
 }
 
-test("managed fields are taken out of the octets, and nothing else", () => {
+test("only managedFields is removed from the encoded bytes", () => {
   for (const name of listNames) {
     const { json, protobuf } = recordedAnswers.lists[name];
     const items: unknown[] = [];
@@ -104,20 +104,20 @@ function eventsOf(octets: Uint8Array, step: number): readonly RecordedEvent[] {
   return events;
 }
 
-/** Kind and version stand in the envelope, and the copy adds them to objects. */
+/** The kind and API version are in the envelope. The cache adds them to objects later. */
 const withoutKind = ({ type, object }: RecordedEvent): RecordedEvent => {
   const { kind: _kind, apiVersion: _apiVersion, ...rest } = object;
   return { type, object: type === "ERROR" ? object : rest };
 };
 
 for (const name of ["watch", "stream", "expired"] as const) {
-  test(`the events of a recorded watch (${name}) are the same as in JSON, however they are cut`, () => {
+  test(`a recorded watch (${name}) matches its JSON form with any chunk size`, () => {
     const { json, protobuf } = recordedAnswers[name];
     for (const step of steps) assert.deepEqual(eventsOf(protobuf, step), json.map(withoutKind));
   });
 }
 
-test("a reader that has enough is given no more events", () => {
+test("no events are delivered after the callback returns stop", () => {
   let events = 0;
   const reader = formatOf(configMapType).watchReader(() => {
     events++;
@@ -127,12 +127,12 @@ test("a reader that has enough is given no more events", () => {
   assert.equal(events, 1);
 });
 
-test("a Status that refuses a request is the same as in JSON", () => {
+test("an error Status matches its JSON form", () => {
   const { json, protobuf } = recordedAnswers.refusal;
   assert.deepEqual(formatOf(configMapType).readStatus(protobuf), json);
 });
 
-test("events of another kind are skipped, and a list of another kind is refused", () => {
+test("events of another kind are skipped, and a list of another kind is rejected", () => {
   const skipped: unknown[] = [];
   const reader = formatOf(leaseType).watchReader((event) => void skipped.push(event));
   reader.push(recordedAnswers.watch.protobuf);
@@ -144,12 +144,12 @@ test("events of another kind are skipped, and a list of another kind is refused"
   });
 });
 
-test("what ends too early is truncated, wherever it is cut", () => {
+test("input that ends early at any offset is TruncatedResponse", () => {
   const { protobuf } = recordedAnswers.lists.configMaps;
   for (let end = 0; end < protobuf.length; end++) {
     const reader = formatOf(configMapType).listReader(() => {});
     reader.push(protobuf.subarray(0, end));
-    // Behind the list stand two empty fields, which say nothing more of it.
+    // Two empty envelope fields follow the list, and can be omitted.
     if (end === protobuf.length - 4 || end === protobuf.length - 2) continue;
     assert.throws(() => reader.finish(), { code: "TruncatedResponse" }, `${end} octets`);
   }
@@ -168,7 +168,7 @@ test("what ends too early is truncated, wherever it is cut", () => {
   assert.equal(whole, 4, "before, between and behind three events");
 });
 
-test("kinds without a schema, as those of custom resources, have no protobuf", () => {
+test("kinds without a schema, such as custom resources, have no protobuf format", () => {
   const custom = { ...configMapType, group: "example.com", kind: "Widget", plural: "widgets" };
   assert.equal(protobuf.of(custom), undefined);
   assert.equal(protobuf.of({ ...configMapType, version: "v2" }), undefined);

@@ -20,7 +20,7 @@ const action = fc.oneof(
   fc.record({ do: fc.constant("wait" as const), ms: fc.integer({ min: 1, max: 30 }) }),
 );
 
-test("the queue does what a naive one does, whatever is added, taken and given back", async () => {
+test("the queue matches a reference model for any sequence of operations", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(action, { maxLength: 80 }), async (actions) => {
       const simulation = new Simulation({ seed: 1 });
@@ -81,7 +81,7 @@ test("the queue does what a naive one does, whatever is added, taken and given b
   );
 });
 
-test("delayed keys come in the order of their times, with one timer for all of them", async () => {
+test("delayed keys become ready in time order, using one timer", async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(fc.tuple(fc.integer({ min: 0, max: 20 }), fc.integer({ min: 1, max: 100 })), {

@@ -26,7 +26,7 @@ async function drain(queue: WorkQueue): Promise<readonly string[]> {
   return keys;
 }
 
-test("two wishes for a key are one: the higher priority and the earlier time", () => {
+test("merging two adds keeps the higher priority and the earlier time", () => {
   const wish = { priority: 0, readyAtMs: 10 };
   assert.equal(mergeWishes(undefined, wish), wish);
   assert.equal(mergeWishes(wish, { priority: -100, readyAtMs: 20 }), wish);
@@ -41,7 +41,7 @@ test("keys come out in the order of their first add, each once", async () => {
   assert.deepEqual(await drain(queue), ["a", "b", "c"]);
 });
 
-test("the higher priority goes first, and a key that is added again more urgently moves up", async () => {
+test("higher priorities go first, and adding a key with a higher priority moves it up", async () => {
   const { queue } = world();
   for (const key of ["a", "b", "c", "d"]) queue.add(key, { priority: -100 });
   queue.add("now");
@@ -71,7 +71,7 @@ test("ten thousand keys of one namespace delay a key of another by one", async (
   assert.equal(order.length, 10_003);
 });
 
-test("what a worker is told of a key is the priority at which it was taken", async () => {
+test("take returns the priority that the key had when taken", async () => {
   const { queue } = world();
   queue.add("a", { priority: -100 });
   assert.deepEqual(await queue.take(), { key: "a", priority: -100 });
@@ -81,7 +81,7 @@ test("what a worker is told of a key is the priority at which it was taken", asy
   assert.deepEqual(await queue.take(), { key: "a", priority: 3 });
 });
 
-test("a key added while a worker has it is handed out once more, after that worker is done", async () => {
+test("a key added during processing is requeued after done", async () => {
   const { queue } = world();
   queue.add("a");
   assert.equal((await queue.take())?.key, "a");
@@ -96,7 +96,7 @@ test("a key added while a worker has it is handed out once more, after that work
   assert.equal(queue.length + queue.running, 0);
 });
 
-test("no key is with two workers at once and no add is lost, whatever the workers do", async () => {
+test("no key is processed concurrently and no add is lost", async () => {
   const action = fc.oneof(
     fc.record({ do: fc.constant("add" as const), key: fc.constantFrom("a", "b", "c") }),
     fc.record({ do: fc.constantFrom("take" as const, "done" as const), key: fc.constantFrom("a", "b", "c") }),
@@ -130,7 +130,7 @@ test("no key is with two workers at once and no add is lost, whatever the worker
   );
 });
 
-test("a delayed key comes at its time, and the earlier of two delays counts", async () => {
+test("a delayed key becomes ready on time, and the earlier of two delays wins", async () => {
   const { simulation, queue } = world();
   queue.addAfter("a", 500);
   queue.addAfter("a", 200);
@@ -145,14 +145,14 @@ test("a delayed key comes at its time, and the earlier of two delays counts", as
   assert.equal(queue.length, 2);
 });
 
-test("a delayed key that is added now is no longer delayed: one run is enough", async () => {
+test("adding a delayed key immediately cancels its delay", async () => {
   const { simulation, queue } = world();
   queue.addAfter("a", 500);
   queue.add("a");
   assert.deepEqual([queue.length, queue.delayed, simulation.pendingTimers], [1, 0, 0]);
 });
 
-test("a delay that passes while a worker has the key counts when the key is given back", async () => {
+test("a delay that expires during processing takes effect after done", async () => {
   const { simulation, queue } = world();
   queue.add("a");
   await queue.take();
@@ -163,7 +163,7 @@ test("a delay that passes while a worker has the key counts when the key is give
   assert.deepEqual([queue.length, queue.delayed], [1, 0]);
 });
 
-test("the wait of a failing key doubles up to the cap, and starts anew when it is forgotten", () => {
+test("backoff doubles up to the cap, and forget resets it", () => {
   const { queue } = world({ retryMsMax: 50, retryRate: "unlimited" });
   assert.deepEqual(
     Array.from({ length: 6 }, () => queue.addRateLimited("a")),
@@ -175,7 +175,7 @@ test("the wait of a failing key doubles up to the cap, and starts anew when it i
   assert.equal(queue.addRateLimited("a"), 5);
 });
 
-test("of the key's own wait and that of all retries together, 100 at once and 10 a second, the longer counts", () => {
+test("the delay is the longer of the per-key backoff and the overall limit (burst 100, 10 per second)", () => {
   const { queue } = world();
   const waits = Array.from({ length: 120 }, (_, index) => queue.addRateLimited(String(index)));
   assert.deepEqual(new Set(waits.slice(0, 100)), new Set([5]));
@@ -184,7 +184,7 @@ test("of the key's own wait and that of all retries together, 100 at once and 10
   assert.equal(queue.addRateLimited("0"), 5 * 2 ** 13);
 });
 
-test("the default waits are those of client-go: 5 ms, doubling, at most 1000 s", () => {
+test("the default backoff matches client-go: 5 ms, doubling up to 1000 s", () => {
   const { queue } = world({ retryRate: "unlimited" });
   const waits = Array.from({ length: 2000 }, () => queue.addRateLimited("a"));
   assert.deepEqual(
@@ -193,7 +193,7 @@ test("the default waits are those of client-go: 5 ms, doubling, at most 1000 s",
   );
 });
 
-test("shut down, the queue hands out what it has, takes nothing more, and waits for its workers", async () => {
+test("shutDown drains ready keys, rejects new ones, and waits for workers", async () => {
   const { simulation, queue } = world();
   queue.add("a");
   queue.add("b");
@@ -213,7 +213,7 @@ test("shut down, the queue hands out what it has, takes nothing more, and waits 
   await shutDown;
 });
 
-test("a shut down that drops leaves nothing to do and wakes the workers that wait", async () => {
+test("shutDown with drop empties the queue and wakes waiting workers", async () => {
   const { queue } = world();
   const waiting = queue.take();
   await queue.shutDown({ drop: true });
@@ -224,7 +224,7 @@ test("a shut down that drops leaves nothing to do and wakes the workers that wai
   assert.equal(await other.take(), undefined);
 });
 
-test("a list keeps its order however adds and takes alternate", () => {
+test("Fifo keeps its order for any interleaving of push and shift", () => {
   fc.assert(
     fc.property(fc.array(fc.boolean(), { maxLength: 300 }), (adds) => {
       const list = new Fifo<number>();

@@ -5,7 +5,7 @@ import { compareVersions } from "./compare-versions.ts";
 import { initialReflectorState, isPaged, reflectorStep } from "./reflector-state.ts";
 import type { ReflectorInput, ReflectorState } from "./reflector-state.ts";
 
-/** Inputs as short words, so that a table of them can be read. */
+/** Parses the compact input notation of the table below. */
 function inputOf(words: string, atMs: number): ReflectorInput {
   const [what = "", ...rest] = words.split(" ");
   const [first = "", second = ""] = rest;
@@ -43,7 +43,7 @@ function inputOf(words: string, atMs: number): ReflectorInput {
   }
 }
 
-/** The state as one line: place, what it knows, and whether a wait comes first. */
+/** Formats a state as one line: its place, details, and any pending backoff. */
 function lineOf({ place, pause, streams }: ReflectorState): string {
   const details = [
     `rv=${place.version || '""'}`,
@@ -56,7 +56,7 @@ function lineOf({ place, pause, streams }: ReflectorState): string {
   return `${place.at} ${details.join(" ")}`;
 }
 
-/** Each story: what happens, and after the arrow the effect (where there is one) and the state. */
+/** Each step is an input, followed by the expected effect (if any) and state. */
 const stories: Readonly<
   Record<string, { readonly streams?: boolean; readonly steps: readonly (readonly [string, string])[] }>
 > = {
@@ -268,7 +268,7 @@ for (const [name, { streams = false, steps }] of Object.entries(stories)) {
   });
 }
 
-test("only lists of any or the newest version are paged", () => {
+test("only lists of any version or the latest version are paginated", () => {
   const paged = ["", "0", "10"].map((version) => isPaged({ version, whole: false }));
   assert.deepEqual(paged, [true, true, false]);
   assert.equal(isPaged({ version: "", whole: true }), false);
@@ -283,7 +283,7 @@ test("a failure two minutes after the last one counts as the first", () => {
   assert.deepEqual([1000, 2000, 3000, 123_000, 243_001].map(fail), [1, 2, 3, 4, 1]);
 });
 
-test("what the server asks for is waited for at least", () => {
+test("the backoff is at least the server's Retry-After", () => {
   const failure = { kind: "busy", retryAfterMs: 7000 } as const;
   const { state } = reflectorStep(initialReflectorState({ streams: false }), {
     seen: "failure",
@@ -293,7 +293,7 @@ test("what the server asks for is waited for at least", () => {
   assert.deepEqual(state.pause, { failures: 1, atLeastMs: 7000 });
 });
 
-test("the wait doubles from 0.8 s and is never longer than 30 s", () => {
+test("the backoff doubles from 0.8 s and never exceeds 30 s", () => {
   assert.deepEqual(
     [1, 2, 3, 4, 5, 6, 99].map((failures) => backoffMs(failures, 0)),
     [800, 1600, 3200, 6400, 12_800, 15_000, 15_000],
@@ -302,7 +302,7 @@ test("the wait doubles from 0.8 s and is never longer than 30 s", () => {
   assert.ok(backoffMs(1000, 0.999) < 30_000);
 });
 
-test("versions compare as decimals of any length, and only then", () => {
+test("only decimal versions are ordered, at any length", () => {
   const pairs = [
     ["9", "10"],
     ["10", "9"],

@@ -7,16 +7,16 @@ import { json, scriptedWorld } from "../testdata/scripted-http.ts";
 import type { ScriptedAnswer, ScriptedWorld } from "../testdata/scripted-http.ts";
 import { Reflector } from "./reflector.ts";
 
-/** A copy by name and version, and how often it was replaced. */
+/** A reflector on a scripted server, with a map of names to versions as its cache. */
 interface Followed extends ScriptedWorld {
   readonly copy: Map<string, string>;
   readonly reflector: Reflector;
-  /** All requests as `list` or `watch` with the version that they ask for. */
+  /** All requests, as `list` or `watch` with the requested version. */
   readonly asked: () => readonly string[];
   readonly pass: (ms: number) => Promise<void>;
 }
 
-/** Follows a server that gives these answers in turn, and then a watch that stays open. */
+/** Starts a reflector whose server sends these responses in order, and then a watch that stays open. */
 function follow(
   answers: readonly (ScriptedAnswer | Error)[],
   options: { readonly watchList?: boolean } = {},
@@ -92,7 +92,7 @@ const errorEvent = (code: number, reason: string): { readonly send: object } => 
 });
 const later = { waitMs: 2000 };
 
-test("pages are asked for by their token alone, then a watch with bookmarks and a bounded time", async () => {
+test("later pages use only the continue token, and the watch has bookmarks and a timeout", async () => {
   const { pass, queries, copy } = follow([list("5", ["a", "b"], "t1"), list("5", ["c"]), { open: true }]);
   await pass(100);
   const [first, second, watch] = queries("configmaps");
@@ -106,7 +106,7 @@ test("pages are asked for by their token alone, then a watch with bookmarks and 
 
 const truncated = { send: '{"type":"MODIFIED","object":{"kind":"Conf' };
 
-/** What goes wrong with a watch that was opened at version 5 and had reached 6, and what must be asked for then. */
+/** Failures of a watch that started at version 5 and reached 6, with the requests that must follow. */
 const faults: Readonly<
   Record<string, { readonly answers: readonly (ScriptedAnswer | Error)[]; readonly asked: readonly string[] }>
 > = {
@@ -193,7 +193,7 @@ const faults: Readonly<
   },
 };
 for (const [name, { answers, asked }] of Object.entries(faults)) {
-  test(`after ${name}, it asks for ${asked.join(", ")}`, async () => {
+  test(`after ${name}, it requests ${asked.join(", ")}`, async () => {
     const followed = follow([list("5", ["a"]), ...answers]);
     await followed.pass(120_000);
     assert.deepEqual(followed.asked(), ["list 0", "watch 5", ...asked]);
@@ -203,7 +203,7 @@ for (const [name, { answers, asked }] of Object.entries(faults)) {
   });
 }
 
-test("a watch whose server falls silent is given up after its time and resumed", async () => {
+test("a stalled watch is closed after its timeout and resumed", async () => {
   const { pass, asked, reflector } = follow([
     list("5", ["a"]),
     { steps: [send("ADDED", "b", "6")], open: true },
@@ -215,7 +215,7 @@ test("a watch whose server falls silent is given up after its time and resumed",
   assert.equal(reflector.counts.replaces, 1);
 });
 
-test("what Retry-After says is waited for", async () => {
+test("honours Retry-After", async () => {
   const busy = json(status(429, "TooManyRequests"), 429, { "retry-after": "20" });
   const { pass, asked } = follow([list("5", ["a"]), { steps: [later] }, busy]);
   await pass(21_900);
@@ -224,7 +224,7 @@ test("what Retry-After says is waited for", async () => {
   assert.equal(asked().length, 4);
 });
 
-test("no failure is the last: a server that is away for an hour is asked at least twice a minute", async () => {
+test("retries at least twice a minute throughout a one-hour outage", async () => {
   const { pass, requests, reflector } = follow(
     Array.from({ length: 10_000 }, () => new NetworkError("Refused", "refused")),
   );
@@ -248,7 +248,7 @@ test("events of other kinds and of new types are skipped", async () => {
   assert.deepEqual([[...copy.keys()], reflector.version, reflector.counts.skipped], [["a", "b"], "6", 2]);
 });
 
-test("a streamed state whose marked bookmark never comes ends in a list, and is not tried again", async () => {
+test("a streaming list without an end bookmark falls back to regular lists permanently", async () => {
   const { pass, asked, copy, reflector } = follow(
     [
       { steps: [send("ADDED", "a", "4"), send("BOOKMARK", "", "5")], open: true },
@@ -265,7 +265,7 @@ test("a streamed state whose marked bookmark never comes ends in a list, and is 
   assert.deepEqual([[...copy.keys()], reflector.connected], [["c"], true]);
 });
 
-test("a server that does not know streamed states is listed", async () => {
+test("falls back to a regular list if the server rejects streaming lists", async () => {
   const { pass, asked, queries } = follow([json(status(422, "Invalid"), 422), list("7", ["b"])], {
     watchList: true,
   });

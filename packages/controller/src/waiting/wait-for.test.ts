@@ -19,7 +19,7 @@ const notFound = json({ kind: "Status", code: 404, reason: "NotFound" }, 404);
 const list = (version: string, ...items: ConfigMap[]): ScriptedAnswer =>
   json({ kind: "ConfigMapList", apiVersion: "v1", metadata: { resourceVersion: version }, items });
 
-/** A server whose object is `first` when read, `listed` a little later, and then changes as the watches say. */
+/** A server that returns `first` for the get, `listed` for the list, and then the given watch events. */
 function world(answers: {
   readonly first: ScriptedAnswer;
   readonly listed?: ScriptedAnswer;
@@ -40,20 +40,20 @@ function world(answers: {
   return { ...scripted, wait };
 }
 
-/** Nothing of a waiting that is over is left: no watch, no timer. */
+/** Asserts that no watch or timer is left. */
 async function assertClean({ simulation, openBodies }: ScriptedWorld): Promise<void> {
   await simulation.run({ untilMs: simulation.nowMs + 1 });
   assert.deepEqual([openBodies(), simulation.pendingTimers], [0, 0]);
 }
 
-test("what is so already costs one request", async () => {
+test("a condition that already holds takes one request", async () => {
   const made = world({ first: json(object("1", "done")) });
   assert.equal((await made.wait())?.metadata.resourceVersion, "1");
   assert.equal(made.requests.length, 1);
   await assertClean(made);
 });
 
-test("a change is waited for by one watch of one object, and nothing is left of it", async () => {
+test("waits with a single-object watch and closes it afterwards", async () => {
   const made = world({
     first: json(object("1", "new")),
     listed: list("1", object("1", "new")),
@@ -65,19 +65,19 @@ test("a change is waited for by one watch of one object, and nothing is left of 
   await assertClean(made);
 });
 
-test("what changed between the reading and the list is seen", async () => {
+test("sees a change between the get and the list", async () => {
   const made = world({ first: json(object("1", "new")), listed: list("2", object("2", "done")) });
   assert.equal((await made.wait())?.metadata.resourceVersion, "2");
   await assertClean(made);
 });
 
-test("an object that was gone before the first list is absent (kube-rs/kube#1577)", async () => {
+test("an object deleted before the first list is undefined (kube-rs/kube#1577)", async () => {
   const made = world({ first: json(object("1", "new")), listed: list("2") });
   assert.equal(await made.wait((found) => found === undefined), undefined);
   await assertClean(made);
 });
 
-test("an object that is not there yet is waited for, over a watch that ends", async () => {
+test("waits for a missing object across watch reconnects", async () => {
   const made = world({
     first: notFound,
     watches: [
@@ -89,7 +89,7 @@ test("an object that is not there yet is waited for, over a watch that ends", as
   await assertClean(made);
 });
 
-test("a deadline ends the waiting, and all that belongs to it", async () => {
+test("times out and cleans up", async () => {
   const made = world({ first: notFound });
   await assert.rejects(made.wait(), {
     code: "DeadlineExceeded",
@@ -99,7 +99,7 @@ test("a deadline ends the waiting, and all that belongs to it", async () => {
   await assertClean(made);
 });
 
-test("a condition that throws ends the waiting with what it threw", async () => {
+test("rejects with the error that the condition throws", async () => {
   const reason = new Error("cannot judge");
   const made = world({ first: notFound, listed: list("1", object("1", "new")) });
   const until = (found: ConfigMap | undefined): boolean => {

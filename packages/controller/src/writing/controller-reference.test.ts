@@ -59,7 +59,7 @@ for (const { name, before, after } of cases) {
   });
 }
 
-test("an object that another one controls keeps it, whichever part of the reference differs", () => {
+test("an existing controller is kept, whichever part of its reference differs", () => {
   for (const other of [
     owner("Service", "db"),
     owner("Pod", "web"),
@@ -75,7 +75,7 @@ test("an object that another one controls keeps it, whichever part of the refere
   }
 });
 
-test("an owner is of the same namespace or of none, and known to the server", () => {
+test("an owner must have a UID and be in the same namespace or cluster-scoped", () => {
   const elsewhere = { metadata: { ...web.metadata, namespace: "m" } };
   const unknown = { metadata: { namespace: "n", name: "web" } };
   const clusterWide: ConfigMap = { ...configMap(), metadata: { name: "a" } };
@@ -94,7 +94,7 @@ test("an owner is of the same namespace or of none, and known to the server", ()
   assert.deepEqual(metadata.ownerReferences, [owner("Namespace", "n", { uid: "u" })]);
 });
 
-test("createOrUpdate writes no object that another one controls, whatever the mutate function does", async () => {
+test("createOrUpdate does not write an object that has another controller", async () => {
   const mine = configMap([owner("Service", "web")], { v: "mine" });
   const theirs = configMap([owner("Service", "db")], { v: "theirs" });
   const keepsOwners = (current: ConfigMap): ConfigMap => ({ ...current, data: { v: "mine" } });
@@ -110,7 +110,7 @@ test("createOrUpdate writes no object that another one controls, whatever the mu
   }
 });
 
-test("createOrUpdate takes what nobody controls, what a former owner of the name left, and what mutate takes over", async () => {
+test("createOrUpdate adopts unowned objects, those of a former owner, and those that mutate takes over", async () => {
   const mine = configMap([owner("Service", "web")], { v: "mine" });
   const takesOver = (current: ConfigMap): ConfigMap => ({
     ...current,
@@ -134,7 +134,7 @@ test("createOrUpdate takes what nobody controls, what a former owner of the name
   }
 });
 
-test("createOrUpdate of an object that says nothing of a controller leaves the one that is there", async () => {
+test("createOrUpdate keeps the existing controller if desired has none", async () => {
   const { client, clock, truth } = testApi({ types: [configMapType] });
   truth.put(configMap([owner("Service", "db")]));
   const desired = configMap(undefined, { v: "1" });

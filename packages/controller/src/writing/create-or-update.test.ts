@@ -8,11 +8,11 @@ import { configMaps } from "../testdata/fleet.ts";
 import { createOrUpdate, withDesired } from "./create-or-update.ts";
 import { retryOnConflict } from "./retry-on-conflict.ts";
 
-/** A server of one object that counts what is sent to it. */
+/** A fake server with one object, which records its requests. */
 class OneObject {
   stored: ConfigMap | undefined;
   readonly sent: string[] = [];
-  /** Called before each write, as somebody who is faster. */
+  /** Called before each write to simulate a concurrent writer. */
   rival: () => void = () => {};
   #version = 1;
 
@@ -54,7 +54,7 @@ const desired = (data: Record<string, string>): ConfigMap => ({
   data,
 });
 
-test("what is not there is created, what differs is updated, and what is as it should be is left alone", async () => {
+test("creates a missing object, updates a differing one, and skips an unchanged one", async () => {
   const server = new OneObject();
   const outcomes: string[] = [];
   for (const data of [{ v: "1" }, { v: "1" }, { v: "2" }]) {
@@ -64,7 +64,7 @@ test("what is not there is created, what differs is updated, and what is as it s
   assert.deepEqual(server.sent, ["get", "create", "get", "get", "update"]);
 });
 
-test("with the object from a lister nothing at all is sent where nothing is to change", async () => {
+test("sends no request if the cached object is up to date", async () => {
   const server = new OneObject();
   const current = server.store(desired({ v: "1" }));
   await createOrUpdate(server.client, configMaps, { desired: desired({ v: "1" }), current });
@@ -78,7 +78,7 @@ test("with the object from a lister nothing at all is sent where nothing is to c
   assert.deepEqual(object.data, { v: "3" });
 });
 
-test("what a lister does not know is created without a look, and looked at where it is there after all", async () => {
+test("creates an uncached object without a get, and reads it if it already exists", async () => {
   const server = new OneObject();
   for (const outcome of ["created", "unchanged"]) {
     const result = await createOrUpdate(server.client, configMaps, {
@@ -90,7 +90,7 @@ test("what a lister does not know is created without a look, and looked at where
   assert.deepEqual(server.sent, ["create", "create", "get"]);
 });
 
-test("a rival who creates, changes or deletes meanwhile makes it start again from what is there", async () => {
+test("retries from the current state after a concurrent create, update or delete", async () => {
   const server = new OneObject();
   const act = (rival: () => void): void => {
     server.rival = () => {
@@ -116,7 +116,7 @@ test("a rival who creates, changes or deletes meanwhile makes it start again fro
   assert.equal((await createOrUpdate(server.client, configMaps, options)).outcome, "created");
 });
 
-test("a rival who always wins gets the last word, and the caller the conflict", async () => {
+test("throws the conflict if a concurrent writer always wins", async () => {
   const server = new OneObject();
   server.store(desired({}));
   let round = 0;
@@ -127,7 +127,7 @@ test("a rival who always wins gets the last word, and the caller the conflict", 
   assert.equal(round, 5);
 });
 
-test("a namespace that is not there is the caller's to know, at once", async () => {
+test("a missing namespace is thrown without retrying", async () => {
   const server = new OneObject();
   server.rival = () => {
     throw notFound({ group: "", plural: "namespaces" }, "n");
@@ -136,7 +136,7 @@ test("a namespace that is not there is the caller's to know, at once", async () 
   assert.deepEqual(server.sent, ["get", "create"]);
 });
 
-test("what others wrote stays: labels, annotations, owners in their order, status, finalizers", () => {
+test("keeps other writers' labels, annotations, ordered owners, status and finalizers", () => {
   const owner = (uid: string): object => ({ apiVersion: "v1", kind: "K", name: uid, uid });
   const object = (metadata: object, more: object = {}): KubeObject => ({
     apiVersion: "v1",
@@ -181,7 +181,7 @@ test("what others wrote stays: labels, annotations, owners in their order, statu
   assert.deepEqual(withDesired(withDesired(current, wanted), wanted), withDesired(current, wanted));
 });
 
-test("conflicts are tried again five times, and nothing else is", async () => {
+test("retryOnConflict makes five attempts and retries only conflicts", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "a", addresses: ["10.0.0.1"] });
   let attempts = 0;

@@ -13,11 +13,11 @@ type Thing = KubeObject & {
   readonly status?: Record<string, unknown>;
 };
 
-/** A server of one object with a status, that defaults `spec.port` and drops `unknown`, and counts writes. */
+/** A fake server with one object. It defaults `spec.port`, prunes `unknown`, and counts writes. */
 class ThingServer {
   stored: Thing | undefined;
   writes = 0;
-  /** Called once, before the next write, as somebody who is faster. */
+  /** Called once, before the next write, to simulate a concurrent writer. */
   rival: (() => void) | undefined;
   #version = 1;
 
@@ -94,7 +94,7 @@ async function requestsOf(
   return requests.join(" ");
 }
 
-test("what the server adds to an object does not have it written again, until something changes", async () => {
+test("server-side defaults do not cause repeated updates", async () => {
   const server = new ThingServer();
   const { client } = server;
   const outcome = async (spec: Record<string, unknown>): Promise<string> =>
@@ -114,7 +114,7 @@ test("what the server adds to an object does not have it written again, until so
   assert.equal(await outcome({}), "created");
 });
 
-test("a process that does not know yet what the server adds writes once, and changes nothing by it", async () => {
+test("a new process sends one no-op write before it learns the defaults", async () => {
   const server = new ThingServer();
   server.put(thing({ spec: { size: 1 } }));
   const { resourceVersion } = server.stored!.metadata;
@@ -124,7 +124,7 @@ test("a process that does not know yet what the server adds writes once, and cha
   assert.equal(server.stored?.metadata.resourceVersion, String(Number(resourceVersion) + 1));
 });
 
-test("a status is written where it differs, and not again where the server keeps it otherwise", async () => {
+test("a changed status is written once, even if the server stores it differently", async () => {
   const server = new ThingServer();
   const write = (status: Record<string, unknown>): ReturnType<typeof writeStatus<Thing>> =>
     writeStatus<Thing>(server.client, configMaps, { object: server.stored!, status: () => status });
@@ -136,7 +136,7 @@ test("a status is written where it differs, and not again where the server keeps
   assert.equal((await write({ ready: true, unknown: 2 })).outcome, "updated");
 });
 
-test("a status is worked out again where somebody was faster, and left where the object is gone or another one", async () => {
+test("a status is recomputed after a conflict, and not written to a deleted or recreated object", async () => {
   const server = new ThingServer();
   const object = server.put(thing({ status: { count: 1 } }));
   const status = (now: Thing): Record<string, unknown> => ({ count: Number(now.status?.["count"]) + 1 });
@@ -149,7 +149,7 @@ test("a status is worked out again where somebody was faster, and left where the
   assert.equal((await writeStatus<Thing>(server.client, configMaps, { object, status })).outcome, "gone");
 });
 
-test("finalizers come and go beside those of others, and nothing is written where they are as wanted", async () => {
+test("finalizer changes keep other finalizers and skip no-op writes", async () => {
   const server = new ThingServer();
   const { client } = server;
   const object = server.put(thing({}, { finalizers: ["other"] }));
@@ -167,7 +167,7 @@ test("finalizers come and go beside those of others, and nothing is written wher
   assert.equal(await requestsOf(server, (by) => removeFinalizer(by, configMaps, without)), "");
 });
 
-test("no finalizer is put on an object that is being deleted, nor on or off another one of its name", async () => {
+test("no finalizer is added to a terminating object or changed on a recreated one", async () => {
   const server = new ThingServer();
   const { client } = server;
   const leaving = server.put(thing({}, { deletionTimestamp: "2026-01-01T00:00:00Z", finalizers: ["other"] }));

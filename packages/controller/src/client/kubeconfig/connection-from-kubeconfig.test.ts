@@ -64,7 +64,7 @@ test("the current context gives address, namespace, CA and credentials", () => {
   });
 });
 
-test("a context needs no user, a server with a CA no scheme, and a cluster may have a proxy", () => {
+test("the user and the scheme are optional, and a cluster may have a proxy", () => {
   const connection = (context: string): object => connectionFromKubeconfig(runtime, kubeconfig, { context });
   assert.deepEqual(connection("plain"), { origin: "http://h:1", namespace: "default" });
   assert.deepEqual(connection("bare"), { origin: "https://h:1", namespace: "default", tls: { caPem: "CA" } });
@@ -75,7 +75,7 @@ test("a context needs no user, a server with a CA no scheme, and a cluster may h
   });
 });
 
-test("files are relative to the kubeconfig, and followed when they are replaced", async () => {
+test("files are relative to the kubeconfig, and reloaded when rotated", async () => {
   const [one, two] = keyPairs;
   const system = fakeSystem({
     files: {
@@ -97,7 +97,7 @@ test("files are relative to the kubeconfig, and followed when they are replaced"
   system.files.set("/k/token", "token 2");
   await get();
   await simulation.run({ untilMs: 61_000 });
-  await get(); // the certificate has come, and its key has not
+  await get(); // The certificate has been rotated, but its key has not.
   system.files.set("/abs/key.pem", two.privateKeyPem);
   await simulation.run({ untilMs: 63_000 });
   await get();
@@ -112,14 +112,14 @@ test("files are relative to the kubeconfig, and followed when they are replaced"
   );
 });
 
-test("the proxy of the environment is taken where the kubeconfig names none", () => {
+test("the environment's proxy is used if the kubeconfig has none", () => {
   const system = fakeSystem({ environment: { HTTPS_PROXY: "http://env:1", NO_PROXY: "127.0.1.1" } });
   const proxyOf = (context: string): string | undefined =>
     connectionFromKubeconfig(runtime, kubeconfig, { context, system }).proxyUrl;
   assert.deepEqual(["bare", "proxied", "eu"].map(proxyOf), ["http://env:1", "socks5://p:1080", undefined]);
 });
 
-test("who acts for somebody else says so with each request, group by group", async () => {
+test("impersonation headers are sent with each request, one per group", async () => {
   const world = scriptedWorld(() => json({ metadata: { name: "a" } }));
   await using client = clientFromKubeconfig(world.runtime, kubeconfig, { context: "as" });
   await client.get(configMapType, { namespace: "n", name: "a" });
@@ -134,7 +134,7 @@ test("who acts for somebody else says so with each request, group by group", asy
   });
 });
 
-test("a name and a password are sent as they are asked for", async () => {
+test("a username and password are sent as basic authentication", async () => {
   const world = scriptedWorld(() => json({ metadata: { name: "a" } }));
   await using client = clientFromKubeconfig(world.runtime, kubeconfig, { context: "basic" });
   await client.get(configMapType, { namespace: "n", name: "a" });
@@ -174,7 +174,7 @@ const failures: readonly (readonly [string, string, string | undefined, RegExp])
   ["an item without a name", "clusters: [{cluster: {}}]", undefined, /an entry in clusters has no name/],
 ];
 for (const [name, text, context, message] of failures) {
-  test(`${name} is an error that says what to do, without secrets`, () => {
+  test(`${name} gives an actionable error without secrets`, () => {
     const options = {
       ...(context === undefined ? {} : { context }),
       ...(context === "person" ? { system: fakeSystem() } : {}),
@@ -190,7 +190,7 @@ for (const [name, text, context, message] of failures) {
   });
 }
 
-test("of several kubeconfigs the first to name something has named it", () => {
+test("when kubeconfigs are merged, the first definition of a name wins", () => {
   const one = `
 current-context: a
 contexts: [{name: a, context: {cluster: c}}]
@@ -208,7 +208,7 @@ clusters: [{name: c, cluster: {server: "https://two"}}, {name: d, cluster: {serv
   );
 });
 
-test("kubeconfigs are where kubectl finds them", async () => {
+test("kubeconfigs are looked up as kubectl does", async () => {
   const files = {
     "/a": single("https://a"),
     "/b": single("https://b"),
@@ -253,7 +253,7 @@ test("a Pod connects as its service account, in its namespace, without a proxy",
   await assert.rejects(inClusterConnection(world.runtime, fakeSystem()), /not running in a Pod/);
 });
 
-test("a kubeconfig that was named goes before the Pod, and the Pod before the one at home", async () => {
+test("an explicit kubeconfig overrides in-cluster config, which overrides ~/.kube/config", async () => {
   const files = { ...pod.files, "/k": single("https://k"), "/home/ada/.kube/config": single("https://home") };
   const originOf = async (environment: Record<string, string>, kubeconfig?: string): Promise<string> => {
     const named = kubeconfig === undefined ? {} : { kubeconfig };

@@ -53,7 +53,7 @@ users: [{name: u, user: {exec: {command: login, args: [get-token], apiVersion: $
 const wallTime = (runtime: World["runtime"], afterMs: number): string =>
   new Date(runtime.clock.now() + afterMs).toISOString();
 
-test("a plugin runs again before its token ends, and not before that (kubernetes-client/javascript#228)", async () => {
+test("the plugin runs again only when its token nears expiry (kubernetes-client/javascript#228)", async () => {
   const five = 5 * 60_000;
   const made = world(async (_, count) =>
     printed({ token: `t${count}`, expirationTimestamp: wallTime(made.runtime, five) }),
@@ -62,7 +62,7 @@ test("a plugin runs again before its token ends, and not before that (kubernetes
     await made.get();
     await made.pass(60_000);
   }
-  // Asked at 0, at 5 (nine tenths of five minutes are over after 4.5) and at 10 minutes.
+  // Runs at 0, 5 and 10 minutes. Renewal is due after 4.5 minutes, 90% of the lifetime.
   assert.equal(made.system.ran.length, 3);
   assert.deepEqual([...new Set(made.sent())], ["Bearer t0", "Bearer t1", "Bearer t2"]);
 });
@@ -77,7 +77,7 @@ test("a plugin runs again after a 401, and the request is repeated (kubernetes-c
   assert.equal(system.ran.length, 2);
 });
 
-test("a server that refuses whatever a plugin says does not have it run for each request", async () => {
+test("persistent 401s do not run the plugin for every request", async () => {
   const refusing: Script = () => json({ kind: "Status", code: 401 }, 401);
   const { get, sent, system, pass } = world(async (_, count) => printed({ token: `t${count}` }), {
     script: refusing,
@@ -90,7 +90,7 @@ test("a server that refuses whatever a plugin says does not have it run for each
   assert.equal(system.ran.length, 3);
 });
 
-test("a token without an end is kept until it is refused (kubernetes-client/javascript#2666)", async () => {
+test("a token without an expiry is used until it is rejected (kubernetes-client/javascript#2666)", async () => {
   for (const none of [{}, { expirationTimestamp: null }, { expirationTimestamp: "" }]) {
     let refused = "";
     const script: Script = ({ headers }) =>
@@ -107,7 +107,7 @@ test("a token without an end is kept until it is refused (kubernetes-client/java
   }
 });
 
-test("requests that come at once share one run of the plugin", async () => {
+test("concurrent requests share one run of the plugin", async () => {
   const made = world(async () => {
     await made.runtime.clock.sleep(500);
     return printed({ token: "t" });
@@ -119,7 +119,7 @@ test("requests that come at once share one run of the plugin", async () => {
   assert.equal(sent().length, 20);
 });
 
-test("a request that gives up leaves the plugin to those who wait for it, too", async () => {
+test("aborting one request does not cancel the plugin for the others", async () => {
   const made = world(async () => {
     await made.runtime.clock.sleep(500);
     return printed({ token: "t" });
@@ -136,7 +136,7 @@ test("a request that gives up leaves the plugin to those who wait for it, too", 
   await simulation.complete(waiting);
 });
 
-test("a plugin's certificate is what the connection is made with", async () => {
+test("the plugin's client certificate is used for the connection", async () => {
   const { get, clientOptions, sent } = world(async () =>
     printed({ clientCertificateData: "CERT", clientKeyData: "KEY" }),
   );
@@ -149,7 +149,7 @@ test("a plugin's certificate is what the connection is made with", async () => {
   assert.deepEqual(sent(), ["undefined", "undefined"]);
 });
 
-test("a plugin is told what the kubeconfig says, and of the cluster where it wants to know", async () => {
+test("the plugin receives its kubeconfig settings, and cluster info if requested", async () => {
   const { get, system } = world(async () => printed({ token: "t" }), { exec: "provideClusterInfo: true" });
   await get();
   const [command] = system.ran;
@@ -202,7 +202,7 @@ const failures: readonly (readonly [string, FakeSystemOptions["run"], RegExp])[]
   ],
 ];
 for (const [name, run, message] of failures) {
-  test(`a plugin that ${name} is told of, without what it printed`, async () => {
+  test(`a plugin that ${name} is reported without its output`, async () => {
     const { get, system } = world(run);
     for (let count = 0; count < 3; count++) {
       await assert.rejects(get(), (error: Error) => {
@@ -217,7 +217,7 @@ for (const [name, run, message] of failures) {
   });
 }
 
-test("a plugin that fails when its token is due leaves the token in use", async () => {
+test("the current token stays in use if its renewal fails", async () => {
   const made = world(async (_, count) => {
     if (count > 0) throw new Error("the cloud is away");
     return printed({ token: "t", expirationTimestamp: wallTime(made.runtime, 100_000) });

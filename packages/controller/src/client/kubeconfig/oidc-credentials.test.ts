@@ -13,7 +13,7 @@ import { parseKubeconfig } from "./kubeconfig.ts";
 const path = "/home/ada/.kube/config";
 const ref = { namespace: "n", name: "a" };
 
-/** An unsigned token that ends at `endsAtMs`. */
+/** An unsigned token that expires at `endsAtMs`. */
 const idToken = (endsAtMs: number, name: string): string => {
   const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString("base64url");
   return `${part({ alg: "none" })}.${part({ exp: Math.floor(endsAtMs / 1000), name })}.`;
@@ -80,7 +80,7 @@ users:
   };
 }
 
-test("a token is used until it ends, and is then renewed once for all requests (kubernetes-client/javascript#399)", async () => {
+test("an expired token is refreshed once for all requests (kubernetes-client/javascript#399)", async () => {
   const { open, ask, used, simulation, system } = world();
   const client = await open();
   await ask(client);
@@ -114,7 +114,7 @@ test("processes with one kubeconfig never use a refresh token twice (kubernetes-
   assert.deepEqual(used, ["r0", "r1"]);
 });
 
-test("a refresh token that could not be written to the kubeconfig is used next, not the one that is used up", async () => {
+test("a refresh token that could not be saved is used instead of the spent one", async () => {
   const { open, ask, used, simulation, system } = world({ idTokenEndsMs: 0 });
   const replaceFile = system.replaceFile.bind(system);
   const client = await open();
@@ -128,7 +128,7 @@ test("a refresh token that could not be written to the kubeconfig is used next, 
   assert.match(system.files.get(path) ?? "", /refresh-token: r2\n/);
 });
 
-test("a refresh token that somebody has used is told of, without tokens", async () => {
+test("a spent refresh token is reported without leaking tokens", async () => {
   const { open, ask, used } = world({ idTokenEndsMs: 0 });
   used.push("r0");
   const client = await open();
@@ -139,17 +139,17 @@ test("a refresh token that somebody has used is told of, without tokens", async 
         'cannot get configmaps n/a: cannot refresh the ID token for user "ada": https://idp/token returned HTTP 400: invalid_grant (CredentialUnavailable)',
     });
   }
-  assert.deepEqual(used, ["r0", "r0"]); // the provider was asked once
+  assert.deepEqual(used, ["r0", "r0"]); // Only one refresh was attempted.
 });
 
-test("tokens that have no file are never renewed: the new ones would be lost", async () => {
+test("tokens without a file are never refreshed, since new ones could not be saved", async () => {
   const { system, runtime, ask, used } = world({ idTokenEndsMs: 0 });
   const client = clientFromKubeconfig(runtime, parseKubeconfig(system.files.get(path) ?? ""), { system });
   await assert.rejects(ask(client), /could not be saved; load the kubeconfig from a file/);
   assert.deepEqual(used, []);
 });
 
-test("a lock that nobody takes away is told of", async () => {
+test("a stale lock file is reported", async () => {
   const { open, ask, system } = world({ idTokenEndsMs: 0 });
   system.files.set(`${path}.lock`, "");
   await assert.rejects(ask(await open()), /after 10 s waiting for the lock \S*config\.lock; remove it/);

@@ -15,15 +15,15 @@ interface Asked {
   readonly signal?: AbortSignal;
 }
 
-/** A box before an API, with one who is told of everything, and a watch whose lines are read. */
+/** A fake API server behind a `FaultyHttp` with a recording observer, and a watch client. */
 class Bench {
   readonly #base = testRuntime();
   readonly #truth = new ApiTruth({ types: [configMapType], clock: this.#base.clock });
-  /** What befell which events: a fault, `…` where it is not over, and the name of the object. */
+  /** The observed faults: the fault, `…` if it is still in progress, and the object's name. */
   readonly told: string[] = [];
-  /** How many events were held back, each time that it was another number. */
+  /** Each distinct successive value of `heldEvents`. */
   readonly held: number[] = [];
-  /** Each portion as it came: the names in it, or `~` for a part of a line; how it ended is the last one. */
+  /** The object names in each received chunk, or `~` for a partial line. The last entry is how the response ended. */
   readonly received: string[] = [];
   readonly box: FaultyHttp = new FaultyHttp(this.#base.runtime, {
     chunks: "whole",
@@ -37,7 +37,7 @@ class Bench {
   });
   readonly #client = this.box.client(httpTo(this.#truth.handler));
 
-  /** Asks, by default for a watch from now on, and reads the answer until it ends. */
+  /** Sends a request, by default a watch from the current version, and reads the response to its end. */
   async open({ target = this.#watch, signal }: Asked = {}): Promise<void> {
     const read = async (): Promise<void> => {
       const { body } = await this.#client.request({ method: "GET", target, ...(signal && { signal }) });
@@ -85,7 +85,7 @@ const stories: readonly {
   { fault: { do: "delay", ms: 10 }, told: ["delay… a", "delay a"], received: ["a", "b"] },
 ];
 for (const { fault, told, received } of stories) {
-  test(`${JSON.stringify(fault)} befalls one event, and that is told`, async () => {
+  test(`${JSON.stringify(fault)} is applied to one event and reported to the observer`, async () => {
     const bench = new Bench();
     await bench.open();
     bench.box.befallEvent(fault);
@@ -96,7 +96,7 @@ for (const { fault, told, received } of stories) {
   });
 }
 
-test("what is late is held back, with everything behind it", async () => {
+test("a delayed event holds back the events after it", async () => {
   const bench = new Bench();
   await bench.open();
   bench.box.befallEvent({ do: "delay", ms: 5_000 });
@@ -110,7 +110,7 @@ test("what is late is held back, with everything behind it", async () => {
   assert.equal(bench.held.at(-1), 0, "the observer is told of that");
 });
 
-test("a silent box holds everything back until it is connected, the end as well, and tells how much", async () => {
+test("silence holds events and the end of the stream until connect, and counts them", async () => {
   const bench = new Bench();
   await bench.open();
   bench.box.silence();
@@ -126,7 +126,7 @@ test("a silent box holds everything back until it is connected, the end as well,
   assert.equal(bench.box.heldEvents, 0);
 });
 
-test("what a silent box holds is gone when it is cut", async () => {
+test("cut discards the events held during silence", async () => {
   const bench = new Bench();
   await bench.open();
   bench.box.silence();
@@ -137,7 +137,7 @@ test("what a silent box holds is gone when it is cut", async () => {
   assert.equal(bench.box.heldEvents, 0);
 });
 
-test("a request that waits for a cut box ends with its signal", async () => {
+test("a request blocked by cut can be aborted", async () => {
   const bench = new Bench();
   bench.box.cut();
   const stopping = new AbortController();
@@ -147,7 +147,7 @@ test("a request that waits for a cut box ends with its signal", async () => {
   assert.deepEqual(bench.received, ["enough"]);
 });
 
-test("a fault waits for an event: bookmarks and lists pass, and it can be forgotten", async () => {
+test("an event fault skips bookmarks and lists, and can be cleared", async () => {
   const bench = new Bench();
   await bench.write("a");
   bench.box.befallEvent({ do: "drop" });

@@ -9,7 +9,7 @@ import type { ApiTruth } from "../truth/api-truth.ts";
 import { refusals } from "./fault.ts";
 import type { FaultyHttp } from "./faulty-http.ts";
 
-/** An API, and what a test does with it. */
+/** A fake API server with test helpers. */
 class Bench {
   readonly #api = testApi({ types: [configMapType], client: { deadlineMs: 10_000 } });
   readonly clock: FakeClock = this.#api.clock;
@@ -26,7 +26,7 @@ class Bench {
     });
   }
 
-  /** Follows a watch; its events, and then how it ended, in words. */
+  /** Opens a watch and records its events and how it ended. */
   async watch(options: { readonly sendInitialEvents?: boolean } = {}): Promise<string[]> {
     const told: string[] = [];
     const resourceVersion = String(this.truth.version);
@@ -139,7 +139,7 @@ const stories: readonly Story[] = [
 ];
 
 for (const { name, tell, expected } of stories) {
-  test(`a watch meets ${name}`, async () => {
+  test(`watch fault: ${name}`, async () => {
     const bench = new Bench();
     const told = await bench.watch();
     await tell(bench);
@@ -149,7 +149,7 @@ for (const { name, tell, expected } of stories) {
   });
 }
 
-test("the mark of the initial state's end can be lost on the way", async () => {
+test("the initial-events-end annotation can be stripped", async () => {
   const bench = new Bench();
   bench.write("a");
   assert.deepEqual(await bench.watch({ sendInitialEvents: true }), ["ADDED a", "BOOKMARK!"]);
@@ -163,7 +163,7 @@ test("the mark of the initial state's end can be lost on the way", async () => {
 const failures: readonly {
   readonly fault: Parameters<FaultyHttp["befallRequest"]>[0];
   readonly reason: string;
-  /** Whether the server has done what was asked for. */
+  /** Whether the server applied the request. */
   readonly done: boolean;
 }[] = [
   { fault: { do: "refuse", with: refusals.unauthorized }, reason: "Unauthorized", done: false },
@@ -176,7 +176,7 @@ const failures: readonly {
 ];
 
 for (const { fault, reason, done } of failures) {
-  test(`a write meets ${JSON.stringify(fault)}`, async () => {
+  test(`write fault: ${JSON.stringify(fault)}`, async () => {
     const { box, client, clock, truth } = new Bench();
     box.befallRequest(fault, { only: ({ method }) => method === "POST" });
     const body: ConfigMap = { apiVersion: "v1", kind: "ConfigMap", metadata: { namespace: "n", name: "a" } };
@@ -185,7 +185,7 @@ for (const { fault, reason, done } of failures) {
   });
 }
 
-test("a refusal with Retry-After is waited for, as often as it was ordered", async () => {
+test("an injected Retry-After is honoured for each of the requested times", async () => {
   const { box, clock, list } = new Bench();
   box.befallRequest({ do: "refuse", with: refusals.busy }, { times: 3 });
   const startMs = clock.monotonicMs();
@@ -193,7 +193,7 @@ test("a refusal with Retry-After is waited for, as often as it was ordered", asy
   assert.ok(clock.monotonicMs() - startMs >= 3_000);
 });
 
-test("answers overtake each other, as they may", async () => {
+test("a delayed response is overtaken by later ones", async () => {
   const bench = new Bench();
   bench.box.befallRequest({ do: "delay", ms: 5_000 });
   const first = bench.list;
@@ -203,7 +203,7 @@ test("answers overtake each other, as they may", async () => {
   assert.equal(await bench.clock.outcome(first), 0, "the older answer comes later");
 });
 
-test("while everything is cut requests wait, and go on when it is connected", async () => {
+test("requests hang after cut and continue after connect", async () => {
   const bench = new Bench();
   bench.box.cut();
   const waiting = bench.list;
@@ -213,7 +213,7 @@ test("while everything is cut requests wait, and go on when it is connected", as
   assert.equal(await bench.clock.outcome(waiting), 0);
 });
 
-test("after the end of all exchanges the box holds nothing", async () => {
+test("nothing is retained after all requests have ended", async () => {
   const bench = new Bench();
   const told = await bench.watch();
   assert.equal(bench.box.watches, 1);

@@ -4,7 +4,7 @@ import { LineCutter } from "./line-cutter.ts";
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
-test("lines come whole, however the octets were cut", () => {
+test("lines are reassembled for any chunk size", () => {
   const whole = "one\ntwo and ü\n\nlast";
   const bytes = new TextEncoder().encode(whole);
   for (let size = 1; size <= bytes.length; size++) {
@@ -13,7 +13,7 @@ test("lines come whole, however the octets were cut", () => {
     for (let at = 0; at < bytes.length; at += size) {
       const portion = bytes.slice(at, at + size);
       found.push(...cutter.push(portion).map(text));
-      portion.fill(0); // a reader may reuse its octets
+      portion.fill(0); // The producer may reuse its buffer.
     }
     assert.deepEqual(found, ["one\n", "two and ü\n", "\n"], `in portions of ${size}`);
     assert.equal(text(cutter.rest), "last");

@@ -10,14 +10,14 @@ import type { Act } from "./program.ts";
 const runs = Number(process.env["MERIDIAN_RUNS"] ?? 150);
 const seed = Number(process.env["MERIDIAN_SEED"] ?? 20_261_130);
 
-test(`whatever is written, cut, refused and compacted, copies and handlers end with the truth (${runs} programs, seed ${seed})`, () =>
+test(`under any writes, faults and compactions, caches and handlers converge (${runs} programs, seed ${seed})`, () =>
   checkCopies({ runs, seed }));
 
 interface Held extends KubeObject {
   readonly spec: { readonly holderIdentity: string };
 }
 
-test("a handler of a user's is checked with objects of its kind, and fails now and then without harm", async () => {
+test("a custom handler is checked with its own kind, and may fail occasionally", async () => {
   let added = 0;
   await checkCopies<Held>({
     runs: Math.ceil(runs / 10),
@@ -53,7 +53,7 @@ test("a handler of a user's is checked with objects of its kind, and fails now a
   assert.ok(added > runs / 5);
 });
 
-/** A checker that never fails proves nothing. */
+/** Planted bugs, to verify that the checker can fail. */
 const planted: readonly {
   readonly name: string;
   readonly acts: readonly Act[];
@@ -104,7 +104,7 @@ for (const { name, acts, options = {}, message } of planted) {
   });
 }
 
-test("what fails is told as a short program that fails again", async () => {
+test("a failure is reported as a shrunk program that reproduces it", async () => {
   const options: ModelOptions = {
     atRest({ truth, type }) {
       if (truth.get(type, { namespace: "other", name: "d" }) !== undefined) throw new Error("no d, please");

@@ -14,7 +14,7 @@ function configMap(name: string, data: Readonly<Record<string, string>> = {}, re
   return { apiVersion: "v1", kind: "ConfigMap", metadata: { namespace: "n", name, ...rest }, data };
 }
 
-/** Each case works on an API with one ConfigMap `a`, and its requests pass while time stands still. */
+/** Each case starts with one ConfigMap `a`. */
 const cases: Readonly<Record<string, (api: TestApi, a: ConfigMap) => Promise<unknown>>> = {
   "an object gets uid, version and age once": async ({ client, truth }, a) => {
     assert.match(a.metadata.uid ?? "", /^[0-9a-f-]{36}$/);
@@ -138,13 +138,13 @@ const cases: Readonly<Record<string, (api: TestApi, a: ConfigMap) => Promise<unk
 };
 
 for (const [name, run] of Object.entries(cases)) {
-  test(`in an API for tests ${name}`, async () => {
+  test(`fake API server: ${name}`, async () => {
     const api = testApi({ types, unserved: "answer" });
     await api.clock.outcome(run(api, api.truth.put(configMap("a", { v: "1" }))));
   });
 }
 
-test("a kind that the test forgot is named by every wait, however often a controller would ask for it", async () => {
+test("a request for an unlisted kind makes every clock wait reject and name the kind", async () => {
   const { client, clock, runtime } = testApi({ types: [configMapType] });
   const copy = new Informer<KubeObject>(runtime, { client, type: serviceType });
   const stopping = new AbortController();
@@ -162,7 +162,7 @@ test("a kind that the test forgot is named by every wait, however often a contro
   stopping.abort();
 });
 
-test("what the test forgot is named as the request names it", async () => {
+test("the error for an unlisted kind names it as the request does", async () => {
   const event: KubeObject = {
     apiVersion: "events.k8s.io/v1",
     kind: "Event",
@@ -196,7 +196,7 @@ test("what the test forgot is named as the request names it", async () => {
   await assert.rejects(other.clock.outcome(other.client.getRaw("/apis")), { code: 404 });
 });
 
-test("a watch of a part sees who joins and leaves it, from any version that is not compacted", async () => {
+test("a filtered watch sees objects start and stop matching, from any uncompacted version", async () => {
   const { client, clock, truth } = testApi({ types });
   truth.put(configMap("a", {}, { labels: { app: "web" } }));
   const start = String(truth.version);
@@ -221,7 +221,7 @@ test("a watch of a part sees who joins and leaves it, from any version that is n
   await assert.rejects(watch(start), { reason: "Expired" });
 });
 
-test("a copy stands still until its time goes on, and leaves nothing behind", async () => {
+test("an informer progresses only when the clock advances, and leaves no timers", async () => {
   const { client, clock, truth, runtime } = testApi({ types });
   truth.put(configMap("a"));
   const copy = new Informer<ConfigMap>(runtime, { client, type: configMapType });
@@ -238,7 +238,7 @@ test("a copy stands still until its time goes on, and leaves nothing behind", as
   assert.deepEqual([truth.openWatches, clock.pendingTimers], [0, 0]);
 });
 
-test("a copy of a server that goes back to a backup goes back, too", async () => {
+test("an informer follows a server that is restored from a backup", async () => {
   const { client, clock, truth, runtime } = testApi({ types });
   truth.put(configMap("a", { v: "1" }));
   const { version } = truth;
@@ -263,7 +263,7 @@ test("a copy of a server that goes back to a backup goes back, too", async () =>
   await clock.outcome(running);
 });
 
-test("a wall clock that jumps does not move what is measured", async () => {
+test("a wall clock jump does not affect the monotonic clock", async () => {
   const { clock } = testApi({ types });
   const [wallMs, startMs] = [clock.now(), clock.monotonicMs()];
   clock.jumpWall(-3_600_000);
