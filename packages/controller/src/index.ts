@@ -24,7 +24,7 @@ export type { Credential, CredentialSource } from "./client/credential.ts";
 export { TokenFile } from "./client/token-file.ts";
 export { TlsFiles } from "./client/tls-source.ts";
 export type { TlsFilesOptions, TlsSettings, TlsSource } from "./client/tls-source.ts";
-export type { RateLimit } from "./client/request-rate.ts";
+export type { RateLimit } from "./client/rate-limiter.ts";
 export { discover } from "./client/discovery.ts";
 export type { ApiDiscovery, ApiResource, ApiSubresource } from "./client/discovery.ts";
 export { RestMapper } from "./client/rest-mapper.ts";

@@ -1,6 +1,6 @@
 import { ControllerError } from "../controller-error.ts";
 import { ContainerScanner } from "./container-scanner.ts";
-import { isWhiteSpace } from "./json-octets.ts";
+import { isWhiteSpace } from "./json-scan.ts";
 
 /** Size limit for one document, far above the largest object that an API server stores (about 1.5 MiB). */
 export const documentBytesMaxDefault: number = 16 * 1024 * 1024;

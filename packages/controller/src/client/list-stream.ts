@@ -3,7 +3,7 @@ import { readBody } from "@meridian/runtime";
 import type { HttpBody } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import { ContainerScanner } from "./container-scanner.ts";
-import { isWhiteSpace } from "./json-octets.ts";
+import { isWhiteSpace } from "./json-scan.ts";
 import { documentBytesMaxDefault, parseDocument } from "./json-stream.ts";
 import type { JsonSpan } from "./object-reading.ts";
 

@@ -1,4 +1,4 @@
-import { endOfPlainText, isText, noKey, skipToKey, skipToValue, skipValue, unsure } from "./json-octets.ts";
+import { endOfPlainText, isText, noKey, skipToKey, skipToValue, skipValue, unsure } from "./json-scan.ts";
 import { parseDocument } from "./json-stream.ts";
 import { jsonFormat } from "./object-format.ts";
 import type { ObjectFormat } from "./object-format.ts";

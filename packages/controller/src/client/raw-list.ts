@@ -7,7 +7,7 @@ import { ApiError, isApiError } from "./api-error.ts";
 import { readListStream } from "./list-stream.ts";
 import { ObjectReader } from "./object-reader.ts";
 import type { JsonSpan, ObjectReading } from "./object-reading.ts";
-import { expectSpeech } from "./silence.ts";
+import { expectSpeech } from "./idle-timeout.ts";
 import { deadlineExceeded } from "./transport.ts";
 import type { Exchange, Transport } from "./transport.ts";
 import { formatOfAnswer } from "./wire-format.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configMapType } from "@meridian/kube";
 import { protobuf } from "../protobuf/protobuf.ts";
-import { recordedAnswers } from "../testdata/recorded-answers.ts";
+import { recordedAnswers } from "../testdata/recorded-responses.ts";
 import type { ApiError } from "./api-error.ts";
 import { apiErrorOf, retryAfterMs } from "./response-status.ts";
 

@@ -5,7 +5,7 @@ import { ApiError, isApiError } from "./api-error.ts";
 import type { ClientFailureReason } from "./api-error.ts";
 import type { Credential, CredentialSource } from "./credential.ts";
 import { joinOctets } from "./json-stream.ts";
-import type { RequestRate } from "./request-rate.ts";
+import type { RequestRate } from "./rate-limiter.ts";
 import type { RequestSubject } from "./request-subject.ts";
 import { apiErrorOf } from "./response-status.ts";
 import { retryDelayMs } from "./retry-policy.ts";

@@ -9,7 +9,7 @@ import {
   skipToKey,
   skipToValue,
   unsure,
-} from "./json-octets.ts";
+} from "./json-scan.ts";
 import { parseDocument } from "./json-stream.ts";
 import { ObjectReader } from "./object-reader.ts";
 import { readingOf } from "./object-reading.ts";

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfigMap, KubeObject } from "@meridian/kube";
-import { configMaps, fleet } from "../testdata/fleet.ts";
-import type { Fleet } from "../testdata/fleet.ts";
+import { configMaps, fleet } from "../testdata/informer-harness.ts";
+import type { Fleet } from "../testdata/informer-harness.ts";
 import { Controller } from "./controller.ts";
 import type { ControllerOptions } from "./controller.ts";
 import { watchMapped, watchObjects, watchOwned } from "./source.ts";

@@ -5,7 +5,7 @@ import type { KubeClient } from "../client/kube-client.ts";
 import { deadlineSignal } from "../deadline-signal.ts";
 import { EventCorrelator, referenceTo } from "./event-correlation.ts";
 import type { EventNote, EventWrite, PendingWrite } from "./event-correlation.ts";
-import { noteProblem } from "./note-problem.ts";
+import { noteProblem } from "./validate-event.ts";
 
 /** Options for an `EventRecorder`. */
 export interface EventRecorderOptions {

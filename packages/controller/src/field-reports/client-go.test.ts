@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readingOf } from "../client/object-reading.ts";
-import { HandlerFeed } from "../informer/handler-feed.ts";
-import { OctetArena } from "../informer/octet-arena.ts";
+import { HandlerFeed } from "../informer/handler-listener.ts";
+import { OctetArena } from "../informer/slab-arena.ts";
 import type { RawObject } from "../informer/raw-object.ts";
-import { fleet } from "../testdata/fleet.ts";
+import { fleet } from "../testdata/informer-harness.ts";
 import { json } from "../testdata/scripted-http.ts";
 import {
   bookmarkOf,

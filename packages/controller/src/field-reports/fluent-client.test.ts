@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfigMap } from "@meridian/kube";
 import { NetworkError } from "@meridian/runtime";
-import { fleet } from "../testdata/fleet.ts";
+import { fleet } from "../testdata/informer-harness.ts";
 import { json } from "../testdata/scripted-http.ts";
 import { eventOf, failureStatus, listOf, scriptedInformer, watchOf } from "../testdata/scripted-informer.ts";
 

@@ -7,7 +7,7 @@ import { ContainerScanner } from "../client/container-scanner.ts";
 import { documentStart } from "../client/json-stream.ts";
 import { KubeClient } from "../client/kube-client.ts";
 import { Informer } from "../informer/informer.ts";
-import { configMaps, fleet } from "../testdata/fleet.ts";
+import { configMaps, fleet } from "../testdata/informer-harness.ts";
 import { json, scriptedWorld } from "../testdata/scripted-http.ts";
 import {
   bookmarkOf,

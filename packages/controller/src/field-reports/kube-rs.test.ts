@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Controller } from "../controller/controller.ts";
 import { enqueueKeys } from "../informer/informer-handler.ts";
-import { fleet } from "../testdata/fleet.ts";
+import { fleet } from "../testdata/informer-harness.ts";
 import { json } from "../testdata/scripted-http.ts";
 import {
   bookmarkOf,

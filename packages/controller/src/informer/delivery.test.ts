@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfigMap } from "@meridian/kube";
 import { HandlerHistory } from "../testing/programs/handler-history.ts";
-import { fleet } from "../testdata/fleet.ts";
+import { fleet } from "../testdata/informer-harness.ts";
 
 test("a slow handler gets the delete of the object it saw, not of a short-lived replacement", async () => {
   const { truth, informer, start, pass, runtime } = await fleet();

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfigMap, ResourceType } from "@meridian/kube";
 import { KubeClient } from "../client/kube-client.ts";
-import { configMaps } from "../testdata/fleet.ts";
+import { configMaps } from "../testdata/informer-harness.ts";
 import { json, scriptedWorld } from "../testdata/scripted-http.ts";
 import type { ScriptedWorld } from "../testdata/scripted-http.ts";
 import { dropManagedFields } from "./managed-fields.ts";

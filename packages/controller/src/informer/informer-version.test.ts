@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfigMap } from "@meridian/kube";
 import { KubeClient } from "../client/kube-client.ts";
-import { configMaps, fleet } from "../testdata/fleet.ts";
+import { configMaps, fleet } from "../testdata/informer-harness.ts";
 import { json, scriptedWorld } from "../testdata/scripted-http.ts";
 import type { BodyStep } from "../testdata/scripted-http.ts";
 import { Informer } from "./informer.ts";

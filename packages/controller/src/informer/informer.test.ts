@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conflict, objectKey } from "@meridian/kube";
 import type { ConfigMap } from "@meridian/kube";
-import { fleet } from "../testdata/fleet.ts";
-import { refusals } from "../testdata/truth-server.ts";
+import { fleet } from "../testdata/informer-harness.ts";
+import { refusals } from "../testdata/config-map-server.ts";
 import { enqueueKeys } from "./informer-handler.ts";
 import type { InformerHandler } from "./informer-handler.ts";
 

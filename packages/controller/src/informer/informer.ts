@@ -13,12 +13,12 @@ import type {
   FailureVerdict,
   ReflectorCounts,
 } from "../reflector/reflector-options.ts";
-import { CopyPart } from "./copy-part.ts";
+import { CopyPart } from "./cache-partition.ts";
 import type { Change } from "./delivery.ts";
-import { HandlerFeed } from "./handler-feed.ts";
+import { HandlerFeed } from "./handler-listener.ts";
 import type { HandlerRegistration, InformerHandler } from "./informer-handler.ts";
 import type { IndexFunction, Lister } from "./lister.ts";
-import { RawCopy } from "./raw-copy.ts";
+import { RawCopy } from "./raw-cache.ts";
 import { VersionWaiters } from "./version-waiters.ts";
 
 /** The parts of the runtime that an informer uses. */

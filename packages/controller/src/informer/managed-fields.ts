@@ -8,7 +8,7 @@ import {
   skipToValue,
   skipValue,
   unsure,
-} from "../client/json-octets.ts";
+} from "../client/json-scan.ts";
 import type { ObjectReading } from "../client/object-reading.ts";
 
 /**

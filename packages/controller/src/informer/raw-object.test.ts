@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KubeObject } from "@meridian/kube";
 import { ObjectReader } from "../client/object-reader.ts";
-import { OctetArena } from "./octet-arena.ts";
+import { OctetArena } from "./slab-arena.ts";
 import type { RawObject } from "./raw-object.ts";
 import { freezeTree } from "./raw-object.ts";
 

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import type { Runtime } from "@meridian/runtime";
 import type { SimNode } from "@meridian/runtime/sim";
 import fc from "fast-check";
-import { ElectionWorld } from "../testdata/election-world.ts";
-import type { Runner } from "../testdata/election-world.ts";
+import { ElectionWorld } from "../testdata/election-harness.ts";
+import type { Runner } from "../testdata/election-harness.ts";
 
 const runs = Number(process.env["MERIDIAN_RUNS"] ?? 60);
 const seed = Number(process.env["MERIDIAN_SEED"] ?? 20_261_130);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { leaseType, parseTime } from "@meridian/kube";
-import { ElectionWorld } from "../testdata/election-world.ts";
+import { ElectionWorld } from "../testdata/election-harness.ts";
 import { electionTimes } from "./election-options.ts";
 import type { LeaderTerm } from "./leader-term.ts";
 

@@ -4,7 +4,7 @@ import { isNotFound, notFound } from "@meridian/kube";
 import { Registry } from "prom-client";
 import { KubeClient } from "../client/kube-client.ts";
 import { Controller } from "../controller/controller.ts";
-import { configMaps } from "../testdata/fleet.ts";
+import { configMaps } from "../testdata/informer-harness.ts";
 import { json, scriptedWorld } from "../testdata/scripted-http.ts";
 import { WorkQueue } from "../queue/work-queue.ts";
 import { ControllerMetrics } from "./controller-metrics.ts";

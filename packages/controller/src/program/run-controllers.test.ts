@@ -8,8 +8,8 @@ import { Informer } from "../informer/informer.ts";
 import { InformerFactory } from "../informer/informer-factory.ts";
 import { ControllerMetrics } from "../metrics/controller-metrics.ts";
 import { registerInformerMetrics } from "../metrics/informer-metrics.ts";
-import { configMaps, fleet } from "../testdata/fleet.ts";
-import type { Fleet } from "../testdata/fleet.ts";
+import { configMaps, fleet } from "../testdata/informer-harness.ts";
+import type { Fleet } from "../testdata/informer-harness.ts";
 import { runControllers } from "./run-controllers.ts";
 import type { ControllerProgram } from "./run-controllers.ts";
 

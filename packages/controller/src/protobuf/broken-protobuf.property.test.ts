@@ -6,7 +6,7 @@ import fc from "fast-check";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { WireReader } from "../client/wire-format.ts";
 import { ControllerError } from "../controller-error.ts";
-import { recordedAnswers } from "../testdata/recorded-answers.ts";
+import { recordedAnswers } from "../testdata/recorded-responses.ts";
 import { protobuf } from "./protobuf.ts";
 
 const deploymentType: ResourceType = {

@@ -4,7 +4,7 @@ import { configMapType } from "@meridian/kube";
 import type { ConfigMap, KubeObject } from "@meridian/kube";
 import { KubeClient } from "../client/kube-client.ts";
 import { unknownFields, unknownFieldsOf } from "../client/unknown-fields.ts";
-import { recordedAnswers } from "../testdata/recorded-answers.ts";
+import { recordedAnswers } from "../testdata/recorded-responses.ts";
 import { json, scriptedWorld } from "../testdata/scripted-http.ts";
 import { createOrUpdate } from "../writing/create-or-update.ts";
 import { writeStatus } from "../writing/write-status.ts";

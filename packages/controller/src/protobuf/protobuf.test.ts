@@ -6,8 +6,8 @@ import type { ObjectReading } from "../client/object-reading.ts";
 import type { RawWatchEvent } from "../client/watch-event-reader.ts";
 import type { WireFormatOfKind } from "../client/wire-format.ts";
 import { dropManagedFields } from "../informer/managed-fields.ts";
-import { recordedAnswers } from "../testdata/recorded-answers.ts";
-import type { RecordedEvent, RecordedObject } from "../testdata/recorded-answers.ts";
+import { recordedAnswers } from "../testdata/recorded-responses.ts";
+import type { RecordedEvent, RecordedObject } from "../testdata/recorded-responses.ts";
 import { protobuf } from "./protobuf.ts";
 
 const deploymentType: ResourceType = {

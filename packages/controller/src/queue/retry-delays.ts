@@ -1,6 +1,6 @@
 import type { Clock } from "@meridian/runtime";
-import { RequestRate } from "../client/request-rate.ts";
-import type { RateLimit } from "../client/request-rate.ts";
+import { RequestRate } from "../client/rate-limiter.ts";
+import type { RateLimit } from "../client/rate-limiter.ts";
 
 /** Retry backoff. A failed key waits for the longer of its own exponential backoff and the overall rate limit. */
 export interface RetryOptions {

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
 import fc from "fast-check";
 import { Fifo } from "./fifo.ts";
-import { mergeWishes } from "./wish.ts";
+import { mergeWishes } from "./pending-add.ts";
 import { WorkQueue } from "./work-queue.ts";
 
 function world(options: ConstructorParameters<typeof WorkQueue>[1] = {}): {

@@ -1,8 +1,8 @@
 import type { Clock } from "@meridian/runtime";
 import { DelayedKeys } from "./delayed-keys.ts";
 import { Fifo } from "./fifo.ts";
-import { mergeWishes } from "./wish.ts";
-import type { Wish } from "./wish.ts";
+import { mergeWishes } from "./pending-add.ts";
+import type { Wish } from "./pending-add.ts";
 import { ReadyKeys } from "./ready-keys.ts";
 import { RetryDelays } from "./retry-delays.ts";
 import type { RetryOptions } from "./retry-delays.ts";

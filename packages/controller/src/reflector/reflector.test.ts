@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NetworkError } from "@meridian/runtime";
 import { KubeClient } from "../client/kube-client.ts";
-import { configMaps } from "../testdata/fleet.ts";
+import { configMaps } from "../testdata/informer-harness.ts";
 import { json, scriptedWorld } from "../testdata/scripted-http.ts";
 import type { ScriptedAnswer, ScriptedWorld } from "../testdata/scripted-http.ts";
 import { Reflector } from "./reflector.ts";

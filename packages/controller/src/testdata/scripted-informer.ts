@@ -2,7 +2,7 @@ import type { ConfigMap } from "@meridian/kube";
 import { KubeClient } from "../client/kube-client.ts";
 import { Informer } from "../informer/informer.ts";
 import type { InformerOptions } from "../informer/informer.ts";
-import { configMaps } from "./fleet.ts";
+import { configMaps } from "./informer-harness.ts";
 import { json, scriptedWorld } from "./scripted-http.ts";
 import type { BodyStep, ScriptedAnswer, ScriptedWorld } from "./scripted-http.ts";
 

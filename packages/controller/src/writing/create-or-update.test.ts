@@ -4,7 +4,7 @@ import { alreadyExists, conflict, freeze, notFound } from "@meridian/kube";
 import type { ConfigMap, KubeObject } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
 import type { KubeClient } from "../client/kube-client.ts";
-import { configMaps } from "../testdata/fleet.ts";
+import { configMaps } from "../testdata/informer-harness.ts";
 import { createOrUpdate, withDesired } from "./create-or-update.ts";
 import { retryOnConflict } from "./retry-on-conflict.ts";
 

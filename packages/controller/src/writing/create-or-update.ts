@@ -4,7 +4,7 @@ import { absentIfNotFound } from "../client/absent-if-not-found.ts";
 import { isWhole } from "../client/unknown-fields.ts";
 import type { KubeClient } from "../client/kube-client.ts";
 import { throwIfControlledByAnother, withOwners } from "./controller-reference.ts";
-import { KeptWrites, contentOf, writeKey } from "./kept-writes.ts";
+import { KeptWrites, contentOf, writeKey } from "./write-cache.ts";
 
 /** Options for `createOrUpdate`. */
 export interface CreateOrUpdateOptions<T extends KubeObject> {

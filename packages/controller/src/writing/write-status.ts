@@ -3,7 +3,7 @@ import type { KubeObject, ResourceType } from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
 import { isWhole } from "../client/unknown-fields.ts";
 import type { KubeClient } from "../client/kube-client.ts";
-import { KeptWrites, writeKey } from "./kept-writes.ts";
+import { KeptWrites, writeKey } from "./write-cache.ts";
 
 /** An object with a status. */
 export type WithStatus = KubeObject & { readonly status?: unknown };

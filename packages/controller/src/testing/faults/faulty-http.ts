@@ -13,10 +13,10 @@ import type { FaultObserver } from "./fault-observer.ts";
 import { FaultyExchange } from "./faulty-exchange.ts";
 import type { Piece } from "./faulty-exchange.ts";
 import { gate } from "./gate.ts";
-import { LineCutter } from "./line-cutter.ts";
+import { LineCutter } from "./line-splitter.ts";
 import { randomChunks } from "./random-chunks.ts";
 import { changedBookmark, lineKind } from "./watch-line.ts";
-import { WatchPast } from "./watch-past.ts";
+import { WatchPast } from "./watch-history.ts";
 import { withHttpClient } from "./with-http-client.ts";
 
 /** A queued fault and the requests that it applies to. */

@@ -1,4 +1,4 @@
-import { recordedAnswersText } from "./recorded-answers-text.ts";
+import { recordedAnswersText } from "./recorded-responses-text.ts";
 
 /** A kube-apiserver 1.36 response, recorded in both formats. */
 export interface RecordedAnswer<J> {

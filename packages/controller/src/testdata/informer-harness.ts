@@ -6,7 +6,7 @@ import type { SimLogLine } from "@meridian/runtime/sim";
 import { KubeClient } from "../client/kube-client.ts";
 import { Informer } from "../informer/informer.ts";
 import type { InformerOptions } from "../informer/informer.ts";
-import { TruthServer } from "./truth-server.ts";
+import { TruthServer } from "./config-map-server.ts";
 
 export { configMaps };
 

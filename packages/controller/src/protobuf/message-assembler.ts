@@ -1,5 +1,5 @@
 import { ControllerError } from "../controller-error.ts";
-import { headBytesMax } from "./part-head.ts";
+import { headBytesMax } from "./field-header.ts";
 
 /** Parses length-delimited messages from a byte range. */
 export interface MessageParser {

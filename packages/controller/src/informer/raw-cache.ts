@@ -5,7 +5,7 @@ import type { ObjectReading } from "../client/object-reading.ts";
 import { ManagedFieldsCutter, dropManagedFields } from "./managed-fields.ts";
 import { ObjectStore } from "./object-store.ts";
 import type { OnIndexError } from "./object-store.ts";
-import { OctetArena } from "./octet-arena.ts";
+import { OctetArena } from "./slab-arena.ts";
 import type { CompleteObject, RawObject } from "./raw-object.ts";
 
 export interface RawCopyOptions<T> {

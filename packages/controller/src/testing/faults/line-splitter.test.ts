@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { LineCutter } from "./line-cutter.ts";
+import { LineCutter } from "./line-splitter.ts";
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 

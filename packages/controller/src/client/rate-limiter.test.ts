@@ -4,7 +4,7 @@ import { configMapType } from "@meridian/kube";
 import { json, scriptedWorld } from "../testdata/scripted-http.ts";
 import type { ApiError } from "./api-error.ts";
 import { KubeClient } from "./kube-client.ts";
-import { RequestRate } from "./request-rate.ts";
+import { RequestRate } from "./rate-limiter.ts";
 
 test("allows a burst, then the configured rate", async () => {
   const { simulation, runtime } = scriptedWorld(() => json({}));

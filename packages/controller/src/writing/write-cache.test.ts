@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { conflict, deepEqual, freeze, notFound } from "@meridian/kube";
 import type { KubeObject } from "@meridian/kube";
 import type { KubeClient } from "../client/kube-client.ts";
-import { configMaps } from "../testdata/fleet.ts";
+import { configMaps } from "../testdata/informer-harness.ts";
 import { createOrUpdate } from "./create-or-update.ts";
 import { ensureFinalizer, removeFinalizer } from "./finalizers.ts";
 import { writeStatus } from "./write-status.ts";

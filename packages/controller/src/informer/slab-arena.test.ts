@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { ConfigMap } from "@meridian/kube";
 import fc from "fast-check";
 import { readingOf } from "../client/object-reading.ts";
-import { OctetArena } from "./octet-arena.ts";
+import { OctetArena } from "./slab-arena.ts";
 import type { RawObject } from "./raw-object.ts";
 
 const object = (name: string, size: number): ConfigMap => ({

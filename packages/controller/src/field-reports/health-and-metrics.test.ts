@@ -4,7 +4,7 @@ import { expired } from "@meridian/kube";
 import { Registry } from "prom-client";
 import { registerInformerMetrics } from "../metrics/informer-metrics.ts";
 import { freshness } from "../program/health.ts";
-import { fleet } from "../testdata/fleet.ts";
+import { fleet } from "../testdata/informer-harness.ts";
 
 /** Health checks and metrics that users often request, especially in reports of hung watches (js#596). */
 

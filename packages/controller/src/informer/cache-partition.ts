@@ -2,7 +2,7 @@ import type { KubeObject } from "@meridian/kube";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { ReflectorTarget } from "../reflector/reflector-options.ts";
 import type { Change } from "./delivery.ts";
-import type { RawCopy } from "./raw-copy.ts";
+import type { RawCopy } from "./raw-cache.ts";
 import type { RawObject } from "./raw-object.ts";
 
 export interface CopyPartOptions<T> {
