@@ -4,7 +4,7 @@ import { ApiConnections } from "./api-connections.ts";
 import type { ApiError } from "./api-error.ts";
 import { bearerToken } from "./credential.ts";
 import type { CredentialSource } from "./credential.ts";
-import { RequestRate } from "./rate-limiter.ts";
+import { RateLimiter } from "./rate-limiter.ts";
 import type { RateLimit } from "./rate-limiter.ts";
 import type { RequestSubject } from "./request-subject.ts";
 import { fixedTls } from "./tls-source.ts";
@@ -68,7 +68,7 @@ export function clientTransport(
     basePath,
     tls: tls === undefined || "current" in tls ? tls : fixedTls(tls),
     credentials: options.credentials ?? (token === undefined ? undefined : bearerToken(token)),
-    rate: rateLimit === undefined ? undefined : new RequestRate(runtime.clock, rateLimit),
+    rate: rateLimit === undefined ? undefined : new RateLimiter(runtime.clock, rateLimit),
     headers: {
       "user-agent": options.userAgent ?? "meridian",
       ...impersonationHeaders(options.impersonate),

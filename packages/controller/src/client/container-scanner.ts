@@ -39,7 +39,7 @@ kinds[0x22] = quote;
 kinds[0x7b] = kinds[0x5b] = open;
 kinds[0x7d] = kinds[0x5d] = close;
 
-const quoteOctet = 0x22;
+const quoteByte = 0x22;
 const backslash = 0x5c;
 /** Chunks are scanned in portions of this size, so that a large chunk is never copied whole. */
 const portionBytes = 64 * 1024;
@@ -173,14 +173,14 @@ export class ContainerScanner implements ContainerSpan {
           }
           if (at >= end) break scan;
         }
-        const octet = octets[at] as number;
-        seen |= octet;
-        if (octet === quoteOctet) {
+        const byte = octets[at] as number;
+        seen |= byte;
+        if (byte === quoteByte) {
           at++;
           inString = false;
           break;
         }
-        if (octet !== backslash) at++;
+        if (byte !== backslash) at++;
         else if (at + 1 < end) at += 2;
         // The escaped byte has not arrived yet, so resume at the backslash.
         else break scan;

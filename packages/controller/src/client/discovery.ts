@@ -42,8 +42,8 @@ const accept = [aggregated("v2"), aggregated("v2beta1"), "application/json"].joi
  * @throws ApiError if the API groups cannot be listed
  */
 export async function discover(client: KubeClient, options: RequestOptions = {}): Promise<ApiDiscovery> {
-  const ask = (path: string): Promise<unknown> => client.getRaw(path, { ...options, accept });
-  const [core, groups] = await Promise.all([ask("/api").catch(absentIfMissing), ask("/apis")]);
+  const get = (path: string): Promise<unknown> => client.getRaw(path, { ...options, accept });
+  const [core, groups] = await Promise.all([get("/api").catch(absentIfMissing), get("/apis")]);
   if (isAggregated(core) && isAggregated(groups)) {
     return joined([...core.items, ...groups.items].flatMap((group) => fromAggregatedGroup(group)));
   }
@@ -104,8 +104,8 @@ interface AggregatedResource {
   readonly subresources?: readonly { readonly subresource: string; readonly verbs?: readonly string[] }[];
 }
 
-function isAggregated(answer: unknown): answer is { readonly items: readonly AggregatedGroup[] } {
-  const { kind, items } = (answer ?? {}) as { readonly kind?: unknown; readonly items?: unknown };
+function isAggregated(response: unknown): response is { readonly items: readonly AggregatedGroup[] } {
+  const { kind, items } = (response ?? {}) as { readonly kind?: unknown; readonly items?: unknown };
   return kind === "APIGroupDiscoveryList" && Array.isArray(items);
 }
 

@@ -1,26 +1,26 @@
 import type { Clock } from "@meridian/runtime";
 
 /** An idle timeout. Dispose of it when the stream ends. */
-export interface Silence extends Disposable {
+export interface IdleTimeout extends Disposable {
   /** Records activity. This is cheap, because the timer is not rescheduled. */
-  heard(): void;
+  touch(): void;
 }
 
 /** Calls `onIdle` once, after `ms` without activity. */
-export function expectSpeech(
+export function idleTimeout(
   clock: Pick<Clock, "after" | "monotonicMs">,
   ms: number,
-  onSilence: () => void,
-): Silence {
-  let heardAtMs = clock.monotonicMs();
+  onIdle: () => void,
+): IdleTimeout {
+  let lastActivityMs = clock.monotonicMs();
   const check = (): void => {
-    const restMs = heardAtMs + ms - clock.monotonicMs();
-    if (restMs <= 0) onSilence();
+    const restMs = lastActivityMs + ms - clock.monotonicMs();
+    if (restMs <= 0) onIdle();
     else cancel = clock.after(restMs, check);
   };
   let cancel = clock.after(ms, check);
   return {
-    heard: () => void (heardAtMs = clock.monotonicMs()),
+    touch: () => void (lastActivityMs = clock.monotonicMs()),
     [Symbol.dispose]: () => cancel(),
   };
 }

@@ -14,54 +14,54 @@ const closeBrace = 0x7d;
 const closeBracket = 0x5d;
 
 /** RFC 8259 §2. */
-export const isWhiteSpace = (octet: number): boolean =>
-  octet === 0x20 || octet === 0x0a || octet === 0x0d || octet === 0x09;
+export const isWhiteSpace = (byte: number): boolean =>
+  byte === 0x20 || byte === 0x0a || byte === 0x0d || byte === 0x09;
 
 /** Returns the offset just after the opening quote of the object's next key, or `noKey`. */
-export function skipToKey(octets: Uint8Array, from: number): number {
+export function skipToKey(bytes: Uint8Array, from: number): number {
   let at = from;
-  while (isWhiteSpace(octets[at] as number) || octets[at] === comma) at++;
-  if (octets[at] === quote) return at + 1;
-  return octets[at] === closeBrace ? noKey : unsure;
+  while (isWhiteSpace(bytes[at] as number) || bytes[at] === comma) at++;
+  if (bytes[at] === quote) return at + 1;
+  return bytes[at] === closeBrace ? noKey : unsure;
 }
 
 /** Given the offset of a key's closing quote, returns the offset of its value. */
-export function skipToValue(octets: Uint8Array, from: number): number {
+export function skipToValue(bytes: Uint8Array, from: number): number {
   let at = from + 1;
-  while (isWhiteSpace(octets[at] as number)) at++;
-  if (octets[at++] !== colon) return unsure;
-  while (isWhiteSpace(octets[at] as number)) at++;
+  while (isWhiteSpace(bytes[at] as number)) at++;
+  if (bytes[at++] !== colon) return unsure;
+  while (isWhiteSpace(bytes[at] as number)) at++;
   return at;
 }
 
 /** Returns the offset of a string's closing quote. The string must be ASCII without escapes. */
-export function endOfPlainText(octets: Uint8Array, from: number): number {
-  for (let at = from; at < octets.length; at++) {
-    const octet = octets[at] as number;
-    if (octet === quote) return at;
-    if (octet === backslash || octet > 0x7e || octet < 0x20) return unsure;
+export function endOfPlainText(bytes: Uint8Array, from: number): number {
+  for (let at = from; at < bytes.length; at++) {
+    const byte = bytes[at] as number;
+    if (byte === quote) return at;
+    if (byte === backslash || byte > 0x7e || byte < 0x20) return unsure;
   }
   return unsure;
 }
 
 /** Given the offset of a value, returns the offset just after it. */
-export function skipValue(octets: Uint8Array, from: number): number {
+export function skipValue(bytes: Uint8Array, from: number): number {
   let depth = 0;
-  for (let at = from; at < octets.length; at++) {
-    const octet = octets[at] as number;
-    if (octet === quote) {
-      for (at++; octets[at] !== quote; at++) {
-        if (octets[at] === backslash) at++;
-        if (at >= octets.length) return unsure;
+  for (let at = from; at < bytes.length; at++) {
+    const byte = bytes[at] as number;
+    if (byte === quote) {
+      for (at++; bytes[at] !== quote; at++) {
+        if (bytes[at] === backslash) at++;
+        if (at >= bytes.length) return unsure;
       }
       if (depth === 0) return at + 1;
-    } else if (octet === 0x7b || octet === 0x5b) {
+    } else if (byte === 0x7b || byte === 0x5b) {
       depth++;
-    } else if (octet === closeBrace || octet === closeBracket) {
+    } else if (byte === closeBrace || byte === closeBracket) {
       // The end of the enclosing container also ends a number, true, false or null.
       if (depth === 0) return at;
       if (--depth === 0) return at + 1;
-    } else if (octet === comma && depth === 0) {
+    } else if (byte === comma && depth === 0) {
       return at;
     }
   }
@@ -69,7 +69,7 @@ export function skipValue(octets: Uint8Array, from: number): number {
 }
 
 /** Whether the bytes at `from` start with `text`. */
-export function isText(octets: Uint8Array, from: number, text: Uint8Array): boolean {
-  for (let at = 0; at < text.length; at++) if (octets[from + at] !== text[at]) return false;
+export function isText(bytes: Uint8Array, from: number, text: Uint8Array): boolean {
+  for (let at = 0; at < text.length; at++) if (bytes[from + at] !== text[at]) return false;
   return true;
 }

@@ -74,8 +74,8 @@ const failures: readonly (readonly [string, string, ControllerErrorCode])[] = [
   ["something else between documents", '{"a":1},{"b":2}', "MalformedResponse"],
   ["an array instead of objects", "[1]", "MalformedResponse"],
   ["a web page", "<html></html>", "MalformedResponse"],
-  ["a document that only looks like one", '{"a":nope}', "MalformedResponse"],
-  ["a control character in a text", '{"a":"\u0000"}', "MalformedResponse"],
+  ["a balanced but invalid document", '{"a":nope}', "MalformedResponse"],
+  ["a control character in a string", '{"a":"\u0000"}', "MalformedResponse"],
   ["a document over the limit", `{"a":"${"x".repeat(200)}"}`, "ResponseTooLarge"],
 ];
 for (const [name, text, code] of failures) {

@@ -41,12 +41,12 @@ export async function* decodeJsonStream(
 /** Returns the offset of the next document, or `end`. Only white space (RFC 8259 §2) may separate documents. */
 export function documentStart(octets: Uint8Array, start: number, end: number): number {
   for (let at = start; at < end; at++) {
-    const octet = octets[at] as number;
-    if (octet === 0x7b) return at;
-    if (!isWhiteSpace(octet)) {
+    const byte = octets[at] as number;
+    if (byte === 0x7b) return at;
+    if (!isWhiteSpace(byte)) {
       throw new ControllerError(
         "MalformedResponse",
-        `unexpected byte ${octet} between JSON objects in the stream`,
+        `unexpected byte ${byte} between JSON objects in the stream`,
       );
     }
   }
@@ -67,7 +67,7 @@ export function parseDocument(octets: Uint8Array): unknown {
 }
 
 /** Concatenates the parts. A single part is returned without copying. */
-export function joinOctets(parts: readonly Uint8Array[], length: number): Uint8Array {
+export function concatBytes(parts: readonly Uint8Array[], length: number): Uint8Array {
   const [first] = parts;
   if (first !== undefined && parts.length === 1) return first;
   const whole = new Uint8Array(length);

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { configMapType, secretType } from "@meridian/kube";
 import type { ConfigMap, ResourceType, Secret } from "@meridian/kube";
 import { NetworkError } from "@meridian/runtime";
-import { json, scriptedWorld } from "../testdata/scripted-http.ts";
-import type { Script, ScriptedWorld } from "../testdata/scripted-http.ts";
+import { json, scriptedHarness } from "../testdata/scripted-http.ts";
+import type { Script, ScriptedHarness } from "../testdata/scripted-http.ts";
 import { KubeClient } from "./kube-client.ts";
 import { scaleTo } from "./scale.ts";
 import type { KubeClientOptions } from "./client-options.ts";
@@ -29,9 +29,12 @@ const webObject = { apiVersion: "v1", kind: "ConfigMap", metadata: { ...web, res
 function client(
   script: Script,
   options: Partial<KubeClientOptions> = {},
-): ScriptedWorld & { client: KubeClient } {
-  const world = scriptedWorld(script);
-  return { ...world, client: new KubeClient(world.runtime, { origin: "https://10.0.0.2:6443", ...options }) };
+): ScriptedHarness & { client: KubeClient } {
+  const harness = scriptedHarness(script);
+  return {
+    ...harness,
+    client: new KubeClient(harness.runtime, { origin: "https://10.0.0.2:6443", ...options }),
+  };
 }
 
 const status = (code: number, reason: string, more: object = {}): object => ({

@@ -8,7 +8,7 @@ import type { KubeClientOptions } from "./client-options.ts";
 import type { CredentialSource } from "./credential.ts";
 import { completeList } from "./list-response.ts";
 import type { ObjectReading } from "./object-reading.ts";
-import { checkNamespace, checkReference, checkWhole } from "./request-checks.ts";
+import { checkNamespace, checkReference, checkNoUnknownFields } from "./request-checks.ts";
 import { subjectOf } from "./request-subject.ts";
 import type { RequestSubject } from "./request-subject.ts";
 import type {
@@ -32,7 +32,7 @@ import type { Exchange, Transport } from "./transport.ts";
 import { readRawList } from "./raw-list.ts";
 import { openRawWatch, openWatchStream } from "./watch-stream.ts";
 import type { RawWatch, WatchBody } from "./watch-stream.ts";
-import { formatOfAnswer } from "./wire-format.ts";
+import { responseFormat } from "./wire-format.ts";
 
 /** Grace period after `timeoutSeconds` before the client closes a watch that the server left open. */
 const watchSlackMs = 10_000;
@@ -161,7 +161,7 @@ export class KubeClient implements AsyncDisposable {
     const ref = refOf(object);
     const subject = subjectOf("update", type, { ...ref, subresource });
     checkReference(type, ref, subject);
-    checkWhole(object, subject);
+    checkNoUnknownFields(object, subject);
     const target = withQuery(objectPath(type, ref, subresource), writeParameters(options));
     return this.#object<T>({ method: "PUT", target, subject, body: object }, options);
   }
@@ -269,7 +269,7 @@ export class KubeClient implements AsyncDisposable {
     this.#checkOpen(subject);
     const openMs = options.deadlineMs ?? this.#deadlineMs;
     // Two timeouts: one for the whole stream, and one for the response headers, which is cancelled once they arrive.
-    const bounds = deadlineSignal(this.#clock, {
+    const deadline = deadlineSignal(this.#clock, {
       signal: options.signal,
       ms: timeoutSeconds * 1000 + watchSlackMs,
       reason: () => {
@@ -277,17 +277,17 @@ export class KubeClient implements AsyncDisposable {
         return new ApiError({ subject, reason: "DeadlineExceeded", message });
       },
     });
-    const cancel = this.#clock.after(openMs, () => bounds.abort(deadlineExceeded(subject, openMs)));
+    const cancel = this.#clock.after(openMs, () => deadline.abort(deadlineExceeded(subject, openMs)));
     const endsAtMs = this.#clock.monotonicMs() + openMs;
     try {
       const format = options.wireFormat?.of(type);
       const response = await this.#transport.open(
         { method: "GET", target, subject, format },
-        { signal: bounds.signal, endsAtMs },
+        { signal: deadline.signal, endsAtMs },
       );
-      return { body: response.body, bounds, subject, format: formatOfAnswer(format, response.headers) };
+      return { body: response.body, deadline, subject, format: responseFormat(format, response.headers) };
     } catch (error) {
-      bounds[Symbol.dispose]();
+      deadline[Symbol.dispose]();
       throw error;
     } finally {
       cancel();
@@ -295,22 +295,22 @@ export class KubeClient implements AsyncDisposable {
   }
 
   async #object<T extends KubeObject>(exchange: Exchange, options: RequestOptions): Promise<T> {
-    const answer = await this.#json(exchange, options);
-    const { metadata, kind } = answer as { readonly metadata?: unknown; readonly kind?: unknown };
+    const response = await this.#json(exchange, options);
+    const { metadata, kind } = response as { readonly metadata?: unknown; readonly kind?: unknown };
     // Some subresources (eviction, binding) respond with a Status.
-    if ((typeof metadata === "object" && metadata !== null) || kind === "Status") return answer as T;
+    if ((typeof metadata === "object" && metadata !== null) || kind === "Status") return response as T;
     throw malformed(exchange.subject, "the response has no metadata");
   }
 
   async #json(exchange: Exchange, options: RequestOptions): Promise<object> {
     const text = await this.#text(exchange, options);
-    let answer: unknown;
+    let response: unknown;
     try {
-      answer = JSON.parse(text);
+      response = JSON.parse(text);
     } catch (cause) {
       throw malformed(exchange.subject, "the response is not valid JSON", cause);
     }
-    if (typeof answer === "object" && answer !== null) return answer;
+    if (typeof response === "object" && response !== null) return response;
     throw malformed(exchange.subject, "the response is not a JSON object");
   }
 

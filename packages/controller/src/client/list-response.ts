@@ -7,9 +7,9 @@ import type { KubeList, KubeObject, ResourceType } from "@meridian/kube";
  */
 export function completeList<T extends KubeObject>(
   type: ResourceType,
-  answer: object,
+  response: object,
 ): KubeList<T> | undefined {
-  const { items, metadata, apiVersion, kind } = answer as Partial<KubeList<T>> & {
+  const { items, metadata, apiVersion, kind } = response as Partial<KubeList<T>> & {
     readonly items?: T[] | null;
   };
   if (metadata === undefined || (items !== null && !Array.isArray(items))) return undefined;

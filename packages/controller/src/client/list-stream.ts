@@ -63,21 +63,18 @@ class ListFrame {
   /** Returns where the next item starts, or `end`. */
   between(octets: Uint8Array, start: number, end: number): number {
     for (let at = start; at < end; at++) {
-      const octet = octets[at] as number;
+      const byte = octets[at] as number;
       if (!this.#inItems) {
-        this.#keep(octet);
-        this.#look(octet);
-      } else if (octet === openBrace) {
+        this.#keep(byte);
+        this.#scan(byte);
+      } else if (byte === openBrace) {
         return at;
-      } else if (octet === closeBracket) {
+      } else if (byte === closeBracket) {
         this.#inItems = false;
-        this.#keep(octet);
+        this.#keep(byte);
         this.#depth--;
-      } else if (octet !== comma && !isWhiteSpace(octet)) {
-        throw new ControllerError(
-          "MalformedResponse",
-          `unexpected byte ${octet} at the start of a list item`,
-        );
+      } else if (byte !== comma && !isWhiteSpace(byte)) {
+        throw new ControllerError("MalformedResponse", `unexpected byte ${byte} at the start of a list item`);
       }
     }
     return end;
@@ -96,26 +93,26 @@ class ListFrame {
     throw new ControllerError("MalformedResponse", "the response is not a Kubernetes list");
   }
 
-  #look(octet: number): void {
+  #scan(byte: number): void {
     if (this.#inString) {
       if (this.#escaped) this.#escaped = false;
-      else if (octet === backslash) this.#escaped = true;
-      else if (octet === quote) {
+      else if (byte === backslash) this.#escaped = true;
+      else if (byte === quote) {
         this.#inString = false;
         this.#lastText = this.#octets.toString("latin1", this.#textStart, this.#length - 1);
       }
-    } else if (octet === quote) {
+    } else if (byte === quote) {
       this.#inString = true;
       this.#textStart = this.#length;
-    } else if (octet === openBrace || octet === openBracket) {
-      this.#inItems = octet === openBracket && this.#depth === 1 && this.#lastText === "items";
+    } else if (byte === openBrace || byte === openBracket) {
+      this.#inItems = byte === openBracket && this.#depth === 1 && this.#lastText === "items";
       this.#depth++;
-    } else if (octet === closeBrace || octet === closeBracket) {
+    } else if (byte === closeBrace || byte === closeBracket) {
       this.#depth--;
     }
   }
 
-  #keep(octet: number): void {
+  #keep(byte: number): void {
     if (this.#length === this.#octets.length) {
       if (this.#length >= frameBytesMax) {
         throw new ControllerError(
@@ -125,6 +122,6 @@ class ListFrame {
       }
       this.#octets = Buffer.concat([this.#octets], this.#length * 2);
     }
-    this.#octets[this.#length++] = octet;
+    this.#octets[this.#length++] = byte;
   }
 }

@@ -8,17 +8,17 @@ import type { CompactVersion, JsonSpan, ObjectReading } from "./object-reading.t
 const quote = 0x22;
 const openBrace = 0x7b;
 
-const octetsOf = (text: string): Uint8Array => new TextEncoder().encode(text);
-const metadataName: Uint8Array = octetsOf('metadata"');
-const kindName: Uint8Array = octetsOf('kind"');
-const nameName: Uint8Array = octetsOf('name"');
-const namespaceName: Uint8Array = octetsOf('namespace"');
-const uidName: Uint8Array = octetsOf('uid"');
-const versionName: Uint8Array = octetsOf('resourceVersion"');
+const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
+const metadataName: Uint8Array = bytesOf('metadata"');
+const kindName: Uint8Array = bytesOf('kind"');
+const nameName: Uint8Array = bytesOf('name"');
+const namespaceName: Uint8Array = bytesOf('namespace"');
+const uidName: Uint8Array = bytesOf('uid"');
+const versionName: Uint8Array = bytesOf('resourceVersion"');
 
 const nothing: Buffer = Buffer.alloc(0);
 /** Size of the reusable key buffer, ample for `namespace/name`. Longer keys allocate. */
-const keyOctetsMax = 512;
+const keyBytesMax = 512;
 
 /**
  * Extracts the name, namespace, UID and resource version from an object's JSON without parsing the rest.
@@ -45,15 +45,15 @@ export class ObjectReader implements ObjectReading {
   readonly #namespaced: boolean;
   readonly #kind: string | undefined;
   /** Includes the closing quote. */
-  readonly #kindOctets: Uint8Array;
+  readonly #kindBytes: Uint8Array;
   /** Scratch buffer, so that the key is one flat string and not a concatenation. */
-  readonly #keyOctets: Buffer = Buffer.allocUnsafe(keyOctetsMax);
+  readonly #keyBuffer: Buffer = Buffer.allocUnsafe(keyBytesMax);
 
   /** Objects of another `kind` are skipped. Omit it for lists, whose items need not have a kind. */
   constructor(options: { readonly namespaced: boolean; readonly kind?: string }) {
     this.#namespaced = options.namespaced;
     this.#kind = options.kind;
-    this.#kindOctets = octetsOf(`${options.kind ?? ""}"`);
+    this.#kindBytes = bytesOf(`${options.kind ?? ""}"`);
   }
 
   /**
@@ -97,7 +97,7 @@ export class ObjectReader implements ObjectReading {
       }
       if (!kindSeen && isText(octets, key, kindName)) {
         if (octets[at] !== quote) return "unsure";
-        if (!isText(octets, at + 1, this.#kindOctets)) {
+        if (!isText(octets, at + 1, this.#kindBytes)) {
           return endOfPlainText(octets, at + 1) === unsure ? "unsure" : "other kind";
         }
         kindSeen = true;
@@ -159,7 +159,7 @@ export class ObjectReader implements ObjectReading {
     const namespace = this.#namespaceEnd - this.#namespaceStart;
     if (namespace === 0) return octets.toString("latin1", this.#nameStart, this.#nameEnd);
     const length = namespace + 1 + this.#nameEnd - this.#nameStart;
-    const key = length <= keyOctetsMax ? this.#keyOctets : Buffer.allocUnsafe(length);
+    const key = length <= keyBytesMax ? this.#keyBuffer : Buffer.allocUnsafe(length);
     let to = 0;
     for (let at = this.#namespaceStart; at < this.#namespaceEnd; at++) key[to++] = octets[at] as number;
     key[to++] = 0x2f;

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configMapType } from "@meridian/kube";
 import { NetworkError } from "@meridian/runtime";
-import { json, scriptedWorld } from "../testdata/scripted-http.ts";
-import type { Script, ScriptedWorld } from "../testdata/scripted-http.ts";
+import { json, scriptedHarness } from "../testdata/scripted-http.ts";
+import type { Script, ScriptedHarness } from "../testdata/scripted-http.ts";
 import type { KubeClientOptions } from "./client-options.ts";
 import { KubeClient } from "./kube-client.ts";
 
@@ -12,9 +12,12 @@ const web = { namespace: "default", name: "web" };
 function client(
   script: Script,
   options: Partial<KubeClientOptions> = {},
-): ScriptedWorld & { client: KubeClient } {
-  const world = scriptedWorld(script);
-  return { ...world, client: new KubeClient(world.runtime, { origin: "https://10.0.0.2:6443", ...options }) };
+): ScriptedHarness & { client: KubeClient } {
+  const harness = scriptedHarness(script);
+  return {
+    ...harness,
+    client: new KubeClient(harness.runtime, { origin: "https://10.0.0.2:6443", ...options }),
+  };
 }
 
 const event = (type: string, version: string): object => ({

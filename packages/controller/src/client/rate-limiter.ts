@@ -7,7 +7,7 @@ export interface RateLimit {
 }
 
 /** A token bucket stored as the time at which it will be full again (GCRA). Requests are served in FIFO order. */
-export class RequestRate {
+export class RateLimiter {
   readonly #clock: Pick<Clock, "monotonicMs" | "sleep">;
   readonly #intervalMs: number;
   readonly #toleranceMs: number;

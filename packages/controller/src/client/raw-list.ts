@@ -7,10 +7,10 @@ import { ApiError, isApiError } from "./api-error.ts";
 import { readListStream } from "./list-stream.ts";
 import { ObjectReader } from "./object-reader.ts";
 import type { JsonSpan, ObjectReading } from "./object-reading.ts";
-import { expectSpeech } from "./idle-timeout.ts";
+import { idleTimeout } from "./idle-timeout.ts";
 import { deadlineExceeded } from "./transport.ts";
 import type { Exchange, Transport } from "./transport.ts";
-import { formatOfAnswer } from "./wire-format.ts";
+import { responseFormat } from "./wire-format.ts";
 
 export interface RawListReader {
   readonly clock: Pick<Clock, "after" | "monotonicMs">;
@@ -31,18 +31,18 @@ export async function readRawList(reader: RawListReader, request: RawListRequest
   const { clock, transport, type } = reader;
   const { exchange, deadlineMs } = request;
   const { subject } = exchange;
-  using bounds = deadlineSignal(clock, { signal: request.signal });
-  using silence = expectSpeech(clock, deadlineMs, () => bounds.abort(deadlineExceeded(subject, deadlineMs)));
-  const { signal } = bounds;
+  using deadline = deadlineSignal(clock, { signal: request.signal });
+  using idle = idleTimeout(clock, deadlineMs, () => deadline.abort(deadlineExceeded(subject, deadlineMs)));
+  const { signal } = deadline;
   const endsAtMs = clock.monotonicMs() + deadlineMs;
-  const response = await transport.openPatiently(exchange, { signal, endsAtMs });
-  silence.heard();
-  const format = formatOfAnswer(exchange.format, response.headers);
+  const response = await transport.openWithRetries(exchange, { signal, endsAtMs });
+  idle.touch();
+  const format = responseFormat(exchange.format, response.headers);
   try {
     if (format !== undefined) {
       const list = format.listReader(reader.onItem);
       await readBody(response.body, (chunk) => {
-        silence.heard();
+        idle.touch();
         list.push(chunk);
       });
       return list.finish();
@@ -52,7 +52,7 @@ export async function readRawList(reader: RawListReader, request: RawListRequest
       const reading = objects.read(span);
       if (reading !== undefined) reader.onItem(reading);
     };
-    return await readListStream(response.body, onItem, () => silence.heard());
+    return await readListStream(response.body, onItem, () => idle.touch());
   } catch (cause) {
     if (signal.aborted) throw signal.reason;
     if (isApiError(cause)) throw cause;

@@ -2,7 +2,7 @@ import type { KubeObject, ResourceType } from "@meridian/kube";
 import { ApiError } from "./api-error.ts";
 import type { RequestSubject } from "./request-subject.ts";
 import type { ObjectRef } from "./resource-path.ts";
-import { isWhole, unknownFieldsOf } from "./unknown-fields.ts";
+import { isFullyDecoded, unknownFieldsOf } from "./unknown-fields.ts";
 
 /**
  * Rejects names that would change the request path. With an empty name, `delete` would delete the whole collection.
@@ -33,8 +33,8 @@ export function checkNamespace(
  *
  * @throws ApiError `InvalidRequest`
  */
-export function checkWhole(object: KubeObject, subject: RequestSubject): void {
-  if (isWhole(object)) return;
+export function checkNoUnknownFields(object: KubeObject, subject: RequestSubject): void {
+  if (isFullyDecoded(object)) return;
   const message = `the cached object omits ${unknownFieldsOf(object)} of its fields, which an update would delete; read it with get first, or use patch`;
   throw new ApiError({ subject, reason: "InvalidRequest", message });
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configMapType } from "@meridian/kube";
 import { protobuf } from "../protobuf/protobuf.ts";
-import { recordedAnswers } from "../testdata/recorded-responses.ts";
+import { recordedResponses } from "../testdata/recorded-responses.ts";
 import type { ApiError } from "./api-error.ts";
 import { apiErrorOf, retryAfterMs } from "./response-status.ts";
 
@@ -32,7 +32,7 @@ test("a Status with mistyped fields still gives an ApiError", () => {
 });
 
 test("a protobuf Status gives the same error as a JSON one", () => {
-  const { json, protobuf: body } = recordedAnswers.refusal;
+  const { json, protobuf: body } = recordedResponses.refusal;
   const subject = { verb: "list", resource: "configmaps" };
   const format = protobuf.of(configMapType);
   const error = apiErrorOf({ code: 400, headers: {}, body, subject, format });

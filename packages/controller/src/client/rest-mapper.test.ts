@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { json, scriptedWorld } from "../testdata/scripted-http.ts";
-import type { Script, ScriptedWorld } from "../testdata/scripted-http.ts";
+import { json, scriptedHarness } from "../testdata/scripted-http.ts";
+import type { Script, ScriptedHarness } from "../testdata/scripted-http.ts";
 import { discover } from "./discovery.ts";
 import { KubeClient } from "./kube-client.ts";
 import { RestMapper } from "./rest-mapper.ts";
@@ -92,8 +92,8 @@ const legacy: Readonly<Record<string, object>> = {
   },
 };
 
-function world(script: Script): ScriptedWorld & { client: KubeClient; mapper: RestMapper } {
-  const scripted = scriptedWorld(script);
+function setup(script: Script): ScriptedHarness & { client: KubeClient; mapper: RestMapper } {
+  const scripted = scriptedHarness(script);
   const client = new KubeClient(scripted.runtime, { origin: "https://10.0.0.2:6443" });
   return { ...scripted, client, mapper: new RestMapper(scripted.runtime, client) };
 }
@@ -107,7 +107,7 @@ for (const [name, script, requests] of [
   ["old", old, 6],
 ] as const) {
   test(`discovery on a ${name} server finds resources, preferred versions and failures in ${requests} requests`, async () => {
-    const { client, requests: sent } = world(script);
+    const { client, requests: sent } = setup(script);
     const { resources, failures } = await discover(client);
     assert.equal(sent.length, requests);
     assert.deepEqual(resources.find(({ kind }) => kind === "Pod")?.subresources, [
@@ -126,7 +126,7 @@ for (const [name, script, requests] of [
 }
 
 test("maps objects, kinds and kubectl-style names to resources", async () => {
-  const { mapper, requests } = world(modern);
+  const { mapper, requests } = setup(modern);
   const path = async (
     asked: Promise<{ group: string; version: string; plural: string }>,
   ): Promise<string> => {
@@ -159,7 +159,7 @@ test("an unknown kind triggers rate-limited rediscovery", async () => {
     metadata: { name: "example.com" },
     versions: [{ version: "v1", freshness: "Current", resources: [aggregatedResource("widgets", "Widget")] }],
   };
-  const made = world(({ target }) =>
+  const made = setup(({ target }) =>
     json(target === "/api" ? core : groups(...(installed ? [widgets] : []))),
   );
   const { mapper, simulation, requests } = made;
@@ -179,7 +179,7 @@ test("an unknown kind triggers rate-limited rediscovery", async () => {
 });
 
 test("concurrent lookups share one discovery", async () => {
-  const { mapper, requests } = world(modern);
+  const { mapper, requests } = setup(modern);
   const pod = { apiVersion: "v1", kind: "Pod" };
   await Promise.all(Array.from({ length: 50 }, () => mapper.typeOf(pod)));
   assert.equal(requests.length, 2);
@@ -187,7 +187,7 @@ test("concurrent lookups share one discovery", async () => {
 
 test("a discovery failure is thrown, and the next lookup retries", async () => {
   let away = true;
-  const { mapper } = world((request, count) =>
+  const { mapper } = setup((request, count) =>
     away ? json({ kind: "Status", reason: "Forbidden" }, 403) : modern(request, count),
   );
   const pod = { apiVersion: "v1", kind: "Pod" };

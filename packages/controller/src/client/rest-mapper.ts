@@ -23,9 +23,9 @@ const pauseMs = 2_000;
 export class RestMapper {
   readonly #clock: Pick<Clock, "monotonicMs">;
   readonly #client: KubeClient;
-  #known: ApiDiscovery | undefined;
-  #asking: Promise<ApiDiscovery> | undefined;
-  #askedAtMs = Number.NEGATIVE_INFINITY;
+  #discovery: ApiDiscovery | undefined;
+  #discovering: Promise<ApiDiscovery> | undefined;
+  #discoveredAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(runtime: { readonly clock: Pick<Clock, "monotonicMs"> }, client: KubeClient) {
     this.#clock = runtime.clock;
@@ -34,7 +34,7 @@ export class RestMapper {
 
   /** Returns all served resources, from the discovery cache if it is filled. */
   async resources(options: RequestOptions = {}): Promise<readonly ApiResource[]> {
-    return (this.#known ?? (await this.#ask(options))).resources;
+    return (this.#discovery ?? (await this.#discover(options))).resources;
   }
 
   /**
@@ -90,45 +90,45 @@ export class RestMapper {
 
   /** Clears the discovery cache. */
   reset(): void {
-    this.#known = undefined;
-    this.#askedAtMs = Number.NEGATIVE_INFINITY;
+    this.#discovery = undefined;
+    this.#discoveredAtMs = Number.NEGATIVE_INFINITY;
   }
 
   async #find(
     label: string,
     options: RequestOptions,
-    look: (known: ApiDiscovery) => ApiResource | undefined,
+    match: (discovery: ApiDiscovery) => ApiResource | undefined,
   ): Promise<ApiResource> {
-    let known = this.#known ?? (await this.#ask(options));
-    let found = look(known);
-    if (found === undefined && this.#clock.monotonicMs() - this.#askedAtMs >= pauseMs) {
-      known = await this.#ask(options);
-      found = look(known);
+    let discovery = this.#discovery ?? (await this.#discover(options));
+    let found = match(discovery);
+    if (found === undefined && this.#clock.monotonicMs() - this.#discoveredAtMs >= pauseMs) {
+      discovery = await this.#discover(options);
+      found = match(discovery);
     }
     if (found !== undefined) return found;
-    const missing = known.failures.map(({ groupVersion }) => groupVersion);
-    const doubt = missing.length === 0 ? "" : `; discovery failed for ${missing.join(", ")}`;
+    const missing = discovery.failures.map(({ groupVersion }) => groupVersion);
+    const failureNote = missing.length === 0 ? "" : `; discovery failed for ${missing.join(", ")}`;
     throw new ControllerError(
       "UnknownKind",
-      `the server at ${this.#client.origin} does not serve ${label}${doubt}; check that its CRD is installed`,
+      `the server at ${this.#client.origin} does not serve ${label}${failureNote}; check that its CRD is installed`,
     );
   }
 
-  async #ask(options: RequestOptions): Promise<ApiDiscovery> {
+  async #discover(options: RequestOptions): Promise<ApiDiscovery> {
     // Concurrent callers share one discovery, except those with their own signal or deadline.
     const shared = options.signal === undefined && options.deadlineMs === undefined;
     if (!shared) return this.#keep(await discover(this.#client, options));
-    this.#asking ??= discover(this.#client)
+    this.#discovering ??= discover(this.#client)
       .then((discovery) => this.#keep(discovery))
       .finally(() => {
-        this.#asking = undefined;
+        this.#discovering = undefined;
       });
-    return this.#asking;
+    return this.#discovering;
   }
 
   #keep(discovery: ApiDiscovery): ApiDiscovery {
-    this.#known = discovery;
-    this.#askedAtMs = this.#clock.monotonicMs();
+    this.#discovery = discovery;
+    this.#discoveredAtMs = this.#clock.monotonicMs();
     return discovery;
   }
 }

@@ -41,7 +41,7 @@ export class TlsFiles implements TlsSource {
     this.#settings = options.settings;
     this.#files = new RotatedFiles(clock, system, {
       paths: Object.values(options.files),
-      isWhole: (texts) => texts.every((text) => text.trim() !== "") && isPair(this.#with(texts)),
+      isValid: (texts) => texts.every((text) => text.trim() !== "") && isPair(this.#with(texts)),
     });
   }
 

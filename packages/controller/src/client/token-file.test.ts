@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { configMapType } from "@meridian/kube";
 import { fakeSystem } from "../testdata/fake-system.ts";
 import type { FakeSystem } from "../testdata/fake-system.ts";
-import { json, scriptedWorld } from "../testdata/scripted-http.ts";
-import type { ScriptedWorld } from "../testdata/scripted-http.ts";
+import { json, scriptedHarness } from "../testdata/scripted-http.ts";
+import type { ScriptedHarness } from "../testdata/scripted-http.ts";
 import { KubeClient } from "./kube-client.ts";
 import { TokenFile } from "./token-file.ts";
 
@@ -16,7 +16,7 @@ const status = (code: number, reason: string): object => ({
   code,
 });
 
-interface World extends ScriptedWorld {
+interface Fixture extends ScriptedHarness {
   readonly system: FakeSystem;
   /** Tokens that the server accepts. */
   readonly good: Set<string>;
@@ -25,11 +25,11 @@ interface World extends ScriptedWorld {
   readonly sent: () => readonly (string | undefined)[];
 }
 
-function world(token: string): World {
+function setup(token: string): Fixture {
   const system = fakeSystem({ files: { [path]: token } });
   const good = new Set([token.trim()]);
   const tokenOf = (header: unknown): string => String(header).replace(/^Bearer /, "");
-  const scripted = scriptedWorld(({ headers }) =>
+  const scripted = scriptedHarness(({ headers }) =>
     good.has(tokenOf(headers?.["authorization"]))
       ? json({ metadata: { name: "a" } })
       : json(status(401, "Unauthorized"), 401),
@@ -48,7 +48,7 @@ function world(token: string): World {
 }
 
 test("a token file is read at most once a minute while its token is good (kubernetes-client/javascript#1240)", async () => {
-  const { system, simulation, get, sent } = world("one\n");
+  const { system, simulation, get, sent } = setup("one\n");
   for (let second = 0; second < 120; second++) {
     await get();
     await simulation.run({ untilMs: simulation.nowMs + 1000 });
@@ -58,7 +58,7 @@ test("a token file is read at most once a minute while its token is good (kubern
 });
 
 test("a rotated token is used within a minute, and no request fails (kubernetes-client/javascript#1240)", async () => {
-  const { system, simulation, good, get, sent } = world("one");
+  const { system, simulation, good, get, sent } = setup("one");
   await get();
   system.files.set(path, "two");
   good.add("two");
@@ -72,7 +72,7 @@ test("a rotated token is used within a minute, and no request fails (kubernetes-
 });
 
 test("a 401 reloads the file and retries with the new token", async () => {
-  const { system, good, get, sent } = world("one");
+  const { system, good, get, sent } = setup("one");
   await get();
   system.files.set(path, "two");
   good.clear();
@@ -82,14 +82,14 @@ test("a 401 reloads the file and retries with the new token", async () => {
 });
 
 test("a 401 is not retried if the token has not changed", async () => {
-  const { good, get, sent } = world("one");
+  const { good, get, sent } = setup("one");
   good.clear();
   await assert.rejects(get(), { name: "ApiError", code: 401, reason: "Unauthorized" });
   assert.deepEqual(sent(), ["one"]);
 });
 
 test("an empty, missing or half-written file is never sent: the last good token is", async () => {
-  const { system, simulation, good, get, sent } = world("one.two.three");
+  const { system, simulation, good, get, sent } = setup("one.two.three");
   await get();
   for (const content of ["", "  \n", undefined]) {
     if (content === undefined) system.files.delete(path);
@@ -107,7 +107,7 @@ test("an empty, missing or half-written file is never sent: the last good token 
 });
 
 test("requests use the cached token during a reload (kube-rs/kube#829)", async () => {
-  const { system, simulation, runtime, get } = world("one");
+  const { system, simulation, runtime, get } = setup("one");
   await get();
   await simulation.run({ untilMs: 61_000 });
   let letGo = (): void => {};
@@ -128,7 +128,7 @@ test("requests use the cached token during a reload (kube-rs/kube#829)", async (
 });
 
 test("the error for a missing token names the file", async () => {
-  const { system, simulation, runtime } = world("one");
+  const { system, simulation, runtime } = setup("one");
   const source = new TokenFile(runtime.clock, system, "/nowhere");
   await assert.rejects(simulation.complete(source.current()), {
     code: "CredentialUnavailable",

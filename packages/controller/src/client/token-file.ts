@@ -24,7 +24,7 @@ export class TokenFile implements CredentialSource {
 
   async renew(refused: Credential): Promise<boolean> {
     if (!sameCredential(await this.current(), refused)) return true;
-    return !sameCredential(await this.#credential(this.#files.look()), refused);
+    return !sameCredential(await this.#credential(this.#files.reload()), refused);
   }
 
   async #credential(reading: Promise<readonly string[]>): Promise<Credential> {

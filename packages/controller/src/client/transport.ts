@@ -4,14 +4,14 @@ import type { ApiConnections } from "./api-connections.ts";
 import { ApiError, isApiError } from "./api-error.ts";
 import type { ClientFailureReason } from "./api-error.ts";
 import type { Credential, CredentialSource } from "./credential.ts";
-import { joinOctets } from "./json-stream.ts";
-import type { RequestRate } from "./rate-limiter.ts";
+import { concatBytes } from "./json-stream.ts";
+import type { RateLimiter } from "./rate-limiter.ts";
 import type { RequestSubject } from "./request-subject.ts";
 import { apiErrorOf } from "./response-status.ts";
 import { retryDelayMs } from "./retry-policy.ts";
 import type { TlsSettings, TlsSource } from "./tls-source.ts";
 import { warningsOf } from "./warning-header.ts";
-import { acceptOf, formatOfAnswer } from "./wire-format.ts";
+import { acceptOf, responseFormat } from "./wire-format.ts";
 import type { WireFormatOfKind } from "./wire-format.ts";
 
 /** Size limit for a buffered response, which must fit in one V8 string. */
@@ -33,7 +33,7 @@ export interface Exchange {
   readonly compressed?: boolean | undefined;
 }
 
-export interface ExchangeBounds {
+export interface RequestDeadline {
   readonly signal: AbortSignal;
   /** The deadline, in monotonic milliseconds. */
   readonly endsAtMs: number;
@@ -44,7 +44,7 @@ export interface TransportOptions {
   readonly basePath: string;
   readonly tls: TlsSource | undefined;
   readonly credentials: CredentialSource | undefined;
-  readonly rate: RequestRate | undefined;
+  readonly rate: RateLimiter | undefined;
   /** Sent with each request. */
   readonly headers: Readonly<Record<string, string | readonly string[]>>;
   readonly onWarning: ((text: string, subject: RequestSubject) => void) | undefined;
@@ -68,30 +68,30 @@ export class Transport {
    */
   async text(
     exchange: Exchange,
-    bounds: { readonly signal?: AbortSignal | undefined; readonly deadlineMs: number },
+    options: { readonly signal?: AbortSignal | undefined; readonly deadlineMs: number },
   ): Promise<string> {
-    const endsAtMs = this.#clock.monotonicMs() + bounds.deadlineMs;
+    const endsAtMs = this.#clock.monotonicMs() + options.deadlineMs;
     using deadline = deadlineSignal(this.#clock, {
-      signal: bounds.signal,
-      ms: bounds.deadlineMs,
-      reason: () => deadlineExceeded(exchange.subject, bounds.deadlineMs),
+      signal: options.signal,
+      ms: options.deadlineMs,
+      reason: () => deadlineExceeded(exchange.subject, options.deadlineMs),
     });
     const { signal } = deadline;
     // Await here, so that the deadline is not disposed of before the body is read.
-    return await this.#repeating(exchange, { signal, endsAtMs }, async () => {
+    return await this.#retrying(exchange, { signal, endsAtMs }, async () => {
       const response = await this.open(exchange, { signal, endsAtMs });
-      return new TextDecoder().decode(await readOctets(response, exchange.subject, signal));
+      return new TextDecoder().decode(await readWholeBody(response, exchange.subject, signal));
     });
   }
 
   /** Like `open`, but retries failures as `text` does. */
-  openPatiently(exchange: Exchange, bounds: ExchangeBounds): Promise<HttpClientResponse> {
-    return this.#repeating(exchange, bounds, () => this.open(exchange, bounds));
+  openWithRetries(exchange: Exchange, deadline: RequestDeadline): Promise<HttpClientResponse> {
+    return this.#retrying(exchange, deadline, () => this.open(exchange, deadline));
   }
 
-  async #repeating<R>(
+  async #retrying<R>(
     exchange: Exchange,
-    { signal, endsAtMs }: ExchangeBounds,
+    { signal, endsAtMs }: RequestDeadline,
     send: () => Promise<R>,
   ): Promise<R> {
     const safe = exchange.method === "GET";
@@ -112,13 +112,13 @@ export class Transport {
    * Sends a request and returns a successful response with its body unread. Retries only once, after a 401, if the
    * credential was renewed.
    */
-  async open(exchange: Exchange, bounds: ExchangeBounds): Promise<HttpClientResponse> {
+  async open(exchange: Exchange, deadline: RequestDeadline): Promise<HttpClientResponse> {
     const { credentials, onResponse } = this.#options;
     const { subject } = exchange;
-    const { signal } = bounds;
+    const { signal } = deadline;
     let credential = await this.#credential(subject, signal);
     for (let attempt = 1; ; attempt++) {
-      const response = await this.#send(exchange, credential, bounds);
+      const response = await this.#send(exchange, credential, deadline);
       if (isSuccess(response.status)) {
         onResponse?.(subject);
         return response;
@@ -126,9 +126,9 @@ export class Transport {
       const error = apiErrorOf({
         code: response.status,
         headers: response.headers,
-        body: await readOctets(response, subject, signal),
+        body: await readWholeBody(response, subject, signal),
         subject,
-        format: formatOfAnswer(exchange.format, response.headers),
+        format: responseFormat(exchange.format, response.headers),
       });
       onResponse?.(subject, error);
       if (response.status !== 401 || attempt > 1 || credentials === undefined) throw error;
@@ -141,7 +141,7 @@ export class Transport {
   async #send(
     exchange: Exchange,
     credential: Credential,
-    { signal, endsAtMs }: ExchangeBounds,
+    { signal, endsAtMs }: RequestDeadline,
   ): Promise<HttpClientResponse> {
     const { connections, basePath, rate, onWarning } = this.#options;
     const { subject } = exchange;
@@ -243,7 +243,7 @@ function isBrokenConnection(error: unknown): boolean {
   return code === "Broken" || code === "Closed";
 }
 
-async function readOctets(
+async function readWholeBody(
   response: HttpClientResponse,
   subject: RequestSubject,
   signal: AbortSignal,
@@ -262,5 +262,5 @@ async function readOctets(
   } catch (error) {
     throw unreachable(error, subject, signal);
   }
-  return joinOctets(parts, bytes);
+  return concatBytes(parts, bytes);
 }

@@ -10,6 +10,6 @@ export function unknownFieldsOf(object: object): number {
 }
 
 /** Whether the object was decoded without dropping any field. */
-export function isWhole(object: object | undefined): boolean {
+export function isFullyDecoded(object: object | undefined): boolean {
   return object === undefined || unknownFieldsOf(object) === 0;
 }

@@ -1,15 +1,7 @@
 import type { KubeObject, Status } from "@meridian/kube";
 import { ControllerError } from "../controller-error.ts";
 import type { ContainerSpan } from "./container-scanner.ts";
-import {
-  endOfPlainText,
-  isText,
-  isWhiteSpace,
-  noKey,
-  skipToKey,
-  skipToValue,
-  unsure,
-} from "./json-scan.ts";
+import { endOfPlainText, isText, isWhiteSpace, noKey, skipToKey, skipToValue, unsure } from "./json-scan.ts";
 import { parseDocument } from "./json-stream.ts";
 import { ObjectReader } from "./object-reader.ts";
 import { readingOf } from "./object-reading.ts";
@@ -27,13 +19,13 @@ type ChangeType = "ADDED" | "MODIFIED" | "DELETED";
 const quote = 0x22;
 const openBrace = 0x7b;
 
-const octetsOf = (text: string): Uint8Array => new TextEncoder().encode(text);
-const typeName: Uint8Array = octetsOf('type"');
-const objectName: Uint8Array = octetsOf('object"');
+const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
+const typeName: Uint8Array = bytesOf('type"');
+const objectName: Uint8Array = bytesOf('object"');
 const changeTypes: readonly (readonly [ChangeType, Uint8Array])[] = [
-  ["MODIFIED", octetsOf('MODIFIED"')],
-  ["ADDED", octetsOf('ADDED"')],
-  ["DELETED", octetsOf('DELETED"')],
+  ["MODIFIED", bytesOf('MODIFIED"')],
+  ["ADDED", bytesOf('ADDED"')],
+  ["DELETED", bytesOf('DELETED"')],
 ];
 
 /** Reads watch events from JSON documents. Changed objects stay undecoded; other events are rare and are parsed. */

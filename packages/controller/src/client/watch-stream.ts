@@ -16,7 +16,7 @@ import type { WireFormatOfKind, WireReader } from "./wire-format.ts";
 export interface WatchBody {
   readonly body: HttpBody;
   /** Aborts the request. The stream takes ownership of it. */
-  readonly bounds: DeadlineSignal;
+  readonly deadline: DeadlineSignal;
   readonly subject: RequestSubject;
   /** The format of the events. Absent for JSON. */
   readonly format?: WireFormatOfKind | undefined;
@@ -96,7 +96,7 @@ function jsonWatchReader(
 }
 
 /** Returns an idempotent `close` for the request, and whether it has been called. */
-function endOf({ bounds, subject }: WatchBody): { readonly closed: boolean; readonly close: () => void } {
+function endOf({ deadline, subject }: WatchBody): { readonly closed: boolean; readonly close: () => void } {
   let closed = false;
   return {
     get closed() {
@@ -105,15 +105,15 @@ function endOf({ bounds, subject }: WatchBody): { readonly closed: boolean; read
     close: () => {
       if (closed) return;
       closed = true;
-      bounds.abort(
+      deadline.abort(
         new ApiError({ subject, reason: "Closed", message: "the watch was closed by the caller" }),
       );
     },
   };
 }
 
-function streamError(error: unknown, { bounds, subject }: WatchBody): unknown {
-  if (bounds.signal.aborted) return bounds.signal.reason;
+function streamError(error: unknown, { deadline, subject }: WatchBody): unknown {
+  if (deadline.signal.aborted) return deadline.signal.reason;
   if (isApiError(error)) return error;
   const message = error instanceof Error ? error.message : String(error);
   const reason = error instanceof ControllerError ? error.code : "TruncatedResponse";

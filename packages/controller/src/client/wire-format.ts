@@ -40,7 +40,7 @@ export function acceptOf(format: WireFormatOfKind | undefined): string {
 }
 
 /** Returns `format` if the response uses it, or `undefined` for JSON. */
-export function formatOfAnswer(
+export function responseFormat(
   format: WireFormatOfKind | undefined,
   headers: HttpHeaders,
 ): WireFormatOfKind | undefined {

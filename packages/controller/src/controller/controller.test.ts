@@ -9,7 +9,7 @@ import { Controller } from "./controller.ts";
 import type { ControllerOptions, ReconcileResult } from "./controller.ts";
 import { terminalError } from "./reconcile-error.ts";
 
-interface Bench {
+interface Fixture {
   readonly simulation: Simulation;
   readonly runtime: Runtime;
   readonly logged: readonly SimLogLine[];
@@ -20,22 +20,22 @@ interface Bench {
   readonly running: Promise<void>;
 }
 
-function bench(
+function setup(
   reconcile: (
     key: string,
     signal: AbortSignal,
     runtime: Runtime,
   ) => ReconcileResult | Promise<ReconcileResult>,
   options: Partial<ControllerOptions> = {},
-): Bench {
-  return benchOf(async (key, signal, runtime) => reconcile(key, signal, runtime), options);
+): Fixture {
+  return setupRaw(async (key, signal, runtime) => reconcile(key, signal, runtime), options);
 }
 
 /** Like `setup`, but `reconcile` is not wrapped in an async function. */
-function benchOf(
+function setupRaw(
   reconcile: (key: string, signal: AbortSignal, runtime: Runtime) => Promise<ReconcileResult>,
   options: Partial<ControllerOptions> = {},
-): Bench {
+): Fixture {
   const logged: SimLogLine[] = [];
   const simulation = new Simulation({ seed: 1, onLog: (line) => logged.push(line) });
   const { runtime } = simulation.node({ name: "a", addresses: ["10.0.0.1"] });
@@ -62,7 +62,7 @@ function benchOf(
 }
 
 test("adds before a reconcile are deduplicated, and an add during it causes one more", async () => {
-  const { simulation, controller, runs } = bench((_, __, { clock }) => clock.sleep(100));
+  const { simulation, controller, runs } = setup((_, __, { clock }) => clock.sleep(100));
   for (let count = 0; count < 5; count++) controller.enqueue("a");
   simulation.schedule(50, () => {
     controller.enqueue("a");
@@ -75,7 +75,7 @@ test("adds before a reconcile are deduplicated, and an add during it causes one 
 test("reconciles up to `concurrency` keys at once, but never one key concurrently", async () => {
   let most = 0;
   const now = new Set<string>();
-  const { simulation, controller } = bench(
+  const { simulation, controller } = setup(
     async (key, _, { clock, random }) => {
       assert.ok(!now.has(key));
       now.add(key);
@@ -94,7 +94,7 @@ test("reconciles up to `concurrency` keys at once, but never one key concurrentl
 test("a failing key is retried with exponential backoff and logged until it succeeds", async () => {
   let failures = 0;
   const cause = new Error("no peer");
-  const { simulation, controller, runs, logged } = bench(() => {
+  const { simulation, controller, runs, logged } = setup(() => {
     if (++failures <= 3) throw cause;
   });
   controller.enqueue("a");
@@ -122,7 +122,7 @@ test("a failing key is retried with exponential backoff and logged until it succ
 });
 
 test("one failing key does not hold up the others", async () => {
-  const { simulation, controller, runs } = bench((key) => {
+  const { simulation, controller, runs } = setup((key) => {
     if (key === "bad") throw new Error("bad");
   });
   controller.enqueue("bad");
@@ -132,7 +132,7 @@ test("one failing key does not hold up the others", async () => {
 });
 
 test("requeueAfterMs requeues the key, and an earlier add takes precedence", async () => {
-  const { simulation, controller, runs } = bench(() => ({ requeueAfterMs: 1000 }));
+  const { simulation, controller, runs } = setup(() => ({ requeueAfterMs: 1000 }));
   controller.enqueue("a");
   simulation.schedule(300, () => controller.enqueue("a"));
   await simulation.run({ untilMs: 1500 });
@@ -140,7 +140,7 @@ test("requeueAfterMs requeues the key, and an earlier add takes precedence", asy
 });
 
 test("shutdown aborts and awaits running reconciles, and starts no more", async () => {
-  const { simulation, controller, runs, logged, stop, running } = bench(async (_, signal, { clock }) => {
+  const { simulation, controller, runs, logged, stop, running } = setup(async (_, signal, { clock }) => {
     await clock.sleep(100);
     assert.ok(signal.aborted);
     signal.throwIfAborted();
@@ -157,7 +157,7 @@ test("shutdown aborts and awaits running reconciles, and starts no more", async 
 });
 
 test("a reconcile that times out is aborted and counts as failed", async () => {
-  const { simulation, controller, logged } = bench((_, signal, { clock }) => clock.sleep(10_000, signal), {
+  const { simulation, controller, logged } = setup((_, signal, { clock }) => clock.sleep(10_000, signal), {
     deadlineMs: 100,
   });
   controller.enqueue("a");
@@ -167,7 +167,7 @@ test("a reconcile that times out is aborted and counts as failed", async () => {
 
 test("each reconcile gets its full timeout, independently of the others", async () => {
   const aborted: string[] = [];
-  const { simulation, controller, stop, running } = bench(
+  const { simulation, controller, stop, running } = setup(
     async (key, signal, { clock }) => {
       const lastsMs = key.startsWith("short") ? 300 : 10_000;
       await clock.sleep(lastsMs, signal).catch(() => aborted.push(`${key}@${Math.round(simulation.nowMs)}`));
@@ -185,7 +185,7 @@ test("each reconcile gets its full timeout, independently of the others", async 
 });
 
 test("a controller runs once", async () => {
-  const { controller } = bench(() => {});
+  const { controller } = setup(() => {});
   await assert.rejects(controller.run(new AbortController().signal), { code: "AlreadyRunning" });
 });
 
@@ -197,7 +197,7 @@ test("synchronous throws and non-Error rejections affect only their own key", as
     () => Promise.reject(undefined),
     () => Promise.reject("text"),
   ];
-  const { simulation, controller, runs, logged } = benchOf((key) =>
+  const { simulation, controller, runs, logged } = setupRaw((key) =>
     (thrown[Number(key)] ?? (async () => {}))(),
   );
   for (const key of ["0", "1", "2", "well"]) controller.enqueue(key);
@@ -215,7 +215,7 @@ test("synchronous throws and non-Error rejections affect only their own key", as
 
 test("a stuck reconcile frees its worker but keeps its key locked", async () => {
   let end = (): void => {};
-  const { simulation, controller, runs, logged, stop, running } = benchOf(
+  const { simulation, controller, runs, logged, stop, running } = setupRaw(
     (key) => (key === "endless" ? new Promise((resolve) => (end = resolve)) : Promise.resolve()),
     { deadlineMs: 1000 },
   );
@@ -244,7 +244,7 @@ test("a stuck reconcile frees its worker but keeps its key locked", async () => 
 });
 
 test("a terminal error is logged and not retried until the key is enqueued again", async () => {
-  const { simulation, controller, runs, logged } = bench(() => {
+  const { simulation, controller, runs, logged } = setup(() => {
     throw terminalError("spec.size is negative");
   });
   controller.enqueue("a");
@@ -260,7 +260,7 @@ test("a terminal error is logged and not retried until the key is enqueued again
 });
 
 test("a draining shutdown processes queued keys until its timeout, then drops the rest", async () => {
-  const { simulation, controller, runs, stop, running } = bench(
+  const { simulation, controller, runs, stop, running } = setup(
     (_, signal, { clock }) => clock.sleep(100, signal),
     {
       onStop: "drain",
@@ -276,7 +276,7 @@ test("a draining shutdown processes queued keys until its timeout, then drops th
 });
 
 test("shutdown waits for running reconciles only until stopMs", async () => {
-  const { simulation, controller, stop, running } = benchOf(() => new Promise(() => {}), { stopMs: 2000 });
+  const { simulation, controller, stop, running } = setupRaw(() => new Promise(() => {}), { stopMs: 2000 });
   controller.enqueue("n/a");
   simulation.schedule(50, stop);
   await assert.rejects(simulation.complete(running), { code: "DeadlineExceeded", message: /n\/a/ });
@@ -284,7 +284,7 @@ test("shutdown waits for running reconciles only until stopMs", async () => {
 });
 
 test("a failing key keeps its priority, so that initial failures do not delay new changes", async () => {
-  const { simulation, controller, runs } = bench(async (key, _, { clock }) => {
+  const { simulation, controller, runs } = setup(async (key, _, { clock }) => {
     await clock.sleep(10);
     if (key === "bad") throw new Error("bad");
   });
@@ -298,7 +298,7 @@ test("a failing key keeps its priority, so that initial failures do not delay ne
 });
 
 test("no enqueue is lost under heavy load", async () => {
-  const { simulation, controller, runtime } = bench(
+  const { simulation, controller, runtime } = setup(
     async (key, _, { clock, random }) => {
       seen.set(key, wanted.get(key) ?? 0);
       await clock.sleep(random.float() * 30);
@@ -326,7 +326,7 @@ test("a failing metrics provider affects neither retries nor the controller", as
   const onReconcile = (): never => {
     throw new Error("meter");
   };
-  const { simulation, controller, runs, stop, running, logged } = bench(() => {}, {
+  const { simulation, controller, runs, stop, running, logged } = setup(() => {}, {
     meter: { queues, observe: () => ({ onReconcile }) },
   });
   controller.enqueue("a");

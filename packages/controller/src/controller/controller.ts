@@ -121,7 +121,7 @@ export class Controller {
     });
     this.#observer = meter?.observe(this);
     const { deadlineMs = 600_000 } = options;
-    const onIgnored = (running: RunningReconcile): void => this.#leave(running);
+    const onIgnored = (running: RunningReconcile): void => this.#abandon(running);
     this.#running = new RunningReconciles(runtime.clock, { deadlineMs, graceMs, onIgnored });
   }
 
@@ -187,7 +187,7 @@ export class Controller {
 
   async #sync(registrations: readonly HandlerRegistration[], signal: AbortSignal): Promise<void> {
     const { syncMs = 120_000 } = this.#options;
-    using bounds = deadlineSignal(this.#clock, {
+    using deadline = deadlineSignal(this.#clock, {
       signal,
       ms: syncMs,
       reason: () => {
@@ -197,8 +197,11 @@ export class Controller {
         return new ControllerError("DeadlineExceeded", message);
       },
     });
-    await Promise.race([untilAborted(bounds.signal), Promise.all(registrations.map(({ synced }) => synced))]);
-    if (bounds.signal.aborted && !signal.aborted) throw bounds.signal.reason;
+    await Promise.race([
+      untilAborted(deadline.signal),
+      Promise.all(registrations.map(({ synced }) => synced)),
+    ]);
+    if (deadline.signal.aborted && !signal.aborted) throw deadline.signal.reason;
   }
 
   /** Never rejects. */
@@ -238,7 +241,7 @@ export class Controller {
       const afterMs = result?.requeueAfterMs;
       if (afterMs !== undefined) this.#queue.addAfter(key, afterMs, { priority });
       const ms = this.#clock.monotonicMs() - startedMs;
-      this.#tellObserver({
+      this.#notifyObserver({
         result: afterMs === undefined ? "success" : "requeue_after",
         thrown: false,
         ms,
@@ -246,7 +249,7 @@ export class Controller {
     } catch (error) {
       if (this.#stuck.has(key) || this.#ending !== undefined) return;
       const thrown = reconciling === undefined || !(error instanceof Error);
-      this.#tell(taken, { error, startedMs, thrown });
+      this.#reportFailure(taken, { error, startedMs, thrown });
     } finally {
       this.#running.end(key);
       this.#stuck.delete(key);
@@ -255,14 +258,14 @@ export class Controller {
   }
 
   /** Frees the worker of a stuck reconcile. Its key stays locked. */
-  #leave({ taken, startedMs, stopping, release }: RunningReconcile): void {
+  #abandon({ taken, startedMs, stopping, release }: RunningReconcile): void {
     this.#stuck.add(taken.key);
-    this.#tell(taken, { error: stopping.signal.reason as unknown, startedMs, thrown: false });
+    this.#reportFailure(taken, { error: stopping.signal.reason as unknown, startedMs, thrown: false });
     release();
   }
 
   /** Reports a failure and requeues the key with backoff, unless the error is terminal. */
-  #tell(
+  #reportFailure(
     { key, priority }: TakenKey,
     {
       error,
@@ -289,12 +292,12 @@ export class Controller {
     }
     const ms = this.#clock.monotonicMs() - startedMs;
     const result = terminal ? "terminal_error" : isDeadline(error) ? "timeout" : "error";
-    this.#tellObserver({ result, thrown, ms });
+    this.#notifyObserver({ result, thrown, ms });
     this.#record(key, error);
   }
 
   /** A failing metrics provider must not affect the reconcile. */
-  #tellObserver(run: ReconcileRun): void {
+  #notifyObserver(run: ReconcileRun): void {
     try {
       this.#observer?.onReconcile(run);
     } catch (error) {

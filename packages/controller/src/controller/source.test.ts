@@ -1,74 +1,74 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfigMap, KubeObject } from "@meridian/kube";
-import { configMaps, fleet } from "../testdata/informer-harness.ts";
-import type { Fleet } from "../testdata/informer-harness.ts";
+import { configMaps, informerHarness } from "../testdata/informer-harness.ts";
+import type { InformerHarness } from "../testdata/informer-harness.ts";
 import { Controller } from "./controller.ts";
 import type { ControllerOptions } from "./controller.ts";
 import { watchMapped, watchObjects, watchOwned } from "./source.ts";
 import type { Source } from "./source.ts";
 
 /** Runs a controller on an informer and records its reconciles. */
-async function bench(
-  sources: (world: Fleet) => readonly Source[],
+async function setup(
+  sources: (harness: InformerHarness) => readonly Source[],
   options: Partial<ControllerOptions> = {},
 ): Promise<
-  Fleet & { readonly runs: string[]; readonly controller: Controller; readonly ran: Promise<void> }
+  InformerHarness & { readonly runs: string[]; readonly controller: Controller; readonly ran: Promise<void> }
 > {
-  const world = await fleet();
+  const harness = await informerHarness();
   const runs: string[] = [];
-  const controller = new Controller(world.runtime, {
+  const controller = new Controller(harness.runtime, {
     name: "test",
-    sources: sources(world),
+    sources: sources(harness),
     reconcile: async (key) => void runs.push(key),
     ...options,
   });
   const ran = controller.run(new AbortController().signal);
   ran.catch(() => {});
-  return { ...world, runs, controller, ran };
+  return { ...harness, runs, controller, ran };
 }
 
 test("waits for the cache to sync, then reconciles existing objects and each change", async () => {
-  const world = await bench(({ informer }) => [watchObjects(informer)]);
-  for (const name of ["a", "b"]) world.truth.put(name, {});
-  await world.pass(100);
-  assert.deepEqual([world.runs, world.controller.hasSynced], [[], false]);
-  world.start();
-  await world.pass(1000);
-  assert.deepEqual([world.runs.splice(0), world.controller.hasSynced], [["n/a", "n/b"], true]);
-  world.truth.put("a", { v: "2" });
-  world.truth.remove("b");
-  await world.pass(1000);
-  assert.deepEqual(world.runs, ["n/a", "n/b"]);
-  await world.stop();
+  const harness = await setup(({ informer }) => [watchObjects(informer)]);
+  for (const name of ["a", "b"]) harness.truth.put(name, {});
+  await harness.pass(100);
+  assert.deepEqual([harness.runs, harness.controller.hasSynced], [[], false]);
+  harness.start();
+  await harness.pass(1000);
+  assert.deepEqual([harness.runs.splice(0), harness.controller.hasSynced], [["n/a", "n/b"], true]);
+  harness.truth.put("a", { v: "2" });
+  harness.truth.remove("b");
+  await harness.pass(1000);
+  assert.deepEqual(harness.runs, ["n/a", "n/b"]);
+  await harness.stop();
 });
 
 test("new changes are reconciled before initial objects", async () => {
-  const world = await bench(({ informer }) => [watchObjects(informer)], {
+  const harness = await setup(({ informer }) => [watchObjects(informer)], {
     reconcile: async (key) => {
-      await world.runtime.clock.sleep(100);
-      world.runs.push(key);
+      await harness.runtime.clock.sleep(100);
+      harness.runs.push(key);
     },
   });
-  for (let count = 0; count < 20; count++) world.truth.put(`old${count}`, {});
-  world.start();
-  await world.pass(550);
-  world.truth.put("news", {});
-  await world.pass(10_000);
-  assert.ok(world.runs.indexOf("n/news") < 8, world.runs.join());
-  assert.equal(world.runs.length, 21);
-  await world.stop();
+  for (let count = 0; count < 20; count++) harness.truth.put(`old${count}`, {});
+  harness.start();
+  await harness.pass(550);
+  harness.truth.put("news", {});
+  await harness.pass(10_000);
+  assert.ok(harness.runs.indexOf("n/news") < 8, harness.runs.join());
+  assert.equal(harness.runs.length, 21);
+  await harness.stop();
 });
 
 test("a cache sync timeout stops the controller and names the resource", async () => {
-  const world = await bench(({ informer }) => [watchObjects(informer)]);
-  await world.pass(120_001);
-  await assert.rejects(world.ran, { code: "DeadlineExceeded", message: /test.*120000.*configmaps/ });
+  const harness = await setup(({ informer }) => [watchObjects(informer)]);
+  await harness.pass(120_001);
+  await assert.rejects(harness.ran, { code: "DeadlineExceeded", message: /test.*120000.*configmaps/ });
 });
 
 test("two sources on one informer keep their keys apart, and a failing source is retried", async () => {
   let failures = 2;
-  const world = await bench(({ informer }) => [
+  const harness = await setup(({ informer }) => [
     watchObjects(informer, { predicate: { onAdd: ({ metadata }) => metadata.name === "a" } }),
     watchMapped(informer, {
       keysOf: ({ metadata }) => {
@@ -77,17 +77,17 @@ test("two sources on one informer keep their keys apart, and a failing source is
       },
     }),
   ]);
-  for (const name of ["a", "b"]) world.truth.put(name, {});
-  world.start();
-  await world.pass(500);
-  assert.deepEqual(world.runs.toSorted(), ["mapped/a", "n/a"]);
-  await world.pass(5000);
-  assert.deepEqual(world.runs.toSorted(), ["mapped/a", "mapped/b", "n/a"]);
-  await world.stop();
+  for (const name of ["a", "b"]) harness.truth.put(name, {});
+  harness.start();
+  await harness.pass(500);
+  assert.deepEqual(harness.runs.toSorted(), ["mapped/a", "n/a"]);
+  await harness.pass(5000);
+  assert.deepEqual(harness.runs.toSorted(), ["mapped/a", "mapped/b", "n/a"]);
+  await harness.stop();
 });
 
 test("two controllers on one informer have independent queues", async () => {
-  const first = await bench(({ informer }) => [watchObjects(informer)]);
+  const first = await setup(({ informer }) => [watchObjects(informer)]);
   const runs: string[] = [];
   const second = new Controller(first.runtime, {
     name: "second",
@@ -139,30 +139,30 @@ function ownedBy(name: string): ConfigMap {
 }
 
 test("each failure is recorded as an Event on the object, with its cause", async () => {
-  const told: string[] = [];
-  const world = await bench(({ informer }) => [watchObjects(informer)], {
+  const observed: string[] = [];
+  const harness = await setup(({ informer }) => [watchObjects(informer)], {
     reconcile: async () => {
       throw new Error("cannot write", { cause: new Error("quota is used up") });
     },
     events: {
-      record: ({ metadata }, { reason, message }) => told.push(`${metadata.name} ${reason} ${message}`),
+      record: ({ metadata }, { reason, message }) => observed.push(`${metadata.name} ${reason} ${message}`),
     },
     retryMsMax: 5,
   });
-  world.truth.put("a", {});
-  world.start();
-  await world.pass(1000);
-  assert.equal(told[0], "a ReconcileFailed test: cannot write: quota is used up");
-  assert.equal(told.length, world.controller.counts.failed);
-  await world.stop();
+  harness.truth.put("a", {});
+  harness.start();
+  await harness.pass(1000);
+  assert.equal(observed[0], "a ReconcileFailed test: cannot write: quota is used up");
+  assert.equal(observed.length, harness.controller.counts.failed);
+  await harness.stop();
 });
 
 test("a failure to record an Event does not stop the worker", async () => {
   let failures = 0;
-  const world = await bench(({ informer }) => [watchObjects(informer)], {
+  const harness = await setup(({ informer }) => [watchObjects(informer)], {
     reconcile: async (key) => {
       if (key === "n/a") throw new Error("no");
-      world.runs.push(key);
+      harness.runs.push(key);
     },
     events: {
       record: () => {
@@ -171,10 +171,10 @@ test("a failure to record an Event does not stop the worker", async () => {
       },
     },
   });
-  for (const name of ["a", "b"]) world.truth.put(name, {});
-  world.start();
-  await world.pass(1000);
-  assert.deepEqual(world.runs, ["n/b"]);
+  for (const name of ["a", "b"]) harness.truth.put(name, {});
+  harness.start();
+  await harness.pass(1000);
+  assert.deepEqual(harness.runs, ["n/b"]);
   assert.ok(failures > 1);
-  await world.stop();
+  await harness.stop();
 });

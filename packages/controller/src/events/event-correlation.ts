@@ -59,7 +59,7 @@ const seriesEndsAfterMs = 360_000;
 const gapMsFirst = 10_000;
 const gapMsMax = seriesEndsAfterMs;
 /** Size of each LRU cache: series, similar messages and token buckets. */
-const memoryMax = 4096;
+const cacheSizeMax = 4096;
 /** Limit on Events waiting to be written. */
 const dirtyMax = 1000;
 /** Leaves room for the suffix within the 253-character limit on names. */
@@ -152,7 +152,7 @@ export class EventCorrelator {
         series.gapMs = Math.min(Math.max(gapMsFirst, series.gapMs * 2), gapMsMax);
         if (series.count === count) this.#dirty.delete(series);
       },
-      onForgotten: () => {
+      onExpired: () => {
         series.written = 0;
         const renamed = this.#nameFor(event.regarding?.name ?? "");
         series.event = { ...event, metadata: { ...event.metadata, name: renamed } };
@@ -222,7 +222,7 @@ export interface PendingWrite {
   readonly write: EventWrite;
   readonly onWritten: () => void;
   /** The Event has expired on the server. It will be recreated under a new name. */
-  readonly onForgotten: () => void;
+  readonly onExpired: () => void;
   /** The write failed permanently. */
   readonly onDropped: () => void;
 }
@@ -257,7 +257,7 @@ function cut(text: string): string {
 function remember<V>(memory: Map<string, V>, key: string, value: V): void {
   memory.delete(key);
   memory.set(key, value);
-  if (memory.size <= memoryMax) return;
+  if (memory.size <= cacheSizeMax) return;
   for (const oldest of memory.keys()) {
     memory.delete(oldest);
     return;

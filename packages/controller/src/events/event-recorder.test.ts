@@ -25,7 +25,7 @@ class EventServer {
   /** Thrown by the next writes. */
   readonly failures: Error[] = [];
   /** The number of upcoming writes that succeed but lose their response. */
-  losesAnswers = 0;
+  lostResponses = 0;
 
   readonly client = {
     create: async (_: unknown, event: SeriesEvent) => {
@@ -33,7 +33,7 @@ class EventServer {
       const { name = "" } = event.metadata;
       if (this.stored.has(name)) throw alreadyExists(events, name);
       this.stored.set(name, event);
-      if (this.losesAnswers-- > 0) throw new Error("the connection broke");
+      if (this.lostResponses-- > 0) throw new Error("the connection broke");
       return event;
     },
     patch: async (_: unknown, ref: ObjectRef, { body }: { readonly body: Partial<SeriesEvent> }) => {
@@ -56,7 +56,7 @@ class EventServer {
   }
 }
 
-function bench(): {
+function setup(): {
   simulation: Simulation;
   server: EventServer;
   recorder: EventRecorder;
@@ -82,7 +82,7 @@ function bench(): {
 }
 
 test("record creates an Event for the object", async () => {
-  const { simulation, server, recorder, stop } = bench();
+  const { simulation, server, recorder, stop } = setup();
   recorder.record(gslb, note);
   await simulation.run({ untilMs: 1000 });
   const [event] = server.all();
@@ -112,7 +112,7 @@ test("record creates an Event for the object", async () => {
 });
 
 test("invalid events are logged and ignored, and later ones are written", async () => {
-  const { simulation, server, recorder, logged, stop } = bench();
+  const { simulation, server, recorder, logged, stop } = setup();
   const record = recorder.record.bind(recorder) as (about?: unknown, note?: unknown) => void;
   const { metadata, ...unnamed } = gslb;
   const malformed: readonly (readonly [problem: string, about?: unknown, note?: unknown])[] = [
@@ -156,7 +156,7 @@ const countsOf = (server: EventServer): readonly number[] =>
   server.all().map(({ series }) => series?.count ?? 1);
 
 test("repeats form a series that is written immediately and then at growing intervals", async () => {
-  const { simulation, server, recorder, stop } = bench();
+  const { simulation, server, recorder, stop } = setup();
   recorder.record(gslb, note);
   await simulation.run({ untilMs: 5000 });
   recorder.record({ ...gslb, metadata: { ...gslb.metadata, uid: "u1" } }, note);
@@ -176,7 +176,7 @@ test("repeats form a series that is written immediately and then at growing inte
 });
 
 test("a series continues under a new name after its Event expires", async () => {
-  const { simulation, server, recorder, stop } = bench();
+  const { simulation, server, recorder, stop } = setup();
   recorder.record(gslb, note);
   await simulation.run({ untilMs: 1000 });
   server.stored.clear();
@@ -187,8 +187,8 @@ test("a series continues under a new name after its Event expires", async () => 
 });
 
 test("a lost response does not create a duplicate Event", async () => {
-  const { simulation, server, recorder, stop } = bench();
-  server.losesAnswers = 1;
+  const { simulation, server, recorder, stop } = setup();
+  server.lostResponses = 1;
   recorder.record(gslb, note);
   await simulation.run({ untilMs: 60_000 });
   assert.deepEqual([server.all().length, recorder.dropped, server.writes], [1, 0, 2]);
@@ -196,7 +196,7 @@ test("a lost response does not create a duplicate Event", async () => {
 });
 
 test("transient errors are retried, and permanent ones are not", async () => {
-  const { simulation, server, recorder } = bench();
+  const { simulation, server, recorder } = setup();
   server.failures.push(
     serviceUnavailable("later"),
     new Error("connection refused"),
@@ -209,7 +209,7 @@ test("transient errors are retried, and permanent ones are not", async () => {
 });
 
 test("record never blocks or throws, and counts the events that it drops over the limit", async () => {
-  const { simulation, server, recorder, stop } = bench();
+  const { simulation, server, recorder, stop } = setup();
   server.failures.push(...Array.from({ length: 100 }, () => new Error("away")));
   for (let count = 0; count < 5000; count++)
     recorder.record({ ...gslb, metadata: { ...gslb.metadata, name: `shop-${count}` } }, note);
@@ -220,7 +220,7 @@ test("record never blocks or throws, and counts the events that it drops over th
 });
 
 test("shutdown flushes pending Events within a timeout", async () => {
-  const { simulation, server, recorder, stop } = bench();
+  const { simulation, server, recorder, stop } = setup();
   recorder.record(gslb, note);
   await simulation.run({ untilMs: 10 });
   for (let count = 0; count < 3; count++) recorder.record(gslb, note);

@@ -5,7 +5,7 @@ import type { KubeClient } from "../client/kube-client.ts";
 import { deadlineSignal } from "../deadline-signal.ts";
 import { EventCorrelator, referenceTo } from "./event-correlation.ts";
 import type { EventNote, EventWrite, PendingWrite } from "./event-correlation.ts";
-import { noteProblem } from "./validate-event.ts";
+import { validateEvent } from "./validate-event.ts";
 
 /** Options for an `EventRecorder`. */
 export interface EventRecorderOptions {
@@ -62,7 +62,7 @@ export class EventRecorder {
 
   /** Records an event for an object. Never throws; invalid arguments are logged and counted in `dropped`. */
   record(about: KubeObject, note: EventNote): void {
-    const problem = noteProblem(about, note);
+    const problem = validateEvent(about, note);
     if (problem !== undefined) {
       this.#dropped++;
       this.#log.error("ignoring invalid event", { problem });
@@ -79,7 +79,7 @@ export class EventRecorder {
     while (!signal.aborted) {
       const pending = this.#correlator.next(this.#clock.monotonicMs());
       if (pending === undefined) await this.#untilDue(signal);
-      else await this.#writeInTime(pending, signal);
+      else await this.#writeWithRetries(pending, signal);
     }
     await this.#flush();
   }
@@ -99,13 +99,13 @@ export class EventRecorder {
   }
 
   /** Retries until the write succeeds, fails permanently or runs out of attempts. Never throws. */
-  async #writeInTime(pending: PendingWrite, signal: AbortSignal): Promise<void> {
+  async #writeWithRetries(pending: PendingWrite, signal: AbortSignal): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
         return await this.#write(pending, signal);
       } catch (error) {
         if (signal.aborted) return;
-        if (attempt >= attemptsMax || isFinal(error)) return this.#drop(pending, error);
+        if (attempt >= attemptsMax || isPermanent(error)) return this.#drop(pending, error);
       }
       // Jitter spreads out the retries of all the recorders that an API server outage hit at once.
       await this.#clock.sleep(retryMs * (1 - this.#random.float() / 2), signal).catch(() => {});
@@ -113,12 +113,12 @@ export class EventRecorder {
     }
   }
 
-  async #write({ write, onWritten, onForgotten }: PendingWrite, signal: AbortSignal): Promise<void> {
+  async #write({ write, onWritten, onExpired }: PendingWrite, signal: AbortSignal): Promise<void> {
     try {
       await this.#send(write, signal);
     } catch (error) {
       // The API server deletes Events after an hour by default, so recreate this one.
-      if (write.verb === "patch" && isNotFound(error)) return onForgotten();
+      if (write.verb === "patch" && isNotFound(error)) return onExpired();
       // AlreadyExists means that an earlier attempt succeeded but its response was lost.
       if (!(write.verb === "create" && isAlreadyExists(error))) throw error;
     }
@@ -132,14 +132,14 @@ export class EventRecorder {
   }
 
   async #flush(): Promise<void> {
-    using bounds = deadlineSignal(this.#clock, { signal: undefined, ms: flushMs });
-    while (!bounds.signal.aborted) {
+    using deadline = deadlineSignal(this.#clock, { signal: undefined, ms: flushMs });
+    while (!deadline.signal.aborted) {
       const pending = this.#correlator.next(Infinity);
       if (pending === undefined) return;
       try {
-        await this.#write(pending, bounds.signal);
+        await this.#write(pending, deadline.signal);
       } catch (error) {
-        if (!isFinal(error)) return;
+        if (!isPermanent(error)) return;
         this.#drop(pending, error);
       }
     }
@@ -154,9 +154,9 @@ export class EventRecorder {
 }
 
 /** Whether a retry would fail in the same way. */
-function isFinal(error: unknown): boolean {
+function isPermanent(error: unknown): boolean {
   return isStatusError(error) && error.code >= 400 && error.code < 500 && error.code !== 429;
 }
 
-const hex = (octets: Uint8Array): string =>
-  Array.from(octets, (octet) => octet.toString(16).padStart(2, "0")).join("");
+const hex = (bytes: Uint8Array): string =>
+  Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");

@@ -2,7 +2,7 @@
  * Validates the arguments of `record`. Returns the first problem, or `undefined`. The API server does the remaining
  * validation when the Event is written.
  */
-export function noteProblem(about: unknown, note: unknown): string | undefined {
+export function validateEvent(about: unknown, note: unknown): string | undefined {
   if (!isRecord(about)) return `expected an object with apiVersion, kind and metadata, got ${textOf(about)}`;
   if (!isRecord(about["metadata"])) return "the object has no metadata";
   const { apiVersion, kind } = about;

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readingOf } from "../client/object-reading.ts";
-import { HandlerFeed } from "../informer/handler-listener.ts";
-import { OctetArena } from "../informer/slab-arena.ts";
+import { HandlerListener } from "../informer/handler-listener.ts";
+import { SlabArena } from "../informer/slab-arena.ts";
 import type { RawObject } from "../informer/raw-object.ts";
-import { fleet } from "../testdata/informer-harness.ts";
+import { informerHarness } from "../testdata/informer-harness.ts";
 import { json } from "../testdata/scripted-http.ts";
 import {
   bookmarkOf,
@@ -26,7 +26,7 @@ for (const [name, details] of Object.entries({
   test(`${name}: relists the latest version if the server is behind the cache`, async () => {
     const message = "Timeout: Too large resource version: 900, current: 7";
     const tooLarge = { ...failureStatus(504, "Timeout", message), ...(details !== undefined && { details }) };
-    const { asked, pass, copy, informer } = scriptedInformer([
+    const { requested, pass, cache, informer } = scriptedInformer([
       listOf("5", ["a@5"]),
       watchOf(bookmarkOf("900")),
       expired,
@@ -34,21 +34,21 @@ for (const [name, details] of Object.entries({
       listOf("7", ["a@5", "b@7"]),
     ]);
     await pass(120_000);
-    assert.deepEqual(asked(), ["list 0", "watch 5", "watch 900", "list 900", 'list ""', "watch 7"]);
-    assert.deepEqual([copy(), informer.version], [["a@5", "b@7"], "7"]);
+    assert.deepEqual(requested(), ["list 0", "watch 5", "watch 900", "list 900", 'list ""', "watch 7"]);
+    assert.deepEqual([cache(), informer.version], [["a@5", "b@7"], "7"]);
   });
 }
 
 test("k8s#129266: a 410 causes a relist, and a second 410 a list of the latest version", async () => {
-  const { asked, pass, copy } = scriptedInformer([
+  const { requested, pass, cache } = scriptedInformer([
     listOf("5", ["a@5"]),
     expired,
     json(failureStatus(410, "Expired"), 410),
     listOf("9", ["a@8"]),
   ]);
   await pass(10_000);
-  assert.deepEqual(asked(), ["list 0", "watch 5", "list 5", 'list ""', "watch 9"]);
-  assert.deepEqual(copy(), ["a@8"]);
+  assert.deepEqual(requested(), ["list 0", "watch 5", "list 5", 'list ""', "watch 9"]);
+  assert.deepEqual(cache(), ["a@8"]);
 });
 
 test("k8s#140890: a streaming list without an end marker falls back to a list, even if events keep arriving", async () => {
@@ -56,19 +56,19 @@ test("k8s#140890: a streaming list without an end marker falls back to a list, e
     bookmarkOf(String(10 + at)),
     { waitMs: 5_000 },
   ]).flat();
-  const { asked, pass, copy, told } = scriptedInformer(
+  const { requested, pass, cache, observed } = scriptedInformer(
     [{ steps: [eventOf("ADDED", "a@5"), ...chatter], open: true }, listOf("80", ["a@5"])],
     { watchList: true },
   );
   await pass(59_000);
-  assert.deepEqual(told, [], "nothing of a state that is not complete is told");
+  assert.deepEqual(observed, [], "nothing of a state that is not complete is told");
   await pass(11_000);
-  assert.deepEqual(asked(), ['watch ""', "list 0", "watch 80"]);
-  assert.deepEqual(copy(), ["a@5"]);
+  assert.deepEqual(requested(), ['watch ""', "list 0", "watch 80"]);
+  assert.deepEqual(cache(), ["a@5"]);
 });
 
 test("k8s#129408: changes between the list and the watch are delivered", async () => {
-  const { truth, informer, start, simulation, pass, isEqual } = await fleet();
+  const { truth, informer, start, simulation, pass, isEqual } = await informerHarness();
   for (const name of ["a", "b"]) truth.put(name, { v: "1" });
   start();
   await simulation.run({ until: () => informer.hasSynced });
@@ -80,17 +80,17 @@ test("k8s#129408: changes between the list and the watch are delivered", async (
 });
 
 test("k8s#86015: changes found by a relist also reach handlers without resync", async () => {
-  const { told, pass } = scriptedInformer([
+  const { observed, pass } = scriptedInformer([
     listOf("5", ["a@5", "b@3"]),
     expired,
     listOf("9", ["a@8", "b@3"]),
   ]);
   await pass(10_000);
-  assert.deepEqual(told.slice(2), ["update a@5 a@8"]);
+  assert.deepEqual(observed.slice(2), ["update a@5 a@8"]);
 });
 
 test("k8s#115658, k8s#27004: a short-lived object gives both an add and a delete, or neither", async () => {
-  const { truth, informer, start, pass, runtime, isEqual } = await fleet();
+  const { truth, informer, start, pass, runtime, isEqual } = await informerHarness();
   truth.put("slow", { v: "1" });
   const known = new Set<string>();
   informer.addHandler({
@@ -119,7 +119,7 @@ test("k8s#115658, k8s#27004: a short-lived object gives both an add and a delete
 });
 
 test("client-go#1312: a resync reaches exactly the handlers that are due, from the first period on", async () => {
-  const { truth, informer, start, pass } = await fleet();
+  const { truth, informer, start, pass } = await informerHarness();
   truth.put("a", { v: "1" });
   const counts = { often: 0, seldom: 0, never: 0 };
   const count = (name: keyof typeof counts) => ({
@@ -140,8 +140,8 @@ test("client-go#1312: a resync reaches exactly the handlers that are due, from t
 });
 
 test("client-go#1330: a hung handler costs one entry per object, which is freed on removal", async () => {
-  const arena = new OctetArena<unknown>((value) => value);
-  const feed = new HandlerFeed<unknown>(
+  const arena = new SlabArena<unknown>((value) => value);
+  const listener = new HandlerListener<unknown>(
     { onKey: () => new Promise(() => {}) },
     {
       clock: { after: () => () => {} },
@@ -151,19 +151,19 @@ test("client-go#1330: a hung handler costs one entry per object, which is freed 
       onRemove: () => {},
     },
   );
-  feed.present([]);
+  listener.present([]);
   let before: RawObject<unknown> | undefined;
   for (let version = 1; version <= 20_000; version++) {
     const metadata = { name: `o${version % 10}`, uid: "u", resourceVersion: String(version) };
     const after = arena.put(readingOf({ metadata, data: { text: "x".repeat(500) } }));
-    feed.change([{ key: after.key, before: undefined, after }]);
+    listener.change([{ key: after.key, before: undefined, after }]);
     arena.release(after);
     if (version % 100 === 0) await Promise.resolve();
     before = after;
   }
-  assert.ok(feed.pending <= 10, String(feed.pending));
+  assert.ok(listener.pending <= 10, String(listener.pending));
   assert.ok(arena.bytes < 64 * 1024, String(arena.bytes));
   assert.ok(before !== undefined && before.holders === 1);
-  feed.remove();
-  assert.deepEqual([feed.pending, before.holders], [0, 0]);
+  listener.remove();
+  assert.deepEqual([listener.pending, before.holders], [0, 0]);
 });

@@ -4,12 +4,12 @@ import { expired } from "@meridian/kube";
 import { Registry } from "prom-client";
 import { registerInformerMetrics } from "../metrics/informer-metrics.ts";
 import { freshness } from "../program/health.ts";
-import { fleet } from "../testdata/informer-harness.ts";
+import { informerHarness } from "../testdata/informer-harness.ts";
 
 /** Health checks and metrics that users often request, especially in reports of hung watches (js#596). */
 
 test("js#596: readiness fails if the cache is stale, even with an open watch", async () => {
-  const { truth, informer, start, stop, pass } = await fleet();
+  const { truth, informer, start, stop, pass } = await informerHarness();
   truth.put("a", {});
   assert.match(String(freshness([informer])), /configmaps cache has not synced/);
   start();
@@ -31,7 +31,7 @@ test("js#596: readiness fails if the cache is stale, even with an open watch", a
 });
 
 test("informer metrics report the version, lag, and watch, list and expiry counts", async () => {
-  const { truth, informer, start, stop, pass } = await fleet();
+  const { truth, informer, start, stop, pass } = await informerHarness();
   const registry = new Registry();
   registerInformerMetrics(registry, [informer]);
   truth.put("a", {});

@@ -7,8 +7,8 @@ import { ContainerScanner } from "../client/container-scanner.ts";
 import { documentStart } from "../client/json-stream.ts";
 import { KubeClient } from "../client/kube-client.ts";
 import { Informer } from "../informer/informer.ts";
-import { configMaps, fleet } from "../testdata/informer-harness.ts";
-import { json, scriptedWorld } from "../testdata/scripted-http.ts";
+import { configMaps, informerHarness } from "../testdata/informer-harness.ts";
+import { json, scriptedHarness } from "../testdata/scripted-http.ts";
 import {
   bookmarkOf,
   eventOf,
@@ -21,13 +21,13 @@ import {
 /** Regression tests for issues reported against kubernetes-client/javascript (`js#`). */
 
 test("js#596: a stalled connection is detected within 30 s, and each change is delivered once", async () => {
-  const { truth, informer, start, pass, simulation } = await fleet();
+  const { truth, informer, start, pass, simulation } = await informerHarness();
   truth.put("a", { v: "1" });
-  const told: string[] = [];
+  const observed: string[] = [];
   informer.addHandler({
-    onAdd: ({ metadata, data }) => void told.push(`add ${metadata.name}=${data?.["v"]}`),
-    onUpdate: (_, { metadata, data }) => void told.push(`update ${metadata.name}=${data?.["v"]}`),
-    onDelete: ({ metadata }) => void told.push(`delete ${metadata.name}`),
+    onAdd: ({ metadata, data }) => void observed.push(`add ${metadata.name}=${data?.["v"]}`),
+    onUpdate: (_, { metadata, data }) => void observed.push(`update ${metadata.name}=${data?.["v"]}`),
+    onDelete: ({ metadata }) => void observed.push(`delete ${metadata.name}`),
   });
   start();
   await pass(60_000);
@@ -42,12 +42,12 @@ test("js#596: a stalled connection is detected within 30 s, and each change is d
   assert.ok(informer.lagMs() >= simulation.nowMs - cutAtMs, "the lag grows while the copy is cut off");
   simulation.heal();
   await pass(60_000);
-  assert.deepEqual(told, ["add a=1", "update a=2", "add b=1", "delete a"]);
+  assert.deepEqual(observed, ["add a=1", "update a=2", "add b=1", "delete a"]);
   assert.equal(informer.resyncs, 0);
 });
 
 test("js#596: an idle watch on a healthy connection is not reopened", async () => {
-  const { truth, informer, start, pass } = await fleet();
+  const { truth, informer, start, pass } = await informerHarness();
   start();
   await pass(290_000);
   assert.equal(truth.watchesOpened, 1);
@@ -55,26 +55,26 @@ test("js#596: an idle watch on a healthy connection is not reopened", async () =
 });
 
 test("js#958: a watch that times out resumes from the last version without a relist", async () => {
-  const { asked, told, pass } = scriptedInformer([
+  const { requested, observed, pass } = scriptedInformer([
     listOf("5", ["a@4"]),
     watchOf(eventOf("MODIFIED", "a@7")),
     watchOf(eventOf("MODIFIED", "a@8")),
   ]);
   await pass(130_000);
-  assert.deepEqual(asked(), ["list 0", "watch 5", "watch 7", "watch 8"]);
-  assert.deepEqual(told, ["add a@4 initial", "update a@4 a@7", "update a@7 a@8"]);
+  assert.deepEqual(requested(), ["list 0", "watch 5", "watch 7", "watch 8"]);
+  assert.deepEqual(observed, ["add a@4 initial", "update a@4 a@7", "update a@7 a@8"]);
 });
 
 test("js#1496: recovers from a connection reset during a watch", async () => {
   const reset = new NetworkError("Broken", "connection reset by peer");
-  const { asked, told, pass, informer } = scriptedInformer([
+  const { requested, observed, pass, informer } = scriptedInformer([
     listOf("5", []),
     { steps: [eventOf("ADDED", "a@6"), { waitMs: 5_000 }, { fail: reset }] },
     watchOf(eventOf("ADDED", "b@7")),
   ]);
   await pass(30_000);
-  assert.deepEqual(asked(), ["list 0", "watch 5", "watch 6"]);
-  assert.deepEqual(told, ["add a@6", "add b@7"]);
+  assert.deepEqual(requested(), ["list 0", "watch 5", "watch 6"]);
+  assert.deepEqual(observed, ["add a@6", "add b@7"]);
   assert.match(informer.status.lastFailure?.message ?? "", /connection reset by peer/);
   assert.ok(informer.connected);
 });
@@ -84,43 +84,43 @@ test("js#3020: the request timeout does not end an active watch", async () => {
     eventOf("MODIFIED", `a@${6 + at}`),
     { waitMs: 1000 },
   ]).flat();
-  const { asked, pass, informer } = scriptedInformer([listOf("5", ["a@5"]), { steps, open: true }]);
+  const { requested, pass, informer } = scriptedInformer([listOf("5", ["a@5"]), { steps, open: true }]);
   await pass(195_000);
-  assert.deepEqual(asked(), ["list 0", "watch 5"]);
+  assert.deepEqual(requested(), ["list 0", "watch 5"]);
   assert.ok(informer.status.events >= 195);
 });
 
 test("js#2665: a request that gets no response times out and is retried", async () => {
   const silence = { delayMs: 10 ** 9 };
-  const { asked, pass, copy } = scriptedInformer([silence, listOf("5", ["a@5"]), silence, watchOf()]);
+  const { requested, pass, cache } = scriptedInformer([silence, listOf("5", ["a@5"]), silence, watchOf()]);
   await pass(29_000);
-  assert.equal(asked().length, 1);
+  assert.equal(requested().length, 1);
   await pass(70_000);
-  assert.deepEqual(asked(), ["list 0", "list 0", "watch 5", "watch 5"]);
-  assert.deepEqual(copy(), ["a@5"]);
+  assert.deepEqual(requested(), ["list 0", "list 0", "watch 5", "watch 5"]);
+  assert.deepEqual(cache(), ["a@5"]);
 });
 
 test("js#2367: each watch has a server-side and a client-side timeout", async () => {
-  const { queries, pass, informer, asked } = scriptedInformer([listOf("5", []), { open: true }]);
+  const { queries, pass, informer, requested } = scriptedInformer([listOf("5", []), { open: true }]);
   await pass(1000);
   const seconds = Number(queries("watch=1")[0]?.["timeoutSeconds"]);
   assert.ok(seconds >= 300 && seconds <= 600, String(seconds));
   // The server keeps the watch open past its timeout, so the client closes it.
   await pass((seconds + 20) * 1000);
-  assert.deepEqual(asked(), ["list 0", "watch 5", "watch 5"]);
+  assert.deepEqual(requested(), ["list 0", "watch 5", "watch 5"]);
   assert.ok(informer.connected);
 });
 
 test("js#2424: bookmarks keep an idle cache current, and an unchanged relist calls no handler", async () => {
-  const { asked, told, pass } = scriptedInformer([
+  const { requested, observed, pass } = scriptedInformer([
     listOf("5", ["a@4"]),
     watchOf(bookmarkOf("900")),
     { status: 410, steps: [{ send: failureStatus(410, "Expired") }] },
     listOf("1000", ["a@4"]),
   ]);
   await pass(120_000);
-  assert.deepEqual(asked(), ["list 0", "watch 5", "watch 900", "list 900", "watch 1000"]);
-  assert.deepEqual(told, ["add a@4 initial"]);
+  assert.deepEqual(requested(), ["list 0", "watch 5", "watch 900", "list 900", "watch 1000"]);
+  assert.deepEqual(observed, ["add a@4 initial"]);
 });
 
 test("js#288: the scanner does not retain streamed objects", () => {
@@ -149,24 +149,24 @@ test("js#2893: reconnecting watches reuse one HTTP client", async () => {
 test("js#680: recovers from a one-hour outage without unhandled rejections", async () => {
   const refused = new NetworkError("Refused", "connection refused");
   const heard: unknown[] = [];
-  const { pass, copy, informer } = scriptedInformer(
+  const { pass, cache, informer } = scriptedInformer(
     [...Array.from({ length: 100 }, () => refused), listOf("5", ["a@5"])],
     { onFailure: (error) => void heard.push(error) },
   );
   await pass(3_600_000);
   assert.ok(heard.slice(0, 100).every((error) => (error as ApiError).reason === "Unreachable"));
-  assert.deepEqual([copy(), informer.connected], [["a@5"], true]);
+  assert.deepEqual([cache(), informer.connected], [["a@5"], true]);
 });
 
 test("js#2389: a watch that breaks right after its headers ends once, and is followed by one request", async () => {
-  const { asked, pass, informer } = scriptedInformer([
+  const { requested, pass, informer } = scriptedInformer([
     listOf("5", []),
     { steps: [{ fail: new NetworkError("Broken", "premature close") }] },
     listOf("5", []),
   ]);
   await pass(60_000);
   assert.equal(informer.status.failures, 1);
-  assert.deepEqual(asked(), ["list 0", "watch 5", "list 5", "watch 5"]);
+  assert.deepEqual(requested(), ["list 0", "watch 5", "list 5", "watch 5"]);
 });
 
 for (const [name, status] of Object.entries({
@@ -175,15 +175,15 @@ for (const [name, status] of Object.entries({
   "js R21: an ERROR event with reason Gone": failureStatus(0, "Gone"),
 })) {
   test(`${name} ends the watch at once and leads to a list, though the stream stays open`, async () => {
-    const { asked, pass, copy, told } = scriptedInformer([
+    const { requested, pass, cache, observed } = scriptedInformer([
       listOf("5", ["a@5"]),
       { steps: [{ waitMs: 5_000 }, { send: { type: "ERROR", object: status } }], open: true },
       listOf("9", ["a@5", "b@8"]),
     ]);
     await pass(6_000);
-    assert.deepEqual(asked(), ["list 0", "watch 5", "list 5", "watch 9"]);
-    assert.deepEqual(copy(), ["a@5", "b@8"]);
-    assert.deepEqual(told, ["add a@5 initial", "add b@8"]);
+    assert.deepEqual(requested(), ["list 0", "watch 5", "list 5", "watch 9"]);
+    assert.deepEqual(cache(), ["a@5", "b@8"]);
+    assert.deepEqual(observed, ["add a@5 initial", "add b@8"]);
   });
 }
 
@@ -191,46 +191,46 @@ for (const code of [401, 403, 429, 500, 503]) {
   test(`js R22: a watch that fails with ${code} is reported and retried`, async () => {
     const heard: string[] = [];
     const refusal = json(failureStatus(code, "SomeReason"), code);
-    const { pass, informer, copy } = scriptedInformer(
+    const { pass, informer, cache } = scriptedInformer(
       [listOf("5", ["a@5"]), refusal, ...(code === 429 ? [] : [listOf("6", ["a@5"])]), { open: true }],
       { onFailure: (error) => void heard.push((error as Error).message) },
     );
     await pass(60_000);
     assert.ok(informer.connected);
-    assert.deepEqual(copy(), ["a@5"]);
+    assert.deepEqual(cache(), ["a@5"]);
     assert.match(heard.join(), new RegExp(`^cannot watch configmaps.*${code}`));
   });
 }
 
 test("js R22: onFailure can stop the informer", async () => {
-  const world = scriptedWorld(() => json(failureStatus(403, "Forbidden"), 403));
-  const informer = new Informer<ConfigMap>(world.runtime, {
-    client: new KubeClient(world.runtime, { origin: "https://h" }),
+  const harness = scriptedHarness(() => json(failureStatus(403, "Forbidden"), 403));
+  const informer = new Informer<ConfigMap>(harness.runtime, {
+    client: new KubeClient(harness.runtime, { origin: "https://h" }),
     type: configMaps,
     onFailure: () => "stop",
   });
   const ended = assert.rejects(informer.run(new AbortController().signal), { reason: "Forbidden" });
-  await world.simulation.complete(ended);
+  await harness.simulation.complete(ended);
 });
 
 test("js R26: an object recreated during a disconnect is a delete and an add, not an update", async () => {
-  const { told, pass } = scriptedInformer([
+  const { observed, pass } = scriptedInformer([
     listOf("5", ["a@5#first"]),
     { status: 410, steps: [{ send: failureStatus(410, "Expired") }] },
     listOf("9", ["a@8#second"]),
   ]);
   await pass(10_000);
-  assert.deepEqual(told, ["add a@5 initial", "delete a@5 missed", "add a@8"]);
+  assert.deepEqual(observed, ["add a@5 initial", "delete a@5 missed", "add a@8"]);
 });
 
 test("js R27: a deletion found by a relist is marked as missed and has the last known state", async () => {
-  const { told, pass } = scriptedInformer([
+  const { observed, pass } = scriptedInformer([
     listOf("5", ["a@5"]),
     { status: 410, steps: [{ send: failureStatus(410, "Expired") }] },
     listOf("9", []),
   ]);
   await pass(10_000);
-  assert.deepEqual(told, ["add a@5 initial", "delete a@5 missed"]);
+  assert.deepEqual(observed, ["add a@5 initial", "delete a@5 missed"]);
 });
 
 test("js R28: a delete of an unknown object is ignored, and keys of different namespaces never collide", async () => {
@@ -238,7 +238,7 @@ test("js R28: a delete of an unknown object is ignored, and keys of different na
     kind: "ConfigMap",
     metadata: { name: "a", namespace: "m", uid: "m", resourceVersion: "7" },
   };
-  const { told, pass, informer } = scriptedInformer([
+  const { observed, pass, informer } = scriptedInformer([
     listOf("5", ["a@5"]),
     {
       steps: [eventOf("DELETED", "unknown@6"), { send: { type: "ADDED", object: other } }],
@@ -246,7 +246,7 @@ test("js R28: a delete of an unknown object is ignored, and keys of different na
     },
   ]);
   await pass(1_000);
-  assert.deepEqual(told, ["add a@5 initial", "add a@7"]);
+  assert.deepEqual(observed, ["add a@5 initial", "add a@7"]);
   assert.deepEqual([...informer.lister.keys()], ["n/a", "m/a"]);
   assert.equal(informer.version, "7");
 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Controller } from "../controller/controller.ts";
 import { enqueueKeys } from "../informer/informer-handler.ts";
-import { fleet } from "../testdata/informer-harness.ts";
+import { informerHarness } from "../testdata/informer-harness.ts";
 import { json } from "../testdata/scripted-http.ts";
 import {
   bookmarkOf,
@@ -17,13 +17,13 @@ import {
 
 for (const selection of [{}, { labelSelector: "app=x", fieldSelector: "metadata.name!=y" }]) {
   test(`kube-rs#1524: pages are followed to the last, with ${JSON.stringify(selection)}`, async () => {
-    const { asked, pass, copy, queries } = scriptedInformer(
+    const { requested, pass, cache, queries } = scriptedInformer(
       [listOf("5", ["a@1"], "2"), listOf("5", ["b@2"], "3"), listOf("5", ["c@3"])],
       { pageSize: 1, ...selection },
     );
     await pass(1_000);
-    assert.deepEqual(asked(), ["list 0", "list next page", "list next page", "watch 5"]);
-    assert.deepEqual(copy(), ["a@1", "b@2", "c@3"]);
+    assert.deepEqual(requested(), ["list 0", "list next page", "list next page", "watch 5"]);
+    assert.deepEqual(cache(), ["a@1", "b@2", "c@3"]);
     for (const query of queries("configmaps")) {
       assert.deepEqual(
         [query["labelSelector"], query["fieldSelector"]],
@@ -39,9 +39,9 @@ test("kube-rs#1042: an expired version causes a relist, as an HTTP status or as 
     json(status, 410),
     { steps: [{ send: { type: "ERROR", object: status } }], open: true },
   ]) {
-    const { asked, pass } = scriptedInformer([listOf("5", []), refusal, listOf("9", ["a@8"])]);
+    const { requested, pass } = scriptedInformer([listOf("5", []), refusal, listOf("9", ["a@8"])]);
     await pass(5_000);
-    assert.deepEqual(asked(), ["list 0", "watch 5", "list 5", "watch 9"]);
+    assert.deepEqual(requested(), ["list 0", "watch 5", "list 5", "watch 9"]);
   }
 });
 
@@ -78,34 +78,34 @@ test("kube-rs#1844, kube-rs#1882: streaming lists give the same handler calls as
     { watchList: true },
   );
   for (const { pass } of [listed, streamed]) await pass(20_000);
-  assert.deepEqual(listed.told, [
+  assert.deepEqual(listed.observed, [
     "add a@4 initial",
     "add b@5 initial",
     "update a@4 a@6",
     "delete b@5 missed",
     "add c@8",
   ]);
-  assert.deepEqual(streamed.told, listed.told);
+  assert.deepEqual(streamed.observed, listed.observed);
   assert.deepEqual(
     [streamed.informer.version, streamed.informer.resyncs],
     [listed.informer.version, listed.informer.resyncs],
   );
-  assert.ok(streamed.asked().every((request) => request.startsWith("watch")));
+  assert.ok(streamed.requested().every((request) => request.startsWith("watch")));
 });
 
 test("kube-rs#1193: null items mean an empty list, and missing items are an error", async () => {
-  const { pass, informer, copy } = scriptedInformer([
+  const { pass, informer, cache } = scriptedInformer([
     json({ metadata: { resourceVersion: "5" } }),
     json({ metadata: { resourceVersion: "6" }, items: null }),
   ]);
   await pass(500);
   assert.ok(!informer.hasSynced);
   await pass(5_000);
-  assert.deepEqual([informer.hasSynced, copy(), informer.version], [true, [], "6"]);
+  assert.deepEqual([informer.hasSynced, cache(), informer.version], [true, [], "6"]);
 });
 
 test("kube-rs#1316: the final state of each object is reconciled under heavy churn", async () => {
-  const { truth, informer, start, pass, runtime, simulation } = await fleet();
+  const { truth, informer, start, pass, runtime, simulation } = await informerHarness();
   const reconciled = new Map<string, string | undefined>();
   const controller = new Controller(runtime, {
     name: "storm",
@@ -137,13 +137,13 @@ test("kube-rs#1316: the final state of each object is reconciled under heavy chu
 
 test("kube-rs#286: a constantly changing object is cached once", async () => {
   const changes = Array.from({ length: 100 }, (_, at) => eventOf("MODIFIED", `a@${6 + at}`));
-  const { pass, informer, copy } = scriptedInformer([listOf("5", ["a@5"]), { steps: changes, open: true }]);
+  const { pass, informer, cache } = scriptedInformer([listOf("5", ["a@5"]), { steps: changes, open: true }]);
   await pass(1_000);
-  assert.deepEqual([informer.lister.size, copy()], [1, ["a@105"]]);
+  assert.deepEqual([informer.lister.size, cache()], [1, ["a@105"]]);
 });
 
 test("vector#5877, vector#5885: an ERROR event without a version is handled regardless of the HTTP status", async () => {
-  const { asked, pass, informer } = scriptedInformer([
+  const { requested, pass, informer } = scriptedInformer([
     listOf("5", ["a@5"]),
     {
       steps: [
@@ -161,6 +161,6 @@ test("vector#5877, vector#5885: an ERROR event without a version is handled rega
   ]);
   await pass(60_000);
   assert.equal(informer.status.failures, 1);
-  assert.deepEqual(asked().slice(0, 2), ["list 0", "watch 5"]);
-  assert.ok(asked().length >= 3 && informer.connected);
+  assert.deepEqual(requested().slice(0, 2), ["list 0", "watch 5"]);
+  assert.ok(requested().length >= 3 && informer.connected);
 });

@@ -2,10 +2,10 @@ import type { KubeObject } from "@meridian/kube";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { ReflectorTarget } from "../reflector/reflector-options.ts";
 import type { Change } from "./delivery.ts";
-import type { RawCopy } from "./raw-cache.ts";
+import type { RawCache } from "./raw-cache.ts";
 import type { RawObject } from "./raw-object.ts";
 
-export interface CopyPartOptions<T> {
+export interface CachePartitionOptions<T> {
   /** If absent, the partition is the whole cache. */
   readonly namespace?: string | undefined;
   /** Called when the partition first syncs. */
@@ -15,28 +15,28 @@ export interface CopyPartOptions<T> {
 }
 
 /** The part of a cache that one reflector maintains: the whole cache, or one namespace. */
-export class CopyPart<T extends KubeObject> implements ReflectorTarget {
-  readonly #copy: RawCopy<T>;
-  readonly #options: CopyPartOptions<T>;
+export class CachePartition<T extends KubeObject> implements ReflectorTarget {
+  readonly #cache: RawCache<T>;
+  readonly #options: CachePartitionOptions<T>;
   /** The key prefix of this partition. */
   readonly #prefix: string;
   /** Objects of the list in progress. Unchanged objects are shared with the cache. */
   #collected = new Map<string, RawObject<T>>();
   #complete = false;
   /** The object from the last `versionOf` call, which saves a lookup in `apply`. */
-  #asked: RawObject<T> | undefined;
+  #lastLookup: RawObject<T> | undefined;
 
-  constructor(copy: RawCopy<T>, options: CopyPartOptions<T>) {
-    this.#copy = copy;
+  constructor(cache: RawCache<T>, options: CachePartitionOptions<T>) {
+    this.#cache = cache;
     this.#options = options;
     this.#prefix = options.namespace === undefined ? "" : `${options.namespace}/`;
   }
 
   collect(reading: ObjectReading): void {
     const { key } = reading;
-    const stored = this.#copy.isEmpty ? undefined : this.#copy.get(key);
+    const stored = this.#cache.isEmpty ? undefined : this.#cache.get(key);
     if (stored?.isStateOf(reading) === true) return this.#collect(stored.key, stored);
-    this.#collect(key, this.#copy.keep(reading, stored?.key));
+    this.#collect(key, this.#cache.keep(reading, stored?.key));
   }
 
   uncollect(key: string): void {
@@ -52,23 +52,23 @@ export class CopyPart<T extends KubeObject> implements ReflectorTarget {
   replace(): void {
     const collected = this.#collected;
     this.#collected = new Map();
-    if (!this.#complete && this.#copy.isEmpty) {
+    if (!this.#complete && this.#cache.isEmpty) {
       this.#complete = true;
-      this.#copy.adopt(collected);
+      this.#cache.adopt(collected);
       return this.#options.onComplete();
     }
     const changes: Change<T>[] = [];
     const replaced: RawObject<T>[] = [];
-    for (const [key, before] of this.#copy.entries()) {
+    for (const [key, before] of this.#cache.entries()) {
       if (collected.has(key) || !key.startsWith(this.#prefix)) continue;
-      this.#copy.delete(key);
+      this.#cache.delete(key);
       replaced.push(before);
       changes.push({ key, before, after: undefined });
     }
     for (const [key, after] of collected) {
-      const before = this.#copy.get(key);
+      const before = this.#cache.get(key);
       if (before === after) continue;
-      this.#copy.put(key, after);
+      this.#cache.put(key, after);
       if (this.#complete) changes.push({ key, before, after });
       if (before !== undefined) replaced.push(before);
     }
@@ -77,33 +77,33 @@ export class CopyPart<T extends KubeObject> implements ReflectorTarget {
       this.#complete = true;
       this.#options.onComplete();
     }
-    for (const before of replaced) this.#copy.release(before);
+    for (const before of replaced) this.#cache.release(before);
   }
 
   apply(type: "ADDED" | "MODIFIED" | "DELETED", reading: ObjectReading): void {
     const { key } = reading;
     // The reflector has usually just called `versionOf` for this key.
-    const before = this.#asked?.key === key ? this.#asked : this.#copy.get(key);
-    this.#asked = undefined;
+    const before = this.#lastLookup?.key === key ? this.#lastLookup : this.#cache.get(key);
+    this.#lastLookup = undefined;
     if (type !== "DELETED") {
       if (before?.isStateOf(reading) === true) return;
-      const after = this.#copy.keep(reading, before?.key);
-      this.#copy.put(after.key, after);
+      const after = this.#cache.keep(reading, before?.key);
+      this.#cache.put(after.key, after);
       this.#options.onChanges([{ key: after.key, before, after }]);
     } else {
       // Handlers never saw this object, so they get no delete event.
       if (before === undefined) return;
-      const final = this.#copy.keep(reading, before.key);
-      this.#copy.delete(key);
+      const final = this.#cache.keep(reading, before.key);
+      this.#cache.delete(key);
       this.#options.onChanges([{ key: before.key, before, after: undefined, final }]);
-      this.#copy.release(final);
+      this.#cache.release(final);
     }
-    if (before !== undefined) this.#copy.release(before);
+    if (before !== undefined) this.#cache.release(before);
   }
 
   versionOf(key: string): string | undefined {
-    this.#asked = this.#copy.get(key);
-    return this.#asked?.resourceVersion;
+    this.#lastLookup = this.#cache.get(key);
+    return this.#lastLookup?.resourceVersion;
   }
 
   progressed(): void {
@@ -119,6 +119,6 @@ export class CopyPart<T extends KubeObject> implements ReflectorTarget {
   /** Releases a collected object, unless it is shared with the cache. */
   #drop(key: string): void {
     const collected = this.#collected.get(key);
-    if (collected !== undefined && this.#copy.get(key) !== collected) this.#copy.release(collected);
+    if (collected !== undefined && this.#cache.get(key) !== collected) this.#cache.release(collected);
   }
 }

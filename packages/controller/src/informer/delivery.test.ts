@@ -2,18 +2,18 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfigMap } from "@meridian/kube";
 import { HandlerHistory } from "../testing/programs/handler-history.ts";
-import { fleet } from "../testdata/informer-harness.ts";
+import { informerHarness } from "../testdata/informer-harness.ts";
 
 test("a slow handler gets the delete of the object it saw, not of a short-lived replacement", async () => {
-  const { truth, informer, start, pass, runtime } = await fleet();
-  const told: string[] = [];
+  const { truth, informer, start, pass, runtime } = await informerHarness();
+  const observed: string[] = [];
   const history = new HandlerHistory<ConfigMap>({
     async onAdd({ metadata }) {
-      told.push(`add ${metadata.uid}`);
+      observed.push(`add ${metadata.uid}`);
       await runtime.clock.sleep(10_000);
     },
     onDelete: ({ metadata }, { missed }) =>
-      void told.push(`delete ${metadata.uid}${missed ? " missed" : ""}`),
+      void observed.push(`delete ${metadata.uid}${missed ? " missed" : ""}`),
   });
   informer.addHandler(history.handler);
   truth.put("a", { v: "1" });
@@ -24,6 +24,6 @@ test("a slow handler gets the delete of the object it saw, not of a short-lived 
   truth.put("a", { v: "2" });
   truth.remove("a");
   await pass(20_000);
-  assert.deepEqual(told, [`add ${uid}`, `delete ${uid}`]);
+  assert.deepEqual(observed, [`add ${uid}`, `delete ${uid}`]);
   history.check([]);
 });

@@ -11,7 +11,7 @@ for (const [field, metadata] of [
 ] as const) {
   test(`an object with conflicting duplicate ${field} fields is unreadable, without affecting others`, async () => {
     const list = `{"metadata":{"resourceVersion":"5"},"items":[{"metadata":{${metadata}}},${well}]}`;
-    const { informer, told, pass, stop } = scriptedInformer([{ steps: [{ send: list }] }], {
+    const { informer, observed, pass, stop } = scriptedInformer([{ steps: [{ send: list }] }], {
       watchList: false,
     });
     await pass(500);
@@ -19,7 +19,7 @@ for (const [field, metadata] of [
     const message = `object n/a is inconsistent: its ${field} differs after full decoding`;
     assert.throws(() => lister.get("n/a"), { code: "MalformedResponse", message });
     assert.equal(lister.get("n/b")?.metadata.uid, "v");
-    assert.deepEqual(told, ["add b@5 initial"]);
+    assert.deepEqual(observed, ["add b@5 initial"]);
     assert.equal(informer.status.handlerErrors, 1);
     await stop();
   });

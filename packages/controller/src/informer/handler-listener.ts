@@ -16,12 +16,12 @@ export interface ObjectHolder<T> {
   release(object: RawObject<T>): void;
 }
 
-export interface HandlerFeedOptions<T> {
+export interface HandlerListenerOptions<T> {
   readonly clock: Pick<Clock, "after">;
   readonly objects: ObjectHolder<T>;
   readonly stopped: boolean;
   readonly onError: OnHandlerError;
-  readonly onRemove: (feed: HandlerFeed<T>) => void;
+  readonly onRemove: (listener: HandlerListener<T>) => void;
 }
 
 /** Initial and maximum exponential backoff after a failed handler call. */
@@ -43,10 +43,10 @@ interface Failed<T> {
  * changed. Undelivered changes to an object are merged, so a slow handler costs at most one entry per object and always
  * sees the latest state. Calls to one handler never overlap, and handlers do not block each other.
  */
-export class HandlerFeed<T> implements HandlerRegistration {
+export class HandlerListener<T> implements HandlerRegistration {
   readonly synced: Promise<void>;
   readonly #handler: InformerHandler<T>;
-  readonly #options: HandlerFeedOptions<T>;
+  readonly #options: HandlerListenerOptions<T>;
   /** Initial objects, delivered before the queue. `#initialAt` is the next one to deliver. */
   #initial: RawObject<T>[] = [];
   #initialAt = 0;
@@ -60,7 +60,7 @@ export class HandlerFeed<T> implements HandlerRegistration {
   #removed = false;
   #draining: Promise<void> | undefined;
 
-  constructor(handler: InformerHandler<T>, options: HandlerFeedOptions<T>) {
+  constructor(handler: InformerHandler<T>, options: HandlerListenerOptions<T>) {
     this.#handler = handler;
     this.#options = options;
     this.#stopped = options.stopped;
@@ -270,7 +270,7 @@ export class HandlerFeed<T> implements HandlerRegistration {
 
   #call(key: string, call: Call<T>): void | Promise<void> {
     const handler = this.#handler;
-    if (handler.onKey === undefined) return this.#tell(call);
+    if (handler.onKey === undefined) return this.#dispatch(call);
     const { event } = call;
     const running = handler.onKey({
       key,
@@ -279,11 +279,11 @@ export class HandlerFeed<T> implements HandlerRegistration {
       resync: event === "update" && call.resync,
       missed: event === "delete" && call.missed,
     });
-    return running === undefined ? this.#tell(call) : running.then(() => this.#tell(call));
+    return running === undefined ? this.#dispatch(call) : running.then(() => this.#dispatch(call));
   }
 
   /** Decodes only if the handler has the method. New states are memoized, since the handler may look them up next. */
-  #tell(call: Call<T>): void | Promise<void> {
+  #dispatch(call: Call<T>): void | Promise<void> {
     const handler = this.#handler;
     switch (call.event) {
       case "add": {

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import type { ConfigMap, ResourceType } from "@meridian/kube";
 import { KubeClient } from "../client/kube-client.ts";
 import { configMaps } from "../testdata/informer-harness.ts";
-import { json, scriptedWorld } from "../testdata/scripted-http.ts";
-import type { ScriptedWorld } from "../testdata/scripted-http.ts";
+import { json, scriptedHarness } from "../testdata/scripted-http.ts";
+import type { ScriptedHarness } from "../testdata/scripted-http.ts";
 import { dropManagedFields } from "./managed-fields.ts";
 import { InformerFactory } from "./informer-factory.ts";
 import type { InformerFactoryOptions } from "./informer-factory.ts";
@@ -12,12 +12,12 @@ import type { InformerFactoryOptions } from "./informer-factory.ts";
 const secrets: ResourceType = { ...configMaps, plural: "secrets", kind: "Secret" };
 
 function factory(options: Partial<InformerFactoryOptions> = {}): {
-  readonly world: ScriptedWorld;
+  readonly harness: ScriptedHarness;
   readonly informers: InformerFactory;
   readonly lists: () => readonly string[];
   readonly pass: (ms: number) => Promise<void>;
 } {
-  const world = scriptedWorld(({ target }) => {
+  const harness = scriptedHarness(({ target }) => {
     if (target.includes("watch=1")) return { open: true };
     if (target.includes("/secrets")) return json({ kind: "Status", code: 403, reason: "Forbidden" }, 403);
     const namespace = /namespaces\/([^/]+)/.exec(target)?.[1] ?? "any";
@@ -30,20 +30,20 @@ function factory(options: Partial<InformerFactoryOptions> = {}): {
     };
     return json({ metadata: { resourceVersion: "7" }, items: [{ metadata }] });
   });
-  const client = new KubeClient(world.runtime, { origin: "https://h" });
+  const client = new KubeClient(harness.runtime, { origin: "https://h" });
   return {
-    world,
-    informers: new InformerFactory(world.runtime, { client, ...options }),
+    harness,
+    informers: new InformerFactory(harness.runtime, { client, ...options }),
     lists: () =>
-      world.requests.flatMap(({ target }) =>
+      harness.requests.flatMap(({ target }) =>
         target.includes("watch=1") ? [] : [target.split("?")[0] as string],
       ),
-    pass: (ms) => world.simulation.run({ untilMs: world.simulation.nowMs + ms }),
+    pass: (ms) => harness.simulation.run({ untilMs: harness.simulation.nowMs + ms }),
   };
 }
 
 test("equal selections share one informer and one list", async () => {
-  const { informers, lists, pass, world } = factory({ transform: dropManagedFields });
+  const { informers, lists, pass, harness } = factory({ transform: dropManagedFields });
   const first = informers.informer<ConfigMap>(configMaps);
   assert.equal(informers.informer(configMaps), first);
   assert.notEqual(informers.informer(configMaps, { namespace: "a" }), first);
@@ -66,13 +66,13 @@ test("equal selections share one informer and one list", async () => {
   await pass(1000);
   assert.ok(late.hasSynced, "an informer that is asked for later is started");
   stopping.abort(new Error("stopped"));
-  await world.simulation.complete(running);
+  await harness.simulation.complete(running);
   assert.ok(informers.informers.every(({ connected }) => !connected));
-  assert.equal(world.openBodies(), 0);
+  assert.equal(harness.openBodies(), 0);
 });
 
 test("many informers or namespaces cause no listener leak warning", async () => {
-  const { informers, pass, world } = factory();
+  const { informers, pass, harness } = factory();
   const warnings: string[] = [];
   const onWarning = ({ message }: Error): void => void warnings.push(message);
   process.on("warning", onWarning);
@@ -84,7 +84,7 @@ test("many informers or namespaces cause no listener leak warning", async () => 
   await pass(1000);
   assert.ok(informers.informers.every(({ connected }) => connected));
   stopping.abort();
-  await world.simulation.complete(running);
+  await harness.simulation.complete(running);
   await new Promise((resolve) => setImmediate(resolve));
   process.off("warning", onWarning);
   assert.deepEqual(warnings, []);
@@ -101,7 +101,7 @@ test("the factory's namespace is the default", async () => {
 
 test("a stop from onFailure stops all informers and rejects with the error", async () => {
   const heard: string[] = [];
-  const { informers, pass, world } = factory({
+  const { informers, pass, harness } = factory({
     onFailure: (_, { kind, next }) => {
       heard.push(`${kind} ${next}`);
       return heard.length === 2 ? "stop" : undefined;
@@ -112,7 +112,7 @@ test("a stop from onFailure stops all informers and rejects with the error", asy
   const running = informers.run(new AbortController().signal);
   const ended = assert.rejects(running, { name: "ApiError", reason: "Forbidden" });
   await pass(10_000);
-  await world.simulation.complete(ended);
+  await harness.simulation.complete(ended);
   assert.deepEqual(heard, ["other list", "other list"]);
   assert.ok(configs.hasSynced && !configs.connected && !refused.hasSynced);
   assert.match(refused.status.lastFailure?.message ?? "", /cannot list secrets.*403 Forbidden/);

@@ -73,18 +73,18 @@ export class InformerFactory {
    * @throws the error for which `onFailure` returned `stop`, after stopping the other informers
    */
   async run(signal: AbortSignal): Promise<void> {
-    using bounds = deadlineSignal(this.#runtime.clock, { signal });
-    setMaxListeners(0, bounds.signal); // One listener per informer is expected, so disable the leak warning.
+    using stopping = deadlineSignal(this.#runtime.clock, { signal });
+    setMaxListeners(0, stopping.signal); // One listener per informer is expected, so disable the leak warning.
     const running = new Set<Promise<void>>();
     let failure: { readonly error: unknown } | undefined;
     const ended = new Promise<void>((resolve) => {
-      if (bounds.signal.aborted) resolve();
-      else bounds.signal.addEventListener("abort", () => resolve(), { once: true });
+      if (stopping.signal.aborted) resolve();
+      else stopping.signal.addEventListener("abort", () => resolve(), { once: true });
     });
     this.#start = (informer) => {
-      const run = informer.run(bounds.signal).catch((error: unknown) => {
+      const run = informer.run(stopping.signal).catch((error: unknown) => {
         failure ??= { error };
-        bounds.abort(error);
+        stopping.abort(error);
       });
       running.add(run);
       void run.finally(() => running.delete(run));

@@ -48,7 +48,7 @@ export interface KeyQueue {
 }
 
 /** Initial and resync events have low priority, so that they do not delay real changes. */
-const noNewsPriority: number = -100;
+const lowPriority: number = -100;
 
 /**
  * Returns a handler that enqueues keys for each add, update and delete. `keysOf` is applied to both the old and the new
@@ -60,11 +60,11 @@ export function enqueueKeys<T>(
   keysOf?: (object: T) => Iterable<string>,
 ): InformerHandler<T> {
   if (keysOf === undefined) {
-    return { onKey: ({ key, initial, resync }) => queue.enqueue(key, urgency(initial || resync)) };
+    return { onKey: ({ key, initial, resync }) => queue.enqueue(key, priorityOptions(initial || resync)) };
   }
-  const enqueue = (objects: readonly T[], isNoNews: boolean): void => {
+  const enqueue = (objects: readonly T[], isUnchanged: boolean): void => {
     for (const key of new Set(objects.flatMap((object) => [...keysOf(object)])))
-      queue.enqueue(key, urgency(isNoNews));
+      queue.enqueue(key, priorityOptions(isUnchanged));
   };
   return {
     onAdd: (object, { initial }) => enqueue([object], initial),
@@ -73,6 +73,6 @@ export function enqueueKeys<T>(
   };
 }
 
-function urgency(isNoNews: boolean): { readonly priority?: number } {
-  return isNoNews ? { priority: noNewsPriority } : {};
+function priorityOptions(isUnchanged: boolean): { readonly priority?: number } {
+  return isUnchanged ? { priority: lowPriority } : {};
 }

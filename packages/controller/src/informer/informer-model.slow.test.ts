@@ -7,8 +7,8 @@ import { dropManagedFields } from "./managed-fields.ts";
 const runs = Number(process.env["MERIDIAN_RUNS"] ?? 60);
 
 const transforms: Readonly<Record<string, (object: ConfigMap) => ConfigMap>> = {
-  "managed fields are cut out of": dropManagedFields,
-  "each object is decoded and written again in": (object) => dropManagedFields(object),
+  "removing managedFields from the bytes gives": dropManagedFields,
+  "a decoding transform gives": (object) => dropManagedFields(object),
 };
 
 for (const [name, transform] of Object.entries(transforms)) {
@@ -24,20 +24,20 @@ for (const [name, transform] of Object.entries(transforms)) {
         data: { text: "é".repeat(value % 50), value: String(value) },
       }),
       subject: () => {
-        const told = new Map<string | undefined, ConfigMap>();
+        const observed = new Map<string | undefined, ConfigMap>();
         const tell = (object: ConfigMap): void => {
           assert.equal(object.metadata.managedFields, undefined);
-          told.set(object.metadata.name, object);
+          observed.set(object.metadata.name, object);
         };
         return {
           handler: {
             onAdd: tell,
             onUpdate(old, object) {
               // This would catch bytes corrupted by compaction or by reusing a slab too early.
-              assert.deepEqual(old, told.get(object.metadata.name));
+              assert.deepEqual(old, observed.get(object.metadata.name));
               tell(object);
             },
-            onDelete: ({ metadata }) => void told.delete(metadata.name),
+            onDelete: ({ metadata }) => void observed.delete(metadata.name),
           },
         };
       },

@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ConfigMap } from "@meridian/kube";
 import { KubeClient } from "../client/kube-client.ts";
-import { configMaps, fleet } from "../testdata/informer-harness.ts";
-import { json, scriptedWorld } from "../testdata/scripted-http.ts";
+import { configMaps, informerHarness } from "../testdata/informer-harness.ts";
+import { json, scriptedHarness } from "../testdata/scripted-http.ts";
 import type { BodyStep } from "../testdata/scripted-http.ts";
 import { Informer } from "./informer.ts";
 
 const never = (): AbortSignal => new AbortController().signal;
 
 test("waitForVersion resolves when the cache reaches the version, by any route", async () => {
-  const { truth, informer, start, pass, simulation } = await fleet();
+  const { truth, informer, start, pass, simulation } = await informerHarness();
   truth.put("a", { v: "1" });
   const reached: string[] = [];
   const wait = (what: string, version: number): void => {
@@ -45,7 +45,7 @@ test("waitForVersion resolves when the cache reaches the version, by any route",
 });
 
 test("aborting waitForVersion rejects and leaks nothing", async () => {
-  const { informer, start, pass, truth, simulation } = await fleet();
+  const { informer, start, pass, truth, simulation } = await informerHarness();
   start();
   await pass(1000);
   const stopping = new AbortController();
@@ -68,7 +68,7 @@ test("a multi-namespace cache has the oldest version and syncs when all namespac
   const event = (namespace: string, version: string): BodyStep => ({
     send: { type: "MODIFIED", object: { kind: "ConfigMap", ...objects(namespace, version) } },
   });
-  const { simulation, runtime, requests } = scriptedWorld(({ target }) => {
+  const { simulation, runtime, requests } = scriptedHarness(({ target }) => {
     const namespace = target.includes("/namespaces/a/") ? "a" : "b";
     if (target.includes("watch=1")) {
       return namespace === "a"
@@ -83,21 +83,21 @@ test("a multi-namespace cache has the oldest version and syncs when all namespac
     type: configMaps,
     namespaces: ["a", "b"],
   });
-  const told: string[] = [];
+  const observed: string[] = [];
   informer.addHandler({
     onKey: ({ key, event, initial }) =>
-      void told.push(`${event} ${key} ${informer.lister.get(key)?.metadata.resourceVersion} ${initial}`),
+      void observed.push(`${event} ${key} ${informer.lister.get(key)?.metadata.resourceVersion} ${initial}`),
   });
   const pass = (ms: number): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });
   void informer.run(never());
   await pass(1000);
   assert.deepEqual(
-    [informer.hasSynced, informer.version, informer.connected, told.length],
+    [informer.hasSynced, informer.version, informer.connected, observed.length],
     [false, "", false, 0],
   );
   assert.equal(informer.lagMs(), Infinity);
   await pass(2000);
-  assert.deepEqual(told, ["add a/o 6 true", "add b/o 4 true", "update b/o 9 false"]);
+  assert.deepEqual(observed, ["add a/o 6 true", "add b/o 4 true", "update b/o 9 false"]);
   assert.deepEqual([informer.hasSynced, informer.version, informer.connected], [true, "6", true]);
   assert.ok(!informer.hasReached("9"));
   await pass(4000);

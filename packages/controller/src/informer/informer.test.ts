@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { conflict, objectKey } from "@meridian/kube";
 import type { ConfigMap } from "@meridian/kube";
-import { fleet } from "../testdata/informer-harness.ts";
+import { informerHarness } from "../testdata/informer-harness.ts";
 import { refusals } from "../testdata/config-map-server.ts";
 import { enqueueKeys } from "./informer-handler.ts";
 import type { InformerHandler } from "./informer-handler.ts";
@@ -28,7 +28,7 @@ function recorder(): {
 }
 
 test("lists, watches, and notifies handlers in order", async () => {
-  const { truth, informer, start, pass, isEqual, stop } = await fleet({ pageSize: 2 });
+  const { truth, informer, start, pass, isEqual, stop } = await informerHarness({ pageSize: 2 });
   for (const name of ["a", "b", "c", "d", "e"]) truth.put(name, { v: "1" });
   const { handler, take } = recorder();
   const registration = informer.addHandler(handler);
@@ -54,7 +54,7 @@ test("lists, watches, and notifies handlers in order", async () => {
 });
 
 test("items have apiVersion and kind and are deeply frozen", async () => {
-  const { truth, informer, start, pass } = await fleet();
+  const { truth, informer, start, pass } = await informerHarness();
   truth.put("a", { v: "1" });
   start();
   await pass(1000);
@@ -64,7 +64,7 @@ test("items have apiVersion and kind and are deeply frozen", async () => {
 });
 
 test("a late handler receives the existing objects and later changes, and can be removed", async () => {
-  const { truth, informer, start, pass } = await fleet();
+  const { truth, informer, start, pass } = await informerHarness();
   truth.put("a", { v: "1" });
   start();
   await pass(1000);
@@ -85,7 +85,7 @@ test("a late handler receives the existing objects and later changes, and can be
 });
 
 test("missed deletes carry the last known state, and a recreated object is a delete and an add", async () => {
-  const { truth, informer, start, pass, isEqual } = await fleet();
+  const { truth, informer, start, pass, isEqual } = await informerHarness();
   for (const name of ["gone", "replaced", "changed", "same"]) truth.put(name, { v: "1" });
   const { handler, take } = recorder();
   informer.addHandler(handler);
@@ -113,7 +113,7 @@ test("missed deletes carry the last known state, and a recreated object is a del
 });
 
 test("an unchanged relist calls no handler", async () => {
-  const { truth, informer, start, pass } = await fleet();
+  const { truth, informer, start, pass } = await informerHarness();
   truth.put("a", { v: "1" });
   const { handler, take } = recorder();
   informer.addHandler(handler);
@@ -131,7 +131,7 @@ test("an unchanged relist calls no handler", async () => {
 });
 
 test("bookmarks let an idle watch resume after a compaction", async () => {
-  const { truth, informer, start, pass } = await fleet();
+  const { truth, informer, start, pass } = await informerHarness();
   truth.put("a", { v: "1" });
   start();
   await pass(1000);
@@ -145,7 +145,7 @@ test("bookmarks let an idle watch resume after a compaction", async () => {
 });
 
 test("each handler is resynced at its own period", async () => {
-  const { truth, informer, start, pass } = await fleet();
+  const { truth, informer, start, pass } = await informerHarness();
   truth.put("a", { v: "1" });
   const [often, never] = [recorder(), recorder()];
   informer.addHandler(often.handler, { resyncMs: 10_000 });
@@ -157,7 +157,7 @@ test("each handler is resynced at its own period", async () => {
 });
 
 test("a handler that throws or rejects is logged, and no handler misses an event", async () => {
-  const { truth, informer, start, pass, logged } = await fleet();
+  const { truth, informer, start, pass, logged } = await informerHarness();
   truth.put("a", { v: "1" });
   truth.put("b", { v: "1" });
   const { handler, take } = recorder();
@@ -182,7 +182,7 @@ test("a handler that throws or rejects is logged, and no handler misses an event
 });
 
 test("a slow handler is called sequentially, with its pending changes merged", async () => {
-  const { truth, informer, start, pass, runtime } = await fleet();
+  const { truth, informer, start, pass, runtime } = await informerHarness();
   truth.put("a", { v: "1" });
   truth.put("b", { v: "1" });
   const lines: string[] = [];
@@ -213,7 +213,7 @@ test("a slow handler is called sequentially, with its pending changes merged", a
 });
 
 test("indexes stay consistent for objects cached before and after addIndex", async () => {
-  const { truth, informer, start, pass, logged } = await fleet();
+  const { truth, informer, start, pass, logged } = await informerHarness();
   truth.put("a", { v: "x" });
   truth.put("b", { v: "x" });
   informer.addIndex("v", ({ data }) => (data?.["v"] === "bad" ? fail() : [data?.["v"] ?? "", "all"]));
@@ -260,7 +260,7 @@ test("a transform is applied, and its failure is only logged", async () => {
     if (object.metadata.name === "b") fail();
     return { ...object, data: { v: "short" } };
   };
-  const { truth, informer, start, pass } = await fleet({ transform });
+  const { truth, informer, start, pass } = await informerHarness({ transform });
   truth.put("a", { v: "long" });
   truth.put("b", { v: "long" });
   start();
@@ -273,7 +273,7 @@ test("a transform is applied, and its failure is only logged", async () => {
 });
 
 test("a stopped informer calls no handler, stays readable, and resumes from its cache", async () => {
-  const { truth, informer, start, stop, pass, isEqual, simulation } = await fleet();
+  const { truth, informer, start, stop, pass, isEqual, simulation } = await informerHarness();
   truth.put("a", { v: "1" });
   const { handler, take } = recorder();
   informer.addHandler(handler);
@@ -296,7 +296,9 @@ test("a stopped informer calls no handler, stays readable, and resumes from its 
 });
 
 test("a stopped informer leaves no timer or open request", async () => {
-  const { truth, informer, start, stop, pass, simulation, client } = await fleet({ resyncMs: 1000 });
+  const { truth, informer, start, stop, pass, simulation, client } = await informerHarness({
+    resyncMs: 1000,
+  });
   truth.put("a", { v: "1" });
   informer.addHandler({});
   start();
@@ -308,7 +310,7 @@ test("a stopped informer leaves no timer or open request", async () => {
 });
 
 test("a streaming list gives the same cache as a regular list", async () => {
-  const { truth, informer, start, pass, isEqual } = await fleet({ watchList: true });
+  const { truth, informer, start, pass, isEqual } = await informerHarness({ watchList: true });
   for (const name of ["a", "b", "c"]) truth.put(name, { v: "1" });
   const { handler, take } = recorder();
   informer.addHandler(handler);
@@ -323,7 +325,7 @@ test("a streaming list gives the same cache as a regular list", async () => {
 });
 
 test("watches and other requests do not wait for each other", async () => {
-  const { truth, informer, start, pass, client, simulation } = await fleet();
+  const { truth, informer, start, pass, client, simulation } = await informerHarness();
   start();
   await pass(1000);
   truth.refusals.push(conflict({ group: "", plural: "configmaps" }, "x"));

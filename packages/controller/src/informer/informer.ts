@@ -13,12 +13,12 @@ import type {
   FailureVerdict,
   ReflectorCounts,
 } from "../reflector/reflector-options.ts";
-import { CopyPart } from "./cache-partition.ts";
+import { CachePartition } from "./cache-partition.ts";
 import type { Change } from "./delivery.ts";
-import { HandlerFeed } from "./handler-listener.ts";
+import { HandlerListener } from "./handler-listener.ts";
 import type { HandlerRegistration, InformerHandler } from "./informer-handler.ts";
 import type { IndexFunction, Lister } from "./lister.ts";
-import { RawCopy } from "./raw-cache.ts";
+import { RawCache } from "./raw-cache.ts";
 import { VersionWaiters } from "./version-waiters.ts";
 
 /** The parts of the runtime that an informer uses. */
@@ -99,7 +99,7 @@ export interface InformerStatus extends ReflectorCounts {
 /** The same minimum resync period as in client-go. */
 const resyncMsMin = 1_000;
 
-interface Feed {
+interface ResyncSchedule {
   readonly resyncMs: number | undefined;
   cancelResync: () => void;
 }
@@ -133,8 +133,8 @@ export class Informer<T extends KubeObject = KubeObject> {
   readonly #log: Logger;
   readonly #options: InformerOptions<T>;
   readonly #reflectors: readonly Reflector[];
-  readonly #copy: RawCopy<T>;
-  readonly #feeds = new Map<HandlerFeed<T>, Feed>();
+  readonly #cache: RawCache<T>;
+  readonly #listeners = new Map<HandlerListener<T>, ResyncSchedule>();
   readonly #waiters = new VersionWaiters((version) => this.hasReached(version));
   #resolveSynced: () => void = () => {};
   /** The number of partitions that have not synced yet. */
@@ -149,13 +149,13 @@ export class Informer<T extends KubeObject = KubeObject> {
     this.#clock = runtime.clock;
     this.#log = runtime.log.child({ informer: describeTarget(type, { namespace: places.join(",") }) });
     this.#options = options;
-    this.#copy = new RawCopy<T>({
+    this.#cache = new RawCache<T>({
       type,
       transform: options.transform,
       onTransformError: (error, about) => this.#report("transform failed", error, about),
       onIndexError: (error, about) => this.#report("index function failed", error, about),
     });
-    this.lister = this.#copy.store;
+    this.lister = this.#cache.store;
     this.synced = new Promise((resolve) => (this.#resolveSynced = resolve));
     this.#incomplete = places.length;
     this.#reflectors = places.map((place) => this.#reflector(runtime, place, places.length > 1));
@@ -189,8 +189,8 @@ export class Informer<T extends KubeObject = KubeObject> {
   get status(): InformerStatus {
     return {
       ...this.#reflectors.map(({ counts }) => counts).reduce(sumOf),
-      objects: this.#copy.store.size,
-      bytes: this.#copy.bytes,
+      objects: this.#cache.store.size,
+      bytes: this.#cache.bytes,
       version: this.version,
       connected: this.connected,
       hasSynced: this.hasSynced,
@@ -241,24 +241,24 @@ export class Informer<T extends KubeObject = KubeObject> {
    * gaps or duplicates. Calls start once the informer runs.
    */
   addHandler(handler: InformerHandler<T>, options: { readonly resyncMs?: number } = {}): HandlerRegistration {
-    const feed = new HandlerFeed<T>(handler, {
+    const listener = new HandlerListener<T>(handler, {
       clock: this.#clock,
-      objects: this.#copy,
+      objects: this.#cache,
       stopped: !this.#running,
       onError: (error, about) => this.#report("handler failed", error, about),
       onRemove: (removed) => {
-        this.#feeds.get(removed)?.cancelResync();
-        this.#feeds.delete(removed);
+        this.#listeners.get(removed)?.cancelResync();
+        this.#listeners.delete(removed);
       },
     });
     const resyncMs = options.resyncMs ?? this.#options.resyncMs;
-    this.#feeds.set(feed, {
+    this.#listeners.set(listener, {
       resyncMs: resyncMs === undefined ? undefined : Math.max(resyncMs, resyncMsMin),
       cancelResync: noop,
     });
-    if (this.#running) this.#scheduleResync(feed);
-    if (this.hasSynced) feed.present(this.#copy.objects());
-    return feed;
+    if (this.#running) this.#scheduleResync(listener);
+    if (this.hasSynced) listener.present(this.#cache.objects());
+    return listener;
   }
 
   /**
@@ -267,7 +267,7 @@ export class Informer<T extends KubeObject = KubeObject> {
    * @throws ControllerError `IndexConflict`
    */
   addIndex(name: string, valuesOf: IndexFunction<T>): void {
-    this.#copy.store.addIndex(name, valuesOf);
+    this.#cache.store.addIndex(name, valuesOf);
   }
 
   /**
@@ -284,18 +284,18 @@ export class Informer<T extends KubeObject = KubeObject> {
       );
     }
     this.#running = true;
-    for (const feed of this.#feeds.keys()) {
-      feed.resume();
-      this.#scheduleResync(feed);
+    for (const listener of this.#listeners.keys()) {
+      listener.resume();
+      this.#scheduleResync(listener);
     }
-    using bounds = deadlineSignal(this.#clock, { signal });
-    setMaxListeners(0, bounds.signal); // One listener per namespace is expected, so disable the leak warning.
+    using stopping = deadlineSignal(this.#clock, { signal });
+    setMaxListeners(0, stopping.signal); // One listener per namespace is expected, so disable the leak warning.
     const follow = async (reflector: Reflector): Promise<void> => {
       try {
-        await reflector.run(bounds.signal);
+        await reflector.run(stopping.signal);
       } catch (error) {
         // If one reflector stops, stop the others too.
-        bounds.abort(error);
+        stopping.abort(error);
         throw error;
       }
     };
@@ -304,14 +304,14 @@ export class Informer<T extends KubeObject = KubeObject> {
       for (const end of ends) if (end.status === "rejected") throw end.reason;
     } finally {
       this.#running = false;
-      for (const entry of this.#feeds.values()) entry.cancelResync();
-      await Promise.all(Array.from(this.#feeds.keys(), (feed) => feed.stop()));
+      for (const entry of this.#listeners.values()) entry.cancelResync();
+      await Promise.all(Array.from(this.#listeners.keys(), (listener) => listener.stop()));
     }
   }
 
   #reflector(runtime: InformerRuntime, namespace: string | undefined, isPart: boolean): Reflector {
     const { client, type, labelSelector, fieldSelector } = this.#options;
-    const target = new CopyPart<T>(this.#copy, {
+    const target = new CachePartition<T>(this.#cache, {
       onComplete: () => this.#onComplete(),
       onChanges: (changes) => this.#publish(changes),
       onProgress: () => this.#waiters.check(),
@@ -341,22 +341,22 @@ export class Informer<T extends KubeObject = KubeObject> {
 
   #onComplete(): void {
     if (--this.#incomplete > 0) return;
-    for (const feed of this.#feeds.keys()) feed.present(this.#copy.objects());
+    for (const listener of this.#listeners.keys()) listener.present(this.#cache.objects());
     this.#resolveSynced();
   }
 
   #publish(changes: readonly Change<T>[]): void {
     // Changes before the first sync reach handlers as part of the initial objects.
     if (!this.hasSynced) return;
-    for (const feed of this.#feeds.keys()) feed.change(changes);
+    for (const listener of this.#listeners.keys()) listener.change(changes);
   }
 
-  #scheduleResync(feed: HandlerFeed<T>): void {
-    const entry = this.#feeds.get(feed);
+  #scheduleResync(listener: HandlerListener<T>): void {
+    const entry = this.#listeners.get(listener);
     if (entry?.resyncMs === undefined) return;
     entry.cancelResync = this.#clock.after(entry.resyncMs, () => {
-      if (feed.hasSynced) feed.resync(this.#copy.entries());
-      this.#scheduleResync(feed);
+      if (listener.hasSynced) listener.resync(this.#cache.entries());
+      this.#scheduleResync(listener);
     });
   }
 

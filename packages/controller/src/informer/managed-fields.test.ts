@@ -4,12 +4,12 @@ import type { KubeObject } from "@meridian/kube";
 import fc from "fast-check";
 import { ObjectReader } from "../client/object-reader.ts";
 import type { ObjectReading } from "../client/object-reading.ts";
-import { ManagedFieldsCutter, dropManagedFields } from "./managed-fields.ts";
+import { JsonManagedFieldsRemover, dropManagedFields } from "./managed-fields.ts";
 
 const managedFields = [{ manager: "m", fieldsV1: { "f:data": { ".": {}, 'f:"}]': {} } } }];
 
 test("removing managedFields from JSON bytes matches removing them after decoding", () => {
-  const cutter = new ManagedFieldsCutter();
+  const remover = new JsonManagedFieldsRemover();
   const fields = fc.dictionary(fc.string(), fc.jsonValue(), { maxKeys: 3 });
   fc.assert(
     fc.property(
@@ -37,10 +37,10 @@ test("removing managedFields from JSON bytes matches removing them after decodin
           octets,
           start: 1,
           end: octets.length - 1,
-          ascii: octets.every((octet) => octet < 128),
+          ascii: octets.every((byte) => byte < 128),
         };
         const reading = new ObjectReader({ namespaced: true }).read(span) as ObjectReading;
-        const cut = cutter.cut(reading);
+        const cut = remover.cut(reading);
         if (cut === undefined) {
           assert.match(octets.toString(), /\\|[^\x20-\x7e]/, "only what is not plain is left to others");
           return;

@@ -23,12 +23,12 @@ export function dropManagedFields<T extends KubeObject>(object: T): T {
 
 const comma = 0x2c;
 const openBrace = 0x7b;
-const octetsOf = (text: string): Uint8Array => new TextEncoder().encode(text);
-const metadataName: Uint8Array = octetsOf('metadata"');
-const managedFieldsName: Uint8Array = octetsOf('managedFields"');
+const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
+const metadataName: Uint8Array = bytesOf('metadata"');
+const managedFieldsName: Uint8Array = bytesOf('managedFields"');
 
 /** Removes `metadata.managedFields` from encoded JSON. Each result is valid until the next call. */
-export class ManagedFieldsCutter {
+export class JsonManagedFieldsRemover {
   #octets: Buffer = Buffer.alloc(0);
 
   /** Returns `undefined` if the JSON is unusual and the object must be decoded instead. */

@@ -3,7 +3,7 @@ export class ObjectIndex<T> {
   readonly #valuesOf: (object: T) => Iterable<string>;
   readonly #keys = new Map<string, Set<string>>();
   /** The values indexed for each key, so that deletion need not call the index function again. */
-  readonly #filed = new Map<string, readonly string[]>();
+  readonly #valuesByKey = new Map<string, readonly string[]>();
 
   constructor(valuesOf: (object: T) => Iterable<string>) {
     this.#valuesOf = valuesOf;
@@ -18,7 +18,7 @@ export class ObjectIndex<T> {
     this.delete(key);
     const values = [...new Set(this.#valuesOf(object))];
     if (values.length === 0) return;
-    this.#filed.set(key, values);
+    this.#valuesByKey.set(key, values);
     for (const value of values) {
       const keys = this.#keys.get(value);
       if (keys === undefined) this.#keys.set(value, new Set([key]));
@@ -27,12 +27,12 @@ export class ObjectIndex<T> {
   }
 
   delete(key: string): void {
-    for (const value of this.#filed.get(key) ?? []) {
+    for (const value of this.#valuesByKey.get(key) ?? []) {
       const keys = this.#keys.get(value);
       keys?.delete(key);
       if (keys?.size === 0) this.#keys.delete(value);
     }
-    this.#filed.delete(key);
+    this.#valuesByKey.delete(key);
   }
 }
 

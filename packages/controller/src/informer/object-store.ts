@@ -80,7 +80,7 @@ export class ObjectStore<T> implements Lister<T> {
     }
     const index = new ObjectIndex<T>(valuesOf);
     this.#indexes.set(name, index);
-    for (const [key, object] of this.#objects) this.#file({ name, index }, key, object);
+    for (const [key, object] of this.#objects) this.#index({ name, index }, key, object);
   }
 
   /** Fills an empty store, taking ownership of the map. */
@@ -88,14 +88,14 @@ export class ObjectStore<T> implements Lister<T> {
     this.#objects = objects;
     if (this.#namespaces !== undefined) for (const key of objects.keys()) this.#namespaces.put(key, key);
     for (const [name, index] of this.#indexes) {
-      for (const [key, object] of objects) this.#file({ name, index }, key, object);
+      for (const [key, object] of objects) this.#index({ name, index }, key, object);
     }
   }
 
   put(key: string, object: RawObject<T>): void {
     this.#objects.set(key, object);
     this.#namespaces?.put(key, key);
-    for (const [name, index] of this.#indexes) this.#file({ name, index }, key, object);
+    for (const [name, index] of this.#indexes) this.#index({ name, index }, key, object);
   }
 
   delete(key: string): void {
@@ -104,7 +104,7 @@ export class ObjectStore<T> implements Lister<T> {
     for (const index of this.#indexes.values()) index.delete(key);
   }
 
-  #file(
+  #index(
     at: { readonly name: string; readonly index: ObjectIndex<T> },
     key: string,
     object: RawObject<T>,

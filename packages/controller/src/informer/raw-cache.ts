@@ -2,13 +2,13 @@ import { apiVersionOf, freeze, objectKey } from "@meridian/kube";
 import type { KubeObject, ResourceType } from "@meridian/kube";
 import { compactVersion, readingOf } from "../client/object-reading.ts";
 import type { ObjectReading } from "../client/object-reading.ts";
-import { ManagedFieldsCutter, dropManagedFields } from "./managed-fields.ts";
+import { JsonManagedFieldsRemover, dropManagedFields } from "./managed-fields.ts";
 import { ObjectStore } from "./object-store.ts";
 import type { OnIndexError } from "./object-store.ts";
-import { OctetArena } from "./slab-arena.ts";
+import { SlabArena } from "./slab-arena.ts";
 import type { CompleteObject, RawObject } from "./raw-object.ts";
 
-export interface RawCopyOptions<T> {
+export interface RawCacheOptions<T> {
   readonly type: ResourceType;
   readonly transform: ((object: T) => T) | undefined;
   readonly onTransformError: (error: unknown, about: { readonly key: string }) => void;
@@ -16,17 +16,17 @@ export interface RawCopyOptions<T> {
 }
 
 /** An informer's cache: the indexed store and the arena that holds the objects' bytes. */
-export class RawCopy<T extends KubeObject> {
+export class RawCache<T extends KubeObject> {
   readonly store: ObjectStore<T>;
-  readonly #options: RawCopyOptions<T>;
-  readonly #arena: OctetArena<T>;
+  readonly #options: RawCacheOptions<T>;
+  readonly #arena: SlabArena<T>;
   readonly #complete: CompleteObject;
-  readonly #cutter = new ManagedFieldsCutter();
+  readonly #remover = new JsonManagedFieldsRemover();
 
-  constructor(options: RawCopyOptions<T>) {
+  constructor(options: RawCacheOptions<T>) {
     this.#options = options;
     this.#complete = completeObject(options.type);
-    this.#arena = new OctetArena<T>(this.#complete);
+    this.#arena = new SlabArena<T>(this.#complete);
     this.store = new ObjectStore<T>(options.onIndexError);
   }
 
@@ -87,7 +87,7 @@ export class RawCopy<T extends KubeObject> {
 
   #cut(reading: ObjectReading): ObjectReading | undefined {
     const { withoutManagedFields } = reading.format;
-    return withoutManagedFields === undefined ? this.#cutter.cut(reading) : withoutManagedFields(reading);
+    return withoutManagedFields === undefined ? this.#remover.cut(reading) : withoutManagedFields(reading);
   }
 
   #decode({ format, octets, start, end }: ObjectReading): T {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KubeObject } from "@meridian/kube";
 import { ObjectReader } from "../client/object-reader.ts";
-import { OctetArena } from "./slab-arena.ts";
+import { SlabArena } from "./slab-arena.ts";
 import type { RawObject } from "./raw-object.ts";
 import { freezeTree } from "./raw-object.ts";
 
@@ -11,7 +11,7 @@ function rawObject(text: string): RawObject<KubeObject> {
   const span = { octets, start: 0, end: octets.length, ascii: octets.length === text.length };
   const reading = new ObjectReader({ namespaced: true, kind: "Pod" }).read(span);
   assert.ok(reading !== undefined);
-  return new OctetArena<KubeObject>((value) => value).put(reading, reading.key);
+  return new SlabArena<KubeObject>((value) => value).put(reading, reading.key);
 }
 
 const metadata = `"name":"a","namespace":"n","uid":"u","resourceVersion":"5"`;

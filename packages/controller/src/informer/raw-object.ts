@@ -105,7 +105,7 @@ export class RawObject<T> {
 
   /** Whether both have the same UID, as opposed to one being recreated under the same name. */
   hasUidOf(other: RawObject<T>): boolean {
-    return sameOctets(
+    return sameBytes(
       { octets: this.slab.octets, start: this.at + this.#uidAt, length: this.#uidLength },
       { octets: other.slab.octets, start: other.at + other.#uidAt, length: other.#uidLength },
     );
@@ -116,7 +116,7 @@ export class RawObject<T> {
     return (
       this.version === reading.version &&
       this.version !== "" &&
-      sameOctets(
+      sameBytes(
         { octets: this.slab.octets, start: this.at + this.#uidAt, length: this.#uidLength },
         { octets: reading.octets, start: reading.uidStart, length: reading.uidEnd - reading.uidStart },
       )
@@ -124,13 +124,13 @@ export class RawObject<T> {
   }
 }
 
-interface OctetRange {
+interface ByteRange {
   readonly octets: Uint8Array;
   readonly start: number;
   readonly length: number;
 }
 
-function sameOctets(a: OctetRange, b: OctetRange): boolean {
+function sameBytes(a: ByteRange, b: ByteRange): boolean {
   if (a.length !== b.length) return false;
   for (let at = 0; at < a.length; at++) if (a.octets[a.start + at] !== b.octets[b.start + at]) return false;
   return true;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { ConfigMap } from "@meridian/kube";
 import fc from "fast-check";
 import { readingOf } from "../client/object-reading.ts";
-import { OctetArena } from "./slab-arena.ts";
+import { SlabArena } from "./slab-arena.ts";
 import type { RawObject } from "./raw-object.ts";
 
 const object = (name: string, size: number): ConfigMap => ({
@@ -13,7 +13,7 @@ const object = (name: string, size: number): ConfigMap => ({
   data: { text: "é".repeat(size) },
 });
 
-const newArena = (): OctetArena<ConfigMap> => new OctetArena((value) => value);
+const newArena = (): SlabArena<ConfigMap> => new SlabArena((value) => value);
 
 test("referenced objects stay intact through any puts and releases", () => {
   fc.assert(

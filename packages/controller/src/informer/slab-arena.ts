@@ -14,7 +14,7 @@ const liveShareMin = 0.75;
  * holes. A slab with too many is compacted by moving its live objects out, which copies at most three bytes per byte
  * stored. Emptied slabs are reused, so churn allocates no new memory.
  */
-export class OctetArena<T> {
+export class SlabArena<T> {
   readonly #complete: CompleteObject;
   /** The slab that is being filled. */
   #open: Slab;
@@ -58,10 +58,10 @@ export class OctetArena<T> {
     object.slab = noSlab;
     slab.live -= object.length;
     this.#live -= object.length;
-    if (slab !== this.#open && slab.live < slab.filled * liveShareMin) this.#empty(slab);
+    if (slab !== this.#open && slab.live < slab.filled * liveShareMin) this.#compact(slab);
   }
 
-  #empty(slab: Slab): void {
+  #compact(slab: Slab): void {
     for (const object of slab.objects) {
       if (object.holders === 0) continue;
       const to = this.#slabFor(object.length);
@@ -97,7 +97,7 @@ export class OctetArena<T> {
     const spare = bytes === slabBytesMax ? this.#spare.pop() : undefined;
     if (spare === undefined) this.#bytes += bytes;
     this.#open = newSlab(spare ?? Buffer.allocUnsafeSlow(bytes), this.#complete);
-    if (full.live < full.filled * liveShareMin || full.filled === 0) this.#empty(full);
+    if (full.live < full.filled * liveShareMin || full.filled === 0) this.#compact(full);
     return this.#slabFor(length);
   }
 }

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Runtime } from "@meridian/runtime";
 import type { SimNode } from "@meridian/runtime/sim";
 import fc from "fast-check";
-import { ElectionWorld } from "../testdata/election-harness.ts";
+import { ElectionHarness } from "../testdata/election-harness.ts";
 import type { Runner } from "../testdata/election-harness.ts";
 
 const runs = Number(process.env["MERIDIAN_RUNS"] ?? 60);
@@ -86,15 +86,15 @@ interface Scenario {
 /** A node and the candidate that runs on it. */
 class Place {
   readonly node: SimNode;
-  readonly #world: ElectionWorld;
+  readonly #harness: ElectionHarness;
   readonly #trusting: boolean;
   runner: Runner | undefined;
   /** The simulation time at which it last resumed from a pause. */
   resumedAtMs = -Infinity;
   suspended = false;
 
-  constructor(world: ElectionWorld, node: SimNode, trusting: boolean) {
-    this.#world = world;
+  constructor(harness: ElectionHarness, node: SimNode, trusting: boolean) {
+    this.#harness = harness;
     this.node = node;
     this.#trusting = trusting;
   }
@@ -102,7 +102,7 @@ class Place {
   start(): void {
     if (this.runner?.outcome() === "runs") return;
     if (!this.node.running) this.node.restart();
-    this.runner = this.#world.run(this.node);
+    this.runner = this.#harness.run(this.node);
   }
 
   crash(): void {
@@ -119,7 +119,7 @@ class Place {
   resume(): void {
     if (!this.node.paused) return;
     this.node.resume();
-    this.resumedAtMs = this.#world.simulation.nowMs;
+    this.resumedAtMs = this.#harness.simulation.nowMs;
   }
 
   /** Whether the process would act as the leader right now. */
@@ -130,18 +130,18 @@ class Place {
     // After a pause, the term's timer aborts the signal before any other timer fires. After a suspend, that takes up to
     // one second.
     const graceMs = this.suspended ? 1_001 / rate : 0;
-    if (this.#world.simulation.nowMs - this.resumedAtMs <= graceMs) return term.leading;
+    if (this.#harness.simulation.nowMs - this.resumedAtMs <= graceMs) return term.leading;
     return !term.signal.aborted;
   }
 }
 
 async function play(acts: readonly Act[], scenario: Scenario): Promise<{ readonly terms: number }> {
-  const world = await ElectionWorld.start(scenario.seed);
-  const { simulation } = world;
+  const harness = await ElectionHarness.start(scenario.seed);
+  const { simulation } = harness;
   const places = new Map<Machine, Place>(
     machines.map((name, index) => {
-      const node = world.machine(name, `10.0.0.${index + 2}`, scenario.rates[index] ?? 1);
-      return [name, new Place(world, node, scenario.trusting)];
+      const node = harness.machine(name, `10.0.0.${index + 2}`, scenario.rates[index] ?? 1);
+      return [name, new Place(harness, node, scenario.trusting)];
     }),
   );
   const at = (name: Machine): Place => places.get(name) as Place;
@@ -161,11 +161,11 @@ async function play(acts: readonly Act[], scenario: Scenario): Promise<{ readonl
 
   for (const place of places.values()) place.start();
   for (const step of acts) {
-    await perform(step, { world, at, broken });
-    await world.pass(0);
+    await perform(step, { harness, at, broken });
+    await harness.pass(0);
   }
 
-  world.instead = undefined;
+  harness.instead = undefined;
   simulation.heal();
   for (const name of machines) {
     simulation.setLink(name, "server", { delayMs: { min: 1, max: 10 } });
@@ -173,38 +173,38 @@ async function play(acts: readonly Act[], scenario: Scenario): Promise<{ readonl
     at(name).node.skewMs = 0;
   }
   // Wait out half-open connections, the longest retry delay, and a dead leader's Lease.
-  await world.pass(180_000);
+  await harness.pass(180_000);
   for (const place of places.values()) place.start();
-  await world.pass(60_000);
+  await harness.pass(60_000);
   const leading = machines.filter((name) => at(name).runner?.elector.status.leading === true);
   assert.equal(leading.length, 1, "in the end one leads");
-  assert.equal(world.holder, at(leading[0] as Machine).runner?.elector.identity);
-  terms = world.lease?.spec?.leaseTransitions ?? 0;
+  assert.equal(harness.holder, at(leading[0] as Machine).runner?.elector.identity);
+  terms = harness.lease?.spec?.leaseTransitions ?? 0;
 
   for (const { runner } of places.values()) {
     runner?.stop();
     if (runner !== undefined) await simulation.complete(runner.ended);
   }
-  assert.equal(world.holder, "", "whoever stops in order leaves the lease to the next");
+  assert.equal(harness.holder, "", "whoever stops in order leaves the lease to the next");
   return { terms };
 }
 
 async function perform(
   step: Act,
   {
-    world,
+    harness,
     at,
     broken,
   }: {
-    readonly world: ElectionWorld;
+    readonly harness: ElectionHarness;
     readonly at: (name: Machine) => Place;
     readonly broken: NonNullable<Parameters<Runtime["network"]["serveHttp"]>[0]["handler"]>;
   },
 ): Promise<void> {
-  const { simulation, truth } = world;
+  const { simulation, truth } = harness;
   switch (step.do) {
     case "pass":
-      return world.pass(step.ms);
+      return harness.pass(step.ms);
     case "start":
       return at(step.machine).start();
     case "stop":
@@ -229,13 +229,13 @@ async function perform(
     case "slow":
       return simulation.setLink(step.machine, "server", { delayMs: { min: step.ms / 2, max: step.ms } });
     case "server fails":
-      world.instead = broken;
+      harness.instead = broken;
       return;
     case "server works":
-      world.instead = undefined;
+      harness.instead = undefined;
       return;
     case "touch": {
-      const { lease } = world;
+      const { lease } = harness;
       const labels = { touched: String(truth.version) };
       if (lease !== undefined) truth.put({ ...lease, metadata: { ...lease.metadata, labels } });
     }

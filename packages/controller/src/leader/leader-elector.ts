@@ -7,7 +7,7 @@ import { electionTimes, retryJitter } from "./election-options.ts";
 import type { ElectionTimes, LeaderElectionOptions } from "./election-options.ts";
 import { RenewableTerm, sinceMs } from "./leader-term.ts";
 import type { LeaderTerm } from "./leader-term.ts";
-import { nextStep, nothingKnown, released, viewAfter } from "./lease-record.ts";
+import { nextStep, emptyLeaseView, released, viewAfter } from "./lease-record.ts";
 import type { Candidate, LeaseView, Moment } from "./lease-record.ts";
 
 /** The parts of the runtime that leader election uses. */
@@ -54,13 +54,13 @@ export class LeaderElector {
   readonly #options: LeaderElectionOptions;
   readonly #times: ElectionTimes;
   readonly #candidate: Candidate;
-  #view: LeaseView = nothingKnown;
+  #view: LeaseView = emptyLeaseView;
   /** When the last successful renewal was sent. */
   #renewed: Moment | undefined;
   #term: RenewableTerm | undefined;
   #lostAtMs: number | undefined;
   /** True while the outcome of the last write is unknown. */
-  #unanswered = false;
+  #writeUnconfirmed = false;
   #slowPaths = 0;
   #running = false;
 
@@ -128,14 +128,14 @@ export class LeaderElector {
     let holder: string | undefined;
     while (!signal.aborted) {
       try {
-        await this.#tryToHold({ signal, deadlineMs: renewDeadlineMs / 2 });
+        await this.#tryAcquireOrRenew({ signal, deadlineMs: renewDeadlineMs / 2 });
         failures = 0;
       } catch (error) {
         if (signal.aborted) break;
         // Warn only once per outage.
-        const told = { error, attempt: ++failures };
-        if (failures === 1) this.#log.warn("failed to acquire lease", told);
-        else this.#log.debug("failed to acquire lease", told);
+        const fields = { error, attempt: ++failures };
+        if (failures === 1) this.#log.warn("failed to acquire lease", fields);
+        else this.#log.debug("failed to acquire lease", fields);
       }
       const renewed = this.#renewed;
       // A response that arrives after the renew deadline does not start a term. The next attempt renews the Lease.
@@ -167,7 +167,7 @@ export class LeaderElector {
     else signal.addEventListener("abort", onStop, { once: true });
 
     this.#log.info("acquired lease");
-    this.#tell("became leader");
+    this.#recordEvent("became leader");
     const workEnded = new AbortController();
     const renewing = this.#renewWhileLeading(term, workEnded.signal);
     const work = await settled(async () => (term.signal.aborted ? undefined : lead(term)));
@@ -177,7 +177,7 @@ export class LeaderElector {
     signal.removeEventListener("abort", onStop);
 
     const { lost } = term;
-    this.#tell("stopped leading");
+    this.#recordEvent("stopped leading");
     if (lost !== undefined) throw lost;
     // Rejecting with the abort reason is a normal shutdown.
     if (work.failed && !(signal.aborted && work.error === signal.reason)) throw work.error;
@@ -188,12 +188,12 @@ export class LeaderElector {
     const { retryPeriodMs, renewDeadlineMs } = this.#times;
     while (!workEnded.aborted && term.lost === undefined) {
       // Retry faster as the deadline nears, in case the API server recovers just before it.
-      const hurriedMs = Math.max(retryPeriodMs / 4, term.remainingMs / 2);
-      await this.#sleep(Math.min(retryPeriodMs, hurriedMs), workEnded);
+      const fasterRetryMs = Math.max(retryPeriodMs / 4, term.remainingMs / 2);
+      await this.#sleep(Math.min(retryPeriodMs, fasterRetryMs), workEnded);
       if (workEnded.aborted || term.lost !== undefined) return;
       const deadlineMs = Math.min(renewDeadlineMs / 2, Math.max(1, term.remainingMs));
       try {
-        await this.#tryToHold({ signal: workEnded, deadlineMs });
+        await this.#tryAcquireOrRenew({ signal: workEnded, deadlineMs });
         const { holderIdentity } = this.#view.record ?? {};
         if (holderIdentity !== this.identity) term.lose(`the current holder is ${holderIdentity ?? "unset"}`);
         else if (this.#renewed !== undefined) term.renew(this.#renewed);
@@ -205,71 +205,74 @@ export class LeaderElector {
   }
 
   /** Acquires or renews the Lease if possible. Otherwise only observes its holder. */
-  async #tryToHold(bounds: { readonly signal: AbortSignal; readonly deadlineMs: number }): Promise<void> {
+  async #tryAcquireOrRenew(request: {
+    readonly signal: AbortSignal;
+    readonly deadlineMs: number;
+  }): Promise<void> {
     // Fast path: the holder already has the latest version and can skip the read.
     if (this.#view.lease !== undefined && this.#view.record?.holderIdentity === this.identity) {
       try {
-        return await this.#write(bounds);
+        return await this.#write(request);
       } catch (error) {
-        if (bounds.signal.aborted) throw error;
+        if (request.signal.aborted) throw error;
         this.#slowPaths++;
         // A read would fail in the same way, so leave it to the next attempt.
         if (!isConflict(error) && !isNotFound(error)) throw error;
       }
     }
-    await this.#read(bounds);
-    await this.#write(bounds);
+    await this.#read(request);
+    await this.#write(request);
   }
 
-  async #read(bounds: { readonly signal: AbortSignal; readonly deadlineMs: number }): Promise<void> {
+  async #read(request: { readonly signal: AbortSignal; readonly deadlineMs: number }): Promise<void> {
     const { client, namespace, name } = this.#options;
-    this.#see(await absentIfNotFound(client.get<Lease>(leaseType, { namespace, name }, bounds)));
+    this.#observe(await absentIfNotFound(client.get<Lease>(leaseType, { namespace, name }, request)));
   }
 
-  async #write(bounds: { readonly signal: AbortSignal; readonly deadlineMs: number }): Promise<void> {
+  async #write(request: { readonly signal: AbortSignal; readonly deadlineMs: number }): Promise<void> {
     // Take the time before sending: other candidates may observe the write at any point after that.
     const sent = this.#moment();
     const step = nextStep(this.#view, this.#candidate, sent);
     if (step.do === "wait") return;
     const { client } = this.#options;
-    this.#unanswered = true;
-    this.#see(
+    this.#writeUnconfirmed = true;
+    this.#observe(
       step.do === "create"
-        ? await client.create<Lease>(leaseType, step.lease, bounds)
-        : await client.update<Lease>(leaseType, step.lease, bounds),
+        ? await client.create<Lease>(leaseType, step.lease, request)
+        : await client.update<Lease>(leaseType, step.lease, request),
     );
-    this.#unanswered = false;
+    this.#writeUnconfirmed = false;
     if (this.#view.record?.holderIdentity === this.identity) this.#renewed = sent;
   }
 
   /** Releases the Lease so that others need not wait for it to expire. Failures are only logged. */
   async #release(): Promise<void> {
     const never = new AbortController().signal;
-    const bounds = { signal: never, deadlineMs: this.#times.renewDeadlineMs / 2 };
+    const request = { signal: never, deadlineMs: this.#times.renewDeadlineMs / 2 };
     try {
-      if (this.#unanswered) await this.#read(bounds);
+      if (this.#writeUnconfirmed) await this.#read(request);
       for (let attempt = 1; attempt <= 2; attempt++) {
         const lease = released(this.#view, this.#candidate, this.#moment());
         if (lease === undefined) return;
         try {
-          this.#see(await this.#options.client.update<Lease>(leaseType, lease, bounds));
+          this.#observe(await this.#options.client.update<Lease>(leaseType, lease, request));
           this.#log.info("released lease");
           return;
         } catch (error) {
           // On a conflict, either a late renewal was applied or another candidate holds the Lease.
           if (!isConflict(error) || attempt === 2) throw error;
-          await this.#read(bounds);
+          await this.#read(request);
         }
       }
     } catch (error) {
       this.#log.info("failed to release lease", { error });
     } finally {
       this.#renewed = undefined;
-      this.#unanswered = false;
+      this.#writeUnconfirmed = false;
     }
   }
 
-  #see(lease: Lease | undefined): void {
+  #observe(lease: Lease | undefined): void {
     this.#view = viewAfter(this.#view, lease, this.#clock.monotonicMs());
   }
 
@@ -278,7 +281,7 @@ export class LeaderElector {
     this.#log.error("leadership lost", { error: lost });
   }
 
-  #tell(what: string): void {
+  #recordEvent(what: string): void {
     const { lease } = this.#view;
     if (lease === undefined) return;
     const message = `${this.identity} ${what}`;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Lease } from "@meridian/kube";
-import { nextStep, nothingKnown, released, viewAfter } from "./lease-record.ts";
+import { nextStep, emptyLeaseView, released, viewAfter } from "./lease-record.ts";
 import type { LeaseRecord, LeaseView } from "./lease-record.ts";
 
 const candidate = { namespace: "n", name: "role", identity: "me", leaseDurationMs: 15_000 };
@@ -16,7 +16,7 @@ function lease(spec: LeaseRecord, resourceVersion = "7"): Lease {
 }
 
 function seen(spec: LeaseRecord, ageMs: number): LeaseView {
-  return viewAfter(nothingKnown, lease(spec), now.monotonicMs - ageMs);
+  return viewAfter(emptyLeaseView, lease(spec), now.monotonicMs - ageMs);
 }
 
 const held: LeaseRecord = {
@@ -33,8 +33,8 @@ const steps: readonly {
   readonly expected: string | { readonly do: "create" | "update"; readonly spec: LeaseRecord };
 }[] = [
   {
-    name: "no lease: it is created",
-    view: nothingKnown,
+    name: "creates a missing Lease",
+    view: emptyLeaseView,
     expected: {
       do: "create",
       spec: { acquireTime: nowText, renewTime: nowText, leaseTransitions: 0 },
@@ -43,32 +43,32 @@ const steps: readonly {
   { name: "another's, just seen: wait, whatever its times say", view: seen(held, 0), expected: "wait" },
   { name: "another's, unchanged for almost its duration: wait", view: seen(held, 14_999), expected: "wait" },
   {
-    name: "another's, unchanged for its duration: taken",
+    name: "acquires another holder's expired Lease",
     view: seen(held, 15_000),
     expected: { do: "update", spec: { acquireTime: nowText, renewTime: nowText, leaseTransitions: 4 } },
   },
   {
-    name: "another's with a longer duration than ours: its own counts",
+    name: "honours another holder's longer duration",
     view: seen({ ...held, leaseDurationSeconds: 60 }, 59_999),
     expected: "wait",
   },
   {
-    name: "another's without a duration: ours counts",
+    name: "uses its own duration if the Lease has none",
     view: seen({ holderIdentity: "other" }, 14_999),
     expected: "wait",
   },
   {
-    name: "released: taken at once",
+    name: "acquires a released Lease immediately",
     view: seen({ ...held, holderIdentity: "", leaseDurationSeconds: 1 }, 0),
     expected: { do: "update", spec: { acquireTime: nowText, renewTime: nowText, leaseTransitions: 4 } },
   },
   {
-    name: "our own: renewed, and since when it is ours stays",
+    name: "renews its own Lease and keeps acquireTime",
     view: seen({ ...held, holderIdentity: "me" }, 60_000),
     expected: { do: "update", spec: { acquireTime: earlier, renewTime: nowText, leaseTransitions: 3 } },
   },
   {
-    name: "our own in the same microsecond: the renewal shows all the same",
+    name: "changes renewTime even within the same microsecond",
     view: seen({ ...held, holderIdentity: "me", renewTime: nowText }, 0),
     expected: {
       do: "update",
@@ -76,12 +76,12 @@ const steps: readonly {
     },
   },
   {
-    name: "deleted while another may lead: wait",
+    name: "waits if the Lease was deleted while another candidate may lead",
     view: viewAfter(seen(held, 14_999), undefined, now.monotonicMs),
     expected: "wait",
   },
   {
-    name: "deleted, and the other has given up: created",
+    name: "recreates a deleted Lease after it would have expired",
     view: viewAfter(seen(held, 15_000), undefined, now.monotonicMs),
     expected: { do: "create", spec: { acquireTime: nowText, renewTime: nowText, leaseTransitions: 4 } },
   },
@@ -121,7 +121,7 @@ test("unknown fields of the Lease spec are preserved", () => {
 });
 
 test("expiry counts from the last spec change, not from the last read or a metadata change", () => {
-  let view = viewAfter(nothingKnown, lease(held), 1_000);
+  let view = viewAfter(emptyLeaseView, lease(held), 1_000);
   view = viewAfter(view, lease(held, "8"), 9_000);
   assert.equal(view.unchangedSinceMs, 1_000);
   assert.equal(view.lease?.metadata.resourceVersion, "8", "a write names the newest version all the same");
@@ -131,7 +131,7 @@ test("expiry counts from the last spec change, not from the last read or a metad
 
 test("only the holder releases a Lease", () => {
   assert.equal(released(seen(held, 0), candidate, now), undefined);
-  assert.equal(released(nothingKnown, candidate, now), undefined);
+  assert.equal(released(emptyLeaseView, candidate, now), undefined);
   assert.deepEqual(released(seen({ ...held, holderIdentity: "me" }, 0), candidate, now)?.spec, {
     holderIdentity: "",
     leaseDurationSeconds: 1,

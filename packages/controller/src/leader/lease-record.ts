@@ -34,7 +34,7 @@ export type LeaseStep =
   /** Another candidate is the leader, or may still believe that it is. */
   | { readonly do: "wait"; readonly holder: string };
 
-export const nothingKnown: LeaseView = { lease: undefined, record: undefined, unchangedSinceMs: 0 };
+export const emptyLeaseView: LeaseView = { lease: undefined, record: undefined, unchangedSinceMs: 0 };
 
 /** Updates the view from a read or write whose response arrived at monotonic time `nowMs`. */
 export function viewAfter(view: LeaseView, lease: Lease | undefined, nowMs: number): LeaseView {

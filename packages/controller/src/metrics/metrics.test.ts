@@ -5,7 +5,7 @@ import { Registry } from "prom-client";
 import { KubeClient } from "../client/kube-client.ts";
 import { Controller } from "../controller/controller.ts";
 import { configMaps } from "../testdata/informer-harness.ts";
-import { json, scriptedWorld } from "../testdata/scripted-http.ts";
+import { json, scriptedHarness } from "../testdata/scripted-http.ts";
 import { WorkQueue } from "../queue/work-queue.ts";
 import { ControllerMetrics } from "./controller-metrics.ts";
 import { registerElectionMetrics } from "./election-metrics.ts";
@@ -22,7 +22,7 @@ test("requests are counted by code, method and host, including network failures"
     json(notFound(configMaps, "b").status, 404),
     new Error("no route"),
   ];
-  const { runtime, simulation } = scriptedWorld((_, count) => answers[count] ?? answers[0]!);
+  const { runtime, simulation } = scriptedHarness((_, count) => answers[count] ?? answers[0]!);
   const registry = new Registry();
   const network = meterRequests(runtime, registry);
   const client = new KubeClient({ ...runtime, network }, { origin: "https://10.0.0.1:6443" });
@@ -54,7 +54,7 @@ test("election metrics report leadership", async () => {
 });
 
 test("a standalone queue's metrics are labelled with its name", async () => {
-  const { runtime, simulation } = scriptedWorld(() => json({}));
+  const { runtime, simulation } = scriptedHarness(() => json({}));
   const registry = new Registry();
   const queue = new WorkQueue(runtime, { name: "mails", meter: new WorkQueueMetrics(registry) });
   queue.add("a");
@@ -78,7 +78,7 @@ test("a standalone queue's metrics are labelled with its name", async () => {
 });
 
 test("names follow Prometheus conventions, controllers share a registry, and depth is per priority", async () => {
-  const { runtime } = scriptedWorld(() => json({}));
+  const { runtime } = scriptedHarness(() => json({}));
   const registry = new Registry();
   const meter = new ControllerMetrics(registry);
   const [one] = ["one", "two"].map(

@@ -8,12 +8,12 @@ import { Informer } from "../informer/informer.ts";
 import { InformerFactory } from "../informer/informer-factory.ts";
 import { ControllerMetrics } from "../metrics/controller-metrics.ts";
 import { registerInformerMetrics } from "../metrics/informer-metrics.ts";
-import { configMaps, fleet } from "../testdata/informer-harness.ts";
-import type { Fleet } from "../testdata/informer-harness.ts";
+import { configMaps, informerHarness } from "../testdata/informer-harness.ts";
+import type { InformerHarness } from "../testdata/informer-harness.ts";
 import { runControllers } from "./run-controllers.ts";
 import type { ControllerProgram } from "./run-controllers.ts";
 
-interface Bench extends Fleet {
+interface Fixture extends InformerHarness {
   readonly runs: string[];
   readonly controller: Controller;
   readonly running: Promise<void>;
@@ -22,14 +22,14 @@ interface Bench extends Fleet {
 }
 
 /** Runs one controller with its informer and health server. */
-async function bench(more: Partial<ControllerProgram> = {}, deadlineMs = 600_000): Promise<Bench> {
-  const world = await fleet();
-  const { simulation, runtime } = world;
+async function setup(more: Partial<ControllerProgram> = {}, deadlineMs = 600_000): Promise<Fixture> {
+  const harness = await informerHarness();
+  const { simulation, runtime } = harness;
   const registry = new Registry();
   const runs: string[] = [];
   const controller = new Controller(runtime, {
     name: "test",
-    sources: [watchObjects(world.informer)],
+    sources: [watchObjects(harness.informer)],
     deadlineMs,
     meter: new ControllerMetrics(registry),
     reconcile: async (key) => {
@@ -38,7 +38,7 @@ async function bench(more: Partial<ControllerProgram> = {}, deadlineMs = 600_000
       if (key === "n/endless") await new Promise(() => {});
     },
   });
-  registerInformerMetrics(registry, [world.informer]);
+  registerInformerMetrics(registry, [harness.informer]);
   const stopping = new AbortController();
   const health = { listen: { address: "10.0.0.2", port: 8080 }, registry };
   const running = runControllers(runtime, { controllers: [controller], health, ...more }, stopping.signal);
@@ -52,7 +52,7 @@ async function bench(more: Partial<ControllerProgram> = {}, deadlineMs = 600_000
     return `${response.status} ${Buffer.concat(chunks).toString().trim()}`;
   };
   return {
-    ...world,
+    ...harness,
     runs,
     controller,
     running,
@@ -62,7 +62,7 @@ async function bench(more: Partial<ControllerProgram> = {}, deadlineMs = 600_000
 }
 
 test("runs informers and controllers, serves health, and stops cleanly", async () => {
-  const { truth, pass, runs, ask, end, simulation, running } = await bench();
+  const { truth, pass, runs, ask, end, simulation, running } = await setup();
   truth.put("a", {});
   await pass(5000);
   assert.deepEqual(runs, ["n/a"]);
@@ -74,33 +74,33 @@ test("runs informers and controllers, serves health, and stops cleanly", async (
 });
 
 test("runs the factory's informers together with those of other sources", async () => {
-  const world = await fleet();
-  const { simulation, runtime, truth } = world;
-  const factory = new InformerFactory(runtime, { client: world.client });
+  const harness = await informerHarness();
+  const { simulation, runtime, truth } = harness;
+  const factory = new InformerFactory(runtime, { client: harness.client });
   const runs: string[] = [];
   const controller = new Controller(runtime, {
     name: "test",
     sources: [
       watchObjects(factory.informer(configMaps)),
-      watchMapped(world.informer, { keysOf: ({ metadata }) => [`own/${metadata.name}`] }),
+      watchMapped(harness.informer, { keysOf: ({ metadata }) => [`own/${metadata.name}`] }),
     ],
     reconcile: async (key) => void runs.push(key),
   });
   const stopping = new AbortController();
   const running = runControllers(runtime, { controllers: [controller], factory }, stopping.signal);
   truth.put("a", {});
-  await world.pass(2000);
+  await harness.pass(2000);
   assert.deepEqual(runs.toSorted(), ["n/a", "own/a"]);
   stopping.abort();
   await simulation.complete(running);
 });
 
 test("readiness fails while a cache is stale, and recovers with the server", async () => {
-  const { truth, pass, ask } = await bench();
+  const { truth, pass, ask } = await setup();
   truth.put("a", {});
   await pass(5000);
   assert.equal(await ask("/readyz"), "200 ok");
-  truth.isAway = true;
+  truth.isUnavailable = true;
   truth.endWatches();
   await pass(50_000);
   assert.equal(await ask("/readyz"), "200 ok");
@@ -110,7 +110,7 @@ test("readiness fails while a cache is stale, and recovers with the server", asy
     /^503 not ready: configmaps cache is \d+ s stale and has no open watch$/,
   );
   assert.equal(await ask("/healthz"), "200 ok", "a restart would not help");
-  truth.isAway = false;
+  truth.isUnavailable = false;
   await pass(35_000);
   assert.equal(await ask("/readyz"), "200 ok");
   for (let minute = 0; minute < 20; minute++) {
@@ -121,7 +121,7 @@ test("readiness fails while a cache is stale, and recovers with the server", asy
 });
 
 test("a stuck reconcile fails the liveness check", async () => {
-  const { truth, pass, ask } = await bench({}, 1000);
+  const { truth, pass, ask } = await setup({}, 1000);
   truth.put("endless", {});
   await pass(4000);
   assert.equal(await ask("/healthz"), "200 ok");
@@ -133,7 +133,7 @@ test("a stuck reconcile fails the liveness check", async () => {
 });
 
 test("a failing component stops everything, and its error is thrown", async () => {
-  const { running, simulation, controller } = await bench({
+  const { running, simulation, controller } = await setup({
     events: { run: async () => Promise.reject(new ControllerError("AlreadyRunning", "the recorder")) },
   });
   await assert.rejects(simulation.complete(running), { message: "the recorder" });
@@ -141,8 +141,8 @@ test("a failing component stops everything, and its error is thrown", async () =
 });
 
 test("controllers work only while they lead, and the lease is released after their work has ended", async () => {
-  const told: string[] = [];
-  const { truth, pass, runs, running, simulation, informer } = await bench({
+  const observed: string[] = [];
+  const { truth, pass, runs, running, simulation, informer } = await setup({
     election: {
       name: "lease",
       status: { leading: false, holder: undefined, transitions: 0, overdueMs: 0, slowPaths: 0 },
@@ -151,7 +151,7 @@ test("controllers work only while they lead, and the lease is released after the
         const term = new AbortController();
         simulation.schedule(5_000, () => term.abort(new Error("lost")));
         await lead({ signal: term.signal, leading: true, throwIfLost: () => {} });
-        told.push("work has ended");
+        observed.push("work has ended");
         throw new ControllerError("LeadershipLost", "lost");
       },
     },
@@ -162,11 +162,11 @@ test("controllers work only while they lead, and the lease is released after the
   await pass(3_000);
   assert.deepEqual(runs, ["n/a"]);
   await assert.rejects(simulation.complete(running), { code: "LeadershipLost" });
-  assert.deepEqual(told, ["work has ended"]);
+  assert.deepEqual(observed, ["work has ended"]);
 });
 
 test("many components cause no listener leak warning", async () => {
-  const { runtime, simulation, client } = await fleet();
+  const { runtime, simulation, client } = await informerHarness();
   const warnings: string[] = [];
   const onWarning = ({ message }: Error): void => void warnings.push(message);
   process.on("warning", onWarning);
@@ -186,7 +186,7 @@ test("many components cause no listener leak warning", async () => {
 });
 
 test("metrics have the names of client-go and controller-runtime", async () => {
-  const { truth, pass, ask } = await bench();
+  const { truth, pass, ask } = await setup();
   truth.put("a", {});
   truth.put("bad", {});
   await pass(100);

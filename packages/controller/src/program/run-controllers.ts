@@ -52,22 +52,22 @@ export async function runControllers(
   const sources = controllers.flatMap((controller) => controller.sources);
   const own = new Set([...(program.informers ?? []), ...sources.map(({ informer }) => informer)]);
   for (const informer of factory?.informers ?? []) own.delete(informer);
-  const copiesOf = [...own, ...(factory === undefined ? [] : [factory])];
-  using bounds = deadlineSignal(runtime.clock, { signal });
-  setMaxListeners(0, bounds.signal); // One listener per component is expected, so disable the leak warning.
+  const informerRunners = [...own, ...(factory === undefined ? [] : [factory])];
+  using stopping = deadlineSignal(runtime.clock, { signal });
+  setMaxListeners(0, stopping.signal); // One listener per component is expected, so disable the leak warning.
   const failures: unknown[] = [];
   const fail = (error: unknown): void => {
     failures.push(error);
-    bounds.abort(error);
+    stopping.abort(error);
   };
 
   const informers = (): readonly SourceInformer[] => [...own, ...(factory?.informers ?? [])];
   const listener = await listen(runtime, program, informers);
-  const copies = start(
-    copiesOf.map((each) => (ending) => each.run(ending)),
+  const runningInformers = start(
+    informerRunners.map((each) => (ending) => each.run(ending)),
     fail,
   );
-  const notes = start(events === undefined ? [] : [(ending) => events.run(ending)], fail);
+  const runningRecorder = start(events === undefined ? [] : [(ending) => events.run(ending)], fail);
   const work = (ending: AbortSignal): Promise<void> => {
     setMaxListeners(0, ending);
     return allEnded(
@@ -76,13 +76,13 @@ export async function runControllers(
     );
   };
   try {
-    if (election === undefined) await work(bounds.signal);
-    else await election.run(bounds.signal, (term) => work(term.signal));
+    if (election === undefined) await work(stopping.signal);
+    else await election.run(stopping.signal, (term) => work(term.signal));
   } catch (error) {
     fail(error);
   } finally {
-    await notes.stop();
-    await copies.stop();
+    await runningRecorder.stop();
+    await runningInformers.stop();
     await listener?.[Symbol.asyncDispose]();
   }
   if (failures.length > 0) throw failures[0];

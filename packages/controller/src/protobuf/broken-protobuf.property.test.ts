@@ -6,7 +6,7 @@ import fc from "fast-check";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { WireReader } from "../client/wire-format.ts";
 import { ControllerError } from "../controller-error.ts";
-import { recordedAnswers } from "../testdata/recorded-responses.ts";
+import { recordedResponses } from "../testdata/recorded-responses.ts";
 import { protobuf } from "./protobuf.ts";
 
 const deploymentType: ResourceType = {
@@ -80,7 +80,7 @@ test("a corrupt list is either read or rejected with a stream error", () => {
   ] as const) {
     fc.assert(
       fc.property(damages, steps, (all, step) => {
-        const octets = damaged(recordedAnswers.lists[name].protobuf, all);
+        const octets = damaged(recordedResponses.lists[name].protobuf, all);
         const reader = protobuf.of(type)?.listReader(look);
         assert.ok(reader !== undefined);
         readAll(octets, step, reader);
@@ -93,7 +93,7 @@ test("a corrupt list is either read or rejected with a stream error", () => {
 test("a corrupt watch is either read or rejected with a stream error", () => {
   fc.assert(
     fc.property(damages, steps, (all, step) => {
-      const octets = damaged(recordedAnswers.watch.protobuf, all);
+      const octets = damaged(recordedResponses.watch.protobuf, all);
       const reader = protobuf.of(configMapType)?.watchReader((event) => {
         if (event !== undefined && "reading" in event) look(event.reading);
       });

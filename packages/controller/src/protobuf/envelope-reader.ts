@@ -1,5 +1,5 @@
 import { magic, readTypeMeta, refuseEncoding, typeTags, unknownTags } from "./unknown-envelope.ts";
-import { hasOctets } from "./wire-cursor.ts";
+import { hasBytes } from "./wire-cursor.ts";
 import type { WireCursor } from "./wire-cursor.ts";
 
 export interface ExpectedKind {
@@ -31,8 +31,8 @@ export class EnvelopeReader {
   open(cursor: WireCursor): void {
     const { octets, at, end } = cursor;
     const beginning = this.#beginning;
-    this.isOfKind = end - at >= beginning.length && hasOctets(octets, at, beginning);
-    if (!this.isOfKind && (end - at < magic.length || !hasOctets(octets, at, magic))) {
+    this.isOfKind = end - at >= beginning.length && hasBytes(octets, at, beginning);
+    if (!this.isOfKind && (end - at < magic.length || !hasBytes(octets, at, magic))) {
       throw cursor.broken("the document lacks the Kubernetes protobuf prefix");
     }
     cursor.at += this.isOfKind ? beginning.length : magic.length;

@@ -5,7 +5,7 @@ import { wireTypes } from "./wire-cursor.ts";
 export const headBytesMax = 15;
 
 /** The tag and byte range of a field in a stream. */
-export class PartHead {
+export class FieldHeader {
   tag = 0;
   bodyAt = 0;
   bodyEnd = 0;
@@ -47,9 +47,9 @@ export class PartHead {
     let factor = 1;
     for (let count = 0; count < 5; count++) {
       if (this.#at >= end) return -1;
-      const octet = octets[this.#at++] as number;
-      value += (octet & 0x7f) * factor;
-      if (octet < 0x80) return value;
+      const byte = octets[this.#at++] as number;
+      value += (byte & 0x7f) * factor;
+      if (byte < 0x80) return value;
       factor *= 0x80;
     }
     throw malformed("varint is too long");

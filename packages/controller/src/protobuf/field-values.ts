@@ -17,7 +17,7 @@ export const scalarReaders: ReadonlyMap<string, ScalarReader> = new Map(
     string: delimited((cursor) => cursor.text(cursor.delimited()), ""),
     int: { wireType: wireTypes.varint, read: (cursor) => cursor.integer(), absent: 0 },
     bool: { wireType: wireTypes.varint, read: (cursor) => cursor.integer() !== 0, absent: false },
-    bytes: delimited((cursor) => octetsOf(cursor, "base64"), null),
+    bytes: delimited((cursor) => readEncoded(cursor, "base64"), null),
     Time: delimited((cursor) => cursor.within(readTime), null),
     MicroTime: delimited((cursor) => cursor.within(readMicroTime), null),
     Quantity: delimited((cursor) => cursor.within(readQuantity), "0"),
@@ -31,7 +31,7 @@ function delimited(read: ValueReader, absent: unknown): ScalarReader {
   return { wireType: wireTypes.delimited, read, absent };
 }
 
-function octetsOf(cursor: WireCursor, encoding: "base64" | "utf8"): string {
+function readEncoded(cursor: WireCursor, encoding: "base64" | "utf8"): string {
   const end = cursor.delimited();
   const text = cursor.octets.toString(encoding, cursor.at, end);
   cursor.at = end;
@@ -106,7 +106,7 @@ function readJson(cursor: WireCursor): unknown {
   let text = "";
   while (cursor.at < cursor.end) {
     const tag = cursor.size();
-    if (tag === 0x0a) text = octetsOf(cursor, "utf8");
+    if (tag === 0x0a) text = readEncoded(cursor, "utf8");
     else cursor.skip(tag);
   }
   if (text === "") return null;

@@ -13,9 +13,9 @@ const firstBytes = 4 * 1024;
 const keptBytesMax = 64 * 1024;
 
 /** Feeds a chunked stream to a parser. Complete messages are parsed in place; only one that spans chunks is copied. */
-export class CutMessages {
+export class MessageAssembler {
   readonly #parser: MessageParser;
-  #cut: Buffer = Buffer.allocUnsafeSlow(firstBytes);
+  #buffer: Buffer = Buffer.allocUnsafeSlow(firstBytes);
   #filled = 0;
 
   constructor(parser: MessageParser) {
@@ -43,23 +43,23 @@ export class CutMessages {
     const taken = Math.min(missing, octets.length - at);
     this.#append(octets, at, taken);
     if (this.#filled < wanted) return at + taken;
-    const parsed = this.#parser.parse(this.#cut, 0, this.#filled);
+    const parsed = this.#parser.parse(this.#buffer, 0, this.#filled);
     if (parsed === 0) return at + taken;
     // If the length was unknown, some bytes of the next message may have been buffered too.
     const next = at + taken - (this.#filled - parsed);
     this.#filled = 0;
-    if (this.#cut.length > keptBytesMax) this.#cut = Buffer.allocUnsafeSlow(firstBytes);
+    if (this.#buffer.length > keptBytesMax) this.#buffer = Buffer.allocUnsafeSlow(firstBytes);
     return next;
   }
 
   #append(octets: Buffer, at: number, length: number): void {
     const filled = this.#filled + length;
-    if (filled > this.#cut.length) {
-      const cut = Buffer.allocUnsafeSlow(Math.max(filled, this.#cut.length * 2, this.#parser.wanted));
-      this.#cut.copy(cut, 0, 0, this.#filled);
-      this.#cut = cut;
+    if (filled > this.#buffer.length) {
+      const cut = Buffer.allocUnsafeSlow(Math.max(filled, this.#buffer.length * 2, this.#parser.wanted));
+      this.#buffer.copy(cut, 0, 0, this.#filled);
+      this.#buffer = cut;
     }
-    octets.copy(this.#cut, this.#filled, at, at + length);
+    octets.copy(this.#buffer, this.#filled, at, at + length);
     this.#filled = filled;
   }
 }

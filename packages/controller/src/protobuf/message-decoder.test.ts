@@ -54,7 +54,7 @@ const bare = {
 
 const cases: Readonly<Record<string, { readonly fields: readonly Field[]; readonly value: object }>> = {
   "nothing on the wire": { fields: [], value: bare },
-  "zeros of fields that are left out if they are empty": {
+  "zero values of omitempty fields": {
     fields: [
       [1, ""],
       [2, 0],
@@ -72,7 +72,7 @@ const cases: Readonly<Record<string, { readonly fields: readonly Field[]; readon
     ],
     value: { ...bare, pointer: 0, nullable: "", port: 0, micro: null },
   },
-  "whole numbers of either sign, to the precision of JSON": {
+  "signed integers, with JSON precision": {
     fields: [
       [2, -1n],
       [3, 9_223_372_036_854_775_807n],
@@ -87,15 +87,15 @@ const cases: Readonly<Record<string, { readonly fields: readonly Field[]; readon
       list: [1, -70_000, 4_294_967_296],
     },
   },
-  "whole numbers that stand together behind one tag": {
+  "packed repeated integers": {
     fields: [[5, new Uint8Array([1, 0x80, 1, 3])]],
     value: { ...bare, list: [1, 128, 3] },
   },
-  "fields of a message within another": {
+  "nested message fields": {
     fields: [[9, [[7, "in"]]]],
     value: { ...bare, inlined: "in" },
   },
-  "maps without keys and values, and a key that means something else in JavaScript": {
+  "map entries with missing keys or values, and a __proto__ key": {
     fields: [
       [10, []],
       [10, [[1, "a"], [2, 1]]], // prettier-ignore
@@ -174,12 +174,12 @@ test("unknown fields are dropped and counted, including in nested messages", () 
 });
 
 const broken: Readonly<Record<string, readonly Field[]>> = {
-  "a number where a text belongs": [[1, 5]],
-  "a text where a number belongs": [[2, "five"]],
-  "a text among messages": [[6, 5]],
-  "a message where flags stand together": [[5, new Uint8Array([0x80])]],
-  "what is not JSON": [[18, [[1, "{"]]]],
-  "a time beyond all calendars": [[15, [[1, 9_000_000_000_000_000n]]]],
+  "a number in a string field": [[1, 5]],
+  "a string in a number field": [[2, "five"]],
+  "a scalar in a list of messages": [[6, 5]],
+  "truncated packed booleans": [[5, new Uint8Array([0x80])]],
+  "invalid embedded JSON": [[18, [[1, "{"]]]],
+  "an out-of-range timestamp": [[15, [[1, 9_000_000_000_000_000n]]]],
 };
 
 for (const [name, fields] of Object.entries(broken)) {

@@ -4,8 +4,8 @@ import { configMapType } from "@meridian/kube";
 import type { ConfigMap, KubeObject } from "@meridian/kube";
 import { KubeClient } from "../client/kube-client.ts";
 import { unknownFields, unknownFieldsOf } from "../client/unknown-fields.ts";
-import { recordedAnswers } from "../testdata/recorded-responses.ts";
-import { json, scriptedWorld } from "../testdata/scripted-http.ts";
+import { recordedResponses } from "../testdata/recorded-responses.ts";
+import { json, scriptedHarness } from "../testdata/scripted-http.ts";
 import { createOrUpdate } from "../writing/create-or-update.ts";
 import { writeStatus } from "../writing/write-status.ts";
 import { protobuf } from "./protobuf.ts";
@@ -20,7 +20,7 @@ function partlySeen(): ConfigMap {
     const newer = Buffer.concat([octets.subarray(start, end), newerField]);
     object = format.decode(newer, 0, newer.length);
   });
-  reader?.push(recordedAnswers.lists.configMaps.protobuf);
+  reader?.push(recordedResponses.lists.configMaps.protobuf);
   const { metadata, data } = object as ConfigMap;
   return { ...(object as ConfigMap), apiVersion: "v1", kind: "ConfigMap", metadata, data: { ...data } };
 }
@@ -29,7 +29,7 @@ function clientOf(object: KubeObject): {
   readonly client: KubeClient;
   readonly requests: readonly string[];
 } {
-  const { runtime, requests } = scriptedWorld(() => json(object));
+  const { runtime, requests } = scriptedHarness(() => json(object));
   const client = new KubeClient(runtime, { origin: "https://10.0.0.2:6443" });
   return {
     client,

@@ -3,9 +3,9 @@ import { ControllerError } from "../controller-error.ts";
 import { documentBytesMaxDefault } from "../client/json-stream.ts";
 import type { ObjectReading } from "../client/object-reading.ts";
 import type { WireReader } from "../client/wire-format.ts";
-import { CutMessages, checkLength } from "./message-assembler.ts";
+import { MessageAssembler, checkLength } from "./message-assembler.ts";
 import type { MessageParser } from "./message-assembler.ts";
-import { PartHead } from "./field-header.ts";
+import { FieldHeader } from "./field-header.ts";
 import type { ProtobufReading } from "./protobuf-reading.ts";
 import { magic, readTypeMeta, refuseEncoding, unknownTags } from "./unknown-envelope.ts";
 import { WireCursor } from "./wire-cursor.ts";
@@ -34,9 +34,9 @@ export interface ProtobufListOptions {
  */
 export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
   readonly #options: ProtobufListOptions;
-  readonly #cut = new CutMessages(this);
+  readonly #assembler = new MessageAssembler(this);
   readonly #cursor = new WireCursor();
-  readonly #head = new PartHead();
+  readonly #head = new FieldHeader();
   #place: "start" | "unknown" | "list" = "start";
   /** The number of list bytes not yet consumed. */
   #listRest = 0;
@@ -50,11 +50,11 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
   }
 
   push(chunk: Uint8Array): void {
-    this.#cut.push(chunk);
+    this.#assembler.push(chunk);
   }
 
   finish(): ListMeta {
-    if (this.#place === "list" || this.#cut.rest > 0 || this.#metadata === undefined) {
+    if (this.#place === "list" || this.#assembler.rest > 0 || this.#metadata === undefined) {
       throw new ControllerError("TruncatedResponse", "the list is truncated");
     }
     return this.#metadata;
@@ -85,9 +85,9 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
       this.wanted = next - at;
       return -1;
     }
-    if (this.#place === "unknown") this.#takeOfEnvelope(octets, head);
+    if (this.#place === "unknown") this.#readEnvelopeField(octets, head);
     else {
-      this.#takeOfList(octets, head);
+      this.#readListField(octets, head);
       this.#listRest -= next - at;
       if (this.#listRest === 0) this.#place = "unknown";
     }
@@ -105,14 +105,14 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
     return at + length;
   }
 
-  #enterList({ bodyAt, bodyEnd }: PartHead): number {
+  #enterList({ bodyAt, bodyEnd }: FieldHeader): number {
     if (!this.#typed) throw malformed("the list has no apiVersion and kind");
     this.#listRest = bodyEnd - bodyAt;
     if (this.#listRest > 0) this.#place = "list";
     return bodyAt;
   }
 
-  #takeOfEnvelope(octets: Buffer, { tag, bodyAt, bodyEnd }: PartHead): void {
+  #readEnvelopeField(octets: Buffer, { tag, bodyAt, bodyEnd }: FieldHeader): void {
     if (tag !== unknownTags.typeMeta && tag !== unknownTags.contentEncoding) return;
     this.#cursor.reset(octets, bodyAt, bodyEnd);
     if (tag === unknownTags.contentEncoding) return refuseEncoding(this.#cursor);
@@ -121,7 +121,7 @@ export class ProtobufListReader implements WireReader<ListMeta>, MessageParser {
     if (!this.#typed) throw malformed(`expected ${this.#options.kind}, got ${apiVersion} ${kind}`);
   }
 
-  #takeOfList(octets: Buffer, { tag, bodyAt, bodyEnd }: PartHead): void {
+  #readListField(octets: Buffer, { tag, bodyAt, bodyEnd }: FieldHeader): void {
     const { reading, onItem, readListMeta } = this.#options;
     if (tag === itemTag) onItem(reading.read(octets, bodyAt, bodyEnd));
     else if (tag === listMetaTag) this.#metadata = readListMeta(octets, bodyAt, bodyEnd);

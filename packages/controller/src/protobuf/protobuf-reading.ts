@@ -13,7 +13,7 @@ const versionTag = 0x32;
 
 const slash = 0x2f;
 /** Size of the reusable key buffer, ample for `namespace/name`. Longer keys allocate. */
-const keyOctetsMax = 512;
+const keyBytesMax = 512;
 /** Any integer with this many digits is a safe integer. */
 const versionDigitsMax = 15;
 
@@ -34,7 +34,7 @@ export class ProtobufReading implements ObjectReading {
   uidEnd = 0;
   readonly #namespaced: boolean;
   readonly #cursor = new WireCursor();
-  readonly #keyOctets: Buffer = Buffer.allocUnsafe(keyOctetsMax);
+  readonly #keyBuffer: Buffer = Buffer.allocUnsafe(keyBytesMax);
 
   constructor(format: ObjectFormat, options: { readonly namespaced: boolean }) {
     this.format = format;
@@ -105,7 +105,7 @@ export class ProtobufReading implements ObjectReading {
     const namespaceLength = at.namespaceEnd - at.namespaceStart;
     if (namespaceLength === 0) return octets.toString("utf8", at.nameStart, at.nameEnd);
     const length = namespaceLength + 1 + at.nameEnd - at.nameStart;
-    const key = length <= keyOctetsMax ? this.#keyOctets : Buffer.allocUnsafe(length);
+    const key = length <= keyBytesMax ? this.#keyBuffer : Buffer.allocUnsafe(length);
     let filled = 0;
     let seen = 0;
     for (let from = at.namespaceStart; from < at.namespaceEnd; from++)

@@ -3,11 +3,11 @@ import { ControllerError } from "../controller-error.ts";
 import { documentBytesMaxDefault } from "../client/json-stream.ts";
 import type { RawWatchEvent } from "../client/watch-event-reader.ts";
 import type { WireReader } from "../client/wire-format.ts";
-import { CutMessages, checkLength } from "./message-assembler.ts";
+import { MessageAssembler, checkLength } from "./message-assembler.ts";
 import type { MessageParser } from "./message-assembler.ts";
 import type { ProtobufReading } from "./protobuf-reading.ts";
 import { EnvelopeReader } from "./envelope-reader.ts";
-import { WireCursor, hasOctets } from "./wire-cursor.ts";
+import { WireCursor, hasBytes } from "./wire-cursor.ts";
 
 /** Tags of `WatchEvent`, and of the `RawExtension` in it. */
 const typeTag = 0x0a;
@@ -29,7 +29,7 @@ export interface ProtobufWatchOptions {
 /** Streams the events of a protobuf watch. */
 export class ProtobufWatchReader implements WireReader<void>, MessageParser {
   readonly #options: ProtobufWatchOptions;
-  readonly #cut = new CutMessages(this);
+  readonly #assembler = new MessageAssembler(this);
   readonly #cursor = new WireCursor();
   readonly #envelope: EnvelopeReader;
   #stopped = false;
@@ -41,12 +41,12 @@ export class ProtobufWatchReader implements WireReader<void>, MessageParser {
   }
 
   push(chunk: Uint8Array): void {
-    if (!this.#stopped) this.#cut.push(chunk);
+    if (!this.#stopped) this.#assembler.push(chunk);
   }
 
   finish(): void {
-    if (this.#cut.rest === 0) return;
-    const message = `the stream ended ${this.#cut.rest} bytes into an event`;
+    if (this.#assembler.rest === 0) return;
+    const message = `the stream ended ${this.#assembler.rest} bytes into an event`;
     throw new ControllerError("TruncatedResponse", message);
   }
 
@@ -138,5 +138,5 @@ function readType(cursor: WireCursor): string | undefined {
   const end = cursor.delimited();
   const start = cursor.at;
   cursor.at = end;
-  return eventTypes.find(([, text]) => end - start === text.length && hasOctets(octets, start, text))?.[0];
+  return eventTypes.find(([, text]) => end - start === text.length && hasBytes(octets, start, text))?.[0];
 }

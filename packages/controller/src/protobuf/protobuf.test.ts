@@ -6,7 +6,7 @@ import type { ObjectReading } from "../client/object-reading.ts";
 import type { RawWatchEvent } from "../client/watch-event-reader.ts";
 import type { WireFormatOfKind } from "../client/wire-format.ts";
 import { dropManagedFields } from "../informer/managed-fields.ts";
-import { recordedAnswers } from "../testdata/recorded-responses.ts";
+import { recordedResponses } from "../testdata/recorded-responses.ts";
 import type { RecordedEvent, RecordedObject } from "../testdata/recorded-responses.ts";
 import { protobuf } from "./protobuf.ts";
 
@@ -55,7 +55,7 @@ function pushed(
 
 for (const name of listNames) {
   test(`a list of ${name} matches its JSON form with any chunk size`, () => {
-    const { json, protobuf } = recordedAnswers.lists[name];
+    const { json, protobuf } = recordedResponses.lists[name];
     assert.ok(json.items.length > 0);
     for (const step of steps) {
       const items: unknown[] = [];
@@ -74,7 +74,7 @@ for (const name of listNames) {
 
 test("only managedFields is removed from the encoded bytes", () => {
   for (const name of listNames) {
-    const { json, protobuf } = recordedAnswers.lists[name];
+    const { json, protobuf } = recordedResponses.lists[name];
     const items: unknown[] = [];
     const identities: object[] = [];
     const reader = formatOf(lists[name]).listReader((item) => {
@@ -112,7 +112,7 @@ const withoutKind = ({ type, object }: RecordedEvent): RecordedEvent => {
 
 for (const name of ["watch", "stream", "expired"] as const) {
   test(`a recorded watch (${name}) matches its JSON form with any chunk size`, () => {
-    const { json, protobuf } = recordedAnswers[name];
+    const { json, protobuf } = recordedResponses[name];
     for (const step of steps) assert.deepEqual(eventsOf(protobuf, step), json.map(withoutKind));
   });
 }
@@ -123,29 +123,29 @@ test("no events are delivered after the callback returns stop", () => {
     events++;
     return "stop";
   });
-  pushed(recordedAnswers.watch.protobuf, 100, reader);
+  pushed(recordedResponses.watch.protobuf, 100, reader);
   assert.equal(events, 1);
 });
 
 test("an error Status matches its JSON form", () => {
-  const { json, protobuf } = recordedAnswers.refusal;
+  const { json, protobuf } = recordedResponses.refusal;
   assert.deepEqual(formatOf(configMapType).readStatus(protobuf), json);
 });
 
 test("events of another kind are skipped, and a list of another kind is rejected", () => {
   const skipped: unknown[] = [];
   const reader = formatOf(leaseType).watchReader((event) => void skipped.push(event));
-  reader.push(recordedAnswers.watch.protobuf);
+  reader.push(recordedResponses.watch.protobuf);
   assert.deepEqual(skipped, [undefined, undefined, undefined]);
   const list = formatOf(leaseType).listReader(() => {});
-  assert.throws(() => list.push(recordedAnswers.lists.configMaps.protobuf), {
+  assert.throws(() => list.push(recordedResponses.lists.configMaps.protobuf), {
     code: "MalformedResponse",
     message: /v1 ConfigMapList/,
   });
 });
 
 test("input that ends early at any offset is TruncatedResponse", () => {
-  const { protobuf } = recordedAnswers.lists.configMaps;
+  const { protobuf } = recordedResponses.lists.configMaps;
   for (let end = 0; end < protobuf.length; end++) {
     const reader = formatOf(configMapType).listReader(() => {});
     reader.push(protobuf.subarray(0, end));
@@ -153,7 +153,7 @@ test("input that ends early at any offset is TruncatedResponse", () => {
     if (end === protobuf.length - 4 || end === protobuf.length - 2) continue;
     assert.throws(() => reader.finish(), { code: "TruncatedResponse" }, `${end} octets`);
   }
-  const events = recordedAnswers.watch.protobuf;
+  const events = recordedResponses.watch.protobuf;
   let whole = 0;
   for (let end = 0; end <= events.length; end++) {
     const reader = formatOf(configMapType).watchReader(() => {});

@@ -19,18 +19,18 @@ export class WireCursor {
   /** Reads a tag or a length. @throws ControllerError `MalformedResponse` */
   size(): number {
     if (this.at < this.end) {
-      const octet = this.octets[this.at] as number;
-      if (octet < 0x80) {
+      const byte = this.octets[this.at] as number;
+      if (byte < 0x80) {
         this.at++;
-        return octet;
+        return byte;
       }
     }
     let value = 0;
     let factor = 1;
     for (let count = 0; count < 5; count++) {
-      const octet = this.#octet();
-      value += (octet & 0x7f) * factor;
-      if (octet < 0x80) return value;
+      const byte = this.#readByte();
+      value += (byte & 0x7f) * factor;
+      if (byte < 0x80) return value;
       factor *= 0x80;
     }
     throw this.broken("varint is too long");
@@ -41,14 +41,14 @@ export class WireCursor {
     let low = 0;
     let high = 0;
     for (let shift = 0; shift < 70; shift += 7) {
-      const octet = this.#octet();
-      const bits = octet & 0x7f;
+      const byte = this.#readByte();
+      const bits = byte & 0x7f;
       if (shift < 28) low |= bits << shift;
       else if (shift === 28) {
         low |= bits << 28;
         high = bits >>> 4;
       } else high |= bits << (shift - 32);
-      if (octet < 0x80) return (high | 0) * 0x1_0000_0000 + (low >>> 0);
+      if (byte < 0x80) return (high | 0) * 0x1_0000_0000 + (low >>> 0);
     }
     throw this.broken("varint is too long");
   }
@@ -100,7 +100,7 @@ export class WireCursor {
     return new ControllerError("MalformedResponse", `invalid protobuf at byte ${this.at}: ${why}`);
   }
 
-  #octet(): number {
+  #readByte(): number {
     if (this.at >= this.end) throw this.broken("the message ends in the middle of a number");
     return this.octets[this.at++] as number;
   }
@@ -112,7 +112,7 @@ export class WireCursor {
 }
 
 /** Whether the bytes at `at` start with `expected`. */
-export function hasOctets(octets: Uint8Array, at: number, expected: Uint8Array): boolean {
+export function hasBytes(octets: Uint8Array, at: number, expected: Uint8Array): boolean {
   for (let index = 0; index < expected.length; index++)
     if (octets[at + index] !== expected[index]) return false;
   return true;

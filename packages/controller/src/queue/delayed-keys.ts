@@ -36,7 +36,7 @@ export class DelayedKeys {
     const delay: Delay = { key, readyAtMs, order: this.#order++, at: this.#heap.length };
     this.#delays.set(key, delay);
     this.#heap.push(delay);
-    this.#rise(delay);
+    this.#siftUp(delay);
     this.#arm();
   }
 
@@ -57,8 +57,8 @@ export class DelayedKeys {
     const last = this.#heap.pop() as Delay;
     if (last !== delay) {
       this.#place(last, delay.at);
-      this.#rise(last);
-      this.#sink(last);
+      this.#siftUp(last);
+      this.#siftDown(last);
     }
     return true;
   }
@@ -72,12 +72,12 @@ export class DelayedKeys {
     if (atMs === undefined) return;
     const cancel = this.#clock.after(atMs - this.#clock.monotonicMs(), () => {
       this.#timer = undefined;
-      this.#ring();
+      this.#fire();
     });
     this.#timer = { atMs, cancel };
   }
 
-  #ring(): void {
+  #fire(): void {
     const nowMs = this.#clock.monotonicMs();
     for (let first = this.#heap[0]; first !== undefined && first.readyAtMs <= nowMs; first = this.#heap[0]) {
       this.#remove(first.key);
@@ -86,7 +86,7 @@ export class DelayedKeys {
     this.#arm();
   }
 
-  #rise(delay: Delay): void {
+  #siftUp(delay: Delay): void {
     while (delay.at > 0) {
       const parentAt = (delay.at - 1) >> 1;
       const parent = this.#heap[parentAt] as Delay;
@@ -96,7 +96,7 @@ export class DelayedKeys {
     }
   }
 
-  #sink(delay: Delay): void {
+  #siftDown(delay: Delay): void {
     for (;;) {
       const left = this.#heap[2 * delay.at + 1];
       const right = this.#heap[2 * delay.at + 2];

@@ -8,7 +8,7 @@
  *
  * So a key is never queued twice or processed concurrently, and adds during processing cause one more run.
  */
-export interface Wish {
+export interface PendingAdd {
   /** Higher values go first. */
   readonly priority: number;
   /** The earliest time to process the key, in monotonic milliseconds. */
@@ -16,9 +16,9 @@ export interface Wish {
 }
 
 /** Merges two adds of one key, keeping the higher priority and the earlier time. */
-export function mergeWishes(before: Wish | undefined, wish: Wish): Wish {
-  if (before === undefined) return wish;
-  const priority = Math.max(before.priority, wish.priority);
-  const readyAtMs = Math.min(before.readyAtMs, wish.readyAtMs);
+export function mergeAdds(before: PendingAdd | undefined, pending: PendingAdd): PendingAdd {
+  if (before === undefined) return pending;
+  const priority = Math.max(before.priority, pending.priority);
+  const readyAtMs = Math.min(before.readyAtMs, pending.readyAtMs);
   return priority === before.priority && readyAtMs === before.readyAtMs ? before : { priority, readyAtMs };
 }

@@ -1,5 +1,5 @@
 import type { Clock } from "@meridian/runtime";
-import { RequestRate } from "../client/rate-limiter.ts";
+import { RateLimiter } from "../client/rate-limiter.ts";
 import type { RateLimit } from "../client/rate-limiter.ts";
 
 /** Retry backoff. A failed key waits for the longer of its own exponential backoff and the overall rate limit. */
@@ -19,14 +19,14 @@ const retryRateDefault: RateLimit = { qps: 10, burst: 100 };
 export class RetryDelays {
   readonly #firstRetryMs: number;
   readonly #retryMsMax: number;
-  readonly #rate: RequestRate | undefined;
+  readonly #rate: RateLimiter | undefined;
   readonly #failures = new Map<string, number>();
 
   constructor(clock: Pick<Clock, "monotonicMs" | "sleep">, options: RetryOptions) {
     this.#firstRetryMs = options.firstRetryMs ?? 5;
     this.#retryMsMax = options.retryMsMax ?? 1_000_000;
     const { retryRate = retryRateDefault } = options;
-    this.#rate = retryRate === "unlimited" ? undefined : new RequestRate(clock, retryRate);
+    this.#rate = retryRate === "unlimited" ? undefined : new RateLimiter(clock, retryRate);
   }
 
   /** Records a failure and returns the retry delay in milliseconds. */

@@ -3,10 +3,10 @@ import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
 import fc from "fast-check";
 import { Fifo } from "./fifo.ts";
-import { mergeWishes } from "./pending-add.ts";
+import { mergeAdds } from "./pending-add.ts";
 import { WorkQueue } from "./work-queue.ts";
 
-function world(options: ConstructorParameters<typeof WorkQueue>[1] = {}): {
+function setup(options: ConstructorParameters<typeof WorkQueue>[1] = {}): {
   simulation: Simulation;
   queue: WorkQueue;
 } {
@@ -27,22 +27,22 @@ async function drain(queue: WorkQueue): Promise<readonly string[]> {
 }
 
 test("merging two adds keeps the higher priority and the earlier time", () => {
-  const wish = { priority: 0, readyAtMs: 10 };
-  assert.equal(mergeWishes(undefined, wish), wish);
-  assert.equal(mergeWishes(wish, { priority: -100, readyAtMs: 20 }), wish);
-  assert.deepEqual(mergeWishes(wish, { priority: -100, readyAtMs: 5 }), { priority: 0, readyAtMs: 5 });
-  assert.deepEqual(mergeWishes(wish, { priority: 7, readyAtMs: 20 }), { priority: 7, readyAtMs: 10 });
+  const pending = { priority: 0, readyAtMs: 10 };
+  assert.equal(mergeAdds(undefined, pending), pending);
+  assert.equal(mergeAdds(pending, { priority: -100, readyAtMs: 20 }), pending);
+  assert.deepEqual(mergeAdds(pending, { priority: -100, readyAtMs: 5 }), { priority: 0, readyAtMs: 5 });
+  assert.deepEqual(mergeAdds(pending, { priority: 7, readyAtMs: 20 }), { priority: 7, readyAtMs: 10 });
 });
 
 test("keys come out in the order of their first add, each once", async () => {
-  const { queue } = world();
+  const { queue } = setup();
   for (const key of ["a", "b", "a", "c", "b"]) queue.add(key);
   assert.equal(queue.length, 3);
   assert.deepEqual(await drain(queue), ["a", "b", "c"]);
 });
 
 test("higher priorities go first, and adding a key with a higher priority moves it up", async () => {
-  const { queue } = world();
+  const { queue } = setup();
   for (const key of ["a", "b", "c", "d"]) queue.add(key, { priority: -100 });
   queue.add("now");
   queue.add("c");
@@ -61,7 +61,7 @@ test("higher priorities go first, and adding a key with a higher priority moves 
 });
 
 test("ten thousand keys of one namespace delay a key of another by one", async () => {
-  const { queue } = world();
+  const { queue } = setup();
   for (let count = 0; count < 10_000; count++) queue.add(`noisy/${count}`);
   queue.add("quiet/a");
   queue.add("other/a");
@@ -72,7 +72,7 @@ test("ten thousand keys of one namespace delay a key of another by one", async (
 });
 
 test("take returns the priority that the key had when taken", async () => {
-  const { queue } = world();
+  const { queue } = setup();
   queue.add("a", { priority: -100 });
   assert.deepEqual(await queue.take(), { key: "a", priority: -100 });
   queue.add("a", { priority: -100 });
@@ -82,7 +82,7 @@ test("take returns the priority that the key had when taken", async () => {
 });
 
 test("a key added during processing is requeued after done", async () => {
-  const { queue } = world();
+  const { queue } = setup();
   queue.add("a");
   assert.equal((await queue.take())?.key, "a");
   queue.add("a");
@@ -103,7 +103,7 @@ test("no key is processed concurrently and no add is lost", async () => {
   );
   await fc.assert(
     fc.asyncProperty(fc.array(action, { maxLength: 60 }), async (actions) => {
-      const { queue } = world();
+      const { queue } = setup();
       const held = new Set<string>();
       const owed = new Set<string>();
       for (const { do: what, key } of actions) {
@@ -131,7 +131,7 @@ test("no key is processed concurrently and no add is lost", async () => {
 });
 
 test("a delayed key becomes ready on time, and the earlier of two delays wins", async () => {
-  const { simulation, queue } = world();
+  const { simulation, queue } = setup();
   queue.addAfter("a", 500);
   queue.addAfter("a", 200);
   queue.addAfter("a", 900);
@@ -146,14 +146,14 @@ test("a delayed key becomes ready on time, and the earlier of two delays wins", 
 });
 
 test("adding a delayed key immediately cancels its delay", async () => {
-  const { simulation, queue } = world();
+  const { simulation, queue } = setup();
   queue.addAfter("a", 500);
   queue.add("a");
   assert.deepEqual([queue.length, queue.delayed, simulation.pendingTimers], [1, 0, 0]);
 });
 
 test("a delay that expires during processing takes effect after done", async () => {
-  const { simulation, queue } = world();
+  const { simulation, queue } = setup();
   queue.add("a");
   await queue.take();
   queue.addAfter("a", 100);
@@ -164,7 +164,7 @@ test("a delay that expires during processing takes effect after done", async () 
 });
 
 test("backoff doubles up to the cap, and forget resets it", () => {
-  const { queue } = world({ retryMsMax: 50, retryRate: "unlimited" });
+  const { queue } = setup({ retryMsMax: 50, retryRate: "unlimited" });
   assert.deepEqual(
     Array.from({ length: 6 }, () => queue.addRateLimited("a")),
     [5, 10, 20, 40, 50, 50],
@@ -176,7 +176,7 @@ test("backoff doubles up to the cap, and forget resets it", () => {
 });
 
 test("the delay is the longer of the per-key backoff and the overall limit (burst 100, 10 per second)", () => {
-  const { queue } = world();
+  const { queue } = setup();
   const waits = Array.from({ length: 120 }, (_, index) => queue.addRateLimited(String(index)));
   assert.deepEqual(new Set(waits.slice(0, 100)), new Set([5]));
   assert.deepEqual(waits.slice(100, 103).map(Math.round), [100, 200, 300]);
@@ -185,7 +185,7 @@ test("the delay is the longer of the per-key backoff and the overall limit (burs
 });
 
 test("the default backoff matches client-go: 5 ms, doubling up to 1000 s", () => {
-  const { queue } = world({ retryRate: "unlimited" });
+  const { queue } = setup({ retryRate: "unlimited" });
   const waits = Array.from({ length: 2000 }, () => queue.addRateLimited("a"));
   assert.deepEqual(
     [waits[0], waits[10], waits[17], waits[18], waits[1999]],
@@ -194,7 +194,7 @@ test("the default backoff matches client-go: 5 ms, doubling up to 1000 s", () =>
 });
 
 test("shutDown drains ready keys, rejects new ones, and waits for workers", async () => {
-  const { simulation, queue } = world();
+  const { simulation, queue } = setup();
   queue.add("a");
   queue.add("b");
   queue.addAfter("late", 10);
@@ -214,11 +214,11 @@ test("shutDown drains ready keys, rejects new ones, and waits for workers", asyn
 });
 
 test("shutDown with drop empties the queue and wakes waiting workers", async () => {
-  const { queue } = world();
+  const { queue } = setup();
   const waiting = queue.take();
   await queue.shutDown({ drop: true });
   assert.equal(await waiting, undefined);
-  const other = world().queue;
+  const other = setup().queue;
   other.add("a");
   await other.shutDown({ drop: true });
   assert.equal(await other.take(), undefined);

@@ -1,8 +1,8 @@
 import type { Clock } from "@meridian/runtime";
 import { DelayedKeys } from "./delayed-keys.ts";
 import { Fifo } from "./fifo.ts";
-import { mergeWishes } from "./pending-add.ts";
-import type { Wish } from "./pending-add.ts";
+import { mergeAdds } from "./pending-add.ts";
+import type { PendingAdd } from "./pending-add.ts";
 import { ReadyKeys } from "./ready-keys.ts";
 import { RetryDelays } from "./retry-delays.ts";
 import type { RetryOptions } from "./retry-delays.ts";
@@ -46,7 +46,7 @@ export interface TakenKey {
 
 /** The state of one key. */
 interface Entry {
-  wish: Wish | undefined;
+  pending: PendingAdd | undefined;
   /** When the key became ready, for the queue duration metric. */
   readySinceMs: number;
   /** When a worker took the key, or `undefined` if it is not being processed. */
@@ -113,13 +113,13 @@ export class WorkQueue {
 
   /** Adds a key now. Does nothing after `shutDown`. */
   add(key: string, options: AddOptions = {}): void {
-    this.#wish(key, { priority: options.priority ?? 0, readyAtMs: -Infinity });
+    this.#enqueue(key, { priority: options.priority ?? 0, readyAtMs: -Infinity });
   }
 
   /** Adds a key after `ms`, or immediately if `ms` is not positive. If it is already pending, the earlier time wins. */
   addAfter(key: string, ms: number, options: AddOptions = {}): void {
     const readyAtMs = ms > 0 ? this.#clock.monotonicMs() + ms : -Infinity;
-    this.#wish(key, { priority: options.priority ?? 0, readyAtMs });
+    this.#enqueue(key, { priority: options.priority ?? 0, readyAtMs });
   }
 
   /** Requeues a failed key with exponential backoff, which `forget` resets. Returns the delay in milliseconds. */
@@ -154,7 +154,7 @@ export class WorkQueue {
     if (next === undefined || entry === undefined) return undefined;
     const nowMs = this.#clock.monotonicMs();
     this.#observer?.onTake(nowMs - entry.readySinceMs);
-    entry.wish = undefined;
+    entry.pending = undefined;
     entry.takenAtMs = nowMs;
     this.#taken.add(entry);
     return next;
@@ -167,7 +167,7 @@ export class WorkQueue {
     this.#observer?.onDone(this.#clock.monotonicMs() - entry.takenAtMs);
     entry.takenAtMs = undefined;
     this.#taken.delete(entry);
-    if (entry.wish === undefined) this.#entries.delete(key);
+    if (entry.pending === undefined) this.#entries.delete(key);
     else this.#settle(key, entry);
     this.#checkIdle();
   }
@@ -189,8 +189,8 @@ export class WorkQueue {
     for (const [key, entry] of this.#entries) {
       if (this.#ready.has(key)) continue;
       if (entry.takenAtMs === undefined) this.#entries.delete(key);
-      else if (options.drop === true || isLater(entry.wish, this.#clock.monotonicMs()))
-        entry.wish = undefined;
+      else if (options.drop === true || isLater(entry.pending, this.#clock.monotonicMs()))
+        entry.pending = undefined;
     }
     for (let taker = this.#takers.shift(); taker !== undefined; taker = this.#takers.shift())
       taker(undefined);
@@ -198,30 +198,30 @@ export class WorkQueue {
     return this.idle();
   }
 
-  #wish(key: string, wish: Wish): void {
+  #enqueue(key: string, pending: PendingAdd): void {
     if (this.#shutDown) return;
     const present = this.#entries.get(key);
-    const entry = present ?? { wish: undefined, readySinceMs: 0, takenAtMs: undefined };
+    const entry = present ?? { pending: undefined, readySinceMs: 0, takenAtMs: undefined };
     if (present === undefined) this.#entries.set(key, entry);
-    const before = entry.wish;
-    entry.wish = mergeWishes(before, wish);
+    const before = entry.pending;
+    entry.pending = mergeAdds(before, pending);
     if (before === undefined) this.#observer?.onAdd();
-    if (entry.wish !== before && entry.takenAtMs === undefined) this.#settle(key, entry);
+    if (entry.pending !== before && entry.takenAtMs === undefined) this.#settle(key, entry);
   }
 
   /** Moves a key that is not being processed to the ready or the delayed set. */
   #settle(key: string, entry: Entry): void {
-    const { wish } = entry;
-    if (wish === undefined) return;
+    const { pending } = entry;
+    if (pending === undefined) return;
     const nowMs = this.#clock.monotonicMs();
-    if (isLater(wish, nowMs)) {
+    if (isLater(pending, nowMs)) {
       if (this.#shutDown) this.#entries.delete(key);
-      else this.#delayed.set(key, wish.readyAtMs);
+      else this.#delayed.set(key, pending.readyAtMs);
       return;
     }
     this.#delayed.delete(key);
     if (!this.#ready.has(key)) entry.readySinceMs = nowMs;
-    this.#ready.put(key, wish.priority);
+    this.#ready.put(key, pending.priority);
     const taker = this.#takers.shift();
     if (taker !== undefined) taker(this.takeNow());
   }
@@ -239,6 +239,6 @@ export class WorkQueue {
   }
 }
 
-function isLater(wish: Wish | undefined, nowMs: number): boolean {
-  return wish !== undefined && wish.readyAtMs > nowMs;
+function isLater(pending: PendingAdd | undefined, nowMs: number): boolean {
+  return pending !== undefined && pending.readyAtMs > nowMs;
 }

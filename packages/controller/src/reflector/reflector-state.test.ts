@@ -76,7 +76,7 @@ const stories: Readonly<
       ["page 12", "replace: watching rv=10"],
     ],
   },
-  "a page that could not be had is asked for again": {
+  "a failed page is retried": {
     steps: [
       ["page 10 t1", "collect: listing rv=0 continue=t1 list=10"],
       ["unreachable", "listing rv=0 continue=t1 list=10 pause=1"],
@@ -84,7 +84,7 @@ const stories: Readonly<
       ["busy", "listing rv=0 continue=t1 list=10 pause=2"],
     ],
   },
-  "pages that outlive the history become one whole list, then the newest state": {
+  "an expired continue token causes an unpaginated list, then a list of the latest version": {
     steps: [
       ["page 10 t1", "collect: listing rv=0 continue=t1 list=10"],
       ["expired", "empty rv=0 whole"],
@@ -92,7 +92,7 @@ const stories: Readonly<
       ["expired", 'empty rv="" pause=1'],
     ],
   },
-  "a server that repeats one page for ever is asked for the whole": {
+  "a repeated continue token causes an unpaginated list": {
     steps: [
       ["page 10 t1", "collect: listing rv=0 continue=t1 list=10"],
       ["page 10 t1", "empty rv=0 whole pause=1"],
@@ -114,7 +114,7 @@ const stories: Readonly<
       ["expired", "empty rv=20 pause=2"],
     ],
   },
-  "an Expired after a watch that went well is the first again": {
+  "a long-lived watch resets the backoff for Expired": {
     steps: [
       ["page 10", "replace: watching rv=10"],
       ["error expired", "empty rv=10"],
@@ -123,7 +123,7 @@ const stories: Readonly<
       ["expired", "empty rv=20"],
     ],
   },
-  "a server that is behind our version is asked for its newest": {
+  "a too large resource version causes a list of the latest version": {
     steps: [
       ["page 10", "replace: watching rv=10"],
       ["other", "empty rv=10 pause=1"],
@@ -131,7 +131,7 @@ const stories: Readonly<
       ["too large", 'empty rv=""'],
     ],
   },
-  "refused connections and 429 cost time but not the place": {
+  "refused connections and 429 back off but keep the resource version": {
     steps: [
       ["page 10", "replace: watching rv=10"],
       ["unreachable", "watching rv=10 pause=1"],
@@ -141,7 +141,7 @@ const stories: Readonly<
       ["error busy", "watching rv=10 pause=3"],
     ],
   },
-  "a watch that breaks in its middle is resumed at once": {
+  "a broken watch resumes immediately": {
     steps: [
       ["page 10", "replace: watching rv=10"],
       ["modified 12", "apply: watching rv=12"],
@@ -167,7 +167,7 @@ const stories: Readonly<
       ["error other", "empty rv=10 pause=1"],
     ],
   },
-  "a list that is refused at the last version is asked for at the newest": {
+  "a list rejected at the last version is retried at the latest": {
     steps: [
       ["page 10", "replace: watching rv=10"],
       ["error other", "empty rv=10 pause=1"],
@@ -175,7 +175,7 @@ const stories: Readonly<
       ["refused", 'empty rv="" pause=2'],
     ],
   },
-  "without a list version the initial ADDED block gives no place to resume from": {
+  "without a list version, initial ADDED events do not set the resume version": {
     steps: [
       ["page ", 'replace: watching rv="" initial'],
       ["added 7", 'apply: watching rv="" initial'],
@@ -195,20 +195,20 @@ const stories: Readonly<
       ["deleted 14", "watching rv=14"],
     ],
   },
-  "an old event whose object the copy does not have is a reason to doubt everything": {
+  "an old event for an uncached object causes a relist": {
     steps: [
       ["page 10", "replace: watching rv=10"],
       ["added 5", 'leave: empty rv=""'],
     ],
   },
-  "a bookmark that goes back means another history, as after a restored backup": {
+  "an older bookmark causes a relist, as after a restore from backup": {
     steps: [
       ["page 10", "replace: watching rv=10"],
       ["bookmark 10", "watching rv=10"],
       ["bookmark 9", 'leave: empty rv=""'],
     ],
   },
-  "versions that are no numbers are followed without that check": {
+  "non-numeric versions skip the ordering check": {
     steps: [
       ["page x", "replace: watching rv=x"],
       ["added b", "apply: watching rv=b"],
@@ -216,7 +216,7 @@ const stories: Readonly<
       ["bookmark z", "watching rv=z"],
     ],
   },
-  "a streamed initial state becomes the copy at its marked bookmark, on the same stream": {
+  "a streaming list replaces the cache at its end bookmark and continues as a watch": {
     streams: true,
     steps: [
       ["added 7", 'collect: streaming rv="" streams'],
@@ -226,7 +226,7 @@ const stories: Readonly<
       ["modified 13", "apply: watching rv=13 streams"],
     ],
   },
-  "a server that refuses the stream is listed, now and later": {
+  "a rejected streaming list falls back to regular lists permanently": {
     streams: true,
     steps: [
       ["refused", "empty rv=0"],
@@ -234,14 +234,14 @@ const stories: Readonly<
       ["error expired", "empty rv=10"],
     ],
   },
-  "a stream that ends, or stays silent, before its marked bookmark is not tried again": {
+  "a streaming list that ends or stalls before its end bookmark is not retried": {
     streams: true,
     steps: [
       ["added 7", 'collect: streaming rv="" streams'],
       ["end 10000 1", "empty rv=0"],
     ],
   },
-  "a stream that fails otherwise is tried again at the next relist": {
+  "a streaming list that fails otherwise is used again at the next relist": {
     streams: true,
     steps: [
       ["unreachable", 'streaming rv="" streams pause=1'],

@@ -3,29 +3,29 @@ import { test } from "node:test";
 import { NetworkError } from "@meridian/runtime";
 import { KubeClient } from "../client/kube-client.ts";
 import { configMaps } from "../testdata/informer-harness.ts";
-import { json, scriptedWorld } from "../testdata/scripted-http.ts";
-import type { ScriptedAnswer, ScriptedWorld } from "../testdata/scripted-http.ts";
+import { json, scriptedHarness } from "../testdata/scripted-http.ts";
+import type { ScriptedResponse, ScriptedHarness } from "../testdata/scripted-http.ts";
 import { Reflector } from "./reflector.ts";
 
 /** A reflector on a scripted server, with a map of names to versions as its cache. */
-interface Followed extends ScriptedWorld {
-  readonly copy: Map<string, string>;
+interface Followed extends ScriptedHarness {
+  readonly cache: Map<string, string>;
   readonly reflector: Reflector;
   /** All requests, as `list` or `watch` with the requested version. */
-  readonly asked: () => readonly string[];
+  readonly requested: () => readonly string[];
   readonly pass: (ms: number) => Promise<void>;
 }
 
 /** Starts a reflector whose server sends these responses in order, and then a watch that stays open. */
 function follow(
-  answers: readonly (ScriptedAnswer | Error)[],
+  answers: readonly (ScriptedResponse | Error)[],
   options: { readonly watchList?: boolean } = {},
 ): Followed {
-  const world = scriptedWorld((_, count) => answers[count] ?? { open: true });
-  const copy = new Map<string, string>();
+  const harness = scriptedHarness((_, count) => answers[count] ?? { open: true });
+  const cache = new Map<string, string>();
   const collected = new Map<string, string>();
-  const reflector = new Reflector(world.runtime, {
-    client: new KubeClient(world.runtime, { origin: "https://h" }),
+  const reflector = new Reflector(harness.runtime, {
+    client: new KubeClient(harness.runtime, { origin: "https://h" }),
     type: configMaps,
     pageSize: 2,
     watchList: options.watchList ?? false,
@@ -34,30 +34,30 @@ function follow(
       uncollect: (key) => void collected.delete(key),
       discard: () => collected.clear(),
       replace() {
-        copy.clear();
-        for (const [key, version] of collected) copy.set(key, version);
+        cache.clear();
+        for (const [key, version] of collected) cache.set(key, version);
         collected.clear();
       },
       apply(type, { key, version }) {
-        if (type === "DELETED") copy.delete(key);
-        else copy.set(key, String(version));
+        if (type === "DELETED") cache.delete(key);
+        else cache.set(key, String(version));
       },
-      versionOf: (key) => copy.get(key),
+      versionOf: (key) => cache.get(key),
       progressed() {},
     },
   });
   void reflector.run(new AbortController().signal);
   return {
-    ...world,
-    copy,
+    ...harness,
+    cache,
     reflector,
-    asked: () =>
-      world.queries("configmaps").map((query) => {
+    requested: () =>
+      harness.queries("configmaps").map((query) => {
         const version =
           query["continue"] === undefined ? (query["resourceVersion"] ?? '""') : query["continue"];
         return `${query["watch"] === undefined ? "list" : "watch"} ${version}`;
       }),
-    pass: (ms) => world.simulation.run({ untilMs: world.simulation.nowMs + ms }),
+    pass: (ms) => harness.simulation.run({ untilMs: harness.simulation.nowMs + ms }),
   };
 }
 
@@ -66,7 +66,7 @@ const object = (name: string, version: string): object => ({
   kind: "ConfigMap",
   metadata: { name, resourceVersion: version, uid: name },
 });
-const list = (version: string, names: readonly string[], continueToken?: string): ScriptedAnswer =>
+const list = (version: string, names: readonly string[], continueToken?: string): ScriptedResponse =>
   json({
     kind: "ConfigMapList",
     apiVersion: "v1",
@@ -93,7 +93,7 @@ const errorEvent = (code: number, reason: string): { readonly send: object } => 
 const later = { waitMs: 2000 };
 
 test("later pages use only the continue token, and the watch has bookmarks and a timeout", async () => {
-  const { pass, queries, copy } = follow([list("5", ["a", "b"], "t1"), list("5", ["c"]), { open: true }]);
+  const { pass, queries, cache } = follow([list("5", ["a", "b"], "t1"), list("5", ["c"]), { open: true }]);
   await pass(100);
   const [first, second, watch] = queries("configmaps");
   assert.deepEqual(first, { limit: "2", resourceVersion: "0" });
@@ -101,39 +101,45 @@ test("later pages use only the continue token, and the watch has bookmarks and a
   const { timeoutSeconds, ...rest } = watch ?? {};
   assert.deepEqual(rest, { watch: "1", resourceVersion: "5", allowWatchBookmarks: "true" });
   assert.ok(Number(timeoutSeconds) >= 300 && Number(timeoutSeconds) <= 600);
-  assert.deepEqual([...copy.keys()], ["a", "b", "c"]);
+  assert.deepEqual([...cache.keys()], ["a", "b", "c"]);
 });
 
 const truncated = { send: '{"type":"MODIFIED","object":{"kind":"Conf' };
 
 /** Failures of a watch that started at version 5 and reached 6, with the requests that must follow. */
 const faults: Readonly<
-  Record<string, { readonly answers: readonly (ScriptedAnswer | Error)[]; readonly asked: readonly string[] }>
+  Record<
+    string,
+    { readonly answers: readonly (ScriptedResponse | Error)[]; readonly requested: readonly string[] }
+  >
 > = {
-  "a clean end": { answers: [{ steps: [send("ADDED", "b", "6"), later] }], asked: ["watch 6"] },
-  "an end after a bookmark": { answers: [{ steps: [send("BOOKMARK", "", "9"), later] }], asked: ["watch 9"] },
+  "a clean end": { answers: [{ steps: [send("ADDED", "b", "6"), later] }], requested: ["watch 6"] },
+  "an end after a bookmark": {
+    answers: [{ steps: [send("BOOKMARK", "", "9"), later] }],
+    requested: ["watch 9"],
+  },
   "a connection that breaks": {
     answers: [{ steps: [send("ADDED", "b", "6"), later, { fail: new NetworkError("Broken", "reset") }] }],
-    asked: ["watch 6"],
+    requested: ["watch 6"],
   },
   "an end inside a document": {
     answers: [{ steps: [send("ADDED", "b", "6"), later, truncated] }],
-    asked: ["watch 6"],
+    requested: ["watch 6"],
   },
   "an Expired event on a stream that stays open": {
     answers: [
       { steps: [send("ADDED", "b", "6"), later, errorEvent(410, "Expired")], open: true },
       list("9", ["c"]),
     ],
-    asked: ["list 6", "watch 9"],
+    requested: ["list 6", "watch 9"],
   },
   "a Gone event without a code": {
     answers: [{ steps: [later, errorEvent(0, "Gone")] }, list("9", ["c"])],
-    asked: ["list 5", "watch 9"],
+    requested: ["list 5", "watch 9"],
   },
   "410 as the HTTP status of the next watch": {
     answers: [{ steps: [later] }, json(status(410, "Expired"), 410), list("9", ["c"])],
-    asked: ["watch 5", "list 5", "watch 9"],
+    requested: ["watch 5", "list 5", "watch 9"],
   },
   "a list that is Expired as well": {
     answers: [
@@ -141,7 +147,7 @@ const faults: Readonly<
       json(status(410, "Expired"), 410),
       list("9", ["c"]),
     ],
-    asked: ["list 5", 'list ""', "watch 9"],
+    requested: ["list 5", 'list ""', "watch 9"],
   },
   "a server that is behind": {
     answers: [
@@ -149,79 +155,79 @@ const faults: Readonly<
       json({ ...status(504, "Timeout"), details: { causes: [{ reason: "ResourceVersionTooLarge" }] } }, 504),
       list("9", ["c"]),
     ],
-    asked: ["list 5", 'list ""', "watch 9"],
+    requested: ["list 5", 'list ""', "watch 9"],
   },
   "429 when opening": {
     answers: [{ steps: [later] }, json(status(429, "TooManyRequests"), 429), { open: true }],
-    asked: ["watch 5", "watch 5"],
+    requested: ["watch 5", "watch 5"],
   },
   "429 as an event": {
     answers: [{ steps: [later, errorEvent(429, "TooManyRequests")] }],
-    asked: ["watch 5"],
+    requested: ["watch 5"],
   },
   "500 when opening": {
     answers: [{ steps: [later] }, json(status(500, "InternalError"), 500), list("9", ["c"])],
-    asked: ["watch 5", "list 5", "watch 9"],
+    requested: ["watch 5", "list 5", "watch 9"],
   },
   "refused connections, again and again": {
     answers: [{ steps: [later] }, ...Array.from({ length: 5 }, () => new NetworkError("Refused", "refused"))],
-    asked: ["watch 5", "watch 5", "watch 5", "watch 5", "watch 5", "watch 5"],
+    requested: ["watch 5", "watch 5", "watch 5", "watch 5", "watch 5", "watch 5"],
   },
   "a stream that fails, and then a request that fails": {
     answers: [{ steps: [later, { fail: new Error("fetch failed") }] }, new Error("fetch failed")],
-    asked: ["watch 5", "watch 5"],
+    requested: ["watch 5", "watch 5"],
   },
   "headers that never come": {
     answers: [{ steps: [later] }, { delayMs: 10 ** 9 }],
-    asked: ["watch 5", "watch 5"],
+    requested: ["watch 5", "watch 5"],
   },
   "watches that end at once": {
     answers: [{}, list("5", ["a"]), {}, list("5", ["a"])],
-    asked: ["list 5", "watch 5", "list 5", "watch 5"],
+    requested: ["list 5", "watch 5", "list 5", "watch 5"],
   },
-  "a document that is no JSON": {
+  "a document that is not JSON": {
     answers: [{ steps: [later, { send: "oops" }] }, list("9", ["c"])],
-    asked: ["list 5", "watch 9"],
+    requested: ["list 5", "watch 9"],
   },
   "an event that comes twice": {
     answers: [{ steps: [send("ADDED", "b", "6"), send("ADDED", "b", "6"), later] }],
-    asked: ["watch 6"],
+    requested: ["watch 6"],
   },
   "a stream that goes back in time": {
     answers: [{ steps: [send("ADDED", "b", "6"), send("ADDED", "old", "2")], open: true }, list("7", ["x"])],
-    asked: ['list ""', "watch 7"],
+    requested: ['list ""', "watch 7"],
   },
 };
-for (const [name, { answers, asked }] of Object.entries(faults)) {
-  test(`after ${name}, it requests ${asked.join(", ")}`, async () => {
+for (const [name, { answers, requested }] of Object.entries(faults)) {
+  test(`after ${name}, it requests ${requested.join(", ")}`, async () => {
     const followed = follow([list("5", ["a"]), ...answers]);
     await followed.pass(120_000);
-    assert.deepEqual(followed.asked(), ["list 0", "watch 5", ...asked]);
+    assert.deepEqual(followed.requested(), ["list 0", "watch 5", ...requested]);
     assert.equal(followed.reflector.connected, true);
     assert.equal(followed.openBodies(), 1, "what was left is closed");
-    assert.equal(followed.reflector.version, asked.at(-1)?.split(" ")[1]);
+    assert.equal(followed.reflector.version, requested.at(-1)?.split(" ")[1]);
   });
 }
 
 test("a stalled watch is closed after its timeout and resumed", async () => {
-  const { pass, asked, reflector } = follow([
+  const { pass, requested, reflector } = follow([
     list("5", ["a"]),
     { steps: [send("ADDED", "b", "6")], open: true },
   ]);
   await pass(299_000);
-  assert.equal(asked().length, 2);
+  assert.equal(requested().length, 2);
   await pass(320_000);
-  assert.deepEqual(asked(), ["list 0", "watch 5", "watch 6"]);
+  assert.deepEqual(requested(), ["list 0", "watch 5", "watch 6"]);
   assert.equal(reflector.counts.replaces, 1);
 });
 
 test("honours Retry-After", async () => {
   const busy = json(status(429, "TooManyRequests"), 429, { "retry-after": "20" });
-  const { pass, asked } = follow([list("5", ["a"]), { steps: [later] }, busy]);
+  const { pass, requested } = follow([list("5", ["a"]), { steps: [later] }, busy]);
   await pass(21_900);
-  assert.equal(asked().length, 3);
+  assert.equal(requested().length, 3);
   await pass(200);
-  assert.equal(asked().length, 4);
+  assert.equal(requested().length, 4);
 });
 
 test("retries at least twice a minute throughout a one-hour outage", async () => {
@@ -240,16 +246,16 @@ test("events of other kinds and of new types are skipped", async () => {
       object: { kind: "Table", apiVersion: "meta.k8s.io/v1", metadata: { resourceVersion: "99" } },
     },
   };
-  const { pass, copy, reflector } = follow([
+  const { pass, cache, reflector } = follow([
     list("5", ["a"]),
     { steps: [table, { send: { type: "PING", object: {} } }, send("ADDED", "b", "6")], open: true },
   ]);
   await pass(100);
-  assert.deepEqual([[...copy.keys()], reflector.version, reflector.counts.skipped], [["a", "b"], "6", 2]);
+  assert.deepEqual([[...cache.keys()], reflector.version, reflector.counts.skipped], [["a", "b"], "6", 2]);
 });
 
 test("a streaming list without an end bookmark falls back to regular lists permanently", async () => {
-  const { pass, asked, copy, reflector } = follow(
+  const { pass, requested, cache, reflector } = follow(
     [
       { steps: [send("ADDED", "a", "4"), send("BOOKMARK", "", "5")], open: true },
       list("7", ["b"]),
@@ -259,18 +265,18 @@ test("a streaming list without an end bookmark falls back to regular lists perma
     { watchList: true },
   );
   await pass(9000);
-  assert.equal(copy.size, 0, "nothing of an incomplete state is shown");
+  assert.equal(cache.size, 0, "nothing of an incomplete state is shown");
   await pass(10_000);
-  assert.deepEqual(asked(), ['watch ""', "list 0", "watch 7", "list 7", "watch 9"]);
-  assert.deepEqual([[...copy.keys()], reflector.connected], [["c"], true]);
+  assert.deepEqual(requested(), ['watch ""', "list 0", "watch 7", "list 7", "watch 9"]);
+  assert.deepEqual([[...cache.keys()], reflector.connected], [["c"], true]);
 });
 
 test("falls back to a regular list if the server rejects streaming lists", async () => {
-  const { pass, asked, queries } = follow([json(status(422, "Invalid"), 422), list("7", ["b"])], {
+  const { pass, requested, queries } = follow([json(status(422, "Invalid"), 422), list("7", ["b"])], {
     watchList: true,
   });
   await pass(1000);
-  assert.deepEqual(asked(), ['watch ""', "list 0", "watch 7"]);
+  assert.deepEqual(requested(), ['watch ""', "list 0", "watch 7"]);
   assert.deepEqual(
     [queries("configmaps")[0]?.["sendInitialEvents"], queries("configmaps")[0]?.["resourceVersionMatch"]],
     ["true", "NotOlderThan"],

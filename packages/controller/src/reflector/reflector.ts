@@ -3,8 +3,8 @@ import type { KubeObject } from "@meridian/kube";
 import type { Clock, Logger, Random } from "@meridian/runtime";
 import type { ObjectReading } from "../client/object-reading.ts";
 import { describeTarget } from "../client/resource-path.ts";
-import { expectSpeech } from "../client/idle-timeout.ts";
-import type { Silence } from "../client/idle-timeout.ts";
+import { idleTimeout } from "../client/idle-timeout.ts";
+import type { IdleTimeout } from "../client/idle-timeout.ts";
 import type { RawWatch } from "../client/watch-stream.ts";
 import { ControllerError } from "../controller-error.ts";
 import { deadlineSignal } from "../deadline-signal.ts";
@@ -21,9 +21,9 @@ import { initialReflectorState, isPaged, reflectorStep } from "./reflector-state
 import type { ReflectorEffect, ReflectorInput, ReflectorPlace, ReflectorState } from "./reflector-state.ts";
 
 /** Idle timeout for a streaming list. */
-const silentStreamMs = 10_000;
+const streamIdleTimeoutMs = 10_000;
 /** Overall timeout for a streaming list. A server that ignores `sendInitialEvents` never marks its end. */
-const endlessStreamMs = 60_000;
+const streamTimeoutMs = 60_000;
 
 /**
  * Lists and watches one collection, reconnecting or relisting as needed, like client-go's `Reflector`. `reflectorStep`
@@ -43,7 +43,7 @@ export class Reflector {
   #connected = false;
   #lastFailure: LastFailure | undefined;
   #version = "";
-  #heardAtMs = Number.NEGATIVE_INFINITY;
+  #lastActivityMs = Number.NEGATIVE_INFINITY;
   #counts = { replaces: 0, watches: 0, expired: 0, events: 0, bookmarks: 0, skipped: 0, failures: 0 };
 
   constructor(
@@ -88,7 +88,7 @@ export class Reflector {
 
   /** Milliseconds since the last response, event or bookmark. */
   silentMs(): number {
-    return this.#clock.monotonicMs() - this.#heardAtMs;
+    return this.#clock.monotonicMs() - this.#lastActivityMs;
   }
 
   /** Runs until the signal aborts. @throws the error for which `onFailure` returned `stop` */
@@ -136,7 +136,7 @@ export class Reflector {
     try {
       const page = await client.listRaw(type, query, (item) => target.collect(item));
       const { resourceVersion: version = "", continue: continueToken = "" } = page;
-      this.#heard();
+      this.#touch();
       this.#step({ seen: "page", version, continueToken, atMs: this.#clock.monotonicMs() });
     } catch (error) {
       if (signal.aborted) throw error;
@@ -154,12 +154,12 @@ export class Reflector {
   ): Promise<void> {
     const { client, type, target, wireFormat } = this.#options;
     target.discard();
-    using bounds = deadlineSignal(this.#clock, { signal });
+    using deadline = deadlineSignal(this.#clock, { signal });
     let stream: RawWatch;
     try {
       stream = await client.watchRaw(type, {
         ...this.#selection,
-        ...{ signal: bounds.signal, wireFormat },
+        ...{ signal: deadline.signal, wireFormat },
         timeoutSeconds: 300 + Math.floor(this.#random.float() * 301),
         ...(place.version === "" ? {} : { resourceVersion: place.version }),
         ...(place.at === "streaming"
@@ -176,13 +176,13 @@ export class Reflector {
       return;
     }
 
-    const openedAtMs = this.#heard();
+    const openedAtMs = this.#touch();
     this.#counts.watches++;
     this.#connected = true;
     const eventsBefore = this.#counts.events + this.#counts.bookmarks;
     let ending: unknown;
     try {
-      if ((await this.#follow(stream, (reason) => bounds.abort(reason))) === "left") return;
+      if ((await this.#follow(stream, (reason) => deadline.abort(reason))) === "left") return;
     } catch (error) {
       if (signal.aborted) throw error;
       ending = error;
@@ -207,28 +207,30 @@ export class Reflector {
     const giveUp = (why: string): void => {
       if (this.#state.place.at === "streaming") abort(incompleteStream(why));
     };
-    using silence =
+    using idle =
       this.#state.place.at === "streaming"
-        ? expectSpeech(this.#clock, silentStreamMs, () => giveUp(`no event for ${silentStreamMs} ms`))
+        ? idleTimeout(this.#clock, streamIdleTimeoutMs, () =>
+            giveUp(`no event for ${streamIdleTimeoutMs} ms`),
+          )
         : undefined;
     const cancel =
-      silence === undefined
+      idle === undefined
         ? undefined
-        : this.#clock.after(endlessStreamMs, () => giveUp(`timed out after ${endlessStreamMs} ms`));
+        : this.#clock.after(streamTimeoutMs, () => giveUp(`timed out after ${streamTimeoutMs} ms`));
     try {
-      return await this.#takeEvents(stream, silence);
+      return await this.#takeEvents(stream, idle);
     } finally {
       cancel?.();
     }
   }
 
-  async #takeEvents(stream: RawWatch, silence: Silence | undefined): Promise<"ended" | "left"> {
+  async #takeEvents(stream: RawWatch, idle: IdleTimeout | undefined): Promise<"ended" | "left"> {
     let refusal: StatusError | undefined;
     let left = false;
     await stream.read(
       (event) => {
-        silence?.heard();
-        this.#heard();
+        idle?.touch();
+        this.#touch();
         if (event.type === "ERROR") {
           refusal = new StatusError(event.object);
           return "stop";
@@ -248,7 +250,7 @@ export class Reflector {
   }
 
   #skipped(): void {
-    this.#heard();
+    this.#touch();
     if (this.#counts.skipped++ > 0) return;
     this.#log.warn("skipping watch event with an unexpected object kind or unknown event type", {
       kind: this.#options.type.kind,
@@ -262,7 +264,7 @@ export class Reflector {
       version: metadata.resourceVersion ?? "",
       endsInitial: metadata.annotations?.["k8s.io/initial-events-end"] === "true",
       storedVersion: undefined,
-      atMs: this.#heardAtMs,
+      atMs: this.#lastActivityMs,
     });
     this.#counts.bookmarks++;
     return effect;
@@ -276,7 +278,7 @@ export class Reflector {
       version: String(reading.version),
       endsInitial: false,
       storedVersion: target.versionOf(reading.key),
-      atMs: this.#heardAtMs,
+      atMs: this.#lastActivityMs,
     });
     this.#counts.events++;
     if (effect === "apply") target.apply(type, reading);
@@ -331,9 +333,9 @@ export class Reflector {
     }
   }
 
-  #heard(): number {
-    this.#heardAtMs = this.#clock.monotonicMs();
-    return this.#heardAtMs;
+  #touch(): number {
+    this.#lastActivityMs = this.#clock.monotonicMs();
+    return this.#lastActivityMs;
   }
 }
 

@@ -5,14 +5,14 @@ import { FaultyHttp } from "../testing/faults/faulty-http.ts";
 import { ApiTruth } from "../testing/truth/api-truth.ts";
 
 /** A convenience wrapper around `ApiTruth` for informer tests, with ConfigMaps in namespace `n`. */
-export class TruthServer {
+export class ConfigMapServer {
   readonly api: ApiTruth;
   /** The fault injector to put in front of clients. */
   readonly box: FaultyHttp;
   /** Errors to return for the next requests, in order. */
   readonly refusals: StatusError[] = [];
   /** If true, every request gets a 503. */
-  isAway = false;
+  isUnavailable = false;
 
   constructor(runtime: Pick<Runtime, "clock" | "random">) {
     this.api = new ApiTruth({ types: [configMaps], clock: runtime.clock });
@@ -87,7 +87,7 @@ export class TruthServer {
   }
 
   readonly handler: HttpHandler = async (request) => {
-    const refusal = this.refusals.shift() ?? (this.isAway ? serviceUnavailable("the server is away") : undefined);
+    const refusal = this.refusals.shift() ?? (this.isUnavailable ? serviceUnavailable("the server is away") : undefined);
     if (refusal === undefined) return this.api.handler(request);
     const body = new TextEncoder().encode(JSON.stringify(refusal.status));
     return { status: refusal.status.code, headers: { "content-type": "application/json" }, body };

@@ -17,7 +17,7 @@ export interface Runner {
   readonly client: KubeClient;
   /** Its terms so far, oldest first. */
   readonly terms: readonly LeaderTerm[];
-  readonly told: readonly EventNote[];
+  readonly observed: readonly EventNote[];
   readonly stop: () => void;
   /** Resolves when `run` has settled. */
   readonly ended: Promise<void>;
@@ -25,7 +25,7 @@ export interface Runner {
 }
 
 /** A simulated API server, with each candidate on its own node. */
-export class ElectionWorld {
+export class ElectionHarness {
   readonly simulation: Simulation;
   readonly truth: ApiTruth;
   readonly logged: SimLogLine[] = [];
@@ -41,18 +41,18 @@ export class ElectionWorld {
 
   readonly #server: SimNode;
 
-  static async start(seed = 1): Promise<ElectionWorld> {
-    const world = new ElectionWorld(seed);
-    const { network } = world.#server.runtime;
-    await world.simulation.complete(
+  static async start(seed = 1): Promise<ElectionHarness> {
+    const harness = new ElectionHarness(seed);
+    const { network } = harness.#server.runtime;
+    await harness.simulation.complete(
       network.serveHttp({
         address: "10.0.0.1",
         port: 6443,
         bodyBytesMax: 1e5,
-        handler: (request) => (world.instead ?? world.truth.handler)(request),
+        handler: (request) => (harness.instead ?? harness.truth.handler)(request),
       }),
     );
-    return world;
+    return harness;
   }
 
   get lease(): Lease | undefined {
@@ -79,14 +79,14 @@ export class ElectionWorld {
     const { runtime } = node;
     const client = new KubeClient(runtime, { origin: "http://10.0.0.1:6443" });
     const terms: LeaderTerm[] = [];
-    const told: EventNote[] = [];
+    const observed: EventNote[] = [];
     const { work = untilAborted, ...others } = options;
     const elector = new LeaderElector(runtime, {
       client,
       namespace: "n",
       name: "role",
       candidate: node.name,
-      events: { record: (_about: KubeObject, note) => void told.push(note) },
+      events: { record: (_about: KubeObject, note) => void observed.push(note) },
       ...others,
     });
     const stopping = new AbortController();
@@ -101,7 +101,7 @@ export class ElectionWorld {
         (error: unknown) => void (outcome = error as Error),
       );
     const stop = (): void => stopping.abort(new Error("stopped"));
-    return { node, elector, client, terms, told, stop, ended, outcome: () => outcome };
+    return { node, elector, client, terms, observed, stop, ended, outcome: () => outcome };
   }
 }
 

@@ -6,14 +6,14 @@ import type { SimLogLine } from "@meridian/runtime/sim";
 import { KubeClient } from "../client/kube-client.ts";
 import { Informer } from "../informer/informer.ts";
 import type { InformerOptions } from "../informer/informer.ts";
-import { TruthServer } from "./config-map-server.ts";
+import { ConfigMapServer } from "./config-map-server.ts";
 
 export { configMaps };
 
 /** A fake API server and an informer, connected by a simulated network. */
-export interface Fleet {
+export interface InformerHarness {
   readonly simulation: Simulation;
-  readonly truth: TruthServer;
+  readonly truth: ConfigMapServer;
   readonly runtime: Runtime;
   readonly client: KubeClient;
   readonly informer: Informer<ConfigMap>;
@@ -27,17 +27,17 @@ export interface Fleet {
   /** Whether the cache equals the server's current state. */
   readonly isEqual: () => boolean;
   /** Whether the cache equals the server's state at the cache's version. Must always hold once synced. */
-  readonly isFaithful: () => boolean;
+  readonly isConsistent: () => boolean;
 }
 
-export async function fleet(
+export async function informerHarness(
   options: Partial<InformerOptions<ConfigMap>> & { readonly seed?: number } = {},
-): Promise<Fleet> {
+): Promise<InformerHarness> {
   const logged: SimLogLine[] = [];
   const simulation = new Simulation({ seed: options.seed ?? 1, onLog: (line) => logged.push(line) });
   const server = simulation.node({ name: "server", addresses: ["10.0.0.1"] }).runtime;
   const { runtime } = simulation.node({ name: "client", addresses: ["10.0.0.2"] });
-  const truth = new TruthServer(server);
+  const truth = new ConfigMapServer(server);
   await simulation.complete(
     server.network.serveHttp({ address: "10.0.0.1", port: 6443, handler: truth.handler, bodyBytesMax: 1e6 }),
   );
@@ -59,7 +59,7 @@ export async function fleet(
     },
     pass: (ms) => simulation.run({ untilMs: simulation.nowMs + ms }),
     isEqual: () => textOf(informer.lister.list()) === textOf(truth.objects.values()),
-    isFaithful: () => textOf(informer.lister.list()) === textOf(truth.stateAt(Number(informer.version)).values()),
+    isConsistent: () => textOf(informer.lister.list()) === textOf(truth.stateAt(Number(informer.version)).values()),
   };
 }
 

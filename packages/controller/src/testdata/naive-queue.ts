@@ -1,4 +1,4 @@
-interface NaiveWish {
+interface NaivePendingAdd {
   readonly key: string;
   readonly priority: number;
   readonly readyAtMs: number;
@@ -9,7 +9,7 @@ export class NaiveQueue {
   nowMs = 0;
   readonly held: Set<string> = new Set();
   /** Pending adds, unordered. */
-  #wishes: NaiveWish[] = [];
+  #pendingAdds: NaivePendingAdd[] = [];
   /** Ready keys, in the order in which they became ready at their priority. */
   #line: { readonly key: string; readonly priority: number }[] = [];
   /** When each priority and namespace was last added or served. The least recent goes next. */
@@ -17,24 +17,24 @@ export class NaiveQueue {
   #turn = 0;
 
   add(key: string, priority: number, afterMs: number): void {
-    const before = this.#wishes.find((each) => each.key === key) ?? { key, priority, readyAtMs: Infinity };
-    const wish = {
+    const before = this.#pendingAdds.find((each) => each.key === key) ?? { key, priority, readyAtMs: Infinity };
+    const pending = {
       key,
       priority: Math.max(before.priority, priority),
       readyAtMs: Math.min(before.readyAtMs, this.nowMs + afterMs),
     };
     // A rescheduled key goes after the keys already due at that time.
-    if (wish.readyAtMs === before.readyAtMs) {
-      this.#wishes = this.#wishes.map((each) => (each.key === key ? wish : each));
+    if (pending.readyAtMs === before.readyAtMs) {
+      this.#pendingAdds = this.#pendingAdds.map((each) => (each.key === key ? pending : each));
     } else {
-      this.#wishes = [...this.#wishes.filter((each) => each.key !== key), wish];
+      this.#pendingAdds = [...this.#pendingAdds.filter((each) => each.key !== key), pending];
     }
     this.#update([key]);
   }
 
   advance(ms: number): void {
     this.nowMs += ms;
-    const due = this.#wishes.filter(({ readyAtMs }) => readyAtMs <= this.nowMs);
+    const due = this.#pendingAdds.filter(({ readyAtMs }) => readyAtMs <= this.nowMs);
     due.sort((a, b) => a.readyAtMs - b.readyAtMs);
     this.#update(due.map(({ key }) => key));
   }
@@ -44,7 +44,7 @@ export class NaiveQueue {
   }
 
   get delayed(): number {
-    return this.#wishes.filter(({ key, readyAtMs }) => readyAtMs > this.nowMs && !this.held.has(key)).length;
+    return this.#pendingAdds.filter(({ key, readyAtMs }) => readyAtMs > this.nowMs && !this.held.has(key)).length;
   }
 
   take(): string | undefined {
@@ -57,7 +57,7 @@ export class NaiveQueue {
     );
     if (first === undefined) return undefined;
     this.#line = this.#line.filter(({ key }) => key !== first.key);
-    this.#wishes = this.#wishes.filter(({ key }) => key !== first.key);
+    this.#pendingAdds = this.#pendingAdds.filter(({ key }) => key !== first.key);
     this.held.add(first.key);
     this.#turns.set(`${highest} ${first.key.split("/")[0]}`, ++this.#turn);
     return first.key;
@@ -66,16 +66,16 @@ export class NaiveQueue {
   done(key: string): void {
     this.held.delete(key);
     // The key starts waiting only now, so it goes after other keys that are due at the same time.
-    const wish = this.#wishes.find((each) => each.key === key);
-    if (wish !== undefined) this.#wishes = [...this.#wishes.filter((each) => each !== wish), wish];
+    const pending = this.#pendingAdds.find((each) => each.key === key);
+    if (pending !== undefined) this.#pendingAdds = [...this.#pendingAdds.filter((each) => each !== pending), pending];
     this.#update([key]);
   }
 
   #update(keys: readonly string[]): void {
     for (const key of keys) {
-      const wish = this.#wishes.find((each) => each.key === key);
-      if (wish === undefined || this.held.has(key) || wish.readyAtMs > this.nowMs) continue;
-      const { priority } = wish;
+      const pending = this.#pendingAdds.find((each) => each.key === key);
+      if (pending === undefined || this.held.has(key) || pending.readyAtMs > this.nowMs) continue;
+      const { priority } = pending;
       if (this.#line.some((each) => each.key === key && each.priority === priority)) continue;
       this.#line = this.#line.filter((each) => each.key !== key);
       const lane = `${priority} ${key.split("/")[0]}`;

@@ -1,7 +1,7 @@
-import { recordedAnswersText } from "./recorded-responses-text.ts";
+import { recordedResponsesText } from "./recorded-responses-text.ts";
 
 /** A kube-apiserver 1.36 response, recorded in both formats. */
-export interface RecordedAnswer<J> {
+export interface RecordedResponse<J> {
   readonly json: J;
   readonly protobuf: Uint8Array;
 }
@@ -22,18 +22,18 @@ export interface RecordedList {
 }
 
 /** kube-apiserver responses to the same requests in JSON and protobuf, byte for byte. */
-export interface RecordedAnswers {
-  readonly lists: Readonly<Record<"configMaps" | "deployments" | "leases", RecordedAnswer<RecordedList>>>;
+export interface RecordedResponses {
+  readonly lists: Readonly<Record<"configMaps" | "deployments" | "leases", RecordedResponse<RecordedList>>>;
   /** An update, a create and a delete. */
-  readonly watch: RecordedAnswer<readonly RecordedEvent[]>;
+  readonly watch: RecordedResponse<readonly RecordedEvent[]>;
   /** A streaming list and its closing bookmark. */
-  readonly stream: RecordedAnswer<readonly RecordedEvent[]>;
+  readonly stream: RecordedResponse<readonly RecordedEvent[]>;
   /** The only event of a watch from an expired version. */
-  readonly expired: RecordedAnswer<readonly RecordedEvent[]>;
+  readonly expired: RecordedResponse<readonly RecordedEvent[]>;
   /** The body of a 400. */
-  readonly refusal: RecordedAnswer<object>;
+  readonly refusal: RecordedResponse<object>;
 }
 
-export const recordedAnswers: RecordedAnswers = JSON.parse(recordedAnswersText, (name, value: unknown) =>
+export const recordedResponses: RecordedResponses = JSON.parse(recordedResponsesText, (name, value: unknown) =>
   name === "protobuf" ? new Uint8Array(Buffer.from(value as string, "base64")) : value,
-) as RecordedAnswers;
+) as RecordedResponses;

@@ -11,7 +11,7 @@ export type BodyStep =
   | { readonly fail: Error };
 
 /** A scripted response. The body ends after the last step unless `open` is set. */
-export interface ScriptedAnswer {
+export interface ScriptedResponse {
   readonly status?: number;
   readonly headers?: HttpHeaders;
   /** Delay before the headers. */
@@ -22,10 +22,10 @@ export interface ScriptedAnswer {
 }
 
 /** Returns the response to the n-th request (from 0), or a network error. */
-export type Script = (request: HttpClientRequest, count: number) => ScriptedAnswer | Error;
+export type Script = (request: HttpClientRequest, count: number) => ScriptedResponse | Error;
 
 /** A simulation with one scripted HTTP server, which records its requests. */
-export interface ScriptedWorld {
+export interface ScriptedHarness {
   readonly simulation: Simulation;
   readonly runtime: Runtime;
   readonly requests: readonly HttpClientRequest[];
@@ -36,7 +36,7 @@ export interface ScriptedWorld {
   readonly openBodies: () => number;
 }
 
-export function scriptedWorld(script: Script): ScriptedWorld {
+export function scriptedHarness(script: Script): ScriptedHarness {
   const simulation = new Simulation({ seed: 1 });
   const { runtime: node } = simulation.node({ name: "client", addresses: ["10.0.0.1"] });
   const requests: HttpClientRequest[] = [];
@@ -53,14 +53,14 @@ export function scriptedWorld(script: Script): ScriptedWorld {
     },
     async [Symbol.asyncDispose]() {},
   };
-  async function* body(answer: ScriptedAnswer, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array, void> {
+  async function* body(answer: ScriptedResponse, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array, void> {
     openBodies++;
     try {
       for (const step of answer.steps ?? []) {
         signal?.throwIfAborted();
         if ("waitMs" in step) await node.clock.sleep(step.waitMs, signal);
         else if ("fail" in step) throw step.fail;
-        else yield octetsOf(step.send);
+        else yield bytesOf(step.send);
       }
       if (answer.open === true) await node.clock.sleep(2 ** 40, signal);
     } finally {
@@ -86,11 +86,11 @@ export function scriptedWorld(script: Script): ScriptedWorld {
 }
 
 /** A response with a JSON body. */
-export function json(value: unknown, status = 200, headers: HttpHeaders = {}): ScriptedAnswer {
+export function json(value: unknown, status = 200, headers: HttpHeaders = {}): ScriptedResponse {
   return { status, headers, steps: [{ send: value }] };
 }
 
-function octetsOf(value: unknown): Uint8Array {
+function bytesOf(value: unknown): Uint8Array {
   if (value instanceof Uint8Array) return value;
   return new TextEncoder().encode(typeof value === "string" ? value : `${JSON.stringify(value)}\n`);
 }

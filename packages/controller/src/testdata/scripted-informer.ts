@@ -3,58 +3,58 @@ import { KubeClient } from "../client/kube-client.ts";
 import { Informer } from "../informer/informer.ts";
 import type { InformerOptions } from "../informer/informer.ts";
 import { configMaps } from "./informer-harness.ts";
-import { json, scriptedWorld } from "./scripted-http.ts";
-import type { BodyStep, ScriptedAnswer, ScriptedWorld } from "./scripted-http.ts";
+import { json, scriptedHarness } from "./scripted-http.ts";
+import type { BodyStep, ScriptedResponse, ScriptedHarness } from "./scripted-http.ts";
 
 /** An informer on a scripted server, with a handler that records its calls. */
-export interface ScriptedInformer extends ScriptedWorld {
+export interface ScriptedInformer extends ScriptedHarness {
   readonly informer: Informer<ConfigMap>;
   /**
    * Handler calls: `add a@5`, `update a@5 a@6` or `delete a@6`, followed by ` initial`, ` resync` or ` missed` if set.
    */
-  readonly told: string[];
+  readonly observed: string[];
   /** Requests in order: `list 0`, `list ""`, `list next page`, `watch 5`. */
-  readonly asked: () => readonly string[];
+  readonly requested: () => readonly string[];
   readonly pass: (ms: number) => Promise<void>;
   /** The cached objects as `name@version`. */
-  readonly copy: () => readonly string[];
+  readonly cache: () => readonly string[];
   readonly stop: () => Promise<void>;
 }
 
 /** Starts an informer whose server sends these responses in order, and then a watch that stays open. */
 export function scriptedInformer(
-  answers: readonly (ScriptedAnswer | Error)[],
+  answers: readonly (ScriptedResponse | Error)[],
   options: Partial<InformerOptions<ConfigMap>> = {},
 ): ScriptedInformer {
-  const world = scriptedWorld((_, count) => answers[count] ?? { open: true });
-  const { simulation } = world;
-  const informer = new Informer<ConfigMap>(world.runtime, {
-    client: new KubeClient(world.runtime, { origin: "https://h" }),
+  const harness = scriptedHarness((_, count) => answers[count] ?? { open: true });
+  const { simulation } = harness;
+  const informer = new Informer<ConfigMap>(harness.runtime, {
+    client: new KubeClient(harness.runtime, { origin: "https://h" }),
     type: configMaps,
     ...options,
   });
-  const told: string[] = [];
+  const observed: string[] = [];
   const nameOf = ({ metadata }: ConfigMap): string => `${metadata.name}@${metadata.resourceVersion}`;
   informer.addHandler({
-    onAdd: (object, { initial }) => void told.push(`add ${nameOf(object)}${initial ? " initial" : ""}`),
+    onAdd: (object, { initial }) => void observed.push(`add ${nameOf(object)}${initial ? " initial" : ""}`),
     onUpdate: (old, object, { resync }) =>
-      void told.push(`update ${nameOf(old)} ${nameOf(object)}${resync ? " resync" : ""}`),
-    onDelete: (object, { missed }) => void told.push(`delete ${nameOf(object)}${missed ? " missed" : ""}`),
+      void observed.push(`update ${nameOf(old)} ${nameOf(object)}${resync ? " resync" : ""}`),
+    onDelete: (object, { missed }) => void observed.push(`delete ${nameOf(object)}${missed ? " missed" : ""}`),
   });
   const stopping = new AbortController();
   const running = informer.run(stopping.signal);
   return {
-    ...world,
+    ...harness,
     informer,
-    told,
-    asked: () =>
-      world.queries("configmaps").map((query) => {
+    observed,
+    requested: () =>
+      harness.queries("configmaps").map((query) => {
         const version = query["resourceVersion"] ?? '""';
         const what = query["watch"] === undefined ? "list" : "watch";
         return `${what} ${query["continue"] === undefined ? version : "next page"}`;
       }),
     pass: (ms) => simulation.run({ untilMs: simulation.nowMs + ms }),
-    copy: () => informer.lister.list().map(nameOf).sort(),
+    cache: () => informer.lister.list().map(nameOf).sort(),
     stop: () => {
       stopping.abort(new Error("stopped"));
       return simulation.complete(running);
@@ -63,7 +63,7 @@ export function scriptedInformer(
 }
 
 /** A list response. Items are written `name@version` or `name@version#uid`; the UID defaults to the name. */
-export function listOf(version: string, items: readonly string[], continueToken?: string): ScriptedAnswer {
+export function listOf(version: string, items: readonly string[], continueToken?: string): ScriptedResponse {
   return json({
     kind: "ConfigMapList",
     apiVersion: "v1",
@@ -89,7 +89,7 @@ export function failureStatus(code: number, reason: string, message = ""): objec
 }
 
 /** A watch that ends 60 s after its last step. */
-export function watchOf(...steps: readonly BodyStep[]): ScriptedAnswer {
+export function watchOf(...steps: readonly BodyStep[]): ScriptedResponse {
   return { steps: [...steps, { waitMs: 60_000 }] };
 }
 

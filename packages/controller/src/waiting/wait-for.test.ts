@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { configMapType } from "@meridian/kube";
 import type { ConfigMap } from "@meridian/kube";
 import { KubeClient } from "../client/kube-client.ts";
-import { json, scriptedWorld } from "../testdata/scripted-http.ts";
-import type { BodyStep, ScriptedAnswer, ScriptedWorld } from "../testdata/scripted-http.ts";
+import { json, scriptedHarness } from "../testdata/scripted-http.ts";
+import type { BodyStep, ScriptedResponse, ScriptedHarness } from "../testdata/scripted-http.ts";
 import { waitFor } from "./wait-for.ts";
 
 const ref = { namespace: "n", name: "a" };
@@ -16,17 +16,17 @@ const object = (version: string, phase: string): ConfigMap => ({
 });
 const isDone = (found: ConfigMap | undefined): boolean => found?.data?.["phase"] === "done";
 const notFound = json({ kind: "Status", code: 404, reason: "NotFound" }, 404);
-const list = (version: string, ...items: ConfigMap[]): ScriptedAnswer =>
+const list = (version: string, ...items: ConfigMap[]): ScriptedResponse =>
   json({ kind: "ConfigMapList", apiVersion: "v1", metadata: { resourceVersion: version }, items });
 
 /** A server that returns `first` for the get, `listed` for the list, and then the given watch events. */
-function world(answers: {
-  readonly first: ScriptedAnswer;
-  readonly listed?: ScriptedAnswer;
+function setup(answers: {
+  readonly first: ScriptedResponse;
+  readonly listed?: ScriptedResponse;
   readonly watches?: readonly (readonly BodyStep[])[];
-}): ScriptedWorld & { wait: (until?: typeof isDone) => Promise<ConfigMap | undefined> } {
+}): ScriptedHarness & { wait: (until?: typeof isDone) => Promise<ConfigMap | undefined> } {
   let watches = 0;
-  const scripted = scriptedWorld(({ target }) => {
+  const scripted = scriptedHarness(({ target }) => {
     if (!target.includes("?")) return answers.first;
     if (!target.includes("watch=")) return answers.listed ?? list("1");
     const steps = answers.watches?.[watches++];
@@ -41,20 +41,20 @@ function world(answers: {
 }
 
 /** Asserts that no watch or timer is left. */
-async function assertClean({ simulation, openBodies }: ScriptedWorld): Promise<void> {
+async function assertClean({ simulation, openBodies }: ScriptedHarness): Promise<void> {
   await simulation.run({ untilMs: simulation.nowMs + 1 });
   assert.deepEqual([openBodies(), simulation.pendingTimers], [0, 0]);
 }
 
 test("a condition that already holds takes one request", async () => {
-  const made = world({ first: json(object("1", "done")) });
+  const made = setup({ first: json(object("1", "done")) });
   assert.equal((await made.wait())?.metadata.resourceVersion, "1");
   assert.equal(made.requests.length, 1);
   await assertClean(made);
 });
 
 test("waits with a single-object watch and closes it afterwards", async () => {
-  const made = world({
+  const made = setup({
     first: json(object("1", "new")),
     listed: list("1", object("1", "new")),
     watches: [[{ waitMs: 5_000 }, { send: { type: "MODIFIED", object: object("2", "done") } }]],
@@ -66,19 +66,19 @@ test("waits with a single-object watch and closes it afterwards", async () => {
 });
 
 test("sees a change between the get and the list", async () => {
-  const made = world({ first: json(object("1", "new")), listed: list("2", object("2", "done")) });
+  const made = setup({ first: json(object("1", "new")), listed: list("2", object("2", "done")) });
   assert.equal((await made.wait())?.metadata.resourceVersion, "2");
   await assertClean(made);
 });
 
 test("an object deleted before the first list is undefined (kube-rs/kube#1577)", async () => {
-  const made = world({ first: json(object("1", "new")), listed: list("2") });
+  const made = setup({ first: json(object("1", "new")), listed: list("2") });
   assert.equal(await made.wait((found) => found === undefined), undefined);
   await assertClean(made);
 });
 
 test("waits for a missing object across watch reconnects", async () => {
-  const made = world({
+  const made = setup({
     first: notFound,
     watches: [
       [{ waitMs: 2_000 }],
@@ -90,7 +90,7 @@ test("waits for a missing object across watch reconnects", async () => {
 });
 
 test("times out and cleans up", async () => {
-  const made = world({ first: notFound });
+  const made = setup({ first: notFound });
   await assert.rejects(made.wait(), {
     code: "DeadlineExceeded",
     message: "timed out after 60000 ms waiting for the condition on configmaps n/a",
@@ -101,7 +101,7 @@ test("times out and cleans up", async () => {
 
 test("rejects with the error that the condition throws", async () => {
   const reason = new Error("cannot judge");
-  const made = world({ first: notFound, listed: list("1", object("1", "new")) });
+  const made = setup({ first: notFound, listed: list("1", object("1", "new")) });
   const until = (found: ConfigMap | undefined): boolean => {
     if (found === undefined) return false;
     throw reason;

@@ -39,7 +39,7 @@ export async function waitFor<T extends KubeObject = KubeObject>(
 ): Promise<T | undefined> {
   const { type, namespace, name, until, deadlineMs = 60_000 } = options;
   const ref = { name, ...(namespace === undefined ? {} : { namespace }) };
-  using bounds = deadlineSignal(runtime.clock, {
+  using deadline = deadlineSignal(runtime.clock, {
     signal: options.signal,
     ms: deadlineMs,
     reason: () => {
@@ -50,7 +50,7 @@ export async function waitFor<T extends KubeObject = KubeObject>(
       );
     },
   });
-  const { signal } = bounds;
+  const { signal } = deadline;
 
   // Get first: it surfaces errors such as 403, which an informer would retry forever, and is usually enough.
   const first = await absentIfNotFound(client.get<T>(type, ref, { signal }));
@@ -64,7 +64,7 @@ export async function waitFor<T extends KubeObject = KubeObject>(
   });
   let outcome: { readonly object: T | undefined } | { readonly error: unknown } | undefined;
   const over = new Error("the wait has finished");
-  const look = (object: T | undefined): void => {
+  const check = (object: T | undefined): void => {
     if (outcome !== undefined) return;
     try {
       if (!until(object)) return;
@@ -72,13 +72,13 @@ export async function waitFor<T extends KubeObject = KubeObject>(
     } catch (error) {
       outcome = { error };
     }
-    bounds.abort(over);
+    deadline.abort(over);
   };
-  const lookAgain = (): void => look(informer.lister.get(objectKey(ref)));
-  const handler = informer.addHandler({ onKey: lookAgain });
+  const checkCache = (): void => check(informer.lister.get(objectKey(ref)));
+  const handler = informer.addHandler({ onKey: checkCache });
   const following = informer.run(signal);
   // An object deleted between the get and the first list produces no event.
-  void informer.synced.then(lookAgain);
+  void informer.synced.then(checkCache);
   await following;
   handler.remove();
 

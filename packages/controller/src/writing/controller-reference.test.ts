@@ -36,17 +36,17 @@ const cases: readonly {
 }[] = [
   { name: "nobody owns", before: [], after: [owner("Service", "web")] },
   {
-    name: "others own without controlling",
+    name: "it has other, non-controlling owners",
     before: [notController],
     after: [notController, owner("Service", "web")],
   },
   {
-    name: "it owns already without controlling, in whichever version",
+    name: "the owner is already a non-controlling owner, in any API version",
     before: [owner("Service", "web", { apiVersion: "v0", controller: false }), notController],
     after: [owner("Service", "web"), notController],
   },
   {
-    name: "one of its name controlled that is gone",
+    name: "a deleted owner of the same name was its controller",
     before: [owner("Service", "web", { uid: "uid-of-before" })],
     after: [owner("Service", "web")],
   },

@@ -41,7 +41,7 @@ export function setControllerReference<T extends KubeObject>(
 export function throwIfControlledByAnother(object: KubeObject, controller: OwnerReference): void {
   const { ownerReferences = [] } = object.metadata;
   const other = ownerReferences.find(
-    (owner) => owner.controller === true && !areOfOneObject(owner, controller),
+    (owner) => owner.controller === true && !referToSameObject(owner, controller),
   );
   if (other === undefined) return;
   throw new ControllerError(
@@ -56,13 +56,13 @@ export function withOwners(
   current: readonly OwnerReference[] | undefined = [],
   desired: readonly OwnerReference[],
 ): readonly OwnerReference[] {
-  const kept = current.map((owner) => desired.find((wanted) => areOfOneObject(wanted, owner)) ?? owner);
-  const added = desired.filter((wanted) => !current.some((owner) => areOfOneObject(wanted, owner)));
+  const kept = current.map((owner) => desired.find((wanted) => referToSameObject(wanted, owner)) ?? owner);
+  const added = desired.filter((wanted) => !current.some((owner) => referToSameObject(wanted, owner)));
   return [...kept, ...added];
 }
 
 /** Ignores API version and UID: references outlive versions, and one to a deleted owner should be replaced. */
-function areOfOneObject(a: OwnerReference, b: OwnerReference): boolean {
+function referToSameObject(a: OwnerReference, b: OwnerReference): boolean {
   const groupOf = ({ apiVersion }: OwnerReference): string => parseApiVersion(apiVersion).group;
   return a.kind === b.kind && a.name === b.name && groupOf(a) === groupOf(b);
 }

@@ -13,7 +13,7 @@ class OneObject {
   stored: ConfigMap | undefined;
   readonly sent: string[] = [];
   /** Called before each write to simulate a concurrent writer. */
-  rival: () => void = () => {};
+  otherWriter: () => void = () => {};
   #version = 1;
 
   readonly client = {
@@ -24,13 +24,13 @@ class OneObject {
     },
     create: async (_: unknown, object: ConfigMap) => {
       this.sent.push("create");
-      this.rival();
+      this.otherWriter();
       if (this.stored !== undefined) throw alreadyExists(configMaps, "a");
       return this.store(object);
     },
     update: async (_: unknown, object: ConfigMap) => {
       this.sent.push("update");
-      this.rival();
+      this.otherWriter();
       if (this.stored === undefined) throw notFound(configMaps, "a");
       if (object.metadata.resourceVersion !== this.stored.metadata.resourceVersion)
         throw conflict(configMaps, "a");
@@ -92,23 +92,23 @@ test("creates an uncached object without a get, and reads it if it already exist
 
 test("retries from the current state after a concurrent create, update or delete", async () => {
   const server = new OneObject();
-  const act = (rival: () => void): void => {
-    server.rival = () => {
-      server.rival = () => {};
-      rival();
+  const act = (otherWriter: () => void): void => {
+    server.otherWriter = () => {
+      server.otherWriter = () => {};
+      otherWriter();
     };
   };
-  act(() => server.store(desired({ rival: "1" })));
+  act(() => server.store(desired({ otherWriter: "1" })));
   const mutate = (current: ConfigMap): ConfigMap => ({ ...current, data: { ...current.data, v: "1" } });
   const options = { desired: desired({ v: "1" }), mutate };
   assert.deepEqual((await createOrUpdate(server.client, configMaps, options)).object.data, {
-    rival: "1",
+    otherWriter: "1",
     v: "1",
   });
-  server.store(desired({ rival: "2" }));
-  act(() => server.store(desired({ rival: "3" })));
+  server.store(desired({ otherWriter: "2" }));
+  act(() => server.store(desired({ otherWriter: "3" })));
   assert.deepEqual((await createOrUpdate(server.client, configMaps, options)).object.data, {
-    rival: "3",
+    otherWriter: "3",
     v: "1",
   });
   server.store(desired({}));
@@ -120,7 +120,7 @@ test("throws the conflict if a concurrent writer always wins", async () => {
   const server = new OneObject();
   server.store(desired({}));
   let round = 0;
-  server.rival = () => server.store(desired({ rival: String(round++) }));
+  server.otherWriter = () => server.store(desired({ otherWriter: String(round++) }));
   await assert.rejects(createOrUpdate(server.client, configMaps, { desired: desired({ v: "1" }) }), {
     code: 409,
   });
@@ -129,7 +129,7 @@ test("throws the conflict if a concurrent writer always wins", async () => {
 
 test("a missing namespace is thrown without retrying", async () => {
   const server = new OneObject();
-  server.rival = () => {
+  server.otherWriter = () => {
     throw notFound({ group: "", plural: "namespaces" }, "n");
   };
   await assert.rejects(createOrUpdate(server.client, configMaps, { desired: desired({}) }), { code: 404 });

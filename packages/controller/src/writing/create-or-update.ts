@@ -1,10 +1,10 @@
 import { controllerOf, deepEqual, isAlreadyExists, isConflict, isNotFound } from "@meridian/kube";
 import type { KubeObject, ObjectMeta, ResourceType } from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
-import { isWhole } from "../client/unknown-fields.ts";
+import { isFullyDecoded } from "../client/unknown-fields.ts";
 import type { KubeClient } from "../client/kube-client.ts";
 import { throwIfControlledByAnother, withOwners } from "./controller-reference.ts";
-import { KeptWrites, contentOf, writeKey } from "./write-cache.ts";
+import { WriteCache, contentOf, writeKey } from "./write-cache.ts";
 
 /** Options for `createOrUpdate`. */
 export interface CreateOrUpdateOptions<T extends KubeObject> {
@@ -53,18 +53,18 @@ export async function createOrUpdate<T extends KubeObject>(
 
   const controller = controllerOf(desired);
   const key = writeKey(type, desired.metadata, "content");
-  const kept = KeptWrites.of(client);
+  const writes = WriteCache.of(client);
   const write = async (wanted: T | undefined): Promise<CreateOrUpdateResult<T>> => {
     const object =
       wanted === undefined
         ? await client.create<T>(type, desired, bounds)
         : await client.update<T>(type, wanted, bounds);
-    kept.keep(key, { wanted: contentOf(mutate(object)), stored: contentOf(object) });
+    writes.keep(key, { wanted: contentOf(mutate(object)), stored: contentOf(object) });
     return { outcome: wanted === undefined ? "created" : "updated", object };
   };
 
   // Reread a cached object that has unknown fields, because an update would delete them.
-  let known = isWhole(options.current) ? options.current : undefined;
+  let known = isFullyDecoded(options.current) ? options.current : undefined;
   let isMissed = "current" in options && options.current === undefined;
   for (let attempt = 1; ; attempt++) {
     const current =
@@ -74,7 +74,7 @@ export async function createOrUpdate<T extends KubeObject>(
     const wanted = current === undefined ? undefined : mutate(current);
     if (current !== undefined && wanted !== undefined) {
       if (controller !== undefined) throwIfControlledByAnother(wanted, controller);
-      const isSettled = kept.isSettled(key, { wanted: contentOf(wanted), current: contentOf(current) });
+      const isSettled = writes.isSettled(key, { wanted: contentOf(wanted), current: contentOf(current) });
       if (isSettled && deepEqual(statusOf(wanted), statusOf(current)))
         return { outcome: "unchanged", object: current };
     }

@@ -18,7 +18,7 @@ class ThingServer {
   stored: Thing | undefined;
   writes = 0;
   /** Called once, before the next write, to simulate a concurrent writer. */
-  rival: (() => void) | undefined;
+  otherWriter: (() => void) | undefined;
   #version = 1;
 
   readonly client = {
@@ -56,9 +56,9 @@ class ThingServer {
   }
 
   #check({ metadata }: Thing): void {
-    const { rival } = this;
-    this.rival = undefined;
-    rival?.();
+    const { otherWriter } = this;
+    this.otherWriter = undefined;
+    otherWriter?.();
     if (this.#present().metadata.resourceVersion !== metadata.resourceVersion)
       throw conflict(configMaps, "a");
   }
@@ -140,7 +140,7 @@ test("a status is recomputed after a conflict, and not written to a deleted or r
   const server = new ThingServer();
   const object = server.put(thing({ status: { count: 1 } }));
   const status = (now: Thing): Record<string, unknown> => ({ count: Number(now.status?.["count"]) + 1 });
-  server.rival = () => server.put({ ...server.stored!, status: { count: 5 } });
+  server.otherWriter = () => server.put({ ...server.stored!, status: { count: 5 } });
   const { object: written } = await writeStatus<Thing>(server.client, configMaps, { object, status });
   assert.deepEqual(written?.status, { count: 6 });
   server.put(thing({}, { uid: "u2" }));
@@ -154,12 +154,12 @@ test("finalizer changes keep other finalizers and skip no-op writes", async () =
   const { client } = server;
   const object = server.put(thing({}, { finalizers: ["other"] }));
   const finalizers = (): readonly string[] | undefined => server.stored?.metadata.finalizers;
-  server.rival = () => server.put(thing({}, { finalizers: ["other", "third"] }));
+  server.otherWriter = () => server.put(thing({}, { finalizers: ["other", "third"] }));
   const ensured = await ensureFinalizer(client, configMaps, { object, finalizer: "own" });
   assert.deepEqual(finalizers(), ["other", "third", "own"]);
   const again = { object: ensured!, finalizer: "own" };
   assert.equal(await requestsOf(server, (by) => ensureFinalizer(by, configMaps, again)), "");
-  server.rival = () =>
+  server.otherWriter = () =>
     server.put({ ...server.stored!, metadata: { ...server.stored!.metadata, finalizers: ["own"] } });
   await removeFinalizer(client, configMaps, again);
   assert.deepEqual(finalizers(), []);

@@ -2,7 +2,7 @@ import { deepEqual, objectKey } from "@meridian/kube";
 import type { KubeObject, ObjectMeta, ResourceType } from "@meridian/kube";
 
 /** The desired and the stored state of an object after a write. */
-interface KeptWrite {
+interface CachedWrite {
   readonly wanted: unknown;
   readonly stored: unknown;
 }
@@ -15,14 +15,14 @@ const writesMax = 4096;
  * object never equals its desired state. But if neither the desired nor the stored state has changed since the last
  * write, writing again is known to be a no-op.
  */
-export class KeptWrites {
-  readonly #kept = new Map<string, KeptWrite>();
+export class WriteCache {
+  readonly #kept = new Map<string, CachedWrite>();
 
   /** Returns the client's cache, which lives as long as the client. */
-  static of(client: object): KeptWrites {
+  static of(client: object): WriteCache {
     const known = byClient.get(client);
     if (known !== undefined) return known;
-    const writes = new KeptWrites();
+    const writes = new WriteCache();
     byClient.set(client, writes);
     return writes;
   }
@@ -38,7 +38,7 @@ export class KeptWrites {
   }
 
   /** Records a write. `stored` is the server's response, and `wanted` is the desired state computed from it. */
-  keep(key: string, { wanted, stored }: KeptWrite): void {
+  keep(key: string, { wanted, stored }: CachedWrite): void {
     this.#kept.delete(key);
     if (deepEqual(wanted, stored)) return;
     this.#kept.set(key, { wanted, stored });
@@ -50,7 +50,7 @@ export class KeptWrites {
   }
 }
 
-const byClient = new WeakMap<object, KeptWrites>();
+const byClient = new WeakMap<object, WriteCache>();
 
 /** An object without its status, resource version, generation and managed fields. */
 export function contentOf(object: KubeObject): object {

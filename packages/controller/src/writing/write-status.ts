@@ -1,9 +1,9 @@
 import { isConflict, isNotFound } from "@meridian/kube";
 import type { KubeObject, ResourceType } from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
-import { isWhole } from "../client/unknown-fields.ts";
+import { isFullyDecoded } from "../client/unknown-fields.ts";
 import type { KubeClient } from "../client/kube-client.ts";
-import { KeptWrites, writeKey } from "./write-cache.ts";
+import { WriteCache, writeKey } from "./write-cache.ts";
 
 /** An object with a status. */
 export type WithStatus = KubeObject & { readonly status?: unknown };
@@ -39,20 +39,20 @@ export async function writeStatus<T extends WithStatus>(
   const { name = "", namespace, uid } = object.metadata;
   const ref = { name, ...(namespace === undefined ? {} : { namespace }) };
   const key = writeKey(type, object.metadata, "status");
-  const kept = KeptWrites.of(client);
+  const writes = WriteCache.of(client);
   const newest = async (): Promise<T | undefined> => {
     const read = await absentIfNotFound(client.get<T>(type, ref, bounds));
     return read?.metadata.uid === uid ? read : undefined;
   };
   // Reread a cached object that has unknown fields, because an update would delete them.
-  let current = isWhole(object) ? object : await newest();
+  let current = isFullyDecoded(object) ? object : await newest();
   for (let attempt = 1; current !== undefined; attempt++) {
     const wanted = status(current);
-    if (kept.isSettled(key, { wanted, current: current.status }))
+    if (writes.isSettled(key, { wanted, current: current.status }))
       return { outcome: "unchanged", object: current };
     try {
       const written = await client.updateStatus<T>(type, { ...current, status: wanted }, bounds);
-      kept.keep(key, { wanted: status(written), stored: written.status });
+      writes.keep(key, { wanted: status(written), stored: written.status });
       return { outcome: "updated", object: written };
     } catch (error) {
       if (isNotFound(error)) return gone;

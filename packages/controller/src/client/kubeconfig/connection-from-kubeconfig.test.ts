@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { configMapType } from "@meridian/kube";
 import { fakeSystem } from "../../testdata/fake-system.ts";
 import { keyPairs } from "../../testdata/key-pairs.ts";
-import { json, scriptedWorld } from "../../testdata/scripted-http.ts";
+import { json, scriptedHarness } from "../../testdata/scripted-http.ts";
 import { clientFromEnvironment } from "./client-from-environment.ts";
 import { clientFromKubeconfig, connectionFromKubeconfig } from "./connection-from-kubeconfig.ts";
 import { inClusterConnection } from "./in-cluster.ts";
@@ -11,7 +11,7 @@ import { mergeKubeconfigs, parseKubeconfig } from "./kubeconfig.ts";
 import { loadKubeconfig } from "./load-kubeconfig.ts";
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
-const { runtime } = scriptedWorld(() => json({}));
+const { runtime } = scriptedHarness(() => json({}));
 
 const kubeconfig = `
 apiVersion: v1
@@ -85,10 +85,10 @@ test("files are relative to the kubeconfig, and reloaded when rotated", async ()
       "/k/token": "token 1",
     },
   });
-  const world = scriptedWorld(() => json({ metadata: { name: "a" } }));
-  const { simulation, clientOptions, requests } = world;
+  const harness = scriptedHarness(() => json({ metadata: { name: "a" } }));
+  const { simulation, clientOptions, requests } = harness;
   const config = parseKubeconfig(kubeconfig, { path: "/k/config" });
-  await using client = clientFromKubeconfig(world.runtime, config, { context: "files", system });
+  await using client = clientFromKubeconfig(harness.runtime, config, { context: "files", system });
   const get = (): Promise<unknown> =>
     simulation.complete(client.get(configMapType, { namespace: "n", name: "a" }));
   await get();
@@ -120,10 +120,10 @@ test("the environment's proxy is used if the kubeconfig has none", () => {
 });
 
 test("impersonation headers are sent with each request, one per group", async () => {
-  const world = scriptedWorld(() => json({ metadata: { name: "a" } }));
-  await using client = clientFromKubeconfig(world.runtime, kubeconfig, { context: "as" });
+  const harness = scriptedHarness(() => json({ metadata: { name: "a" } }));
+  await using client = clientFromKubeconfig(harness.runtime, kubeconfig, { context: "as" });
   await client.get(configMapType, { namespace: "n", name: "a" });
-  const { accept: _accept, ...headers } = world.requests[0]?.headers ?? {};
+  const { accept: _accept, ...headers } = harness.requests[0]?.headers ?? {};
   assert.deepEqual(headers, {
     authorization: "Bearer abc",
     "user-agent": "meridian",
@@ -135,29 +135,29 @@ test("impersonation headers are sent with each request, one per group", async ()
 });
 
 test("a username and password are sent as basic authentication", async () => {
-  const world = scriptedWorld(() => json({ metadata: { name: "a" } }));
-  await using client = clientFromKubeconfig(world.runtime, kubeconfig, { context: "basic" });
+  const harness = scriptedHarness(() => json({ metadata: { name: "a" } }));
+  await using client = clientFromKubeconfig(harness.runtime, kubeconfig, { context: "basic" });
   await client.get(configMapType, { namespace: "n", name: "a" });
-  assert.equal(world.requests[0]?.headers?.["authorization"], `Basic ${base64("me:hunter2")}`);
+  assert.equal(harness.requests[0]?.headers?.["authorization"], `Basic ${base64("me:hunter2")}`);
 });
 
 const single = (server: string): string =>
   `{current-context: a, contexts: [{name: a, context: {cluster: c}}], clusters: [{name: c, cluster: {server: "${server}"}}]}`;
 
 const failures: readonly (readonly [string, string, string | undefined, RegExp])[] = [
-  ["a context that is not there", kubeconfig, "us", /"us" not found in contexts; available: eu, files/],
-  ["a cluster that is not there", kubeconfig, "lost", /"nowhere" not found in clusters/],
+  ["a missing context", kubeconfig, "us", /"us" not found in contexts; available: eu, files/],
+  ["a missing cluster", kubeconfig, "lost", /"nowhere" not found in clusters/],
   ["files without a system", kubeconfig, "files", /the file ca.pem requires the "system" option/],
   ["no current context", "clusters: []", undefined, /current-context is not set/],
-  ["another kind of text", "- a", undefined, /must be a YAML mapping/],
+  ["a document that is not a mapping", "- a", undefined, /must be a YAML mapping/],
   ["a plugin without a system", kubeconfig, "exec", /an exec plugin requires the "system" option/],
-  ["a plugin for people", kubeconfig, "person", /requires interactive input/],
-  ["a provider that is gone", kubeconfig, "old", /unsupported auth provider "gcp"/],
-  ["two ways to log in", kubeconfig, "two", /user "two": both a token and a username are set/],
-  ["half a certificate", kubeconfig, "half", /client certificate requires client-key/],
-  ["groups of nobody", kubeconfig, "groups", /as-groups and as-user-extra require the "as" field/],
+  ["an interactive plugin", kubeconfig, "person", /requires interactive input/],
+  ["an unsupported auth provider", kubeconfig, "old", /unsupported auth provider "gcp"/],
+  ["both a token and a username", kubeconfig, "two", /user "two": both a token and a username are set/],
+  ["a certificate without a key", kubeconfig, "half", /client certificate requires client-key/],
+  ["as-groups without as", kubeconfig, "groups", /as-groups and as-user-extra require the "as" field/],
   ["a number as a token", kubeconfig, "number", /user "number": token must be a string; put it in quotes/],
-  ["a proxy of no known kind", kubeconfig, "badproxy", /cluster "badproxy": proxy-url must be a URL/],
+  ["an unsupported proxy scheme", kubeconfig, "badproxy", /cluster "badproxy": proxy-url must be a URL/],
   [
     "a password in the address",
     single("https://me:hunter2@host"),
@@ -165,7 +165,7 @@ const failures: readonly (readonly [string, string, string | undefined, RegExp])
     /server must not contain a username or pass/,
   ],
   [
-    "a password in no address",
+    "a password in an invalid address",
     single("me:hunter2@@"),
     undefined,
     /server must not contain a username or password/,
@@ -244,13 +244,13 @@ const pod = {
 };
 
 test("a Pod connects as its service account, in its namespace, without a proxy", async () => {
-  const world = scriptedWorld(() => json({ metadata: { name: "a" } }));
-  await using client = await clientFromEnvironment(world.runtime, { system: fakeSystem(pod) });
+  const harness = scriptedHarness(() => json({ metadata: { name: "a" } }));
+  await using client = await clientFromEnvironment(harness.runtime, { system: fakeSystem(pod) });
   assert.deepEqual([client.origin, client.namespace], ["https://[fd00::1]:443", "shop"]);
   await client.get(configMapType, { namespace: "n", name: "a" });
-  assert.deepEqual(world.clientOptions, [{ origin: "https://[fd00::1]:443", tls: { caPem: "CA" } }]);
-  assert.equal(world.requests[0]?.headers?.["authorization"], "Bearer t");
-  await assert.rejects(inClusterConnection(world.runtime, fakeSystem()), /not running in a Pod/);
+  assert.deepEqual(harness.clientOptions, [{ origin: "https://[fd00::1]:443", tls: { caPem: "CA" } }]);
+  assert.equal(harness.requests[0]?.headers?.["authorization"], "Bearer t");
+  await assert.rejects(inClusterConnection(harness.runtime, fakeSystem()), /not running in a Pod/);
 });
 
 test("an explicit kubeconfig overrides in-cluster config, which overrides ~/.kube/config", async () => {

@@ -3,8 +3,8 @@ import { test } from "node:test";
 import { configMapType } from "@meridian/kube";
 import { fakeSystem, missing } from "../../testdata/fake-system.ts";
 import type { FakeSystem, FakeSystemOptions } from "../../testdata/fake-system.ts";
-import { json, scriptedWorld } from "../../testdata/scripted-http.ts";
-import type { Script, ScriptedWorld } from "../../testdata/scripted-http.ts";
+import { json, scriptedHarness } from "../../testdata/scripted-http.ts";
+import type { Script, ScriptedHarness } from "../../testdata/scripted-http.ts";
 import type { KubeClient } from "../kube-client.ts";
 import { clientFromKubeconfig } from "./connection-from-kubeconfig.ts";
 import { parseKubeconfig } from "./kubeconfig.ts";
@@ -13,7 +13,7 @@ const apiVersion = "client.authentication.k8s.io/v1";
 const printed = (status: object): string => JSON.stringify({ apiVersion, kind: "ExecCredential", status });
 const ok = json({ metadata: { name: "a" } });
 
-interface World extends ScriptedWorld {
+interface Fixture extends ScriptedHarness {
   readonly system: FakeSystem;
   readonly client: KubeClient;
   readonly get: () => Promise<unknown>;
@@ -21,11 +21,11 @@ interface World extends ScriptedWorld {
   readonly sent: () => readonly string[];
 }
 
-function world(
+function setup(
   run: FakeSystemOptions["run"],
   options: { script?: Script; exec?: string; mode?: string; hasTerminal?: boolean } = {},
-): World {
-  const scripted = scriptedWorld(options.script ?? (() => ok));
+): Fixture {
+  const scripted = scriptedHarness(options.script ?? (() => ok));
   const system = {
     ...fakeSystem({ environment: { PATH: "/bin" }, ...(run === undefined ? {} : { run }) }),
     hasTerminal: options.hasTerminal ?? false,
@@ -50,12 +50,12 @@ users: [{name: u, user: {exec: {command: login, args: [get-token], apiVersion: $
   };
 }
 
-const wallTime = (runtime: World["runtime"], afterMs: number): string =>
+const wallTime = (runtime: Fixture["runtime"], afterMs: number): string =>
   new Date(runtime.clock.now() + afterMs).toISOString();
 
 test("the plugin runs again only when its token nears expiry (kubernetes-client/javascript#228)", async () => {
   const five = 5 * 60_000;
-  const made = world(async (_, count) =>
+  const made = setup(async (_, count) =>
     printed({ token: `t${count}`, expirationTimestamp: wallTime(made.runtime, five) }),
   );
   for (let minute = 0; minute < 12; minute++) {
@@ -70,7 +70,7 @@ test("the plugin runs again only when its token nears expiry (kubernetes-client/
 test("a plugin runs again after a 401, and the request is repeated (kubernetes-client/javascript#228)", async () => {
   const script: Script = ({ headers }) =>
     headers?.["authorization"] === "Bearer t0" ? json({ kind: "Status", code: 401 }, 401) : ok;
-  const { get, sent, system } = world(async (_, count) => printed({ token: `t${count}` }), { script });
+  const { get, sent, system } = setup(async (_, count) => printed({ token: `t${count}` }), { script });
   await get();
   await get();
   assert.deepEqual(sent(), ["Bearer t0", "Bearer t1", "Bearer t1"]);
@@ -79,7 +79,7 @@ test("a plugin runs again after a 401, and the request is repeated (kubernetes-c
 
 test("persistent 401s do not run the plugin for every request", async () => {
   const refusing: Script = () => json({ kind: "Status", code: 401 }, 401);
-  const { get, sent, system, pass } = world(async (_, count) => printed({ token: `t${count}` }), {
+  const { get, sent, system, pass } = setup(async (_, count) => printed({ token: `t${count}` }), {
     script: refusing,
   });
   for (let count = 0; count < 10; count++) await assert.rejects(get(), { code: 401 });
@@ -95,7 +95,7 @@ test("a token without an expiry is used until it is rejected (kubernetes-client/
     let refused = "";
     const script: Script = ({ headers }) =>
       headers?.["authorization"] === refused ? json({ kind: "Status", code: 401 }, 401) : ok;
-    const made = world(async (_, count) => printed({ token: `t${count}`, ...none }), { script });
+    const made = setup(async (_, count) => printed({ token: `t${count}`, ...none }), { script });
     for (let day = 0; day < 3; day++) {
       await made.get();
       await made.pass(86_400_000);
@@ -108,7 +108,7 @@ test("a token without an expiry is used until it is rejected (kubernetes-client/
 });
 
 test("concurrent requests share one run of the plugin", async () => {
-  const made = world(async () => {
+  const made = setup(async () => {
     await made.runtime.clock.sleep(500);
     return printed({ token: "t" });
   });
@@ -120,7 +120,7 @@ test("concurrent requests share one run of the plugin", async () => {
 });
 
 test("aborting one request does not cancel the plugin for the others", async () => {
-  const made = world(async () => {
+  const made = setup(async () => {
     await made.runtime.clock.sleep(500);
     return printed({ token: "t" });
   });
@@ -137,7 +137,7 @@ test("aborting one request does not cancel the plugin for the others", async () 
 });
 
 test("the plugin's client certificate is used for the connection", async () => {
-  const { get, clientOptions, sent } = world(async () =>
+  const { get, clientOptions, sent } = setup(async () =>
     printed({ clientCertificateData: "CERT", clientKeyData: "KEY" }),
   );
   await get();
@@ -150,7 +150,7 @@ test("the plugin's client certificate is used for the connection", async () => {
 });
 
 test("the plugin receives its kubeconfig settings, and cluster info if requested", async () => {
-  const { get, system } = world(async () => printed({ token: "t" }), { exec: "provideClusterInfo: true" });
+  const { get, system } = setup(async () => printed({ token: "t" }), { exec: "provideClusterInfo: true" });
   await get();
   const [command] = system.ran;
   assert.deepEqual([command?.file, command?.args], ["login", ["get-token"]]);
@@ -178,32 +178,32 @@ const failures: readonly (readonly [string, FakeSystemOptions["run"], RegExp])[]
   ],
   ["fails", async () => ({ exitCode: 3, stderr: "x\nlog in first\n" }), /exited with code 3: log in first/],
   [
-    "complains without end",
+    "writes a very long error",
     async () => ({ exitCode: 1, stderr: "x".repeat(1_000_000) }),
     /exited with code 1: x{500} \(/,
   ],
   ["prints no JSON", async () => "s3cr3t", /not valid JSON/],
   ["prints something else", async () => "{}", /output is not an ExecCredential/],
-  ["prints nothing to log in with", async () => printed({}), /neither a token nor a client certificate/],
+  ["prints no credentials", async () => printed({}), /neither a token nor a client certificate/],
   [
-    "prints half a pair",
+    "prints an incomplete key pair",
     async () => printed({ clientCertificateData: "C" }),
     /both clientCertificateData and clientKeyData/,
   ],
   [
-    "prints no time",
+    "prints an invalid expiry",
     async () => printed({ token: "s3cr3t", expirationTimestamp: "soon" }),
     /is not a valid timestamp/,
   ],
   [
-    "speaks another version",
+    "prints the wrong apiVersion",
     async () => JSON.stringify({ apiVersion: "v0", kind: "ExecCredential", status: { token: "s3cr3t" } }),
     /has apiVersion v0/,
   ],
 ];
 for (const [name, run, message] of failures) {
   test(`a plugin that ${name} is reported without its output`, async () => {
-    const { get, system } = world(run);
+    const { get, system } = setup(run);
     for (let count = 0; count < 3; count++) {
       await assert.rejects(get(), (error: Error) => {
         assert.match(error.message, message);
@@ -218,7 +218,7 @@ for (const [name, run, message] of failures) {
 }
 
 test("the current token stays in use if its renewal fails", async () => {
-  const made = world(async (_, count) => {
+  const made = setup(async (_, count) => {
     if (count > 0) throw new Error("the cloud is away");
     return printed({ token: "t", expirationTimestamp: wallTime(made.runtime, 100_000) });
   });
@@ -237,7 +237,7 @@ for (const [mode, hasTerminal, interactive] of [
   ["Always", true, true],
 ] as const) {
   test(`interactiveMode "${mode}" ${hasTerminal ? "with" : "without"} a terminal`, async () => {
-    const { get, system } = world(async () => printed({ token: "t" }), { mode, hasTerminal });
+    const { get, system } = setup(async () => printed({ token: "t" }), { mode, hasTerminal });
     await get();
     const [command] = system.ran;
     const { spec } = JSON.parse(command?.environment["KUBERNETES_EXEC_INFO"] ?? "");
@@ -250,7 +250,7 @@ for (const [mode, hasTerminal, interactive] of [
 
 test("a 15-minute login outlasts the request that started it, and its renewal blocks no request", async () => {
   const loginMs = 15 * 60_000;
-  const made = world(async ({ timeoutMs }, count) => {
+  const made = setup(async ({ timeoutMs }, count) => {
     assert.ok(timeoutMs > loginMs);
     await made.runtime.clock.sleep(loginMs);
     return printed({ token: `t${count}`, expirationTimestamp: wallTime(made.runtime, 20 * loginMs) });

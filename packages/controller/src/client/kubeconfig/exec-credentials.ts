@@ -21,7 +21,7 @@ export interface ExecPlugin {
   readonly cluster?: () => Promise<object>;
 }
 
-interface Held {
+interface CachedCredential {
   readonly credential: Credential;
   /** Wall-clock time at which to renew. If absent, the credential is used until the server rejects it. */
   readonly renewAtMs?: number;
@@ -33,7 +33,7 @@ const timeoutMs = 30 * 60_000;
 /** Minimum interval between runs. An immediate rerun would give the same result. */
 const pauseMs = 1000;
 /** Limit on the plugin's stderr output quoted in an error message. */
-const complaintCharactersMax = 500;
+const stderrCharactersMax = 500;
 
 /**
  * Gets credentials from an exec plugin (`client.authentication.k8s.io/v1`, KEP-541). The plugin runs on first use, at
@@ -44,12 +44,12 @@ export class ExecCredentials implements CredentialSource {
   readonly #system: Pick<LocalSystem, "environment" | "runCommand">;
   readonly #plugin: ExecPlugin;
   readonly #closing = new AbortController();
-  #held: Held | undefined;
+  #cached: CachedCredential | undefined;
   #failure: unknown;
   #endedAtMs = Number.NEGATIVE_INFINITY;
   /** When a 401 last caused the plugin to run, in monotonic milliseconds. */
   #renewedAtMs = Number.NEGATIVE_INFINITY;
-  #running: Promise<Held> | undefined;
+  #running: Promise<CachedCredential> | undefined;
 
   constructor(
     clock: Pick<Clock, "now" | "monotonicMs">,
@@ -62,25 +62,25 @@ export class ExecCredentials implements CredentialSource {
   }
 
   async current(signal: AbortSignal): Promise<Credential> {
-    const held = this.#held;
-    const due = held?.renewAtMs !== undefined && this.#clock.now() >= held.renewAtMs;
-    if (held !== undefined && !due) return held.credential;
-    if (held?.expiresAtMs !== undefined && this.#clock.now() < held.expiresAtMs) {
+    const cached = this.#cached;
+    const due = cached?.renewAtMs !== undefined && this.#clock.now() >= cached.renewAtMs;
+    if (cached !== undefined && !due) return cached.credential;
+    if (cached?.expiresAtMs !== undefined && this.#clock.now() < cached.expiresAtMs) {
       // Renew in the background, since a login can take minutes. A failure is retried by a later request.
       this.#run().catch(() => {});
-      return held.credential;
+      return cached.credential;
     }
     try {
       return (await whileWaiting(this.#run(), signal)).credential;
     } catch (error) {
       // The server may still accept it, for example if the clocks differ.
-      if (held !== undefined && !signal.aborted) return held.credential;
+      if (cached !== undefined && !signal.aborted) return cached.credential;
       throw error;
     }
   }
 
   async renew(refused: Credential, signal: AbortSignal): Promise<boolean> {
-    if (this.#held !== undefined && !sameCredential(this.#held.credential, refused)) return true;
+    if (this.#cached !== undefined && !sameCredential(this.#cached.credential, refused)) return true;
     const nowMs = this.#clock.monotonicMs();
     if (this.#running === undefined && nowMs - this.#renewedAtMs < pauseMs) return false;
     this.#renewedAtMs = nowMs;
@@ -93,20 +93,20 @@ export class ExecCredentials implements CredentialSource {
   }
 
   /** Runs the plugin, unless it has just run. */
-  #run(): Promise<Held> {
+  #run(): Promise<CachedCredential> {
     if (this.#running === undefined && this.#clock.monotonicMs() - this.#endedAtMs < pauseMs) {
       if (this.#failure !== undefined) return Promise.reject(this.#failure);
-      if (this.#held !== undefined) return Promise.resolve(this.#held);
+      if (this.#cached !== undefined) return Promise.resolve(this.#cached);
     }
     return this.#start();
   }
 
-  #start(): Promise<Held> {
-    this.#running ??= this.#ask()
+  #start(): Promise<CachedCredential> {
+    this.#running ??= this.#invoke()
       .then(
-        (held) => {
+        (cached) => {
           this.#failure = undefined;
-          return (this.#held = held);
+          return (this.#cached = cached);
         },
         (error: unknown) => {
           this.#failure = error;
@@ -120,10 +120,10 @@ export class ExecCredentials implements CredentialSource {
     return this.#running;
   }
 
-  async #ask(): Promise<Held> {
+  async #invoke(): Promise<CachedCredential> {
     const { command, args, apiVersion, cluster, interactive = false } = this.#plugin;
     const spec = { interactive, ...(cluster === undefined ? {} : { cluster: await cluster() }) };
-    const question = JSON.stringify({ apiVersion, kind: "ExecCredential", spec });
+    const execInfo = JSON.stringify({ apiVersion, kind: "ExecCredential", spec });
     const inherited = Object.entries(this.#system.environment).filter(([, value]) => value !== undefined);
     let result: CommandResult;
     try {
@@ -133,7 +133,7 @@ export class ExecCredentials implements CredentialSource {
         environment: {
           ...(Object.fromEntries(inherited) as Record<string, string>),
           ...this.#plugin.environment,
-          KUBERNETES_EXEC_INFO: question,
+          KUBERNETES_EXEC_INFO: execInfo,
         },
         timeoutMs,
         interactive,
@@ -145,21 +145,21 @@ export class ExecCredentials implements CredentialSource {
       throw this.#failed(missing ? "command not found" : messageOf(cause), { cause, missing });
     }
     if (result.exitCode !== 0) {
-      const said = (result.stderr.trim().split("\n").at(-1) ?? "").slice(0, complaintCharactersMax);
-      throw this.#failed(`exited with code ${result.exitCode}${said === "" ? "" : `: ${said}`}`);
+      const lastLine = (result.stderr.trim().split("\n").at(-1) ?? "").slice(0, stderrCharactersMax);
+      throw this.#failed(`exited with code ${result.exitCode}${lastLine === "" ? "" : `: ${lastLine}`}`);
     }
     return this.#parse(result.stdout);
   }
 
-  #parse(printed: string): Held {
-    let answer: unknown;
+  #parse(stdout: string): CachedCredential {
+    let output: unknown;
     try {
-      answer = JSON.parse(printed);
+      output = JSON.parse(stdout);
     } catch {
       // Omit the parser's error, which quotes the output and could leak a token.
       throw this.#failed("output is not valid JSON");
     }
-    const { kind, apiVersion, status } = (answer ?? {}) as ExecCredentialAnswer;
+    const { kind, apiVersion, status } = (output ?? {}) as ExecCredentialOutput;
     if (kind !== "ExecCredential") throw this.#failed("output is not an ExecCredential");
     if (apiVersion !== this.#plugin.apiVersion) {
       throw this.#failed(
@@ -205,7 +205,7 @@ export class ExecCredentials implements CredentialSource {
   }
 }
 
-interface ExecCredentialAnswer {
+interface ExecCredentialOutput {
   readonly kind?: unknown;
   readonly apiVersion?: unknown;
   readonly status?: {

@@ -4,8 +4,8 @@ import { configMapType } from "@meridian/kube";
 import type { HttpClientRequest } from "@meridian/runtime";
 import { fakeSystem } from "../../testdata/fake-system.ts";
 import type { FakeSystem } from "../../testdata/fake-system.ts";
-import { json, scriptedWorld } from "../../testdata/scripted-http.ts";
-import type { ScriptedAnswer, ScriptedWorld } from "../../testdata/scripted-http.ts";
+import { json, scriptedHarness } from "../../testdata/scripted-http.ts";
+import type { ScriptedResponse, ScriptedHarness } from "../../testdata/scripted-http.ts";
 import type { KubeClient } from "../kube-client.ts";
 import { clientFromKubeconfig } from "./connection-from-kubeconfig.ts";
 import { parseKubeconfig } from "./kubeconfig.ts";
@@ -19,7 +19,7 @@ const idToken = (endsAtMs: number, name: string): string => {
   return `${part({ alg: "none" })}.${part({ exp: Math.floor(endsAtMs / 1000), name })}.`;
 };
 
-interface World extends ScriptedWorld {
+interface Fixture extends ScriptedHarness {
   readonly system: FakeSystem;
   /** Refresh tokens that were used, in order; each may be used once. */
   readonly used: string[];
@@ -29,9 +29,9 @@ interface World extends ScriptedWorld {
 }
 
 /** An OpenID provider that takes each refresh token once, a kubeconfig, and processes that read it. */
-function world(options: { readonly idTokenEndsMs?: number } = {}): World {
+function setup(options: { readonly idTokenEndsMs?: number } = {}): Fixture {
   const used: string[] = [];
-  const scripted = scriptedWorld((request) => answer(request));
+  const scripted = scriptedHarness((request) => answer(request));
   const { simulation, runtime } = scripted;
   const system = fakeSystem({
     environment: { HTTPS_PROXY: "http://proxy:3128", NO_PROXY: "10.0.0.2" },
@@ -55,7 +55,7 @@ users:
     },
   });
 
-  function answer({ target, body }: HttpClientRequest): ScriptedAnswer {
+  function answer({ target, body }: HttpClientRequest): ScriptedResponse {
     if (target === "/realm/.well-known/openid-configuration")
       return json({ token_endpoint: "https://idp/token" });
     if (target !== "/token") return json({ metadata: ref });
@@ -81,7 +81,7 @@ users:
 }
 
 test("an expired token is refreshed once for all requests (kubernetes-client/javascript#399)", async () => {
-  const { open, ask, used, simulation, system } = world();
+  const { open, ask, used, simulation, system } = setup();
   const client = await open();
   await ask(client);
   assert.deepEqual(used, []);
@@ -95,7 +95,7 @@ test("an expired token is refreshed once for all requests (kubernetes-client/jav
 });
 
 test("the provider is reached through the environment's proxy", async () => {
-  const { open, ask, clientOptions } = world({ idTokenEndsMs: 0 });
+  const { open, ask, clientOptions } = setup({ idTokenEndsMs: 0 });
   await ask(await open());
   assert.deepEqual(
     [...new Set(clientOptions.map(({ origin, proxyUrl }) => `${origin} ${proxyUrl}`))],
@@ -104,7 +104,7 @@ test("the provider is reached through the environment's proxy", async () => {
 });
 
 test("processes with one kubeconfig never use a refresh token twice (kubernetes-client/javascript#399)", async () => {
-  const { open, simulation, used } = world({ idTokenEndsMs: 0 });
+  const { open, simulation, used } = setup({ idTokenEndsMs: 0 });
   const clients = [await open(), await open(), await open()];
   const asking = clients.map((client) => client.get(configMapType, ref));
   await simulation.complete(Promise.all(asking));
@@ -115,7 +115,7 @@ test("processes with one kubeconfig never use a refresh token twice (kubernetes-
 });
 
 test("a refresh token that could not be saved is used instead of the spent one", async () => {
-  const { open, ask, used, simulation, system } = world({ idTokenEndsMs: 0 });
+  const { open, ask, used, simulation, system } = setup({ idTokenEndsMs: 0 });
   const replaceFile = system.replaceFile.bind(system);
   const client = await open();
   Object.assign(system, { replaceFile: () => Promise.reject(new Error("no space left on device")) });
@@ -129,7 +129,7 @@ test("a refresh token that could not be saved is used instead of the spent one",
 });
 
 test("a spent refresh token is reported without leaking tokens", async () => {
-  const { open, ask, used } = world({ idTokenEndsMs: 0 });
+  const { open, ask, used } = setup({ idTokenEndsMs: 0 });
   used.push("r0");
   const client = await open();
   for (let count = 0; count < 5; count++) {
@@ -143,14 +143,14 @@ test("a spent refresh token is reported without leaking tokens", async () => {
 });
 
 test("tokens without a file are never refreshed, since new ones could not be saved", async () => {
-  const { system, runtime, ask, used } = world({ idTokenEndsMs: 0 });
+  const { system, runtime, ask, used } = setup({ idTokenEndsMs: 0 });
   const client = clientFromKubeconfig(runtime, parseKubeconfig(system.files.get(path) ?? ""), { system });
   await assert.rejects(ask(client), /could not be saved; load the kubeconfig from a file/);
   assert.deepEqual(used, []);
 });
 
 test("a stale lock file is reported", async () => {
-  const { open, ask, system } = world({ idTokenEndsMs: 0 });
+  const { open, ask, system } = setup({ idTokenEndsMs: 0 });
   system.files.set(`${path}.lock`, "");
   await assert.rejects(ask(await open()), /after 10 s waiting for the lock \S*config\.lock; remove it/);
 });

@@ -142,7 +142,7 @@ class OidcCredentials implements CredentialSource {
       if (refreshToken === undefined) {
         throw this.#failed("the token has expired and the kubeconfig has no refresh-token; log in again");
       }
-      const fresh = await this.#askIssuer(refreshToken);
+      const fresh = await this.#refreshAtIssuer(refreshToken);
       const updated = updateYaml(text, at, {
         "id-token": fresh.idToken,
         "refresh-token": fresh.refreshToken ?? refreshToken,
@@ -160,7 +160,7 @@ class OidcCredentials implements CredentialSource {
     }
   }
 
-  async #askIssuer(refreshToken: string): Promise<OidcTokens> {
+  async #refreshAtIssuer(refreshToken: string): Promise<OidcTokens> {
     const { issuer, caFile } = this.#options;
     const caPem =
       issuer.caPem ??

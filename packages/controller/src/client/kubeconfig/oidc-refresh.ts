@@ -17,7 +17,7 @@ export interface OidcIssuer {
 }
 
 const deadlineMs = 30_000;
-const answerBytesMax = 1024 * 1024;
+const responseBytesMax = 1024 * 1024;
 
 /**
  * Exchanges a refresh token for a new ID token (OpenID Connect Core 1.0 §12) at the token endpoint in the provider's
@@ -37,10 +37,14 @@ export async function refreshIdToken(
   });
   const { signal } = deadline;
   const base = issuer.url.replace(/\/$/, "");
-  const ask = (url: string, request: Partial<HttpClientRequest>): Promise<Record<string, unknown>> =>
-    askJson(runtime, { url, caPem: issuer.caPem, proxyUrl: issuer.proxyFor?.(url) }, { signal, ...request });
+  const send = (url: string, request: Partial<HttpClientRequest>): Promise<Record<string, unknown>> =>
+    requestJson(
+      runtime,
+      { url, caPem: issuer.caPem, proxyUrl: issuer.proxyFor?.(url) },
+      { signal, ...request },
+    );
 
-  const { token_endpoint: endpoint } = await ask(`${base}/.well-known/openid-configuration`, {});
+  const { token_endpoint: endpoint } = await send(`${base}/.well-known/openid-configuration`, {});
   if (typeof endpoint !== "string")
     throw new Error(`the discovery document of ${issuer.url} has no token_endpoint`);
   const form = new URLSearchParams({
@@ -49,17 +53,17 @@ export async function refreshIdToken(
     client_id: issuer.clientId,
     ...(issuer.clientSecret === undefined ? {} : { client_secret: issuer.clientSecret }),
   });
-  const answer = await ask(endpoint, {
+  const body = await send(endpoint, {
     method: "POST",
     headers: { "content-type": "application/x-www-form-urlencoded", accept: "application/json" },
     body: new TextEncoder().encode(form.toString()),
   });
-  const { id_token: idToken, refresh_token: refreshToken } = answer;
+  const { id_token: idToken, refresh_token: refreshToken } = body;
   if (typeof idToken !== "string") throw new Error(`${issuer.url} returned no id_token`);
   return { idToken, ...(typeof refreshToken === "string" ? { refreshToken } : {}) };
 }
 
-async function askJson(
+async function requestJson(
   runtime: Pick<Runtime, "network">,
   server: { readonly url: string; readonly caPem: string | undefined; readonly proxyUrl: string | undefined },
   request: Partial<HttpClientRequest>,
@@ -75,18 +79,19 @@ async function askJson(
   const decoder = new TextDecoder();
   for await (const chunk of response.body) {
     text += decoder.decode(chunk, { stream: true });
-    if (text.length > answerBytesMax) throw new Error(`the response from ${origin}${pathname} is too large`);
+    if (text.length > responseBytesMax)
+      throw new Error(`the response from ${origin}${pathname} is too large`);
   }
-  let answer: unknown;
+  let body: unknown;
   try {
-    answer = JSON.parse(text);
+    body = JSON.parse(text);
   } catch {
-    answer = undefined;
+    body = undefined;
   }
-  if (typeof answer !== "object" || answer === null) {
+  if (typeof body !== "object" || body === null) {
     throw new Error(`${origin}${pathname} returned HTTP ${response.status} without a JSON object`);
   }
-  const fields = answer as Record<string, unknown>;
+  const fields = body as Record<string, unknown>;
   if (response.status === 200) return fields;
   // RFC 6749 §5.2: a reused refresh token gives `invalid_grant`.
   throw new Error(

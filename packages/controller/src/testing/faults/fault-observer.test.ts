@@ -16,11 +16,11 @@ interface Asked {
 }
 
 /** A fake API server behind a `FaultyHttp` with a recording observer, and a watch client. */
-class Bench {
+class Fixture {
   readonly #base = testRuntime();
   readonly #truth = new ApiTruth({ types: [configMapType], clock: this.#base.clock });
   /** The observed faults: the fault, `…` if it is still in progress, and the object's name. */
-  readonly told: string[] = [];
+  readonly observed: string[] = [];
   /** Each distinct successive value of `heldEvents`. */
   readonly held: number[] = [];
   /** The object names in each received chunk, or `~` for a partial line. The last entry is how the response ended. */
@@ -32,7 +32,7 @@ class Bench {
         if (this.box.heldEvents !== (this.held.at(-1) ?? 0)) this.held.push(this.box.heldEvents);
       },
       onEventFault: ({ fault, line, over }) =>
-        this.told.push(`${fault.do}${over ? "" : "…"} ${namesIn(new TextDecoder().decode(line))}`),
+        this.observed.push(`${fault.do}${over ? "" : "…"} ${namesIn(new TextDecoder().decode(line))}`),
     },
   });
   readonly #client = this.box.client(httpTo(this.#truth.handler));
@@ -41,7 +41,7 @@ class Bench {
   async open({ target = this.#watch, signal }: Asked = {}): Promise<void> {
     const read = async (): Promise<void> => {
       const { body } = await this.#client.request({ method: "GET", target, ...(signal && { signal }) });
-      for await (const octets of body) this.received.push(namesIn(new TextDecoder().decode(octets)));
+      for await (const bytes of body) this.received.push(namesIn(new TextDecoder().decode(bytes)));
       this.received.push("end");
     };
     read().catch((error: unknown) => this.received.push((error as Error).message.replace(/:.*/, "")));
@@ -76,86 +76,86 @@ function namesIn(text: string): string {
 
 const stories: readonly {
   readonly fault: EventFault;
-  readonly told: readonly string[];
+  readonly observed: readonly string[];
   readonly received: readonly string[];
 }[] = [
-  { fault: { do: "drop" }, told: ["drop a"], received: ["b"] },
-  { fault: { do: "double" }, told: ["double a"], received: ["a", "a", "b"] },
-  { fault: { do: "break" }, told: ["break a"], received: ["~", "connection reset by an injected fault"] },
-  { fault: { do: "delay", ms: 10 }, told: ["delay… a", "delay a"], received: ["a", "b"] },
+  { fault: { do: "drop" }, observed: ["drop a"], received: ["b"] },
+  { fault: { do: "double" }, observed: ["double a"], received: ["a", "a", "b"] },
+  { fault: { do: "break" }, observed: ["break a"], received: ["~", "connection reset by an injected fault"] },
+  { fault: { do: "delay", ms: 10 }, observed: ["delay… a", "delay a"], received: ["a", "b"] },
 ];
-for (const { fault, told, received } of stories) {
+for (const { fault, observed, received } of stories) {
   test(`${JSON.stringify(fault)} is applied to one event and reported to the observer`, async () => {
-    const bench = new Bench();
-    await bench.open();
-    bench.box.befallEvent(fault);
-    await bench.write("a", "b");
-    await bench.pass(100);
-    assert.deepEqual(bench.told, told);
-    assert.deepEqual(bench.received, received);
+    const fixture = new Fixture();
+    await fixture.open();
+    fixture.box.befallEvent(fault);
+    await fixture.write("a", "b");
+    await fixture.pass(100);
+    assert.deepEqual(fixture.observed, observed);
+    assert.deepEqual(fixture.received, received);
   });
 }
 
 test("a delayed event holds back the events after it", async () => {
-  const bench = new Bench();
-  await bench.open();
-  bench.box.befallEvent({ do: "delay", ms: 5_000 });
-  await bench.write("a", "b");
-  await bench.pass(4_000);
-  assert.equal(bench.box.heldEvents, 2);
-  assert.deepEqual(bench.told, ["delay… a"]);
-  await bench.pass(1_000);
-  assert.equal(bench.box.heldEvents, 0);
-  assert.deepEqual(bench.received, ["a", "b"]);
-  assert.equal(bench.held.at(-1), 0, "the observer is told of that");
+  const fixture = new Fixture();
+  await fixture.open();
+  fixture.box.befallEvent({ do: "delay", ms: 5_000 });
+  await fixture.write("a", "b");
+  await fixture.pass(4_000);
+  assert.equal(fixture.box.heldEvents, 2);
+  assert.deepEqual(fixture.observed, ["delay… a"]);
+  await fixture.pass(1_000);
+  assert.equal(fixture.box.heldEvents, 0);
+  assert.deepEqual(fixture.received, ["a", "b"]);
+  assert.equal(fixture.held.at(-1), 0, "the observer is told of that");
 });
 
 test("silence holds events and the end of the stream until connect, and counts them", async () => {
-  const bench = new Bench();
-  await bench.open();
-  bench.box.silence();
-  await bench.write("a");
-  await bench.bookmark();
-  await bench.write("b");
-  bench.box.cutWatches("clean");
-  await bench.pass();
-  assert.deepEqual([bench.held, bench.received], [[1, 2], []], "a bookmark is no event");
-  bench.box.connect();
-  await bench.pass();
-  assert.deepEqual(bench.received, ["a", "", "b", "end"]);
-  assert.equal(bench.box.heldEvents, 0);
+  const fixture = new Fixture();
+  await fixture.open();
+  fixture.box.silence();
+  await fixture.write("a");
+  await fixture.bookmark();
+  await fixture.write("b");
+  fixture.box.cutWatches("clean");
+  await fixture.pass();
+  assert.deepEqual([fixture.held, fixture.received], [[1, 2], []], "a bookmark is no event");
+  fixture.box.connect();
+  await fixture.pass();
+  assert.deepEqual(fixture.received, ["a", "", "b", "end"]);
+  assert.equal(fixture.box.heldEvents, 0);
 });
 
 test("cut discards the events held during silence", async () => {
-  const bench = new Bench();
-  await bench.open();
-  bench.box.silence();
-  await bench.write("a");
-  bench.box.cut();
-  await bench.pass();
-  assert.deepEqual(bench.received, ["connection reset by an injected fault"]);
-  assert.equal(bench.box.heldEvents, 0);
+  const fixture = new Fixture();
+  await fixture.open();
+  fixture.box.silence();
+  await fixture.write("a");
+  fixture.box.cut();
+  await fixture.pass();
+  assert.deepEqual(fixture.received, ["connection reset by an injected fault"]);
+  assert.equal(fixture.box.heldEvents, 0);
 });
 
 test("a request blocked by cut can be aborted", async () => {
-  const bench = new Bench();
-  bench.box.cut();
+  const fixture = new Fixture();
+  fixture.box.cut();
   const stopping = new AbortController();
-  await bench.open({ signal: stopping.signal });
+  await fixture.open({ signal: stopping.signal });
   stopping.abort(new Error("enough"));
-  await bench.pass();
-  assert.deepEqual(bench.received, ["enough"]);
+  await fixture.pass();
+  assert.deepEqual(fixture.received, ["enough"]);
 });
 
 test("an event fault skips bookmarks and lists, and can be cleared", async () => {
-  const bench = new Bench();
-  await bench.write("a");
-  bench.box.befallEvent({ do: "drop" });
-  await bench.open({ target: collection });
-  await bench.open();
-  await bench.bookmark();
-  assert.deepEqual(bench.received, ["a", "end", ""]);
-  bench.box.spareEvents();
-  await bench.write("b");
-  assert.deepEqual([bench.received.at(-1), bench.told], ["b", []]);
+  const fixture = new Fixture();
+  await fixture.write("a");
+  fixture.box.befallEvent({ do: "drop" });
+  await fixture.open({ target: collection });
+  await fixture.open();
+  await fixture.bookmark();
+  assert.deepEqual(fixture.received, ["a", "end", ""]);
+  fixture.box.spareEvents();
+  await fixture.write("b");
+  assert.deepEqual([fixture.received.at(-1), fixture.observed], ["b", []]);
 });

@@ -2,7 +2,7 @@ import type { LineKind } from "./watch-line.ts";
 
 /** A buffered part of a response body. */
 export interface Piece {
-  readonly octets: Uint8Array;
+  readonly bytes: Uint8Array;
   /** Set if the piece is a complete watch line, which event faults can apply to. */
   readonly line?: LineKind;
 }
@@ -49,12 +49,12 @@ export class FaultyExchange {
   push(piece: Piece): void {
     if (this.#end !== undefined) return;
     this.#pieces.push(piece);
-    this.#bytes += piece.octets.length;
+    this.#bytes += piece.bytes.length;
     this.#move();
   }
 
   shift(): void {
-    this.#bytes -= this.#pieces.shift()?.octets.length ?? 0;
+    this.#bytes -= this.#pieces.shift()?.bytes.length ?? 0;
     this.#move();
   }
 

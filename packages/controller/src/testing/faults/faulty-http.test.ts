@@ -10,7 +10,7 @@ import { refusals } from "./fault.ts";
 import type { FaultyHttp } from "./faulty-http.ts";
 
 /** A fake API server with test helpers. */
-class Bench {
+class Fixture {
   readonly #api = testApi({ types: [configMapType], client: { deadlineMs: 10_000 } });
   readonly clock: FakeClock = this.#api.clock;
   readonly truth: ApiTruth = this.#api.truth;
@@ -28,7 +28,7 @@ class Bench {
 
   /** Opens a watch and records its events and how it ended. */
   async watch(options: { readonly sendInitialEvents?: boolean } = {}): Promise<string[]> {
-    const told: string[] = [];
+    const observed: string[] = [];
     const resourceVersion = String(this.truth.version);
     const watch = await this.clock.outcome(
       this.client.watch<ConfigMap>(configMapType, {
@@ -42,17 +42,17 @@ class Bench {
       for await (const { type, object } of watch) {
         const metadata = "metadata" in object ? object.metadata : undefined;
         const marked = (metadata as ConfigMap["metadata"])?.annotations === undefined ? "" : "!";
-        told.push(
+        observed.push(
           `${type}${marked} ${(metadata as ConfigMap["metadata"])?.name ?? (object as { code?: number }).code ?? ""}`.trim(),
         );
       }
     };
     follow().then(
-      () => told.push("end"),
-      (error: unknown) => told.push(String((error as { reason?: unknown }).reason)),
+      () => observed.push("end"),
+      (error: unknown) => observed.push(String((error as { reason?: unknown }).reason)),
     );
     await this.clock.advance(1);
-    return told;
+    return observed;
   }
 
   get list(): Promise<number> {
@@ -62,7 +62,7 @@ class Bench {
 
 interface Story {
   readonly name: string;
-  readonly tell: (bench: Bench) => Promise<void> | void;
+  readonly tell: (fixture: Fixture) => Promise<void> | void;
   readonly expected: readonly string[];
 }
 
@@ -96,11 +96,11 @@ const stories: readonly Story[] = [
   },
   { name: "an event that is lost", tell: ({ box }) => box.befallEvent({ do: "drop" }), expected: [] },
   {
-    name: "an event of the past once more",
-    async tell(bench) {
-      bench.write("c");
-      await bench.clock.advance(1);
-      bench.box.repeat(0);
+    name: "a replayed event",
+    async tell(fixture) {
+      fixture.write("c");
+      await fixture.clock.advance(1);
+      fixture.box.repeat(0);
     },
     expected: ["ADDED c", "ADDED c", "ADDED b"],
   },
@@ -113,12 +113,12 @@ const stories: readonly Story[] = [
     expected: ["ADDED b"],
   },
   {
-    name: "a black hole that ends: everything comes then",
-    async tell(bench) {
-      bench.box.silence();
-      bench.write("c");
-      await bench.clock.advance(100_000);
-      bench.box.connect();
+    name: "a stall, after which everything is delivered",
+    async tell(fixture) {
+      fixture.box.silence();
+      fixture.write("c");
+      await fixture.clock.advance(100_000);
+      fixture.box.connect();
     },
     expected: ["ADDED c", "ADDED b"],
   },
@@ -140,24 +140,24 @@ const stories: readonly Story[] = [
 
 for (const { name, tell, expected } of stories) {
   test(`watch fault: ${name}`, async () => {
-    const bench = new Bench();
-    const told = await bench.watch();
-    await tell(bench);
-    bench.write("b");
-    await bench.clock.advance(1_000);
-    assert.deepEqual(told, expected);
+    const fixture = new Fixture();
+    const observed = await fixture.watch();
+    await tell(fixture);
+    fixture.write("b");
+    await fixture.clock.advance(1_000);
+    assert.deepEqual(observed, expected);
   });
 }
 
 test("the initial-events-end annotation can be stripped", async () => {
-  const bench = new Bench();
-  bench.write("a");
-  assert.deepEqual(await bench.watch({ sendInitialEvents: true }), ["ADDED a", "BOOKMARK!"]);
-  bench.box.stripInitialEventsEnd = true;
-  assert.deepEqual(await bench.watch({ sendInitialEvents: true }), ["ADDED a", "BOOKMARK"]);
-  bench.box.suppressBookmarks = true;
-  bench.box.stripInitialEventsEnd = false;
-  assert.deepEqual(await bench.watch({ sendInitialEvents: true }), ["ADDED a", "BOOKMARK!"]);
+  const fixture = new Fixture();
+  fixture.write("a");
+  assert.deepEqual(await fixture.watch({ sendInitialEvents: true }), ["ADDED a", "BOOKMARK!"]);
+  fixture.box.stripInitialEventsEnd = true;
+  assert.deepEqual(await fixture.watch({ sendInitialEvents: true }), ["ADDED a", "BOOKMARK"]);
+  fixture.box.suppressBookmarks = true;
+  fixture.box.stripInitialEventsEnd = false;
+  assert.deepEqual(await fixture.watch({ sendInitialEvents: true }), ["ADDED a", "BOOKMARK!"]);
 });
 
 const failures: readonly {
@@ -177,7 +177,7 @@ const failures: readonly {
 
 for (const { fault, reason, done } of failures) {
   test(`write fault: ${JSON.stringify(fault)}`, async () => {
-    const { box, client, clock, truth } = new Bench();
+    const { box, client, clock, truth } = new Fixture();
     box.befallRequest(fault, { only: ({ method }) => method === "POST" });
     const body: ConfigMap = { apiVersion: "v1", kind: "ConfigMap", metadata: { namespace: "n", name: "a" } };
     await assert.rejects(clock.outcome(client.create(configMapType, body)), { reason });
@@ -186,7 +186,7 @@ for (const { fault, reason, done } of failures) {
 }
 
 test("an injected Retry-After is honoured for each of the requested times", async () => {
-  const { box, clock, list } = new Bench();
+  const { box, clock, list } = new Fixture();
   box.befallRequest({ do: "refuse", with: refusals.busy }, { times: 3 });
   const startMs = clock.monotonicMs();
   assert.equal(await clock.outcome(list), 0);
@@ -194,30 +194,30 @@ test("an injected Retry-After is honoured for each of the requested times", asyn
 });
 
 test("a delayed response is overtaken by later ones", async () => {
-  const bench = new Bench();
-  bench.box.befallRequest({ do: "delay", ms: 5_000 });
-  const first = bench.list;
-  await bench.clock.advance(1);
-  bench.write("a");
-  assert.equal(await bench.clock.outcome(bench.list), 1);
-  assert.equal(await bench.clock.outcome(first), 0, "the older answer comes later");
+  const fixture = new Fixture();
+  fixture.box.befallRequest({ do: "delay", ms: 5_000 });
+  const first = fixture.list;
+  await fixture.clock.advance(1);
+  fixture.write("a");
+  assert.equal(await fixture.clock.outcome(fixture.list), 1);
+  assert.equal(await fixture.clock.outcome(first), 0, "the older answer comes later");
 });
 
 test("requests hang after cut and continue after connect", async () => {
-  const bench = new Bench();
-  bench.box.cut();
-  const waiting = bench.list;
-  await bench.clock.advance(5_000);
-  assert.equal(bench.truth.counts.list, 0);
-  bench.box.connect();
-  assert.equal(await bench.clock.outcome(waiting), 0);
+  const fixture = new Fixture();
+  fixture.box.cut();
+  const waiting = fixture.list;
+  await fixture.clock.advance(5_000);
+  assert.equal(fixture.truth.counts.list, 0);
+  fixture.box.connect();
+  assert.equal(await fixture.clock.outcome(waiting), 0);
 });
 
 test("nothing is retained after all requests have ended", async () => {
-  const bench = new Bench();
-  const told = await bench.watch();
-  assert.equal(bench.box.watches, 1);
-  bench.truth.endWatches();
-  await bench.clock.advance(1);
-  assert.deepEqual([told, bench.box.watches, bench.truth.openWatches], [["end"], 0, 0]);
+  const fixture = new Fixture();
+  const observed = await fixture.watch();
+  assert.equal(fixture.box.watches, 1);
+  fixture.truth.endWatches();
+  await fixture.clock.advance(1);
+  assert.deepEqual([observed, fixture.box.watches, fixture.truth.openWatches], [["end"], 0, 0]);
 });

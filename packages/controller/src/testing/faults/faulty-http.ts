@@ -13,10 +13,10 @@ import type { FaultObserver } from "./fault-observer.ts";
 import { FaultyExchange } from "./faulty-exchange.ts";
 import type { Piece } from "./faulty-exchange.ts";
 import { gate } from "./gate.ts";
-import { LineCutter } from "./line-splitter.ts";
+import { LineSplitter } from "./line-splitter.ts";
 import { randomChunks } from "./random-chunks.ts";
 import { changedBookmark, lineKind } from "./watch-line.ts";
-import { WatchPast } from "./watch-history.ts";
+import { WatchHistory } from "./watch-history.ts";
 import { withHttpClient } from "./with-http-client.ts";
 
 /** A queued fault and the requests that it applies to. */
@@ -62,7 +62,7 @@ export class FaultyHttp {
   readonly #watches = new Set<FaultyExchange>();
   readonly #requestFaults: WaitingFault[] = [];
   readonly #eventFaults: EventFault[] = [];
-  readonly #past = new WatchPast();
+  readonly #past = new WatchHistory();
   #mode: "open" | "cut" | "silent" = "open";
   #connected = gate();
   #heldUntilMs = -Infinity;
@@ -150,8 +150,8 @@ export class FaultyHttp {
   /** Replays a past event on each watch: the last one, or the one `back` events before it. */
   repeat(back: number): void {
     for (const watch of this.#watches) {
-      const octets = watch.past.at(-1 - back);
-      if (octets !== undefined) watch.push({ octets });
+      const bytes = watch.past.at(-1 - back);
+      if (bytes !== undefined) watch.push({ bytes });
     }
   }
 
@@ -262,21 +262,21 @@ export class FaultyHttp {
   ): Promise<void> {
     const { exchange, fault } = how;
     const byLine = how.watches && response.status < 300;
-    const cutter = new LineCutter();
+    const splitter = new LineSplitter();
     try {
-      for await (const octets of response.body) {
+      for await (const bytes of response.body) {
         if (fault?.do === "truncate") {
-          exchange.push({ octets: octets.slice(0, octets.length >> 1) });
+          exchange.push({ bytes: bytes.slice(0, bytes.length >> 1) });
           exchange.end(fault.how === "broken" ? broken() : undefined);
           return;
         }
         if (byLine)
-          for (const line of cutter.push(octets)) exchange.push({ octets: line, line: lineKind(line) });
-        else exchange.push({ octets: octets.slice() });
+          for (const line of splitter.push(bytes)) exchange.push({ bytes: line, line: lineKind(line) });
+        else exchange.push({ bytes: bytes.slice() });
         this.#changed();
         await exchange.room();
       }
-      if (cutter.rest.length > 0) exchange.push({ octets: cutter.rest });
+      if (splitter.rest.length > 0) exchange.push({ bytes: splitter.rest });
       exchange.end();
     } catch (error) {
       // Buffered data is delivered before the error.
@@ -302,10 +302,10 @@ export class FaultyHttp {
     }
   }
 
-  async *#deliver({ octets, line }: Piece, exchange: FaultyExchange): AsyncGenerator<Uint8Array, void> {
-    if (line === "event") return yield* this.#deliverEvent(octets, exchange);
+  async *#deliver({ bytes, line }: Piece, exchange: FaultyExchange): AsyncGenerator<Uint8Array, void> {
+    if (line === "event") return yield* this.#deliverEvent(bytes, exchange);
     this.#take(exchange);
-    const changed = line === "bookmark" ? changedBookmark(octets, this) : octets;
+    const changed = line === "bookmark" ? changedBookmark(bytes, this) : bytes;
     if (changed !== undefined) yield* this.#chunked(changed);
   }
 
@@ -334,8 +334,8 @@ export class FaultyHttp {
     this.#changed();
   }
 
-  #chunked(octets: Uint8Array): Iterable<Uint8Array> {
-    return this.#chunks === "whole" ? [octets] : randomChunks(octets, this.#random);
+  #chunked(bytes: Uint8Array): Iterable<Uint8Array> {
+    return this.#chunks === "whole" ? [bytes] : randomChunks(bytes, this.#random);
   }
 
   /** Resolves when traffic may flow. Rejects if the signal aborts. */
@@ -358,7 +358,7 @@ export class FaultyHttp {
 }
 
 function piece(text: string): Piece {
-  return { octets: new TextEncoder().encode(text) };
+  return { bytes: new TextEncoder().encode(text) };
 }
 
 function broken(): NetworkError {

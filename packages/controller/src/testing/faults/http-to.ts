@@ -9,7 +9,7 @@ export function httpTo(handler: HttpHandler): HttpClient {
       signal?.throwIfAborted();
       closing.signal.throwIfAborted();
       const either = signal === undefined ? closing.signal : AbortSignal.any([signal, closing.signal]);
-      const answer = await handler({
+      const response = await handler({
         method,
         target,
         headers: Object.fromEntries(
@@ -19,7 +19,7 @@ export function httpTo(handler: HttpHandler): HttpClient {
         client: { address: "127.0.0.1", port: 1 },
         signal: either,
       });
-      return { status: answer.status, headers: answer.headers, body: chunks(answer.body, either) };
+      return { status: response.status, headers: response.headers, body: chunks(response.body, either) };
     },
     async [Symbol.asyncDispose]() {
       closing.abort(new NetworkError("Closed", "the HTTP client is closed; create a new one"));

@@ -1,19 +1,19 @@
 const lineFeed = 10;
 
 /** Splits a chunked byte stream into lines, keeping the newlines. */
-export class LineCutter {
+export class LineSplitter {
   #parts: Uint8Array[] = [];
 
   /** Returns the lines that this chunk completes. The caller may reuse the chunk afterwards. */
-  push(octets: Uint8Array): readonly Uint8Array[] {
+  push(bytes: Uint8Array): readonly Uint8Array[] {
     const lines: Uint8Array[] = [];
     let start = 0;
-    for (let end = octets.indexOf(lineFeed); end >= 0; end = octets.indexOf(lineFeed, start)) {
-      lines.push(joined([...this.#parts, octets.subarray(start, end + 1)]));
+    for (let end = bytes.indexOf(lineFeed); end >= 0; end = bytes.indexOf(lineFeed, start)) {
+      lines.push(joined([...this.#parts, bytes.subarray(start, end + 1)]));
       this.#parts = [];
       start = end + 1;
     }
-    if (start < octets.length) this.#parts.push(octets.slice(start));
+    if (start < bytes.length) this.#parts.push(bytes.slice(start));
     return lines;
   }
 

@@ -1,7 +1,7 @@
 import type { HttpClientRequest } from "@meridian/runtime";
 
 /** Delivered watch events, oldest first. Watches with the same path and selectors share one history. */
-export class WatchPast {
+export class WatchHistory {
   readonly #lines = new Map<string, Uint8Array[]>();
 
   /** Returns the mutable history for a watch request. */

@@ -72,7 +72,7 @@ const planted: readonly {
     message: /differs from the API server's state at that version/,
   },
   {
-    name: "a transform that changes what is kept",
+    name: "a transform that corrupts cached objects",
     acts: [{ do: "pass", ms: 5_000 }],
     options: { informer: { transform: (object) => ({ ...object, data: {} }) } },
     message: /differs from the API server's state at that version/,

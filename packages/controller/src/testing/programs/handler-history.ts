@@ -58,10 +58,10 @@ export class HandlerHistory<T extends KubeObject = KubeObject> {
   /** @throws Error with the first violation, or if the handler's objects differ from `expected` */
   check(expected: Iterable<T>): void {
     if (this.#problems.length > 0) throw new Error(`invalid sequence of handler calls: ${this.#problems[0]}`);
-    const told = [...this.#objects.values()].map(stateOf).sort().join("\n");
+    const observed = [...this.#objects.values()].map(stateOf).sort().join("\n");
     const there = Array.from(expected, stateOf).sort().join("\n");
-    if (told !== there) {
-      throw new Error(`the handler observed\n${told}\nbut the API server has\n${there}`);
+    if (observed !== there) {
+      throw new Error(`the handler observed\n${observed}\nbut the API server has\n${there}`);
     }
   }
 
@@ -95,10 +95,12 @@ export class HandlerHistory<T extends KubeObject = KubeObject> {
 
   #updated(old: T, object: T): void {
     const key = objectKey(object.metadata);
-    const told = this.#objects.get(key);
-    if (told === undefined) this.#problems.push(`${key} was updated before it was added`);
-    else if (stateOf(told) !== stateOf(old)) {
-      this.#problems.push(`${key} was updated from ${stateOf(old)} but was last seen as ${stateOf(told)}`);
+    const observed = this.#objects.get(key);
+    if (observed === undefined) this.#problems.push(`${key} was updated before it was added`);
+    else if (stateOf(observed) !== stateOf(old)) {
+      this.#problems.push(
+        `${key} was updated from ${stateOf(old)} but was last seen as ${stateOf(observed)}`,
+      );
     }
     if (old.metadata.uid !== object.metadata.uid) this.#problems.push(`${key} changed its UID in an update`);
     if (versionOf(object) < versionOf(old)) {
@@ -109,9 +111,9 @@ export class HandlerHistory<T extends KubeObject = KubeObject> {
 
   #deleted(object: T): void {
     const key = objectKey(object.metadata);
-    const told = this.#objects.get(key);
-    if (told === undefined) this.#problems.push(`${key} was deleted but not previously added`);
-    else if (told.metadata.uid !== object.metadata.uid)
+    const observed = this.#objects.get(key);
+    if (observed === undefined) this.#problems.push(`${key} was deleted but not previously added`);
+    else if (observed.metadata.uid !== object.metadata.uid)
       this.#problems.push(`${key} was deleted with a different UID`);
     this.#objects.delete(key);
   }

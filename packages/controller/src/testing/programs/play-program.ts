@@ -19,11 +19,11 @@ export interface ModelOptions<T extends KubeObject = KubeObject> {
   /** Builds an object of that type. `value` differs on each write. The object must carry the given `labels`. */
   readonly object?: (at: ModelObject) => T;
   /** Creates the code under test, once per handler of each informer. Default: a no-op handler. */
-  readonly subject?: (world: ModelWorld) => ModelSubject<T>;
+  readonly subject?: (harness: ModelWorld) => ModelSubject<T>;
   /** Overrides for the informers' options. */
   readonly informer?: Partial<InformerOptions<T>>;
   /** A final assertion, called after all faults have ended and the caches have converged. */
-  readonly atRest?: (world: ModelWorld) => void | Promise<void>;
+  readonly atRest?: (harness: ModelWorld) => void | Promise<void>;
 }
 
 /** A handler under test. */
@@ -109,7 +109,7 @@ class Play<T extends KubeObject> {
   readonly #options: ModelOptions<T>;
   readonly #simulation: Simulation;
   readonly #server: Runtime;
-  readonly #world: ModelWorld;
+  readonly #harness: ModelWorld;
   readonly #copies: Followed<T>[] = [];
   readonly #stopping = new AbortController();
   readonly #running: Promise<void>[] = [];
@@ -125,13 +125,13 @@ class Play<T extends KubeObject> {
     const truth = new ApiTruth({ types: [type], clock: this.#server.clock });
     const box = new FaultyHttp({ clock: runtime.clock, random: this.#simulation.random("box") });
     const client = new KubeClient(box.inFrontOf(runtime), { origin: "http://10.0.0.1:6443" });
-    this.#world = { truth, box, runtime, client, type };
-    this.#simulation.onStep(() => this.#checkFaithful());
+    this.#harness = { truth, box, runtime, client, type };
+    this.#simulation.onStep(() => this.#checkConsistent());
   }
 
   static async start<T extends KubeObject>(program: Program, options: ModelOptions<T>): Promise<Play<T>> {
     const play = new Play(program, options);
-    const { truth } = play.#world;
+    const { truth } = play.#harness;
     await play.#simulation.complete(
       play.#server.network.serveHttp({
         address: "10.0.0.1",
@@ -147,7 +147,7 @@ class Play<T extends KubeObject> {
   }
 
   async perform(act: Act): Promise<void> {
-    const { truth, box, type } = this.#world;
+    const { truth, box, type } = this.#harness;
     const simulation = this.#simulation;
     switch (act.do) {
       case "put":
@@ -213,7 +213,7 @@ class Play<T extends KubeObject> {
 
   /** Ends all faults, waits for convergence, and checks the final state. */
   async end(): Promise<void> {
-    const { truth, box, type, client } = this.#world;
+    const { truth, box, type, client } = this.#harness;
     const simulation = this.#simulation;
     box.calm();
     simulation.heal();
@@ -230,7 +230,7 @@ class Play<T extends KubeObject> {
         await simulation.complete(Promise.resolve(subject?.check?.(there)));
       }
     }
-    await simulation.complete(Promise.resolve(this.#options.atRest?.(this.#world)));
+    await simulation.complete(Promise.resolve(this.#options.atRest?.(this.#harness)));
     this.#stopping.abort(new Error("the test program finished"));
     await simulation.complete(Promise.all(this.#running));
     await simulation.complete(client[Symbol.asyncDispose]());
@@ -239,18 +239,18 @@ class Play<T extends KubeObject> {
   }
 
   #scope(name: string): { readonly namespace?: string } {
-    return this.#world.type.namespaced ? { namespace: namespaceOf(name) } : {};
+    return this.#harness.type.namespaced ? { namespace: namespaceOf(name) } : {};
   }
 
   #put(name: string, shown: boolean): void {
-    const { truth, type } = this.#world;
+    const { truth, type } = this.#harness;
     const labels = shown ? shownLabel : {};
     const at = { name, namespace: namespaceOf(name), labels, value: ++this.#value };
     truth.put(this.#options.object?.(at) ?? plainObject(type, this.#scope(name), at));
   }
 
   #follow(): void {
-    const { runtime, client, type } = this.#world;
+    const { runtime, client, type } = this.#harness;
     const { pageSize, watchList } = this.#program;
     const choice = type.namespaced ? parts : parts.slice(0, 2);
     const part = choice[this.#copies.length % choice.length] as Part;
@@ -264,7 +264,7 @@ class Play<T extends KubeObject> {
 
   #addHandler(copy: Followed<T> | undefined): void {
     if (copy === undefined || copy.listeners.length > 5) return;
-    const subject = this.#options.subject?.(this.#world);
+    const subject = this.#options.subject?.(this.#harness);
     const history = new HandlerHistory<T>(subject?.handler);
     copy.listeners.push({ history, subject, registration: copy.informer.addHandler(history.handler) });
   }
@@ -281,8 +281,8 @@ class Play<T extends KubeObject> {
     if (problem !== undefined) throw new Error(problem);
   }
 
-  #checkFaithful(): void {
-    const { truth, type } = this.#world;
+  #checkConsistent(): void {
+    const { truth, type } = this.#harness;
     for (const { informer, part } of this.#copies) {
       if (!informer.hasSynced || part.ofSeveralVersions === true) continue;
       const there = truth.list<T>(type, Number(informer.version)).filter(part.selects);

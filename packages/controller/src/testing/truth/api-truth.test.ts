@@ -16,26 +16,26 @@ function configMap(name: string, data: Readonly<Record<string, string>> = {}, re
 
 /** Each case starts with one ConfigMap `a`. */
 const cases: Readonly<Record<string, (api: TestApi, a: ConfigMap) => Promise<unknown>>> = {
-  "an object gets uid, version and age once": async ({ client, truth }, a) => {
+  "an object gets its UID, version and creation time on create": async ({ client, truth }, a) => {
     assert.match(a.metadata.uid ?? "", /^[0-9a-f-]{36}$/);
     assert.equal(a.metadata.resourceVersion, String(truth.version));
     assert.equal(a.metadata.creationTimestamp, "2026-01-01T00:00:00Z");
     const changed = await client.update(configMapType, { ...a, data: { v: "2" } });
     assert.deepEqual({ ...changed.metadata, resourceVersion: "" }, { ...a.metadata, resourceVersion: "" });
   },
-  "a write that changes nothing is no new version": async ({ client, truth }, a) => {
+  "a no-op write keeps the resource version": async ({ client, truth }, a) => {
     const { version } = truth;
     await client.update(configMapType, a);
     assert.equal(truth.version, version);
   },
-  "of two writes over one state the second is refused": async ({ client }, a) => {
+  "a write with a stale resource version conflicts": async ({ client }, a) => {
     await client.update(configMapType, { ...a, data: { v: "2" } });
     await assert.rejects(client.update(configMapType, { ...a, data: { v: "3" } }), {
       code: 409,
       reason: "Conflict",
     });
   },
-  "names are taken once, and generated ones differ": async ({ client }) => {
+  "names are unique, including generated ones": async ({ client }) => {
     await assert.rejects(client.create(configMapType, configMap("a")), { reason: "AlreadyExists" });
     const generated = (): Promise<ConfigMap> =>
       client.create<ConfigMap>(configMapType, {
@@ -45,11 +45,11 @@ const cases: Readonly<Record<string, (api: TestApi, a: ConfigMap) => Promise<unk
       });
     assert.notEqual((await generated()).metadata.name, (await generated()).metadata.name);
   },
-  "what is not there is not found, and what is not served neither": async ({ client }) => {
+  "missing objects and unserved kinds return 404": async ({ client }) => {
     await assert.rejects(client.get(configMapType, { namespace: "n", name: "b" }), { reason: "NotFound" });
     await assert.rejects(client.list({ ...configMapType, plural: "others" }), { code: 404 });
   },
-  "pages are of one version, and expire with it": async ({ client, truth }) => {
+  "pages share one version and expire with it": async ({ client, truth }) => {
     for (const name of ["b", "c"]) truth.put(configMap(name));
     const first = await client.list<ConfigMap>(configMapType, { limit: 2 });
     truth.remove(configMapType, { namespace: "n", name: "c" });
@@ -60,7 +60,7 @@ const cases: Readonly<Record<string, (api: TestApi, a: ConfigMap) => Promise<unk
     truth.compact();
     await assert.rejects(client.list(configMapType, { limit: 2, continueToken }), { reason: "Expired" });
   },
-  "selectors and namespaces choose": async ({ client, truth }) => {
+  "lists are filtered by selectors and namespace": async ({ client, truth }) => {
     truth.put(configMap("b", {}, { labels: { app: "web" } }));
     truth.put(configMap("c", {}, { namespace: "m" }));
     const names = async (options: object): Promise<readonly (string | undefined)[]> =>
@@ -69,7 +69,7 @@ const cases: Readonly<Record<string, (api: TestApi, a: ConfigMap) => Promise<unk
     assert.deepEqual(await names({ fieldSelector: "metadata.name=a" }), ["a"]);
     assert.deepEqual(await names({ namespace: "m" }), ["c"]);
   },
-  "patches merge, replace by path, and create where they are applied": async ({ client }) => {
+  "supports merge, JSON and apply patches": async ({ client }) => {
     const merged = await client.patch<ConfigMap>(configMapType, ref, {
       type: "merge",
       body: { data: { v: null, w: "2" } },
@@ -84,9 +84,7 @@ const cases: Readonly<Record<string, (api: TestApi, a: ConfigMap) => Promise<unk
     });
     assert.deepEqual([applied.metadata.name, applied.data], ["new", { v: "1" }]);
   },
-  "the halves of an object are written apart, and only a new spec is a new generation": async ({
-    client,
-  }) => {
+  "status is written separately, and only a spec change increments the generation": async ({ client }) => {
     type Halves = KubeObject & {
       readonly spec: { readonly v: number };
       readonly status?: { readonly v: number };
@@ -100,17 +98,17 @@ const cases: Readonly<Record<string, (api: TestApi, a: ConfigMap) => Promise<unk
       spec: { v: 1 },
     };
     const created = await client.create<Halves>(halves, sent);
-    const told = await client.updateStatus<Halves>(halves, {
+    const observed = await client.updateStatus<Halves>(halves, {
       ...created,
       spec: { v: 9 },
       status: { v: 1 },
     });
-    assert.deepEqual([told.spec, told.status, told.metadata.generation], [{ v: 1 }, { v: 1 }, 1]);
-    const { status: _, ...rest } = told;
+    assert.deepEqual([observed.spec, observed.status, observed.metadata.generation], [{ v: 1 }, { v: 1 }, 1]);
+    const { status: _, ...rest } = observed;
     const changed = await client.update<Halves>(halves, { ...rest, spec: { v: 2 } });
     assert.deepEqual([changed.spec, changed.status, changed.metadata.generation], [{ v: 2 }, { v: 1 }, 2]);
   },
-  "a finalizer holds a deleted object until it is gone": async ({ client, truth }, a) => {
+  "a finalizer delays deletion until it is removed": async ({ client, truth }, a) => {
     await client.update(configMapType, { ...a, metadata: { ...a.metadata, finalizers: ["x.y/z"] } });
     await client.delete(configMapType, ref);
     const deleting = truth.get<ConfigMap>(configMapType, ref);
@@ -118,13 +116,13 @@ const cases: Readonly<Record<string, (api: TestApi, a: ConfigMap) => Promise<unk
     await client.update(configMapType, { ...deleting, metadata: { ...deleting.metadata, finalizers: [] } });
     assert.equal(truth.get(configMapType, ref), undefined);
   },
-  "a deletion keeps its preconditions": async ({ client, truth }) => {
+  "delete checks its preconditions": async ({ client, truth }) => {
     await assert.rejects(client.delete(configMapType, ref, { preconditions: { uid: "another" } }), {
       code: 409,
     });
     assert.ok(truth.get(configMapType, ref) !== undefined);
   },
-  "the times of a lease have six decimals, or it is refused": async ({ client, clock }) => {
+  "Lease timestamps must have six decimals": async ({ client, clock }) => {
     const lease = (renewTime: string): Lease => ({
       apiVersion: "coordination.k8s.io/v1",
       kind: "Lease",
@@ -206,13 +204,13 @@ test("a filtered watch sees objects start and stop matching, from any uncompacte
   const watch = (resourceVersion: string): Promise<readonly string[]> =>
     clock.outcome(
       (async () => {
-        const told: string[] = [];
+        const observed: string[] = [];
         const options = { resourceVersion, labelSelector: "app=web", timeoutSeconds: 1 };
         for await (const { type, object } of await client.watch<ConfigMap>(configMapType, options)) {
           if (type !== "ERROR")
-            told.push(`${type} ${object.metadata.name}@${object.metadata.resourceVersion}`);
+            observed.push(`${type} ${object.metadata.name}@${object.metadata.resourceVersion}`);
         }
-        return told;
+        return observed;
       })(),
     );
   assert.deepEqual(await watch(start), ["DELETED a@12", "ADDED b@13", "DELETED b@14"]);
