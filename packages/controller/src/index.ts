@@ -53,12 +53,10 @@ export type {
 } from "./client/requests.ts";
 export type { ObjectRef } from "./client/resource-path.ts";
 export { readingOf } from "./client/object-reading.ts";
-export type { CompactVersion, ObjectReading, ObjectSpan } from "./client/object-reading.ts";
-export type { WireFormat, WireFormatOfKind, WireReader } from "./client/wire-format.ts";
+export type { CompactVersion, ObjectFormat, ObjectReading, ObjectSpan } from "./client/object-reading.ts";
+export type { RawWatchEvent, WireFormat, WireFormatOfKind, WireReader } from "./client/wire-format.ts";
 export { unknownFields } from "./client/unknown-fields.ts";
-export type { ObjectFormat } from "./client/object-format.ts";
 export type { RawWatch } from "./client/watch-stream.ts";
-export type { RawWatchEvent } from "./client/watch-event-reader.ts";
 export { Informer } from "./informer/informer.ts";
 export type {
   InformerOptions,

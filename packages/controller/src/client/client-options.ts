@@ -35,13 +35,13 @@ export interface KubeClientOptions {
   readonly proxyUrl?: string;
   readonly impersonate?: Impersonation;
   /** Default `meridian`. */
-  readonly userAgent?: string;
+  readonly userAgent?: string | undefined;
   /** Timeout for each request, in milliseconds. Default 30,000. */
-  readonly deadlineMs?: number;
+  readonly deadlineMs?: number | undefined;
   /** Client-side rate limit. Default: none, relying on API Priority and Fairness and backing off on 429. */
-  readonly rateLimit?: RateLimit;
+  readonly rateLimit?: RateLimit | undefined;
   /** Called for each `Warning` header in a response. */
-  readonly onWarning?: (text: string, subject: RequestSubject) => void;
+  readonly onWarning?: ((text: string, subject: RequestSubject) => void) | undefined;
   /** Called for each HTTP response, with the error if it is not a success. */
   readonly onResponse?: ((subject: RequestSubject, error?: ApiError) => void) | undefined;
 }

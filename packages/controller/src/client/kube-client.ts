@@ -25,7 +25,7 @@ import type {
   WatchStream,
   WriteOptions,
 } from "./requests.ts";
-import { collectionPath, objectPath, withQuery } from "./resource-path.ts";
+import { collectionPath, objectPath, refOf, withQuery } from "./resource-path.ts";
 import type { ObjectRef } from "./resource-path.ts";
 import { deadlineExceeded } from "./transport.ts";
 import type { Exchange, Transport } from "./transport.ts";
@@ -137,7 +137,7 @@ export class KubeClient implements AsyncDisposable {
   ): Promise<T> {
     const { subresource } = options;
     const { name, generateName, namespace } = object.metadata;
-    const ref = { name: name ?? generateName ?? "", ...(namespace === undefined ? {} : { namespace }) };
+    const ref = refOf({ name: name ?? generateName, namespace });
     const subject = subjectOf("create", type, { ...ref, subresource });
     // Reviews (such as TokenReview) have no name, so the server decides whether one is required.
     if (subresource === undefined) checkNamespace(type, ref, subject);
@@ -158,7 +158,7 @@ export class KubeClient implements AsyncDisposable {
     options: WriteOptions = {},
   ): Promise<T> {
     const { subresource } = options;
-    const ref = refOf(object);
+    const ref = refOf(object.metadata);
     const subject = subjectOf("update", type, { ...ref, subresource });
     checkReference(type, ref, subject);
     checkNoUnknownFields(object, subject);
@@ -201,7 +201,7 @@ export class KubeClient implements AsyncDisposable {
     object: KubeObject,
     options: ApplyOptions,
   ): Promise<T> {
-    return this.patch<T>(type, refOf(object), { ...options, type: "apply", body: object });
+    return this.patch<T>(type, refOf(object.metadata), { ...options, type: "apply", body: object });
   }
 
   /** Deletes an object. Resolves with a Status, or with the object if finalizers delay its deletion. */
@@ -237,10 +237,7 @@ export class KubeClient implements AsyncDisposable {
   async getRaw(path: string, options: RequestOptions & { readonly accept?: string } = {}): Promise<unknown> {
     const subject = { verb: "get", resource: path };
     const { accept } = options;
-    const text = await this.#text(
-      { method: "GET", target: path, subject, ...(accept === undefined ? {} : { accept }) },
-      options,
-    );
+    const text = await this.#text({ method: "GET", target: path, subject, accept }, options);
     try {
       return JSON.parse(text);
     } catch {
@@ -333,11 +330,6 @@ const patchMediaTypes: Readonly<Record<PatchOptions["type"], string>> = {
   apply: "application/apply-patch+yaml",
 };
 
-function refOf(object: KubeObject): ObjectRef {
-  const { name = "", namespace } = object.metadata;
-  return { name, ...(namespace === undefined ? {} : { namespace }) };
-}
-
 function listTarget(type: ResourceType, options: ListOptions): string {
   return withQuery(collectionPath(type, options.namespace), {
     ...selectionParameters(options),
@@ -365,10 +357,10 @@ function deleteBody(options: DeleteOptions): object {
   return {
     apiVersion: "v1",
     kind: "DeleteOptions",
-    ...(propagationPolicy === undefined ? {} : { propagationPolicy }),
-    ...(gracePeriodSeconds === undefined ? {} : { gracePeriodSeconds }),
-    ...(preconditions === undefined ? {} : { preconditions }),
-    ...(options.dryRun === true ? { dryRun: ["All"] } : {}),
+    propagationPolicy,
+    gracePeriodSeconds,
+    preconditions,
+    dryRun: options.dryRun === true ? ["All"] : undefined,
   };
 }
 

@@ -1,9 +1,7 @@
 import { endOfPlainText, isText, noKey, skipToKey, skipToValue, skipValue, unsure } from "./json-scan.ts";
 import { parseDocument } from "./json-stream.ts";
-import { jsonFormat } from "./object-format.ts";
-import type { ObjectFormat } from "./object-format.ts";
-import { readingOf } from "./object-reading.ts";
-import type { CompactVersion, JsonSpan, ObjectReading } from "./object-reading.ts";
+import { jsonFormat, readingOf } from "./object-reading.ts";
+import type { CompactVersion, JsonSpan, ObjectFormat, ObjectReading } from "./object-reading.ts";
 
 const quote = 0x22;
 const openBrace = 0x7b;

@@ -1,8 +1,6 @@
 import { objectKey } from "@meridian/kube";
 import type { KubeObject } from "@meridian/kube";
 import { ControllerError } from "../controller-error.ts";
-import { jsonFormat } from "./object-format.ts";
-import type { ObjectFormat } from "./object-format.ts";
 
 /** A resource version, stored as a number if it is a safe decimal integer to save memory. `""` means no version. */
 export type CompactVersion = number | string;
@@ -18,6 +16,21 @@ export interface ObjectSpan {
 export interface JsonSpan extends ObjectSpan {
   /** Whether all its bytes are ASCII. */
   readonly ascii: boolean;
+}
+
+/** Decodes objects of one serialization format. */
+export interface ObjectFormat {
+  /**
+   * Decodes the object in the given byte range to its JSON representation.
+   *
+   * @throws ControllerError `MalformedResponse`
+   */
+  decode(octets: Buffer, start: number, end: number): unknown;
+  /**
+   * Removes `metadata.managedFields` without decoding. The result is valid until the next call. Returns `undefined` if
+   * the encoding is unusual and the object must be decoded instead. Absent for JSON, which the informer handles itself.
+   */
+  readonly withoutManagedFields?: (reading: ObjectReading) => ObjectReading | undefined;
 }
 
 /**
@@ -66,4 +79,25 @@ export function compactVersion(version: string): CompactVersion {
   return /^[1-9][0-9]{0,15}$/.test(version) && Number(version) <= Number.MAX_SAFE_INTEGER
     ? Number(version)
     : version;
+}
+
+/** The JSON format. Decoding is faster if the bytes are known to be ASCII. */
+export function jsonFormat(ascii: boolean): ObjectFormat {
+  return ascii ? asciiJson : utf8Json;
+}
+
+const asciiJson: ObjectFormat = {
+  decode: (octets, start, end) => parseJson(octets.toString("latin1", start, end)),
+};
+const utf8Json: ObjectFormat = {
+  decode: (octets, start, end) => parseJson(octets.toString("utf8", start, end)),
+};
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch (cause) {
+    const message = `an object of ${text.length} characters is not valid JSON`;
+    throw new ControllerError("MalformedResponse", message, { cause });
+  }
 }

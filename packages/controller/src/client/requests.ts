@@ -4,9 +4,9 @@ import type { WireFormat } from "./wire-format.ts";
 /** Options common to all requests. */
 export interface RequestOptions {
   /** Cancels the request, which then rejects with the signal's reason. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** Timeout in milliseconds, including retries. For a watch, it covers only opening. Default: the client's. */
-  readonly deadlineMs?: number;
+  readonly deadlineMs?: number | undefined;
 }
 
 /** Options for `get`. */
@@ -40,22 +40,22 @@ export interface RawOptions {
 /** Selects objects in a collection. */
 export interface SelectionOptions {
   /** Default: all namespaces. */
-  readonly namespace?: string;
-  readonly labelSelector?: string;
-  readonly fieldSelector?: string;
+  readonly namespace?: string | undefined;
+  readonly labelSelector?: string | undefined;
+  readonly fieldSelector?: string | undefined;
 }
 
 /** Options for `list`. */
 export interface ListOptions extends RequestOptions, SelectionOptions {
-  readonly limit?: number;
-  readonly continueToken?: string;
-  readonly resourceVersion?: string;
+  readonly limit?: number | undefined;
+  readonly continueToken?: string | undefined;
+  readonly resourceVersion?: string | undefined;
   readonly resourceVersionMatch?: "Exact" | "NotOlderThan";
 }
 
 /** Options for `watch`. */
 export interface WatchOptions extends RequestOptions, SelectionOptions {
-  readonly resourceVersion?: string;
+  readonly resourceVersion?: string | undefined;
   readonly resourceVersionMatch?: "NotOlderThan";
   /** Default true. */
   readonly allowWatchBookmarks?: boolean;

@@ -6,6 +6,15 @@ export interface ObjectRef {
   readonly name: string;
 }
 
+/** Picks the name and namespace from metadata or options. */
+export function refOf(from: {
+  readonly name?: string | undefined;
+  readonly namespace?: string | undefined;
+}): ObjectRef {
+  const { name = "", namespace } = from;
+  return namespace === undefined ? { name } : { name, namespace };
+}
+
 /** The path of a collection, across all namespaces if `namespace` is omitted. */
 export function collectionPath(type: ResourceType, namespace?: string): string {
   const base = type.group === "" ? `/api/${type.version}` : `/apis/${type.group}/${type.version}`;

@@ -2,6 +2,7 @@ import type { KubeObject, ResourceType } from "@meridian/kube";
 import type { KubeClient } from "./kube-client.ts";
 import type { WriteOptions } from "./requests.ts";
 import type { ObjectRef } from "./resource-path.ts";
+import { refOf } from "./resource-path.ts";
 
 /** The `scale` subresource (autoscaling/v1): the desired and observed number of replicas. */
 export interface Scale extends KubeObject {
@@ -25,7 +26,7 @@ export function scaleTo(
   target: ObjectRef & { readonly replicas: number } & Omit<WriteOptions, "subresource">,
 ): Promise<Scale> {
   const { name, namespace, replicas, ...options } = target;
-  const ref = { name, ...(namespace === undefined ? {} : { namespace }) };
+  const ref = refOf({ name, namespace });
   return client.patch<Scale>(type, ref, {
     ...options,
     type: "merge",

@@ -26,7 +26,7 @@ export interface Exchange {
   /** Default `application/json`. */
   readonly contentType?: string;
   /** Default: the media type of `format`, or JSON. */
-  readonly accept?: string;
+  readonly accept?: string | undefined;
   /** A response format to accept in addition to JSON. */
   readonly format?: WireFormatOfKind | undefined;
   /** Whether to accept a compressed response. */

@@ -1,18 +1,13 @@
-import type { KubeObject, Status } from "@meridian/kube";
+import type { KubeObject } from "@meridian/kube";
 import { ControllerError } from "../controller-error.ts";
 import type { ContainerSpan } from "./container-scanner.ts";
 import { endOfPlainText, isText, isWhiteSpace, noKey, skipToKey, skipToValue, unsure } from "./json-scan.ts";
 import { parseDocument } from "./json-stream.ts";
 import { ObjectReader } from "./object-reader.ts";
 import { readingOf } from "./object-reading.ts";
-import type { JsonSpan, ObjectReading } from "./object-reading.ts";
+import type { JsonSpan } from "./object-reading.ts";
 import type { WatchEvent } from "./requests.ts";
-
-/** A watch event with an undecoded object. `reading` is valid only until the callback returns. */
-export type RawWatchEvent =
-  | { readonly type: ChangeType; readonly reading: ObjectReading }
-  | { readonly type: "BOOKMARK"; readonly object: KubeObject }
-  | { readonly type: "ERROR"; readonly object: Status };
+import type { RawWatchEvent } from "./wire-format.ts";
 
 type ChangeType = "ADDED" | "MODIFIED" | "DELETED";
 

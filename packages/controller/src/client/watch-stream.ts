@@ -9,8 +9,7 @@ import { decodeJsonStream, documentBytesMaxDefault, documentStart } from "./json
 import type { RequestSubject } from "./request-subject.ts";
 import type { WatchEvent, WatchStream } from "./requests.ts";
 import { WatchEventReader, parseWatchEvent } from "./watch-event-reader.ts";
-import type { RawWatchEvent } from "./watch-event-reader.ts";
-import type { WireFormatOfKind, WireReader } from "./wire-format.ts";
+import type { RawWatchEvent, WireFormatOfKind, WireReader } from "./wire-format.ts";
 
 /** An open watch response. */
 export interface WatchBody {

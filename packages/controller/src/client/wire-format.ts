@@ -1,7 +1,12 @@
-import type { ListMeta, ResourceType } from "@meridian/kube";
+import type { KubeObject, ListMeta, ResourceType, Status } from "@meridian/kube";
 import type { HttpHeaders } from "@meridian/runtime";
 import type { ObjectReading } from "./object-reading.ts";
-import type { RawWatchEvent } from "./watch-event-reader.ts";
+
+/** A watch event with an undecoded object. `reading` is valid only until the callback returns. */
+export type RawWatchEvent =
+  | { readonly type: "ADDED" | "MODIFIED" | "DELETED"; readonly reading: ObjectReading }
+  | { readonly type: "BOOKMARK"; readonly object: KubeObject }
+  | { readonly type: "ERROR"; readonly object: Status };
 
 /** A serialization format other than JSON, such as protobuf. */
 export interface WireFormat {

@@ -1,4 +1,5 @@
 import type { Clock, Logger } from "@meridian/runtime";
+import { untilAborted } from "@meridian/runtime";
 import { ControllerError } from "../controller-error.ts";
 import { deadlineSignal } from "../deadline-signal.ts";
 import type { EventRecorder } from "../events/event-recorder.ts";
@@ -116,8 +117,11 @@ export class Controller {
     this.#options = options;
     const { name, firstRetryMs = 5, retryMsMax = 1_000_000, retryRate = "unlimited", meter } = options;
     this.#queue = new WorkQueue(runtime, {
-      ...{ name, firstRetryMs, retryMsMax, retryRate },
-      ...(meter === undefined ? {} : { meter: meter.queues }),
+      name,
+      firstRetryMs,
+      retryMsMax,
+      retryRate,
+      meter: meter?.queues,
     });
     this.#observer = meter?.observe(this);
     const { deadlineMs = 600_000 } = options;
@@ -354,10 +358,4 @@ export class Controller {
 
 function isDeadline(error: unknown): boolean {
   return error instanceof ControllerError && error.code === "DeadlineExceeded";
-}
-
-/** Resolves when the signal has aborted. */
-function untilAborted(signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => signal.addEventListener("abort", () => resolve(), { once: true }));
 }

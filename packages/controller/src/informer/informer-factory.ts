@@ -1,5 +1,6 @@
 import { setMaxListeners } from "node:events";
 import type { KubeObject, ResourceType } from "@meridian/kube";
+import { untilAborted } from "@meridian/runtime";
 import { deadlineSignal } from "../deadline-signal.ts";
 import type { CollectionClient } from "../reflector/reflector-options.ts";
 import { Informer } from "./informer.ts";
@@ -77,10 +78,7 @@ export class InformerFactory {
     setMaxListeners(0, stopping.signal); // One listener per informer is expected, so disable the leak warning.
     const running = new Set<Promise<void>>();
     let failure: { readonly error: unknown } | undefined;
-    const ended = new Promise<void>((resolve) => {
-      if (stopping.signal.aborted) resolve();
-      else stopping.signal.addEventListener("abort", () => resolve(), { once: true });
-    });
+    const ended = untilAborted(stopping.signal);
     this.#start = (informer) => {
       const run = informer.run(stopping.signal).catch((error: unknown) => {
         failure ??= { error };

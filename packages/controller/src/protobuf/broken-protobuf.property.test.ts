@@ -10,7 +10,11 @@ import { recordedResponses } from "../testdata/recorded-responses.ts";
 import { protobuf } from "./protobuf.ts";
 
 const deploymentType: ResourceType = {
-  ...{ group: "apps", version: "v1", plural: "deployments", kind: "Deployment", namespaced: true },
+  group: "apps",
+  version: "v1",
+  plural: "deployments",
+  kind: "Deployment",
+  namespaced: true,
 };
 /** Random overwrites, insertions and deletions of bytes. */
 const damages = fc.array(

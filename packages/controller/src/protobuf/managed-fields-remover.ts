@@ -55,7 +55,12 @@ export class ManagedFieldsRemover {
     filled += octets.copy(to, filled, cut.end, end);
     const uidMoved = reading.uidStart < cut.start ? moved : moved - removed;
     return {
-      ...{ octets: to, start: 0, end: filled, format, key, version },
+      octets: to,
+      start: 0,
+      end: filled,
+      format,
+      key,
+      version,
       uidStart: reading.uidStart + uidMoved,
       uidEnd: reading.uidEnd + uidMoved,
     };

@@ -49,7 +49,11 @@ function decode(fields: readonly Field[]): { readonly value: object; readonly un
 
 /** The fields that are always present in JSON. */
 const bare = {
-  ...{ number: 0, nullable: null, rows: null, inlinedAlways: 0, inner: { always: "" } },
+  number: 0,
+  nullable: null,
+  rows: null,
+  inlinedAlways: 0,
+  inner: { always: "" },
 };
 
 const cases: Readonly<Record<string, { readonly fields: readonly Field[]; readonly value: object }>> = {

@@ -104,7 +104,9 @@ export class SchemaSet {
     const scalar = scalarReaders.get(type);
     const messageName = type.startsWith(".") ? folder + type : type;
     const field: FieldSchema = {
-      ...{ name, shape, rule: rule as FieldRule },
+      name,
+      shape,
+      rule: rule as FieldRule,
       message: scalar === undefined ? this.message(messageName) : undefined,
       typeMeta: scalar === undefined ? this.#typeMetas.get(messageName) : undefined,
       wireType: scalar?.wireType ?? wireTypes.delimited,

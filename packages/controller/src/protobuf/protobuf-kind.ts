@@ -1,10 +1,8 @@
 import type { KubeObject, ListMeta, ResourceType, Status } from "@meridian/kube";
 import { apiVersionOf } from "@meridian/kube";
-import type { ObjectFormat } from "../client/object-format.ts";
-import type { ObjectReading } from "../client/object-reading.ts";
+import type { ObjectFormat, ObjectReading } from "../client/object-reading.ts";
 import { unknownFields } from "../client/unknown-fields.ts";
-import type { RawWatchEvent } from "../client/watch-event-reader.ts";
-import type { WireFormatOfKind, WireReader } from "../client/wire-format.ts";
+import type { RawWatchEvent, WireFormatOfKind, WireReader } from "../client/wire-format.ts";
 import { ControllerError } from "../controller-error.ts";
 import { EnvelopeReader } from "./envelope-reader.ts";
 import { ManagedFieldsRemover } from "./managed-fields-remover.ts";

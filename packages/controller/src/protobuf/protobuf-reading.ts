@@ -1,7 +1,6 @@
 import { ControllerError } from "../controller-error.ts";
-import type { ObjectFormat } from "../client/object-format.ts";
 import { compactVersion } from "../client/object-reading.ts";
-import type { CompactVersion, ObjectReading } from "../client/object-reading.ts";
+import type { CompactVersion, ObjectFormat, ObjectReading } from "../client/object-reading.ts";
 import { WireCursor } from "./wire-cursor.ts";
 
 /** The tag of `metadata`, and of the fields read from it. All are length-delimited. */

@@ -1,8 +1,7 @@
 import type { KubeObject, Status } from "@meridian/kube";
 import { ControllerError } from "../controller-error.ts";
 import { documentBytesMaxDefault } from "../client/json-stream.ts";
-import type { RawWatchEvent } from "../client/watch-event-reader.ts";
-import type { WireReader } from "../client/wire-format.ts";
+import type { RawWatchEvent, WireReader } from "../client/wire-format.ts";
 import { MessageAssembler, checkLength } from "./message-assembler.ts";
 import type { MessageParser } from "./message-assembler.ts";
 import type { ProtobufReading } from "./protobuf-reading.ts";

@@ -3,15 +3,18 @@ import { test } from "node:test";
 import { configMapType, leaseType } from "@meridian/kube";
 import type { KubeObject, ResourceType } from "@meridian/kube";
 import type { ObjectReading } from "../client/object-reading.ts";
-import type { RawWatchEvent } from "../client/watch-event-reader.ts";
-import type { WireFormatOfKind } from "../client/wire-format.ts";
+import type { RawWatchEvent, WireFormatOfKind } from "../client/wire-format.ts";
 import { dropManagedFields } from "../informer/managed-fields.ts";
 import { recordedResponses } from "../testdata/recorded-responses.ts";
 import type { RecordedEvent, RecordedObject } from "../testdata/recorded-responses.ts";
 import { protobuf } from "./protobuf.ts";
 
 const deploymentType: ResourceType = {
-  ...{ group: "apps", version: "v1", plural: "deployments", kind: "Deployment", namespaced: true },
+  group: "apps",
+  version: "v1",
+  plural: "deployments",
+  kind: "Deployment",
+  namespaced: true,
 };
 const lists = {
   configMaps: configMapType as ResourceType,

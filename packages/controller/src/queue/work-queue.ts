@@ -11,7 +11,7 @@ import type { RetryOptions } from "./retry-delays.ts";
 export interface WorkQueueOptions extends RetryOptions {
   /** The `name` label of the queue's metrics. Default: empty. */
   readonly name?: string;
-  readonly meter?: WorkQueueMeter;
+  readonly meter?: WorkQueueMeter | undefined;
 }
 
 /** A metrics provider for work queues, such as `WorkQueueMetrics`. */

@@ -16,14 +16,14 @@ import { retryAfterMs } from "../client/response-status.ts";
 export interface Failure {
   readonly kind: "expired" | "too large" | "busy" | "unreachable" | "ended" | "refused" | "other";
   /** The retry delay that the server requested. */
-  readonly retryAfterMs?: number;
+  readonly retryAfterMs?: number | undefined;
 }
 
 /** Classifies a list or watch error. `opened` means that the watch had already been established. */
 export function failureOf(error: unknown, options: { readonly opened?: boolean } = {}): Failure {
   if (isExpired(error)) return { kind: "expired" };
   if (isTooLargeResourceVersion(error)) return { kind: "too large" };
-  if (isStatusError(error)) return { kind: kindOfCode(error.code), ...retryAfter(error) };
+  if (isStatusError(error)) return { kind: kindOfCode(error.code), retryAfterMs: retryAfterMs(error) };
   const reason = isApiError(error) ? error.reason : (error as { readonly code?: unknown } | undefined)?.code;
   if (reason === "Unreachable" || reason === "DeadlineExceeded" || reason === "TruncatedResponse") {
     return { kind: options.opened === true ? "ended" : "unreachable" };
@@ -35,9 +35,4 @@ function kindOfCode(code: number): Failure["kind"] {
   if (code === 429) return "busy";
   // 401 and 403 can clear when a token or RBAC permission arrives; they do not mean that the request is invalid.
   return code >= 400 && code < 500 && code !== 401 && code !== 403 && code !== 408 ? "refused" : "other";
-}
-
-function retryAfter(error: unknown): { readonly retryAfterMs?: number } {
-  const ms = retryAfterMs(error);
-  return ms === undefined ? {} : { retryAfterMs: ms };
 }

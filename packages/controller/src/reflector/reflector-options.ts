@@ -30,9 +30,9 @@ export interface ReflectorOptions {
   readonly client: CollectionClient;
   readonly type: ResourceType;
   readonly target: ReflectorTarget;
-  readonly namespace?: string;
-  readonly labelSelector?: string;
-  readonly fieldSelector?: string;
+  readonly namespace?: string | undefined;
+  readonly labelSelector?: string | undefined;
+  readonly fieldSelector?: string | undefined;
   readonly pageSize: number;
   readonly watchList: boolean;
   readonly wireFormat?: WireFormat | undefined;

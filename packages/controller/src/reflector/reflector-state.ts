@@ -160,7 +160,7 @@ function outOfOrder(state: ReflectorState, at: { readonly atMs: number }): Refle
 
 function afterListFailure(state: ReflectorState, { failure, atMs }: Seen<"failure">): ReflectorState {
   const place = state.place as Exclude<ReflectorPlace, WatchPlace>;
-  const at = { atMs, ...retryAfter(failure) };
+  const at = { atMs, retryAfterMs: failure.retryAfterMs };
   switch (failure.kind) {
     case "expired":
       // If the continue token expired, retry without pagination. Otherwise list the latest version.
@@ -183,7 +183,7 @@ function afterListFailure(state: ReflectorState, { failure, atMs }: Seen<"failur
 function afterWatchFailure(state: ReflectorState, { failure, atMs }: Seen<"failure">): ReflectorState {
   const { place } = state;
   const { version } = place;
-  const at = { atMs, ...retryAfter(failure) };
+  const at = { atMs, retryAfterMs: failure.retryAfterMs };
   if (failure.kind === "busy" || failure.kind === "unreachable") return pausing(state, place, at);
   if (place.at === "streaming") {
     // Fall back to a regular list, permanently if the server rejected the streaming request itself.
@@ -223,7 +223,7 @@ function afterWatchEnd(before: ReflectorState, end: Seen<"watch end">): Reflecto
 
 interface FailedAt {
   readonly atMs: number;
-  readonly retryAfterMs?: number;
+  readonly retryAfterMs?: number | undefined;
 }
 
 /** Moves to `place` after a backoff. */
@@ -255,9 +255,6 @@ const moved = (state: ReflectorState, version: string): ReflectorState => ({
   ...state,
   place: { at: "watching", version, initial: version === "" || version === "0" },
 });
-
-const retryAfter = ({ retryAfterMs }: Failure): { readonly retryAfterMs?: number } =>
-  retryAfterMs === undefined ? {} : { retryAfterMs };
 
 type WatchPlace = Extract<ReflectorPlace, { readonly at: "streaming" | "watching" }>;
 const isWatch = (place: ReflectorPlace): place is WatchPlace =>

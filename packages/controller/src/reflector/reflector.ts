@@ -2,6 +2,7 @@ import { StatusError } from "@meridian/kube";
 import type { KubeObject } from "@meridian/kube";
 import type { Clock, Logger, Random } from "@meridian/runtime";
 import type { ObjectReading } from "../client/object-reading.ts";
+import type { SelectionOptions } from "../client/requests.ts";
 import { describeTarget } from "../client/resource-path.ts";
 import { idleTimeout } from "../client/idle-timeout.ts";
 import type { IdleTimeout } from "../client/idle-timeout.ts";
@@ -34,11 +35,7 @@ export class Reflector {
   readonly #random: Pick<Random, "float">;
   readonly #log: Logger;
   readonly #options: ReflectorOptions;
-  readonly #selection: {
-    readonly namespace?: string;
-    readonly labelSelector?: string;
-    readonly fieldSelector?: string;
-  };
+  readonly #selection: SelectionOptions;
   #state: ReflectorState;
   #connected = false;
   #lastFailure: LastFailure | undefined;
@@ -59,11 +56,7 @@ export class Reflector {
     this.#random = runtime.random;
     this.#log = runtime.log.child({ reflector: describeTarget(options.type, { namespace }) });
     this.#options = options;
-    this.#selection = {
-      ...(namespace === undefined ? {} : { namespace }),
-      ...(labelSelector === undefined ? {} : { labelSelector }),
-      ...(fieldSelector === undefined ? {} : { fieldSelector }),
-    };
+    this.#selection = { namespace, labelSelector, fieldSelector };
     this.#state = initialReflectorState({ streams: options.watchList });
   }
 
@@ -124,14 +117,13 @@ export class Reflector {
     if (place.at === "empty") target.discard();
     const query = {
       ...this.#selection,
-      ...{ signal, wireFormat, compressed },
-      ...(isPaged(place) ? { limit: pageSize } : {}),
+      signal,
+      wireFormat,
+      compressed,
+      limit: isPaged(place) ? pageSize : undefined,
       // A continue token already encodes the version, and the server rejects a request with both.
-      ...(place.at === "listing"
-        ? { continueToken: place.continueToken }
-        : place.version === ""
-          ? {}
-          : { resourceVersion: place.version }),
+      continueToken: place.at === "listing" ? place.continueToken : undefined,
+      resourceVersion: place.at === "listing" || place.version === "" ? undefined : place.version,
     };
     try {
       const page = await client.listRaw(type, query, (item) => target.collect(item));
@@ -159,9 +151,10 @@ export class Reflector {
     try {
       stream = await client.watchRaw(type, {
         ...this.#selection,
-        ...{ signal: deadline.signal, wireFormat },
+        signal: deadline.signal,
+        wireFormat,
         timeoutSeconds: 300 + Math.floor(this.#random.float() * 301),
-        ...(place.version === "" ? {} : { resourceVersion: place.version }),
+        resourceVersion: place.version === "" ? undefined : place.version,
         ...(place.at === "streaming"
           ? { sendInitialEvents: true, resourceVersionMatch: "NotOlderThan" as const }
           : {}),

@@ -81,8 +81,8 @@ export class ConfigMapServer {
     const { code, reason, message } = status;
     this.box.failWatches({
       code,
-      ...(reason === undefined ? {} : { reason }),
-      ...(message === undefined ? {} : { message }),
+      reason,
+      message,
     });
   }
 

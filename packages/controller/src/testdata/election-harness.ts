@@ -1,6 +1,7 @@
 import { leaseType } from "@meridian/kube";
 import type { KubeObject, Lease } from "@meridian/kube";
 import type { HttpHandler } from "@meridian/runtime";
+import { untilAborted } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import type { SimLogLine, SimNode } from "@meridian/runtime/sim";
 import { KubeClient } from "../client/kube-client.ts";
@@ -80,7 +81,7 @@ export class ElectionHarness {
     const client = new KubeClient(runtime, { origin: "http://10.0.0.1:6443" });
     const terms: LeaderTerm[] = [];
     const observed: EventNote[] = [];
-    const { work = untilAborted, ...others } = options;
+    const { work = (term: LeaderTerm) => untilAborted(term.signal), ...others } = options;
     const elector = new LeaderElector(runtime, {
       client,
       namespace: "n",
@@ -103,8 +104,4 @@ export class ElectionHarness {
     const stop = (): void => stopping.abort(new Error("stopped"));
     return { node, elector, client, terms, observed, stop, ended, outcome: () => outcome };
   }
-}
-
-function untilAborted({ signal }: LeaderTerm): Promise<void> {
-  return new Promise((resolve) => signal.addEventListener("abort", () => resolve(), { once: true }));
 }

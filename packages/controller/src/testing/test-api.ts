@@ -44,7 +44,7 @@ export function testApi(options: TestApiOptions): TestApi {
   const truth = new ApiTruth({
     types: options.types,
     clock: base.clock,
-    ...(options.unserved === "answer" ? {} : { onUnserved: (message) => base.clock.fail(unserved(message)) }),
+    onUnserved: options.unserved === "answer" ? undefined : (message) => base.clock.fail(unserved(message)),
   });
   const box = new FaultyHttp(base.runtime);
   const runtime = withHttpClient(base.runtime, () => box.client(httpTo(truth.handler)));

@@ -2,7 +2,7 @@ import { objectKey } from "@meridian/kube";
 import type { KubeObject, ResourceType } from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
 import type { KubeClient } from "../client/kube-client.ts";
-import { describeTarget } from "../client/resource-path.ts";
+import { describeTarget, refOf } from "../client/resource-path.ts";
 import { ControllerError } from "../controller-error.ts";
 import { deadlineSignal } from "../deadline-signal.ts";
 import { Informer } from "../informer/informer.ts";
@@ -38,7 +38,7 @@ export async function waitFor<T extends KubeObject = KubeObject>(
   options: WaitForOptions<T>,
 ): Promise<T | undefined> {
   const { type, namespace, name, until, deadlineMs = 60_000 } = options;
-  const ref = { name, ...(namespace === undefined ? {} : { namespace }) };
+  const ref = refOf(options);
   using deadline = deadlineSignal(runtime.clock, {
     signal: options.signal,
     ms: deadlineMs,

@@ -1,6 +1,7 @@
 import { controllerOf, deepEqual, isAlreadyExists, isConflict, isNotFound } from "@meridian/kube";
 import type { KubeObject, ObjectMeta, ResourceType } from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
+import { refOf } from "../client/resource-path.ts";
 import { isFullyDecoded } from "../client/unknown-fields.ts";
 import type { KubeClient } from "../client/kube-client.ts";
 import { throwIfControlledByAnother, withOwners } from "./controller-reference.ts";
@@ -45,11 +46,9 @@ export async function createOrUpdate<T extends KubeObject>(
   type: ResourceType<T>,
   options: CreateOrUpdateOptions<NoInfer<T>>,
 ): Promise<CreateOrUpdateResult<T>> {
-  const { desired } = options;
+  const { desired, signal } = options;
   const mutate = options.mutate ?? ((current: T): T => withDesired(current, desired));
-  const bounds = options.signal === undefined ? {} : { signal: options.signal };
-  const { name = "", namespace } = desired.metadata;
-  const ref = { name, ...(namespace === undefined ? {} : { namespace }) };
+  const ref = refOf(desired.metadata);
 
   const controller = controllerOf(desired);
   const key = writeKey(type, desired.metadata, "content");
@@ -57,8 +56,8 @@ export async function createOrUpdate<T extends KubeObject>(
   const write = async (wanted: T | undefined): Promise<CreateOrUpdateResult<T>> => {
     const object =
       wanted === undefined
-        ? await client.create<T>(type, desired, bounds)
-        : await client.update<T>(type, wanted, bounds);
+        ? await client.create<T>(type, desired, { signal })
+        : await client.update<T>(type, wanted, { signal });
     writes.keep(key, { wanted: contentOf(mutate(object)), stored: contentOf(object) });
     return { outcome: wanted === undefined ? "created" : "updated", object };
   };
@@ -68,7 +67,7 @@ export async function createOrUpdate<T extends KubeObject>(
   let isMissed = "current" in options && options.current === undefined;
   for (let attempt = 1; ; attempt++) {
     const current =
-      isMissed || known !== undefined ? known : await absentIfNotFound(client.get<T>(type, ref, bounds));
+      isMissed || known !== undefined ? known : await absentIfNotFound(client.get<T>(type, ref, { signal }));
     known = undefined;
     isMissed = false;
     const wanted = current === undefined ? undefined : mutate(current);

@@ -2,6 +2,7 @@ import { isConflict, isNotFound } from "@meridian/kube";
 import type { KubeObject, ResourceType } from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
 import type { KubeClient } from "../client/kube-client.ts";
+import { refOf } from "../client/resource-path.ts";
 
 /** Options for `ensureFinalizer` and `removeFinalizer`. */
 export interface FinalizerOptions<T extends KubeObject> {
@@ -62,9 +63,8 @@ async function changeFinalizers<T extends KubeObject>(
   },
 ): Promise<T | undefined> {
   const { object, change, signal } = options;
-  const { name = "", namespace, uid } = object.metadata;
-  const ref = { name, ...(namespace === undefined ? {} : { namespace }) };
-  const bounds = signal === undefined ? {} : { signal };
+  const { uid } = object.metadata;
+  const ref = refOf(object.metadata);
   let current = object;
   for (let attempt = 1; ; attempt++) {
     const finalizers = change(current.metadata);
@@ -72,12 +72,12 @@ async function changeFinalizers<T extends KubeObject>(
     const { resourceVersion } = current.metadata;
     try {
       const body = { metadata: { resourceVersion, finalizers } };
-      return await client.patch<T>(type, ref, { type: "merge", body, ...bounds });
+      return await client.patch<T>(type, ref, { type: "merge", body, signal });
     } catch (error) {
       if (isNotFound(error)) return undefined;
       if (!isConflict(error) || attempt >= attemptsMax) throw error;
     }
-    const newest = await absentIfNotFound(client.get<T>(type, ref, bounds));
+    const newest = await absentIfNotFound(client.get<T>(type, ref, { signal }));
     if (newest === undefined || newest.metadata.uid !== uid) return undefined;
     current = newest;
   }

@@ -1,6 +1,7 @@
 import { isConflict, isNotFound } from "@meridian/kube";
 import type { KubeObject, ResourceType } from "@meridian/kube";
 import { absentIfNotFound } from "../client/absent-if-not-found.ts";
+import { refOf } from "../client/resource-path.ts";
 import { isFullyDecoded } from "../client/unknown-fields.ts";
 import type { KubeClient } from "../client/kube-client.ts";
 import { WriteCache, writeKey } from "./write-cache.ts";
@@ -35,13 +36,12 @@ export async function writeStatus<T extends WithStatus>(
   options: WriteStatusOptions<T>,
 ): Promise<WriteStatusResult<T>> {
   const { object, status, signal } = options;
-  const bounds = signal === undefined ? {} : { signal };
-  const { name = "", namespace, uid } = object.metadata;
-  const ref = { name, ...(namespace === undefined ? {} : { namespace }) };
+  const { uid } = object.metadata;
+  const ref = refOf(object.metadata);
   const key = writeKey(type, object.metadata, "status");
   const writes = WriteCache.of(client);
   const newest = async (): Promise<T | undefined> => {
-    const read = await absentIfNotFound(client.get<T>(type, ref, bounds));
+    const read = await absentIfNotFound(client.get<T>(type, ref, { signal }));
     return read?.metadata.uid === uid ? read : undefined;
   };
   // Reread a cached object that has unknown fields, because an update would delete them.
@@ -51,7 +51,7 @@ export async function writeStatus<T extends WithStatus>(
     if (writes.isSettled(key, { wanted, current: current.status }))
       return { outcome: "unchanged", object: current };
     try {
-      const written = await client.updateStatus<T>(type, { ...current, status: wanted }, bounds);
+      const written = await client.updateStatus<T>(type, { ...current, status: wanted }, { signal });
       writes.keep(key, { wanted: status(written), stored: written.status });
       return { outcome: "updated", object: written };
     } catch (error) {

@@ -35,16 +35,12 @@ export async function clientFromEnvironment(
     const { userAgent, deadlineMs, rateLimit, onWarning, onResponse } = options;
     return new KubeClient(runtime, {
       ...(await inClusterConnection(runtime, system)),
-      ...(userAgent === undefined ? {} : { userAgent }),
-      ...(deadlineMs === undefined ? {} : { deadlineMs }),
-      ...(rateLimit === undefined ? {} : { rateLimit }),
-      ...(onWarning === undefined ? {} : { onWarning }),
-      ...(onResponse === undefined ? {} : { onResponse }),
+      userAgent,
+      deadlineMs,
+      rateLimit,
+      onWarning,
+      onResponse,
     });
   }
-  return clientFromKubeconfig(
-    runtime,
-    await loadKubeconfig(system, path === undefined ? {} : { path }),
-    options,
-  );
+  return clientFromKubeconfig(runtime, await loadKubeconfig(system, { path }), options);
 }

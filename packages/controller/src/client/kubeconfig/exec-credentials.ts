@@ -14,11 +14,11 @@ export interface ExecPlugin {
   readonly environment: Readonly<Record<string, string>>;
   readonly apiVersion: string;
   /** Shown if the command is not found. */
-  readonly installHint?: string;
+  readonly installHint?: string | undefined;
   /** Whether the plugin may prompt on the terminal. */
   readonly interactive?: boolean;
   /** Cluster information for a plugin that sets `provideClusterInfo`. */
-  readonly cluster?: () => Promise<object>;
+  readonly cluster?: (() => Promise<object>) | undefined;
 }
 
 interface CachedCredential {
@@ -122,7 +122,7 @@ export class ExecCredentials implements CredentialSource {
 
   async #invoke(): Promise<CachedCredential> {
     const { command, args, apiVersion, cluster, interactive = false } = this.#plugin;
-    const spec = { interactive, ...(cluster === undefined ? {} : { cluster: await cluster() }) };
+    const spec = { interactive, cluster: cluster === undefined ? undefined : await cluster() };
     const execInfo = JSON.stringify({ apiVersion, kind: "ExecCredential", spec });
     const inherited = Object.entries(this.#system.environment).filter(([, value]) => value !== undefined);
     let result: CommandResult;

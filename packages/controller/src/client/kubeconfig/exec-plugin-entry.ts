@@ -43,8 +43,8 @@ export function execCredentialsOf(
     ),
     apiVersion,
     interactive,
-    ...(installHint === undefined ? {} : { installHint }),
-    ...(exec.flag("provideClusterInfo") ? { cluster: () => clusterInfo(system, cluster) } : {}),
+    installHint,
+    cluster: exec.flag("provideClusterInfo") ? () => clusterInfo(system, cluster) : undefined,
   });
 }
 
@@ -62,10 +62,10 @@ async function clusterInfo(system: LocalSystem, cluster: KubeconfigEntry): Promi
   const config = extension?.value("extension");
   return {
     server: cluster.text("server"),
-    ...(serverName === undefined ? {} : { "tls-server-name": serverName }),
+    "tls-server-name": serverName,
     ...(cluster.flag("insecure-skip-tls-verify") ? { "insecure-skip-tls-verify": true } : {}),
-    ...(caData === undefined ? {} : { "certificate-authority-data": caData }),
-    ...(proxyUrl === undefined ? {} : { "proxy-url": proxyUrl }),
-    ...(config === undefined ? {} : { config }),
+    "certificate-authority-data": caData,
+    "proxy-url": proxyUrl,
+    config,
   };
 }

@@ -12,7 +12,7 @@ import { resolvePath } from "./kubeconfig-path.ts";
  */
 export async function loadKubeconfig(
   system: Pick<LocalSystem, "environment" | "homeFolder" | "pathListSeparator" | "readFile">,
-  options: { readonly path?: string } = {},
+  options: { readonly path?: string | undefined } = {},
 ): Promise<Kubeconfig> {
   if (options.path !== undefined) {
     const config = await readOne(system, options.path);

@@ -43,8 +43,8 @@ export function oidcCredentialsOf(
       url,
       clientId,
       proxyFor: (target) => environmentProxy(system.environment, target),
-      ...(clientSecret === undefined ? {} : { clientSecret }),
-      ...(caPem === undefined ? {} : { caPem }),
+      clientSecret,
+      caPem,
     },
     caFile,
   });
@@ -167,7 +167,7 @@ class OidcCredentials implements CredentialSource {
       (caFile === undefined ? undefined : decodeText(await this.#system.readFile(caFile), { lossy: true }));
     return refreshIdToken(
       this.#runtime,
-      { ...issuer, ...(caPem === undefined ? {} : { caPem }) },
+      { ...issuer, caPem },
       { refreshToken, signal: this.#closing.signal },
     );
   }
@@ -208,12 +208,7 @@ function credentialOf({ idToken }: OidcTokens): Credential {
 }
 
 function tokensOf(config: KubeconfigEntry): OidcTokens {
-  const idToken = config.text("id-token");
-  const refreshToken = config.text("refresh-token");
-  return {
-    ...(idToken === undefined ? {} : { idToken }),
-    ...(refreshToken === undefined ? {} : { refreshToken }),
-  };
+  return { idToken: config.text("id-token"), refreshToken: config.text("refresh-token") };
 }
 
 /** The tokens at a path in a parsed kubeconfig. */
@@ -222,8 +217,8 @@ function tokensAt(config: unknown, path: readonly (string | number)[]): OidcToke
   const fields = path.reduce<Fields>((parent, key) => (parent[key] ?? {}) as Fields, config as Fields);
   const { "id-token": idToken, "refresh-token": refreshToken } = fields;
   return {
-    ...(typeof idToken === "string" ? { idToken } : {}),
-    ...(typeof refreshToken === "string" && refreshToken !== "" ? { refreshToken } : {}),
+    idToken: typeof idToken === "string" ? idToken : undefined,
+    refreshToken: typeof refreshToken === "string" && refreshToken !== "" ? refreshToken : undefined,
   };
 }
 

@@ -2,16 +2,16 @@ import type { HttpClientRequest, Runtime } from "@meridian/runtime";
 import { deadlineSignal } from "../../deadline-signal.ts";
 
 export interface OidcTokens {
-  readonly idToken?: string;
-  readonly refreshToken?: string;
+  readonly idToken?: string | undefined;
+  readonly refreshToken?: string | undefined;
 }
 
 /** An OpenID provider and the client credentials to use with it. */
 export interface OidcIssuer {
   readonly url: string;
   readonly clientId: string;
-  readonly clientSecret?: string;
-  readonly caPem?: string;
+  readonly clientSecret?: string | undefined;
+  readonly caPem?: string | undefined;
   /** Selects the proxy for a URL of the provider. */
   readonly proxyFor?: (url: string) => string | undefined;
 }
@@ -60,7 +60,7 @@ export async function refreshIdToken(
   });
   const { id_token: idToken, refresh_token: refreshToken } = body;
   if (typeof idToken !== "string") throw new Error(`${issuer.url} returned no id_token`);
-  return { idToken, ...(typeof refreshToken === "string" ? { refreshToken } : {}) };
+  return { idToken, refreshToken: typeof refreshToken === "string" ? refreshToken : undefined };
 }
 
 async function requestJson(

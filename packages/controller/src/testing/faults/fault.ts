@@ -6,8 +6,8 @@ export type CutKind = "clean" | "inside" | "broken";
 /** An injected error response, sent as a Status. */
 export interface Refusal {
   readonly code: number;
-  readonly reason?: string;
-  readonly message?: string;
+  readonly reason?: string | undefined;
+  readonly message?: string | undefined;
   /** Sent both in the Status and as a `Retry-After` header. */
   readonly retryAfterSeconds?: number;
   readonly headers?: HttpHeaders;
@@ -60,9 +60,9 @@ export function statusOfRefusal({ code, reason, message, retryAfterSeconds }: Re
     metadata: {},
     status: "Failure",
     code,
-    ...(reason === undefined ? {} : { reason }),
-    ...(message === undefined ? {} : { message }),
-    ...(retryAfterSeconds === undefined ? {} : { details: { retryAfterSeconds } }),
+    reason,
+    message,
+    details: retryAfterSeconds === undefined ? undefined : { retryAfterSeconds },
   };
 }
 

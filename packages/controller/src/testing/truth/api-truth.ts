@@ -19,6 +19,7 @@ import {
 } from "@meridian/kube";
 import type { KubeObject, ResourceType } from "@meridian/kube";
 import type { Clock, HttpHandler, HttpResponse } from "@meridian/runtime";
+import { refOf } from "../../client/resource-path.ts";
 import { TruthHistory } from "./truth-history.ts";
 import type { TruthChange } from "./truth-history.ts";
 import { jsonBody, parseTruthRequest } from "./truth-request.ts";
@@ -32,7 +33,7 @@ export interface ApiTruthOptions {
   /** The types to serve. Requests for others get a 404. */
   readonly types: readonly ResourceType[];
   /** Called with an explanatory message for each request for an unserved type. */
-  readonly onUnserved?: (message: string) => void;
+  readonly onUnserved?: ((message: string) => void) | undefined;
   readonly clock: Pick<Clock, "now" | "after">;
   /** The initial resource version. Default 10. */
   readonly firstVersion?: number;
@@ -181,12 +182,12 @@ export class ApiTruth {
     }
 
     this.#counts.write++;
-    const key = objectKey({ name: name ?? "", ...(namespace === undefined ? {} : { namespace }) });
+    const key = objectKey(refOf(request));
     const before = this.#history.get(type, key);
     const creation = { uid: this.#nextUid(), nowMs: this.#clock.now() };
     if (method === "POST" && name === undefined) {
       const present = (at: { readonly name: string }): KubeObject | undefined =>
-        this.#history.get(type, objectKey({ ...at, ...(namespace === undefined ? {} : { namespace }) }));
+        this.#history.get(type, objectKey(refOf({ name: at.name, namespace })));
       return json(201, this.#history.put(type, createdObject(request, present, creation)));
     }
     if (name === undefined) throw methodNotAllowedHere();
@@ -256,10 +257,7 @@ export class ApiTruth {
   }
 
   #present({ type, namespace, name = "" }: TruthRequest): KubeObject {
-    const object = this.#history.get(
-      type,
-      objectKey({ name, ...(namespace === undefined ? {} : { namespace }) }),
-    );
+    const object = this.#history.get(type, objectKey(refOf({ name, namespace })));
     if (object === undefined) throw notFound(type, name);
     return object;
   }

@@ -115,7 +115,7 @@ function bookmarkLine(
 ): string {
   const metadata = {
     resourceVersion: String(version),
-    ...(annotations === undefined ? {} : { annotations }),
+    annotations,
   };
   return lineOf("BOOKMARK", { apiVersion: apiVersionOf(type), kind: type.kind, metadata });
 }
