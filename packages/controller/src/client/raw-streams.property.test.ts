@@ -6,9 +6,8 @@ import fc from "fast-check";
 import { ContainerScanner } from "./container-scanner.ts";
 import { documentStart } from "./json-stream.ts";
 import { readListStream } from "./list-stream.ts";
-import { jsonFormat } from "./object-format.ts";
 import { ObjectReader } from "./object-reader.ts";
-import { compactVersion } from "./object-reading.ts";
+import { compactVersion, jsonFormat } from "./object-reading.ts";
 import type { ObjectReading } from "./object-reading.ts";
 import { WatchEventReader } from "./watch-event-reader.ts";
 

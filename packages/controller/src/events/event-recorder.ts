@@ -23,12 +23,12 @@ const retryMs = 10_000;
 const flushMs = 2_000;
 
 /**
- * Writes Events (events.k8s.io/v1) in the background. Repeats within 6 minutes become one series, whose count is written
- * immediately and then after 10 s, 20 s and so on, up to 6 minutes. More than ten similar messages are combined. Each object
- * gets a burst of 25 new Events, then one per five minutes.
+ * Writes Events (events.k8s.io/v1) in the background. Repeats within 6 minutes become one series, whose count is
+ * written immediately and then after 10 s, 20 s and so on, up to 6 minutes. More than ten similar messages are
+ * combined. Each object gets a burst of 25 new Events, then one per five minutes.
  *
- * `record` never blocks or throws, so it cannot fail a reconcile. Invalid events are logged and ignored, as in client-go, and
- * events that cannot be written are dropped. Both are counted in `dropped`.
+ * `record` never blocks or throws, so it cannot fail a reconcile. Invalid events are logged and ignored, as in
+ * client-go, and events that cannot be written are dropped. Both are counted in `dropped`.
  */
 export class EventRecorder {
   readonly #clock: Pick<Clock, "now" | "monotonicMs" | "after" | "sleep">;

@@ -1,8 +1,7 @@
 import { objectKey } from "@meridian/kube";
 import type { ObjectMeta } from "@meridian/kube";
 import { ControllerError } from "../controller-error.ts";
-import type { ObjectFormat } from "../client/object-format.ts";
-import type { CompactVersion, ObjectReading } from "../client/object-reading.ts";
+import type { CompactVersion, ObjectFormat, ObjectReading } from "../client/object-reading.ts";
 
 /** An append-only buffer of encoded objects. */
 export interface Slab {

@@ -39,11 +39,6 @@ export interface LeaderStatus {
  * By default, the leader steps down 10 s after *sending* its last successful renewal, and other candidates take over 15
  * s after *observing* the last change. Each uses its own clock, so terms cannot overlap unless one clock runs 1.5 times
  * as fast as another. Deleting the Lease does not notify the leader, so there can then be two leaders for 2 s.
- *
- * ```text
- * run ── tries until the lease is this candidate's ── lead(term) ── renews until the work has ended ── releases the lease
- *                                                        └ not renewed for 10 s: term.signal aborts, run rejects
- * ```
  */
 export class LeaderElector {
   /** The unique holder identity: the candidate's name and a random suffix. */

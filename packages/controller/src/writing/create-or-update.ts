@@ -31,13 +31,14 @@ export interface CreateOrUpdateResult<T extends KubeObject> {
 const attemptsMax = 5;
 
 /**
- * Creates or updates an object, and skips the write if nothing would change. The client remembers how the server defaulted or
- * pruned its last 4,096 writes, so those differences do not cause repeated updates. A new process, or an evicted entry, costs
- * one redundant write. After a conflict, or a concurrent create or delete, it starts again from the latest state, for up to five
- * attempts. It does not write the status: see `writeStatus`.
+ * Creates or updates an object, and skips the write if nothing would change. The client remembers how the server
+ * defaulted or pruned its last 4,096 writes, so those differences do not cause repeated updates. A new process, or an
+ * evicted entry, costs one redundant write. After a conflict, or a concurrent create or delete, it starts again from
+ * the latest state, for up to five attempts. It does not write the status: see `writeStatus`.
  *
- * If `desired` has a controller reference, an object with a different controller is not written, unless `mutate` replaces that
- * reference. An unowned object is adopted, and a reference to an earlier owner of the same name is replaced.
+ * If `desired` has a controller reference, an object with a different controller is not written, unless `mutate`
+ * replaces that reference. An unowned object is adopted, and a reference to an earlier owner of the same name is
+ * replaced.
  *
  * @throws ControllerError `AlreadyOwned`; ApiError if the server rejects the request
  */

@@ -35,18 +35,21 @@ export function clientFromKubeconfig(
 }
 
 /**
- * Returns the client options for a kubeconfig context. Paths are relative to the kubeconfig file. Inline data takes precedence
- * over files, and a token file over an inline token. Files are read and plugins are run when the first request needs them.
+ * Returns the client options for a kubeconfig context. Paths are relative to the kubeconfig file. Inline data takes
+ * precedence over files, and a token file over an inline token. Files are read and plugins are run when the first
+ * request needs them.
  *
- * - Token and TLS files are reloaded every minute and when the server or the TLS handshake rejects them. Empty, changing or
- *   mismatched files are ignored and the last good content stays in use. Open watches keep their existing connection.
- * - An exec plugin (`client.authentication.k8s.io/v1` or `v1beta1`) runs again at 90% of the credential's lifetime and after a
- *   401, never concurrently and at most once per second. A credential without an expiry is used until it is rejected. If a
- *   child of the plugin keeps its output open, the client waits at most 500 ms for it.
- * - Refreshed OIDC tokens are written back to the kubeconfig under its lock file, so that no refresh token is used twice.
+ * - Token and TLS files are reloaded every minute and when the server or the TLS handshake rejects them. Empty,
+ *   changing or mismatched files are ignored and the last good content stays in use. Open watches keep their existing
+ *   connection.
+ * - An exec plugin (`client.authentication.k8s.io/v1` or `v1beta1`) runs again at 90% of the credential's lifetime and
+ *   after a 401, never concurrently and at most once per second. A credential without an expiry is used until it is
+ *   rejected. If a child of the plugin keeps its output open, the client waits at most 500 ms for it.
+ * - Refreshed OIDC tokens are written back to the kubeconfig under its lock file, so that no refresh token is used
+ *   twice.
  *
- * @throws ControllerError `InvalidKubeconfig`, or `UnsupportedCredential` for an auth provider other than `oidc` and for
- * a plugin that needs a terminal when there is none
+ * @throws ControllerError `InvalidKubeconfig`, or `UnsupportedCredential` for an auth provider other than `oidc` and
+ * for a plugin that needs a terminal when there is none
  */
 export function connectionFromKubeconfig(
   runtime: Pick<Runtime, "clock" | "network">,

@@ -28,7 +28,9 @@ interface CachedCredential {
   readonly expiresAtMs?: number;
 }
 
-/** Long enough for a person to complete a device code login. client-go has no limit, so a hung plugin blocks it forever. */
+/**
+ * Long enough for a person to complete a device code login. client-go has no limit, so a hung plugin blocks it forever.
+ */
 const timeoutMs = 30 * 60_000;
 /** Minimum interval between runs. An immediate rerun would give the same result. */
 const pauseMs = 1000;
