@@ -112,19 +112,18 @@ const rcodeNames: readonly string[] = [
   "BADCOOKIE",
 ];
 
-/** The number of a record type given as mnemonic or `TYPE666`. @throws DnsError `BadRecord` */
+/** Parses a record type given as a mnemonic or as `TYPE666`. @throws DnsError `BadRecord` */
 export function typeFromText(text: string): number {
   const number = findNumber(text, { known: inputTypeNumbers, prefix: "TYPE" });
   if (number !== undefined) return number;
   throw new DnsError("BadRecord", `unknown record type ${JSON.stringify(text)}; write its number as TYPEnnn`);
 }
 
-/** Whether a text names a record type. */
 export function isTypeText(text: string): boolean {
   return findNumber(text, { known: inputTypeNumbers, prefix: "TYPE" }) !== undefined;
 }
 
-/** The mnemonic of a record type, or `TYPE666` where it has none (RFC 3597 §5). */
+/** Returns the mnemonic of a record type, or `TYPE666` if it has none (RFC 3597 §5). */
 export function typeToText(type: number): string {
   return typeNames.get(type) ?? `TYPE${type}`;
 }
@@ -134,17 +133,17 @@ export function typeToMnemonic(type: number): string {
   return [...inputTypeNumbers].find(([, number]) => number === type)?.[0] ?? typeToText(type);
 }
 
-/** The form in which types are compared: the mnemonic also of what is given as `TYPE1`. @throws DnsError `BadRecord` */
+/** Normalizes a record type for comparison: `a` and `TYPE1` both become `A`. @throws DnsError `BadRecord` */
 export function foldTypeText(text: string): string {
   return typeToText(typeFromText(text));
 }
 
-/** The number of a class given as mnemonic or `CLASS1`, or `undefined`. */
+/** Parses a class given as a mnemonic or as `CLASS1`. Returns `undefined` for other text. */
 export function classFromText(text: string): number | undefined {
   return findNumber(text, { known: classNumbers, prefix: "CLASS" });
 }
 
-/** The name of a 12-bit response code: `NXDOMAIN`, or `RCODE99` where it has none. */
+/** Returns the name of a 12-bit rcode, such as `NXDOMAIN`, or `RCODE99` if it has none. */
 export function rcodeToText(rcode: number): string {
   return rcodeNames[rcode] ?? `RCODE${rcode}`;
 }

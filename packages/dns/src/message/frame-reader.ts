@@ -1,14 +1,14 @@
-/** What a `FrameReader` found wrong with a stream: it cannot be read on. */
+/** A length prefix outside the allowed range. The rest of the stream cannot be read. */
 export type FrameProblem = "short" | "long";
 
 /**
- * Takes the messages out of a TCP stream (RFC 1035 §4.2.2: two octets of length before each), however it is cut into
- * chunks. Holds at most one frame that has not arrived whole, in a buffer of the length announced.
+ * Splits a TCP stream into length-prefixed messages (RFC 1035 §4.2.2), regardless of chunk boundaries. Buffers at most
+ * one incomplete frame.
  */
 export class FrameReader {
   readonly #octetsMin: number;
   readonly #octetsMax: number;
-  /** The length's first octet, when a chunk ended between the two; else -1. */
+  /** First octet of the length prefix if a chunk ended in the middle of it, otherwise -1. */
   #firstOctet = -1;
   #frame: Uint8Array | undefined;
   #filled = 0;
@@ -18,14 +18,14 @@ export class FrameReader {
     this.#octetsMax = octetsMax;
   }
 
-  /** Whether a frame has begun and is not whole. */
+  /** Whether an incomplete frame is buffered. */
   get partial(): boolean {
     return this.#firstOctet >= 0 || this.#frame !== undefined;
   }
 
   /**
-   * Yields each frame that is whole with this chunk, as views that are valid until the next step; then, if the stream is
-   * broken, the problem.
+   * Yields each frame that this chunk completes, then the problem if the stream is invalid. A frame is a view that is
+   * valid only until the next iteration.
    */
   *read(chunk: Uint8Array): Generator<Uint8Array | FrameProblem, void, undefined> {
     let at = 0;
@@ -60,7 +60,7 @@ export class FrameReader {
   }
 }
 
-/** A message with its length before it, as one buffer, so that it leaves in one segment. */
+/** Prepends the length prefix. The result is a single buffer, so that prefix and message share a TCP segment. */
 export function toFrame(message: Uint8Array): Uint8Array {
   const frame = new Uint8Array(message.length + 2);
   frame[0] = message.length >>> 8;

@@ -1,10 +1,10 @@
-/** Octets of the header that every message begins with (RFC 1035 §4.1.1). */
+/** Size of the message header (RFC 1035 §4.1.1). */
 export const headerOctets = 12;
 
-/** What a message asks to be done (IANA, DNS parameters); those that this package knows. */
+/** The opcodes that this package supports (IANA DNS parameters). */
 export const opcode = { query: 0, notify: 4, update: 5 } as const;
 
-/** Response codes that rules are about (IANA, DNS parameters). All with their names are in `codes.ts`. */
+/** The rcodes that the code refers to (IANA DNS parameters). `codes.ts` has the full table of names. */
 export const rcode = {
   noError: 0,
   formErr: 1,

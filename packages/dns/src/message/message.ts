@@ -7,12 +7,12 @@ import type { ResourceRecord } from "./resource-record.ts";
 import { typeOpt } from "./type-numbers.ts";
 import { NameCompressor, readName } from "./wire-name.ts";
 
-/** A message as an object: for tests and the slow path. The server answers without making one. */
+/** A parsed DNS message, for clients, tests and the slow path. The server answers ordinary queries without one. */
 export interface Message {
   readonly id: number;
   /** 0 QUERY, 4 NOTIFY, 5 UPDATE. */
   readonly opcode: number;
-  /** QR. */
+  /** The QR bit. */
   readonly response: boolean;
   readonly authoritative: boolean;
   readonly truncated: boolean;
@@ -20,12 +20,12 @@ export interface Message {
   readonly recursionAvailable: boolean;
   readonly authenticData: boolean;
   readonly checkingDisabled: boolean;
-  /** 12 bits: EDNS gives the upper 8. */
+  /** The extended 12-bit rcode. The upper 8 bits come from the OPT record. */
   readonly rcode: number;
   readonly questions: readonly Question[];
   readonly answers: readonly MessageRecord[];
   readonly authority: readonly MessageRecord[];
-  /** Without the OPT record, which is `edns`. */
+  /** The additional section without the OPT record, which is in `edns`. */
   readonly additional: readonly MessageRecord[];
   readonly edns?: Edns;
 }
@@ -38,12 +38,12 @@ export interface Question {
   readonly class: number;
 }
 
-/** A record with its class, which is IN (1) in all but special messages. */
+/** A record with its class, which is IN (1) except in special messages such as UPDATE. */
 export interface MessageRecord extends ResourceRecord {
   readonly class: number;
 }
 
-/** What the OPT record says (RFC 6891 §6.1). */
+/** The fields of an OPT record (RFC 6891 §6.1). */
 export interface Edns {
   readonly payloadSize: number;
   readonly version: number;
@@ -52,8 +52,8 @@ export interface Edns {
 }
 
 /**
- * Reads a message strictly: sections complete, names valid, nothing allocated from a counter.
- * Octets after the last record are ignored.
+ * Parses a message strictly: sections must be complete and names valid. Section counts are not trusted for allocation.
+ * Data after the last record is ignored.
  *
  * @throws DnsError `BadMessage`
  */
@@ -108,7 +108,7 @@ export function parseMessage(octets: Uint8Array): Message {
   };
 }
 
-/** Writes a message with compressed names. Absent fields are zero, false or empty. @throws DnsError */
+/** Encodes a message with name compression. Omitted fields are zero, false or empty. @throws DnsError */
 export function composeMessage(message: Partial<Message>): Uint8Array {
   const writer = new OctetWriter();
   const compressor = new NameCompressor();
@@ -149,7 +149,7 @@ function readRecord(
   const length = reader.uint16();
   const start = reader.at;
   reader.take(length);
-  // Prerequisites and deletions of RFC 2136 have types without data.
+  // RFC 2136 prerequisites and deletions have a type but no RDATA.
   const data =
     length === 0 && recordClass !== 1
       ? ""

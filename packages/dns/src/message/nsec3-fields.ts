@@ -3,7 +3,7 @@ import { octetsFromHex, octetsToHex, type RdataField } from "./rdata-field.ts";
 
 const digits = "0123456789abcdefghijklmnopqrstuv";
 
-/** A salt after its length; `-` is none (RFC 5155 §3.3). */
+/** A length-prefixed salt. `-` means no salt (RFC 5155 §3.3). */
 export const salt: RdataField = {
   fromText(words, writer) {
     const { text } = words.next("a salt");
@@ -19,7 +19,7 @@ export const salt: RdataField = {
   },
 };
 
-/** A hash after its length, in base32 (RFC 5155 §3.3). */
+/** A length-prefixed hash, presented in base32hex (RFC 5155 §3.3). */
 export const hashedName: RdataField = {
   fromText(words, writer) {
     const octets = octetsFromBase32Hex(words.next("a hash").text);
@@ -29,7 +29,7 @@ export const hashedName: RdataField = {
   toText: (reader) => octetsToBase32Hex(reader.take(reader.uint8())),
 };
 
-/** Base32 with the alphabet that keeps the order of what it stands for (RFC 4648 §7), in lower case, without padding. */
+/** Encodes in base32hex, which preserves sort order (RFC 4648 §7). Lowercase, without padding. */
 export function octetsToBase32Hex(octets: Uint8Array): string {
   let text = "";
   let held = 0;

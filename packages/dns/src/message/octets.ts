@@ -1,6 +1,6 @@
 import { DnsError } from "../dns-error.ts";
 
-/** Octets that grow as they are written; all numbers are in network order. */
+/** A growable buffer for wire data. Integers are written in network byte order. */
 export class OctetWriter {
   #octets: Uint8Array;
   #length = 0;
@@ -15,7 +15,7 @@ export class OctetWriter {
     return this.#length;
   }
 
-  /** A copy of what was written. */
+  /** Returns a copy of the data written so far. */
   take(): Uint8Array {
     return this.#octets.slice(0, this.#length);
   }
@@ -41,7 +41,7 @@ export class OctetWriter {
     this.#length += octets.length;
   }
 
-  /** Overwrites two octets written before, for a length that was not known then. */
+  /** Overwrites two octets written earlier, to fill in a length field. */
   patchUint16(at: number, value: number): void {
     this.#octets[at] = value >>> 8;
     this.#octets[at + 1] = value & 0xff;
@@ -62,7 +62,6 @@ export class OctetWriter {
   }
 }
 
-/** All parts, one behind the other. */
 export function concatenate(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;
@@ -73,7 +72,7 @@ export function concatenate(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffe
   return whole;
 }
 
-/** Reads octets up to a limit and throws `BadMessage` instead of reading past it. */
+/** A bounds-checked reader of wire data. Throws `BadMessage` instead of reading past `end`. */
 export class OctetReader {
   readonly octets: Uint8Array;
   at: number;
@@ -105,7 +104,7 @@ export class OctetReader {
     return this.uint16() * 0x10000 + this.uint16();
   }
 
-  /** A view, not a copy. */
+  /** Returns a view, not a copy. */
   take(count: number): Uint8Array {
     this.#need(count);
     const view = this.octets.subarray(this.at, this.at + count);
@@ -113,7 +112,7 @@ export class OctetReader {
     return view;
   }
 
-  /** A view of everything up to the limit. */
+  /** Returns a view of the remaining data. */
   rest(): Uint8Array {
     return this.take(this.remaining);
   }

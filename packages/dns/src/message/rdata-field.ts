@@ -6,9 +6,9 @@ import type { OctetReader, OctetWriter } from "./octets.ts";
 import { octetsFromText, octetsToQuotedText, octetsToText, type TextToken } from "./rdata-text.ts";
 import { readName } from "./wire-name.ts";
 
-/** The words of one record, read from the left, and what relative names in them are relative to. */
+/** A cursor over the tokens of one record's RDATA, with the origin for relative names. */
 export interface RdataWords {
-  /** @throws DnsError `BadRecord` when there is none left */
+  /** @throws DnsError `BadRecord` if no token is left */
   next(what: string): TextToken;
   rest(): TextToken[];
   isAtEnd(): boolean;
@@ -20,12 +20,12 @@ export interface RdataParser {
   fromText(words: RdataWords, writer: OctetWriter): void;
 }
 
-/** One field of rdata, both ways. */
+/** Converts one field of RDATA in both directions. */
 export interface RdataField extends RdataParser {
   toText(reader: OctetReader): string;
-  /** Set for names: whether messages may compress it (RFC 3597 §4 allows that to the types of RFC 1035 only). */
+  /** Set for name fields. Only the types of RFC 1035 may use name compression (RFC 3597 §4). */
   readonly name?: "compressible" | "plain";
-  /** Set where no octets have no text that `fromText` would take: digests, keys, signatures. */
+  /** Set if an empty value has no presentation format that `fromText` accepts, as with digests, keys and signatures. */
   readonly needsText?: true;
 }
 
@@ -55,13 +55,13 @@ export const ipv6: RdataField = {
   toText: (reader) => ipv6ToText(reader.take(16)),
 };
 
-/** A text of at most 255 octets (RFC 1035 §3.3). */
+/** A character string of at most 255 octets (RFC 1035 §3.3). */
 export const characterString: RdataField = {
   fromText: (words, writer) => writeString(words.next("a string").text, writer),
   toText: (reader) => octetsToQuotedText(reader.take(reader.uint8())),
 };
 
-/** One or more character strings, to the end. */
+/** One or more character strings that fill the rest of the RDATA. */
 export const characterStrings: RdataField = {
   fromText(words, writer) {
     writeString(words.next("a string").text, writer);
@@ -74,7 +74,7 @@ export const characterStrings: RdataField = {
   },
 };
 
-/** Octets to the end, written as one quoted text: CAA values, URI targets. */
+/** The rest of the RDATA as one quoted string, such as a CAA value or a URI target. */
 export const longText: RdataField = {
   fromText: (words, writer) => writer.octets(octetsFromText(words.next("a string").text)),
   toText: (reader) => octetsToQuotedText(reader.rest()),
@@ -100,7 +100,7 @@ export const caaTag: RdataField = {
 
 const caaTagText = /^[0-9A-Za-z]{1,255}$/;
 
-/** Octets to the end, in hexadecimal digits that may have blanks between them. */
+/** The rest of the RDATA in hexadecimal, which may contain whitespace. */
 export const hexRest: RdataField = {
   fromText(words, writer) {
     const first = words.next("hexadecimal data").text;
@@ -116,7 +116,7 @@ export const hexRest: RdataField = {
   needsText: true,
 };
 
-/** Octets to the end, in base64 that may have blanks between. */
+/** The rest of the RDATA in base64, which may contain whitespace. */
 export const base64Rest: RdataField = {
   fromText(words, writer) {
     const first = words.next("base64 data").text;
@@ -134,13 +134,13 @@ export const base64Rest: RdataField = {
   needsText: true,
 };
 
-/** A record type by its mnemonic, as RRSIG has it. */
+/** A record type, presented as its mnemonic, as in RRSIG. */
 export const typeField: RdataField = {
   fromText: (words, writer) => writer.uint16(typeFromText(words.next("a record type").text)),
   toText: (reader) => typeToText(reader.uint16()),
 };
 
-/** A moment as RRSIG writes it: YYYYMMDDHHmmSS or seconds, 32 bits (RFC 4034 §3.2). */
+/** A 32-bit RRSIG timestamp, presented as YYYYMMDDHHmmSS or in seconds (RFC 4034 §3.2). */
 export const moment: RdataField = {
   fromText(words, writer) {
     const { text } = words.next("a time");
@@ -155,7 +155,7 @@ export const moment: RdataField = {
   toText: (reader) => new Date(reader.uint32() * 1000).toISOString().replace(/[-:T]|\.000Z/g, ""),
 };
 
-/** The set of types in NSEC (RFC 4034 §4.1.2). */
+/** The type bitmap of NSEC (RFC 4034 §4.1.2). */
 export const typeBitmap: RdataField = {
   fromText(words, writer) {
     const types = [...new Set(words.rest().map((token) => typeFromText(token.text)))].sort((a, b) => a - b);
@@ -205,7 +205,7 @@ export function octetsFromHex(text: string): Uint8Array {
   );
 }
 
-/** Hexadecimal digits in lower case, two for each octet. */
+/** Encodes in lowercase hexadecimal. */
 export function octetsToHex(octets: Uint8Array): string {
   let text = "";
   for (const octet of octets) text += octet.toString(16).padStart(2, "0");

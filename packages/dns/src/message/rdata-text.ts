@@ -1,13 +1,13 @@
 import { DnsError } from "../dns-error.ts";
 import { readEscape } from "../name/name.ts";
 
-/** A word of presentation form. Escapes are still in it; quotes are not. */
+/** A token of presentation format, with its quotes removed and its escapes not yet decoded. */
 export interface TextToken {
   readonly text: string;
   readonly quoted: boolean;
 }
 
-/** Splits the presentation form of one record's rdata into words. @throws DnsError `BadRecord` */
+/** Splits one record's RDATA in presentation format into tokens. @throws DnsError `BadRecord` */
 export function tokenizeRdata(text: string): TextToken[] {
   const tokens: TextToken[] = [];
   for (let at = 0; at < text.length;) {
@@ -33,7 +33,7 @@ export function tokenizeRdata(text: string): TextToken[] {
   return tokens;
 }
 
-/** The octets that a word stands for; characters beyond ASCII count as their UTF-8. */
+/** Decodes the escapes of a token. Non-ASCII characters are encoded as UTF-8. */
 export function octetsFromText(text: string): Uint8Array {
   const octets: number[] = [];
   for (let at = 0; at < text.length;) {
@@ -52,7 +52,7 @@ export function octetsFromText(text: string): Uint8Array {
   return new Uint8Array(octets);
 }
 
-/** A quoted character string: printable ASCII as it is, the rest as `\DDD`. */
+/** Formats a quoted character string. Anything but printable ASCII is escaped as `\DDD`. */
 export function octetsToQuotedText(octets: Uint8Array): string {
   return `"${octetsToText(octets)}"`;
 }
@@ -69,9 +69,9 @@ export function octetsToText(octets: Uint8Array): string {
 }
 
 /**
- * The TXT rdata, in presentation form, that carries a text of any length: character strings of at most 255 octets.
+ * Converts text of any length to TXT RDATA in presentation format, split into strings of at most 255 octets.
  *
- * Use it for texts that come from elsewhere, where a space or a quote must not split or end the string.
+ * Use it for external input, in which a space or a quote must not split or end the string.
  */
 export function textToTxtData(text: string): string {
   const octets = new TextEncoder().encode(text);

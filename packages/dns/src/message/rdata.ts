@@ -37,7 +37,7 @@ const deviceKey = [uint16, uint8, algorithm, base64Rest];
 const digest = [uint16, algorithm, digestType, hexRest];
 const usage = [uint8, uint8, uint8, hexRest];
 
-/** Fields by type. A type that is not here is opaque: `\# length hex` (RFC 3597 §5). */
+/** RDATA fields by type. Other types are opaque and presented as `\# length hex` (RFC 3597 §5). */
 const fieldsByType: ReadonlyMap<number, readonly RdataField[]> = new Map(
   Object.entries<readonly RdataField[]>({
     A: [ipv4],
@@ -90,7 +90,7 @@ const parsersByType: ReadonlyMap<number, readonly RdataParser[]> = new Map([
   ...Object.entries(uncommonRdata).map(([type, parsers]) => [typeFromText(type), parsers] as const),
 ]);
 
-/** Where names stand in rdata, for compression and for additional records. */
+/** A name in RDATA and its offset, for compression and additional section processing. */
 export interface RdataName {
   readonly at: number;
   readonly name: Name;
@@ -98,7 +98,7 @@ export interface RdataName {
 }
 
 /**
- * Reads rdata from presentation form into wire form, names uncompressed. Also accepts `\# length hex` for every type.
+ * Converts RDATA from presentation format to uncompressed wire format. Accepts `\# length hex` for every type.
  *
  * @throws DnsError `BadRecord` or `BadName`
  */
@@ -106,7 +106,7 @@ export function rdataFromText(type: number, text: string, origin?: Name): Uint8A
   return rdataFromTokens(type, tokenizeRdata(text), origin);
 }
 
-/** As `rdataFromText`, from words that were split already. */
+/** Like `rdataFromText`, for text that is already tokenized. */
 export function rdataFromTokens(type: number, tokens: readonly TextToken[], origin?: Name): Uint8Array {
   const fields = parsersByType.get(type);
   if (tokens[0]?.text === "\\#" && !tokens[0].quoted) return genericRdata(type, tokens);
@@ -141,14 +141,16 @@ export function rdataFromTokens(type: number, tokens: readonly TextToken[], orig
 }
 
 /**
- * Writes rdata of a known type in presentation form, others as `\# length hex`, and so too what lacks its last field:
- * whatever is read can be written again. @throws DnsError `BadMessage`
+ * Converts RDATA to presentation format. Unknown types, and records whose required last field is empty, are written as
+ * `\# length hex`, so that the result can always be parsed again.
+ *
+ * @throws DnsError `BadMessage`
  */
 export function rdataToText(type: number, rdata: Uint8Array): string {
   return rdataInMessageToText(type, new OctetReader(rdata));
 }
 
-/** As `rdataToText`, for rdata within a message, whose names may point anywhere before it. Reads to the reader's end. */
+/** Like `rdataToText`, for RDATA in a message, where names may be compressed. Reads to the reader's end. */
 export function rdataInMessageToText(type: number, reader: OctetReader): string {
   const fields = fieldsByType.get(type);
   if (fields === undefined) return genericText(reader.rest());
@@ -162,8 +164,9 @@ export function rdataInMessageToText(type: number, reader: OctetReader): string 
 }
 
 /**
- * The rdata within a message with its names written out, from the reader to its end: a copy. The data must be of its
- * type. @throws DnsError `BadMessage`
+ * Validates the RDATA between the reader's position and its end, and returns a copy with names decompressed.
+ *
+ * @throws DnsError `BadMessage`
  */
 export function rdataInMessageToWire(type: number, reader: OctetReader): Uint8Array {
   const fields = fieldsByType.get(type);
@@ -188,7 +191,9 @@ export function rdataInMessageToWire(type: number, reader: OctetReader): Uint8Ar
   return writer?.take() ?? reader.octets.slice(start, reader.end);
 }
 
-/** The names in rdata in wire form, in order. @throws DnsError `BadMessage` when the rdata is not of its type */
+/**
+ * Lists the names in wire-format RDATA, in order. @throws DnsError `BadMessage` if the RDATA is invalid for its type
+ */
 export function rdataNames(type: number, rdata: Uint8Array): RdataName[] {
   const fields = fieldsByType.get(type);
   if (fields === undefined || !fields.some((field) => field.name !== undefined)) return [];
@@ -220,7 +225,7 @@ function genericRdata(type: number, tokens: readonly TextToken[]): Uint8Array {
       `\\# declares ${length} bytes but ${rdata.length} follow; correct the length or the data`,
     );
   }
-  // RFC 3597 §5: the form is allowed for known types, and then the data must be that type's.
+  // RFC 3597 §5 allows the generic form for known types, but the data must be valid for the type.
   try {
     rdataToText(type, rdata);
   } catch (error) {

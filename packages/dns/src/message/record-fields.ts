@@ -1,16 +1,16 @@
 import { OctetReader } from "./octets.ts";
 
-/** What stands behind the owner of a record in a message (RFC 1035 §4.1.3). */
+/** The fields that follow a record's owner name in a message (RFC 1035 §4.1.3). */
 export interface RecordFields {
   readonly type: number;
   readonly class: number;
-  /** In seconds; one with its highest bit set counts as 0 (RFC 2181 §8). */
+  /** In seconds. A value with the most significant bit set is read as 0 (RFC 2181 §8). */
   readonly ttl: number;
-  /** Reads the rdata, and no further; pointers in it lead into the whole message. */
+  /** A reader limited to the RDATA. Compression pointers resolve against the whole message. */
   readonly rdata: OctetReader;
 }
 
-/** Reads them, and goes on behind the record. @throws DnsError `BadMessage` where it is cut short */
+/** Reads the fields and advances past the record. @throws DnsError `BadMessage` if the record is truncated */
 export function readRecordFields(reader: OctetReader): RecordFields {
   const type = reader.uint16();
   const recordClass = reader.uint16();

@@ -63,7 +63,10 @@ function writeParams(tokens: readonly TextToken[], writer: OctetWriter): void {
   }
 }
 
-/** Empty lists, values where none belongs, mandatory keys that are absent: all that has no text (RFC 9460 §2.2). */
+/**
+ * Rejects wire data that does not round-trip through presentation format, such as empty lists, unexpected values and
+ * missing mandatory keys (RFC 9460 §2.2).
+ */
 function checkReadsAgain(text: string, octets: Uint8Array): void {
   const writer = new OctetWriter();
   try {

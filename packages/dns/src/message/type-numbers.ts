@@ -1,6 +1,6 @@
 /**
- * Numbers of the record types that rules are about (IANA, DNS parameters). All types with their names are in `codes.ts`;
- * these are apart from that table, so that answering compares with constants.
+ * The record types that the code refers to (IANA DNS parameters). They are separate from the full table in `codes.ts`
+ * so that the query path compares against constants.
  */
 export const typeA = 1;
 export const typeNs = 2;
@@ -25,7 +25,7 @@ export const typeCds = 59;
 export const typeCdnskey = 60;
 export const typeSvcb = 64;
 export const typeHttps = 65;
-/** 128 to 255 are types of questions and messages, never of data (RFC 6895 §3.1). */
+/** Types 128 to 255 are QTYPEs and meta-types, never data types (RFC 6895 §3.1). */
 export const typeMetaMin = 128;
 export const typeNxname = 128;
 export const typeTsig = 250;

@@ -4,10 +4,10 @@ import { headerOctets } from "./header.ts";
 import type { OctetReader, OctetWriter } from "./octets.ts";
 
 /**
- * Reads a name, following compression pointers, and leaves the reader behind it.
+ * Reads a name, following compression pointers, and advances the reader past it.
  *
- * A pointer must point before the start of the labels that hold it (RFC 1035 §4.1.4: a *prior* occurrence), so every
- * hop goes strictly back and loops cannot be; and the name ends at 255 octets, so no hop counter is needed.
+ * A pointer must point before the run of labels that contains it (RFC 1035 §4.1.4: a *prior* occurrence). Every hop
+ * therefore goes backward and loops are impossible. With the 255-octet limit, no hop counter is needed.
  *
  * @throws DnsError `BadMessage`
  */
@@ -46,7 +46,7 @@ export function readName(reader: OctetReader): Name {
   }
 }
 
-/** The offset behind a name that may be compressed, in a message that is known to be well-formed: one of our own. */
+/** Returns the offset after a possibly compressed name. Only for well-formed messages that this server built. */
 export function skipName(message: Uint8Array, from: number): number {
   let at = from;
   while (at < message.length) {
@@ -58,11 +58,11 @@ export function skipName(message: Uint8Array, from: number): number {
   return at;
 }
 
-/** Remembers where names were written in one message, to point there again. */
+/** Tracks the offsets of the names written to one message, as targets for compression pointers. */
 export class NameCompressor {
   readonly #offsets = new Map<string, number>();
 
-  /** Writes a name, as short as earlier ones allow. */
+  /** Writes a name, replacing its longest known suffix with a pointer. */
   write(writer: OctetWriter, name: Name): void {
     const text = Reflect.apply(String.fromCharCode, undefined, name) as string;
     for (let at = 0; ; at += name[at]! + 1) {
@@ -70,14 +70,14 @@ export class NameCompressor {
         writer.uint8(0);
         return;
       }
-      // Only names of the same case share octets: a name must come out as it was put in.
+      // Matching is case-sensitive, so that compression preserves the case of each name.
       const key = text.slice(at);
       const offset = this.#offsets.get(key);
       if (offset !== undefined) {
         writer.uint16(0xc000 | offset);
         return;
       }
-      // A pointer has 14 bits: what stands further back cannot be pointed to.
+      // A pointer has 14 bits, so later offsets cannot be pointer targets.
       if (writer.length < 0x4000) this.#offsets.set(key, writer.length);
       for (let index = at; index <= at + name[at]!; index++) writer.uint8(name[index]!);
     }

@@ -1,29 +1,29 @@
 import { nameOctetsMax, type Name } from "./name.ts";
 
 const labelsMax = 128;
-/** Room for the longest name, and to read four octets from any place of it. */
+/** Fits the longest name, plus padding so that a 32-bit read at any offset stays in bounds. */
 const roomOctets = 264;
 
 /**
- * A name taken apart for lookup: folded octets, where each label starts, and a hash of each suffix. One object is
- * used again and again, so that looking up allocates nothing.
+ * A name prepared for lookup: its lowercased wire form, the offset of each label, and a hash of each suffix. The object
+ * is reused, so lookups do not allocate.
  *
- * `wWw.P.test` becomes octets `3www1p4test0`, starts 0 4 6, and hashes of `www.p.test`, `p.test`, `test` and the root:
- * whatever suffix turns out to be the zone or the closest encloser, its hash is there.
+ * `wWw.P.test` becomes octets `3www1p4test0`, starts 0 4 6, and hashes of `www.p.test`, `p.test`, `test` and the root.
+ * The hash is therefore ready for whichever suffix turns out to be the zone or the closest encloser.
  */
 export class LookupName {
   readonly octets: Uint8Array = new Uint8Array(roomOctets);
-  /** The same memory, to compare four octets at once. */
+  /** A view of `octets`, for comparing four bytes at a time. */
   readonly words: Int32Array = new Int32Array(this.octets.buffer);
-  /** Where label `i` starts in `octets`; at `labels` the root octet. */
+  /** Offset of label `i` in `octets`. Index `labels` holds the offset of the root label. */
   readonly starts: Uint8Array = new Uint8Array(labelsMax);
   /** Hash of the suffix that starts at label `i`. */
   readonly hashes: Int32Array = new Int32Array(labelsMax);
   labels = 0;
-  /** Octets in wire form, root octet included. */
+  /** Length in wire format, including the root label. */
   length = 0;
   readonly #seed: number;
-  /** The same memory, to read four octets from a place that is no multiple of four. */
+  /** A view of `octets`, for unaligned 32-bit reads. */
   readonly #view: DataView = new DataView(this.octets.buffer);
 
   constructor(seed: number) {
@@ -31,10 +31,9 @@ export class LookupName {
   }
 
   /**
-   * Reads a name that must not be compressed, as the first question's cannot be. `view`, if given, is over `input`, and makes it
-   * quicker.
+   * Reads an uncompressed name, such as the first QNAME of a message. Passing `view`, a view of `input`, is faster.
    *
-   * @returns the offset behind it, or -1 where it is malformed
+   * @returns the offset after the name, or -1 if it is malformed
    */
   // oxlint-disable-next-line max-params -- an options object per message would be the hot path's only allocation
   read(input: Uint8Array, offset: number, end: number, view?: DataView): number {
@@ -48,7 +47,7 @@ export class LookupName {
       if (labelLength > 63) return -1;
       starts[labels++] = at - offset;
       at += labelLength + 1;
-      // The root octet still has to follow: a name of 255 octets is the longest.
+      // The limit of 255 octets includes the root label, which is still to come.
       if (at - offset >= nameOctetsMax) return -1;
     }
     const length = at - offset + 1;
@@ -61,12 +60,11 @@ export class LookupName {
     return at + 1;
   }
 
-  /** Takes a name in wire form. */
   set(name: Name): void {
     this.read(name, 0, name.length);
   }
 
-  /** Whether the suffix that starts at octet `start` is the name of the same length that lies at a word of `words`. */
+  /** Whether the suffix at offset `start` equals the name at `words[at]`, which must have the same length. */
   isSuffixAt(start: number, words: Int32Array, at: number): boolean {
     const { length } = this;
     const view = this.#view;
@@ -77,7 +75,7 @@ export class LookupName {
     return bits === 0 || ((view.getInt32(from, true) ^ words[word]!) & ((1 << bits) - 1)) === 0;
   }
 
-  /** Copies a name in lower case, four octets at once; up to three that follow it are copied, too. */
+  /** Copies and lowercases a name four bytes at a time. May copy up to three bytes past its end. */
   #foldWords(view: DataView, offset: number): void {
     const { words, length } = this;
     const count = (length + 3) >>> 2;
@@ -93,7 +91,7 @@ export class LookupName {
     }
   }
 
-  /** Hashes all suffixes in one go, from the root on: each label goes on from the hash of those behind it. */
+  /** Hashes all suffixes in one pass from the root: each label continues from the hash of its parent. */
   #hash(): void {
     const { starts, hashes, labels } = this;
     const view = this.#view;
@@ -117,9 +115,9 @@ function mix(hash: number, word: number): number {
   return product ^ (product >>> 15);
 }
 
-/** Four octets in lower case. */
+/** Lowercases four bytes at once. */
 function fold(word: number): number {
-  // The upper bit of each octet of these sums says whether its lower seven bits are at least `A`, and beyond `Z`.
+  // The top bit of each byte of the two sums shows whether its low seven bits are >= `A` and > `Z`.
   const low = word & 0x7f7f7f7f;
   const isUpper = ((low + 0x3f3f3f3f) ^ (low + 0x25252525)) & ~word & 0x80808080;
   return word | (isUpper >>> 2);

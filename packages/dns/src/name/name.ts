@@ -1,25 +1,23 @@
 import { DnsError } from "../dns-error.ts";
 
 /**
- * A domain name in wire form: length octets and labels, ended by the root octet, never compressed, at most 255 octets.
+ * An uncompressed domain name in wire format: length-prefixed labels ending with the root label, at most 255 octets.
  * Labels are 8-bit clean and keep their case; only `foldName` changes it.
  */
 export type Name = Uint8Array;
 
-/** Most octets of a name in wire form, root octet included (RFC 1035 §3.1). */
+/** Maximum length of a name in wire format, including the root label (RFC 1035 §3.1). */
 export const nameOctetsMax = 255;
-/** Most octets of a label. */
 const labelOctetsMax = 63;
 
-/** The name of the root: the root octet alone. */
 const rootName: Name = new Uint8Array(1);
 
 const dot = 0x2e;
 const backslash = 0x5c;
 
 /**
- * Reads a name in presentation form (RFC 1035 §5.1): `\.` and `\DDD` escape, a final dot is optional.
- * With an origin, a name without a final dot is relative to it and `@` is the origin itself.
+ * Parses a name in presentation format (RFC 1035 §5.1), with `\.` and `\DDD` escapes and an optional trailing dot. If
+ * `origin` is given, a name without a trailing dot is relative to it and `@` is the origin itself.
  *
  * @throws DnsError `BadName`
  */
@@ -27,7 +25,7 @@ export function nameFromText(text: string, origin?: Name): Name {
   if (text === ".") return rootName;
   if (text === "@" && origin !== undefined) return origin;
   if (text === "") throw new DnsError("BadName", "the name is empty; write . for the root");
-  // No more than it takes: V8 keeps arrays of up to 64 octets on its heap, which is many times cheaper.
+  // Allocate no more than needed: V8 keeps typed arrays of up to 64 bytes on its heap, which is much cheaper.
   const octets = new Uint8Array(Math.min(nameOctetsMax, text.length + 1 + (origin ?? rootName).length));
   let labelAt = 0;
   let at = 1;
@@ -60,7 +58,7 @@ export function nameFromText(text: string, origin?: Name): Name {
   }
   if (!absolute) closeLabel();
   const tail = absolute || origin === undefined ? rootName : origin;
-  // `at` stands behind the length octet kept for a next label, which the tail overwrites.
+  // `at` is past the length octet reserved for another label, which the tail overwrites.
   const length = at - 1;
   if (length + tail.length > nameOctetsMax) throw tooLong(text);
   octets.set(tail, length);
@@ -76,7 +74,7 @@ export function nameFromText(text: string, origin?: Name): Name {
   }
 }
 
-/** Writes a name in presentation form, without the final dot save for the root, which is `.`. */
+/** Formats a name in presentation format without the trailing dot. The root is `.`. */
 export function nameToText(name: Name): string {
   if (name[0] === 0) return ".";
   let text = "";
@@ -88,12 +86,12 @@ export function nameToText(name: Name): string {
   }
 }
 
-/** As `nameToText` with the final dot, the form that names have in rdata. */
+/** Like `nameToText`, but with the trailing dot, as in RDATA. */
 export function nameToAbsoluteText(name: Name): string {
   return name[0] === 0 ? "." : `${nameToText(name)}.`;
 }
 
-/** A copy with A-Z as a-z and nothing else changed (RFC 4343). Length octets are below `A`, so they stay. */
+/** Returns a copy with A-Z lowercased (RFC 4343). Length octets are below `A`, so they are unaffected. */
 export function foldName(name: Name): Name {
   const folded = new Uint8Array(name.length);
   for (let index = 0; index < name.length; index++) {
@@ -103,17 +101,17 @@ export function foldName(name: Name): Name {
   return folded;
 }
 
-/** Folds a name in presentation form to lower case, without the final dot: the key that texts are compared by. */
+/** Normalizes a domain name for comparison: lowercase, without the trailing dot. */
 export function foldNameText(text: string): string {
   return nameToText(foldName(nameFromText(text)));
 }
 
-/** Whether two names are the same but for case. */
+/** Compares two names case-insensitively. */
 export function equalNames(left: Name, right: Name): boolean {
   return left.length === right.length && endsWithName(left, right);
 }
 
-/** Whether `name` is `ancestor` or below it, without regard to case. */
+/** Whether `name` is `ancestor` or a subdomain of it, ignoring case. */
 export function isAtOrBelow(name: Name, ancestor: Name): boolean {
   if (name.length < ancestor.length || !endsWithName(name, ancestor)) return false;
   const start = name.length - ancestor.length;
@@ -122,14 +120,14 @@ export function isAtOrBelow(name: Name, ancestor: Name): boolean {
   return at === start;
 }
 
-/** How many labels a name has; the root has none. */
+/** Counts the labels of a name, excluding the root label. */
 export function countLabels(name: Name): number {
   let count = 0;
   for (let at = 0; name[at] !== 0; at += name[at]! + 1) count++;
   return count;
 }
 
-/** The name without its first label. The root has no parent: `undefined`. A view of the same octets. */
+/** Returns a view of the name without its first label, or `undefined` for the root. */
 export function parentName(name: Name): Name | undefined {
   return name[0] === 0 ? undefined : name.subarray(name[0]! + 1);
 }
@@ -139,7 +137,7 @@ export function isWildcardName(name: Name): boolean {
   return name[0] === 1 && name[1] === 0x2a;
 }
 
-/** The octet that a backslash at `index` stands for, and how many characters that took. */
+/** Decodes the escape sequence at `index`. Returns its value and its length in characters. */
 export function readEscape(text: string, index: number): { readonly octet: number; readonly length: number } {
   const digits = /^[0-9]{3}/.exec(text.slice(index + 1, index + 4))?.[0];
   if (digits !== undefined) {

@@ -7,13 +7,13 @@ import { header, node as nodeWord } from "../zone/zone-layout.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
 import type { Response } from "./response.ts";
 
-/** An answer has room for no more. */
+/** More targets than fit in a message. */
 const targetsMax = 8_192;
 
-/** Adds the addresses of the names in an answer's rdata, as far as its zone has them. Allocates nothing. */
+/** Adds in-zone addresses of the names in a response's RDATA to the additional section. Does not allocate. */
 export class AdditionalAddresses {
   readonly #response: Response;
-  /** The name whose addresses are added now. */
+  /** The name whose addresses are being added. */
   readonly #target: LookupName;
 
   constructor(response: Response, seed: number) {
@@ -21,7 +21,7 @@ export class AdditionalAddresses {
     this.#target = new LookupName(seed);
   }
 
-  /** Adds the addresses of the targets of a set that stands at `base`, as many as fit. */
+  /** Adds as many addresses as fit for the targets of a set that was written at offset `base`. */
   add(view: ZoneView, set: number, base: number): void {
     const { words } = view;
     const target = this.#target;
@@ -38,8 +38,8 @@ export class AdditionalAddresses {
   }
 
   /**
-   * Adds the addresses of the name servers of a cut, whose set was written last: of all below it, then of those elsewhere in
-   * the zone that fit. False where one below it does not: nobody else could tell them (RFC 9471 §2).
+   * Adds glue for the NS RRset that was written last: all in-domain glue, then as much sibling glue as fits. Returns
+   * false if in-domain glue does not fit, because the resolver cannot get it elsewhere (RFC 9471 §2).
    */
   addGlue(view: ZoneView, owner: number, base: number): boolean {
     if (!this.#writeGlue(view, { owner, base, isRequired: true })) return false;
@@ -47,7 +47,7 @@ export class AdditionalAddresses {
     return true;
   }
 
-  /** Writes the addresses of name servers below the cut, or of those elsewhere in the zone; false where some do not fit. */
+  /** Writes in-domain glue if `isRequired`, otherwise sibling glue. Returns false if some does not fit. */
   #writeGlue(
     view: ZoneView,
     {
@@ -73,7 +73,7 @@ export class AdditionalAddresses {
     return isWhole;
   }
 
-  /** Reads one target of a set into `#target`, and returns the place of the next. */
+  /** Reads one target of a set into `#target`, and returns the word index of the next. */
   #readTarget(view: ZoneView, at: number): number {
     const length = view.words[at]! >>> 16;
     const start = (at + 1) * 4;
@@ -81,7 +81,10 @@ export class AdditionalAddresses {
     return at + 1 + ((length + 3) >>> 2);
   }
 
-  /** Writes the A and AAAA sets of `#target`, which stands at `nameAt`; false, and nothing written, when they do not fit. */
+  /**
+   * Writes the A and AAAA RRsets of `#target`, which is at `nameAt`. Writes nothing and returns false if they do not
+   * fit.
+   */
   #write(view: ZoneView, nameAt: number): boolean {
     const response = this.#response;
     const { words } = view;
@@ -90,7 +93,7 @@ export class AdditionalAddresses {
     if (node === 0) return true;
     const content = words[node + nodeWord.content]!;
     if (content === 0) return true;
-    // What stands further back cannot be pointed at, and is written out below.
+    // A name beyond the range of a compression pointer is written in full, by `expandOwners`.
     const isPointable = owner < 0x4000;
     response.ownerAt = isPointable ? owner : questionNameAt;
     const { at, additional } = response;

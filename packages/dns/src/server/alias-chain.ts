@@ -6,21 +6,21 @@ import type { ZoneView } from "../zone/zone-view.ts";
 import type { Response } from "./response.ts";
 
 const chainStepsMax = 16;
-/** How many names a chain can have, the question's included. */
+/** The most names in a chain, including the QNAME. */
 export const chainNamesMax: number = chainStepsMax + 1;
 
 /**
- * The name that a lookup is at: the question's, then each that an alias leads to. Ends where a name comes back, and after 16
- * steps; allocates nothing.
+ * Tracks the current name of a lookup: first the QNAME, then each CNAME or DNAME target. The chain ends when a name
+ * repeats or after 16 steps.
  */
 export class AliasChain {
-  /** The name looked up now. */
+  /** The name being looked up. */
   name: LookupName;
-  /** Where it stands in the answer. */
+  /** Offset of `name` in the response. */
   nameAt: number = questionNameAt;
   readonly #response: Response;
   readonly #chained: LookupName;
-  /** The names before it, to see that it is none of them. */
+  /** The earlier names of the chain, for loop detection. */
   readonly #visited: Uint8Array[] = Array.from(
     { length: chainNamesMax },
     () => new Uint8Array(nameOctetsMax),
@@ -34,14 +34,14 @@ export class AliasChain {
     this.name = this.#chained;
   }
 
-  /** Starts at the question's name. */
+  /** Starts a chain at the QNAME. */
   begin(name: LookupName): void {
     this.name = name;
     this.nameAt = questionNameAt;
     this.#visitedCount = 0;
   }
 
-  /** Whether no alias was followed yet. */
+  /** Whether no alias has been followed yet. */
   get isAtQuestion(): boolean {
     return this.nameAt === questionNameAt;
   }
@@ -51,7 +51,7 @@ export class AliasChain {
     return this.#visitedCount;
   }
 
-  /** Moves on to an alias's target, which stands at `at` in the answer; false where the chain ends. */
+  /** Advances to an alias target, which is at offset `at` in the response. Returns false if the chain ends. */
   follow(
     octets: Uint8Array,
     { start, length, at }: { readonly start: number; readonly length: number; readonly at: number },
@@ -65,7 +65,7 @@ export class AliasChain {
     return true;
   }
 
-  /** Where the origin of a zone that the name is in stands in the answer. */
+  /** Returns the offset in the response of the zone's origin, as a suffix of the current name. */
   originAt(view: ZoneView): number {
     const { name, nameAt } = this;
     const labels = name.labels - view.originLabels;
@@ -74,7 +74,7 @@ export class AliasChain {
       : this.#response.locate(nameAt, labels);
   }
 
-  /** How many labels the name has above a node that is one of its ancestors. */
+  /** Returns how many more labels the current name has than an ancestor node. */
   labelsAbove(view: ZoneView, ancestor: number): number {
     const { name } = this;
     const start = name.length - (view.words[ancestor + nodeWord.info]! & 0xff);

@@ -6,13 +6,13 @@ import { RateLimit, rateVerdict, responseClass } from "./rate-limit.ts";
 import type { CookieVerdict, ServerCookie } from "./server-cookie.ts";
 import type { AnswerSettings } from "./shared-authority.ts";
 
-/** The least that every client takes in a datagram (RFC 1035 §2.3.4). */
+/** The UDP message size that every client accepts (RFC 1035 §2.3.4). */
 export const udpOctetsMin = 512;
 const tcpOctetsMax = 65_535;
 
 /**
- * What the client of the message answered now may have: how large an answer, and whether any. More of both over a stream, and
- * with a valid cookie, since neither comes from a forged address.
+ * Applies the size limit and the rate limit to the current response. Both are relaxed over TCP and with a valid cookie,
+ * because the source address then cannot be spoofed.
  */
 export class AnswerAllowance {
   overTcp = false;
@@ -23,7 +23,7 @@ export class AnswerAllowance {
   readonly #udpOctetsMax: number;
   readonly #noCookieOctetsMax: number;
   readonly #refusesBadCookies: boolean;
-  /** What the rate limit says of the message, once it was asked. */
+  /** The cached rate limit verdict for the current message. */
   #verdict: 0 | 1 | 2 | undefined;
 
   constructor(
@@ -37,13 +37,12 @@ export class AnswerAllowance {
     this.#refusesBadCookies = settings.badCookie === "refuse";
   }
 
-  /** Starts with a message. */
+  /** Resets the state for a new message. */
   begin(client: DatagramClient): void {
     this.overTcp = client.transport !== "udp";
     this.#verdict = undefined;
   }
 
-  /** Takes in the cookie that the query has. */
   verifyCookie(query: Query, client: DatagramClient): void {
     const cookie = this.#cookie;
     this.cookieVerdict = "none";
@@ -54,12 +53,12 @@ export class AnswerAllowance {
       this.cookieVerdict = cookie.verify({ input, at: cookieAt, length: cookieLength, client });
   }
 
-  /** Whether the cookie is wrong and such questions are not answered (RFC 7873 §5.2.3). */
+  /** Whether the cookie is invalid and the server is configured to respond with BADCOOKIE (RFC 7873 §5.2.3). */
   get isCookieRefused(): boolean {
     return this.#refusesBadCookies && this.cookieVerdict === "bad" && !this.overTcp;
   }
 
-  /** Octets of the answer, OPT included, in an output of `length`. */
+  /** Returns the size limit of the response, including OPT, for an output buffer of `length` bytes. */
   octetsMax(query: Query, length: number): number {
     if (this.overTcp) return Math.min(tcpOctetsMax, length);
     const octetsMax = this.cookieVerdict === "valid" ? this.#udpOctetsMax : this.#noCookieOctetsMax;
@@ -67,7 +66,7 @@ export class AnswerAllowance {
     return Math.min(octetsMax, Math.max(udpOctetsMin, query.payloadSize), length);
   }
 
-  /** One of `rateVerdict`, for an answer that came to a response code; the first one holds for the message. */
+  /** Returns the `rateVerdict` for a response with rcode `code`. A message is charged only once. */
   limit(client: DatagramClient, code: number, lookup: Lookup): 0 | 1 | 2 {
     if (this.rateLimit === undefined || this.overTcp || this.cookieVerdict === "valid")
       return rateVerdict.pass;
@@ -79,7 +78,7 @@ export class AnswerAllowance {
   }
 }
 
-/** Whether a response code is that of an answer from a zone, and no error. */
+/** Whether an rcode is the result of a zone lookup rather than an error. */
 export function isFromZone(code: number): boolean {
   return code === rcode.noError || code === rcode.nxDomain;
 }

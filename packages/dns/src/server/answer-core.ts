@@ -28,15 +28,15 @@ import type { SharedAuthority } from "./shared-authority.ts";
 import { writeUnknownKey } from "./unsigned-tsig.ts";
 import { ZoneIndex } from "./zone-index.ts";
 
-/** What a thread gives its answer core. */
+/** The per-thread options of an `AnswerCore`. */
 export interface AnswerCoreOptions {
-  /** Dates cookies and rate limits; without it there are none. */
+  /** The clock for cookies, rate limiting and the publication lease. Without it, cookies and the lease are disabled. */
   readonly clock?: Clock;
-  /** Seeds the draws of weighted answers. */
+  /** Seeds the selection of weighted answers. */
   readonly random: Random;
-  /** Which counters are this thread's: 1 to `counterSlots` - 1 for workers. */
+  /** This thread's counter slot: 0 for the main thread, 1 to `counterSlots` - 1 for workers. */
   readonly slot: number;
-  /** Answers what is more than a QUERY; absent: such messages are `deferred`. */
+  /** Set in the main thread, to handle messages other than plain queries. Without it, they are `deferred`. */
   readonly main?: MainThread;
 }
 
@@ -47,17 +47,20 @@ const nobody: DatagramClient = {
   octets: new Uint8Array(16),
   octetCount: 4,
 };
-/** Each means that a change was published within the microsecond of an answer; so many in a row are none of the world's. */
+/** Each retry means that a change was published during the microsecond of a lookup, so this limit is never reached. */
 const triesMax = 1_000;
 
 /**
- * Answers plain QUERYs from shared memory, in any thread; all else is `deferred`, save in the main thread. Changes of zones
- * show in the next answer by themselves; `update` is for zones that come and go, and for settings.
+ * Answers plain queries from shared memory, in any thread. Outside the main thread, it returns `deferred` for NOTIFY,
+ * UPDATE, transfers and TSIG-signed messages. Changes to a zone's records are visible in the next response. Call
+ * `update` when zones are added or removed, or settings change.
  */
 export class AnswerCore {
-  /** Reads a message at `offset` of `input` and writes the answer at the start of `output`; 0 is no answer. */
+  /**
+   * Answers the message at `offset` of `input` into the start of `output`. Returns the length, or 0 for no response.
+   */
   readonly answer: AnswerDatagram;
-  /** As `answer`, without rate limit, and nothing is deferred: for messages that were shown to come from their sender. */
+  /** Like `answer`, but never rate limits or defers. Use it for authenticated messages. */
   readonly answerExempt: AnswerDatagram;
   readonly #counters: Float64Array;
   readonly #main: MainThread | undefined;
@@ -71,7 +74,7 @@ export class AnswerCore {
   readonly #allowance: AnswerAllowance;
   readonly #signing: AnswerSigning;
   readonly #decision: MessageDecision;
-  /** Which zone memory is answered from, by origin: the same memory is another object whenever it is sent to a thread. */
+  /** The served generation of each zone, by origin. Buffers lose their identity when they are sent to a thread. */
   readonly #generations = new Map<string, number>();
 
   constructor(shared: SharedAuthority, options: AnswerCoreOptions) {
@@ -162,7 +165,7 @@ export class AnswerCore {
     };
   }
 
-  /** What stream clients that ask for keepalive are told (RFC 7828), in milliseconds; 0 asks them to leave. */
+  /** The idle timeout advertised in the TCP keepalive option (RFC 7828), in milliseconds. 0 asks clients to close. */
   get tcpIdleMs(): number {
     return this.#opt.tcpIdleMs;
   }
@@ -171,7 +174,9 @@ export class AnswerCore {
     this.#opt.tcpIdleMs = idleMs;
   }
 
-  /** Answers from another set of zones, and by other settings, from the next answer on. The seed stays. */
+  /**
+   * Applies the zones, rate limit, idle timeout and geo state of an `Authority.share` result. The seed is unchanged.
+   */
   update({ zones, settings, rateLimit, geo }: SharedAuthority): void {
     const wanted = new Map(zones.map((zone) => [zone.origin, zone]));
     for (const [origin, generation] of this.#generations) {
@@ -189,7 +194,7 @@ export class AnswerCore {
     if (geo !== undefined) this.#order.setGeo(geo);
   }
 
-  /** Answers from one more zone, or from another one with the same origin. */
+  /** Adds a zone, replacing any zone with the same origin. */
   setZone(view: ZoneView): void {
     this.#signing.adopt(view);
     this.#zones.set(view);
@@ -200,12 +205,12 @@ export class AnswerCore {
     this.#zones.remove(origin);
   }
 
-  /** Signs answers of a zone from now on, whether or not it is here yet; `undefined` ends it. */
+  /** Sets the signer of a zone, which need not be served yet. `undefined` stops signing. */
   setSigner(origin: string, signer: ZoneSigner | undefined): void {
     this.#signing.setSigner(origin, signer);
   }
 
-  /** Chooses by other addresses from the next answer on. */
+  /** Replaces the location data for `geo` policies. */
   setGeo(geo: GeoState): void {
     this.#order.setGeo(geo);
   }
@@ -216,7 +221,7 @@ export class AnswerCore {
     return code === notHere ? deferred : this.#complete(client, code);
   }
 
-  /** Completes an answer that came to a response code. */
+  /** Finishes a response with rcode `code`: truncation, rate limiting, OPT record, counters and header. */
   #complete(client: DatagramClient, code: number): number {
     const query = this.#query;
     const response = this.#response;
@@ -227,7 +232,7 @@ export class AnswerCore {
     if (response.truncated) {
       if (!response.partial) response.truncate();
       this.#counters[counter.truncated]!++;
-      // What does not even fit 65,535 octets cannot be asked for in any way (RFC 7766 §8).
+      // The response exceeds 65,535 octets, so no retry can succeed (RFC 7766 §8).
       if (overTcp) {
         response.clear();
         response.rcode = rcode.servFail;
@@ -249,8 +254,8 @@ export class AnswerCore {
   }
 
   /**
-   * Decides about a question that `Query.openPlain` took, as `MessageDecision` would; `notHere` where that is to decide,
-   * since there is no such zone, it is not ready, or it has changed meanwhile.
+   * Fast path of `MessageDecision` for a query that `Query.openPlain` accepted. Returns `notHandled` to fall back to
+   * it, such as when the zone is unknown, is not ready or changed during the lookup.
    */
   #decidePlain(client: DatagramClient, output: Uint8Array): number {
     const query = this.#query;
@@ -276,7 +281,7 @@ export class AnswerCore {
     return lookup.read.isCurrent ? response.rcode : notHere;
   }
 
-  /** Decides until what was read is of one generation; so no answer mixes two contents of a zone. */
+  /** Retries until the reads are consistent, so that no response mixes two versions of a zone. */
   // oxlint-disable-next-line max-params -- allocates nothing
   #decideOnce(client: DatagramClient, output: Uint8Array, defers: boolean): number {
     const query = this.#query;
@@ -288,8 +293,8 @@ export class AnswerCore {
       try {
         code = this.#decision.decide(client, defers);
       } catch {
-        // Words that were being overwritten may lead anywhere; else nothing is meant to throw, and whatever did must not
-        // take the server along.
+        // A read that races with a write can throw, and is retried. Any other exception is a bug, which must not crash
+        // the server.
         if (lookup.read.isCurrent) break;
         code = rcode.servFail;
       }
@@ -314,8 +319,8 @@ export class AnswerCore {
 }
 
 /**
- * Whether an answer to this client can arrive and will end there. Port 0 cannot be sent to; echo, daytime, chargen and
- * time would reply, and the two servers would go on for ever.
+ * Whether it is safe to respond to this client. Port 0 cannot be sent to. The echo, daytime, chargen and time services
+ * would reply and cause an endless packet loop.
  */
 function isAnswerable({ transport, port }: DatagramClient): boolean {
   if (transport !== "udp") return true;

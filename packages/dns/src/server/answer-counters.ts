@@ -1,26 +1,26 @@
 import { geoTagId } from "../geo/geo-tag.ts";
 import { counterNumbers, counterSlots } from "./shared-authority.ts";
 
-/** Numbers since the start, of all threads; they only rise. */
+/** Cumulative counters since startup, summed over all threads. */
 export interface AuthorityCounters {
   /** Messages answered. */
   readonly queries: number;
-  /** Messages that get no answer: shorter than a header, answers themselves, from ports that would answer back. */
+  /** Messages dropped without a response: incomplete headers, responses, and source ports that could cause a loop. */
   readonly dropped: number;
   readonly truncated: number;
   readonly notifies: number;
-  /** Messages answered SERVFAIL since answering them threw: each is a fault of ours. */
+  /** Messages answered with SERVFAIL because of an internal error. Each one indicates a bug. */
   readonly faults: number;
-  /** Questions with a valid server cookie, and with a wrong one. */
+  /** Queries with a valid server cookie. `cookiesBad` counts those with an invalid one. */
   readonly cookiesValid: number;
   readonly cookiesBad: number;
-  /** Answers by the type that was asked for, `other` for most. */
+  /** Responses by QTYPE. Uncommon types are counted as `other`. */
   readonly types: ReadonlyMap<string, number>;
-  /** Answers by response code, BADVERS and BADCOOKIE at 16 and 23. */
+  /** Responses, indexed by rcode. BADVERS is 16 and BADCOOKIE is 23. */
   readonly rcodes: Float64Array;
 }
 
-/** Places in a slot; response codes follow. */
+/** Indexes within a thread's counter slot. `types`, `rcodes` and `tags` each start a range. */
 export const counter = {
   queries: 0,
   dropped: 1,
@@ -34,9 +34,9 @@ export const counter = {
   rcodes: 32,
   tags: 64,
 } as const;
-/** Places for pairs of a tag's number and its count; a tag is looked for from the place that its number says on. */
+/** Capacity of the table of (tag ID, count) pairs, which uses linear probing. */
 const tagsMax = 32;
-/** Types that are counted each for itself; the first place is for all others. */
+/** The types that have their own counter. The first type counter is for all others. */
 const countedTypes: readonly (readonly [number, string])[] = [
   [1, "A"],
   [2, "NS"],
@@ -53,7 +53,7 @@ const countedTypes: readonly (readonly [number, string])[] = [
   [65, "HTTPS"],
   [255, "ANY"],
 ];
-/** The place of each type below 256. */
+/** The counter index of each type below 256. */
 const typePlaces = new Uint8Array(256).fill(counter.types);
 countedTypes.forEach(([type], index) => (typePlaces[type] = counter.types + 1 + index));
 const rcodeCount = 32;
@@ -68,12 +68,12 @@ export function counterSlot(memory: SharedArrayBuffer, slot: number): Float64Arr
   return new Float64Array(memory, slot * counterNumbers * 8, counterNumbers);
 }
 
-/** Where answers to questions for a type are counted. */
+/** Returns the counter index for a QTYPE. */
 export function typeCounter(type: number): number {
   return type < 256 ? typePlaces[type]! : counter.types;
 }
 
-/** Counts an answer for which weights drew the group of a tag (`geoTagId`). */
+/** Counts a weighted response under the `geoTagId` of the selected group. */
 export function countTag(counters: Float64Array, tag: number): void {
   for (let tries = 0; tag !== 0 && tries < tagsMax; tries++) {
     const at = counter.tags + 2 * ((tag + tries) & (tagsMax - 1));
@@ -85,7 +85,7 @@ export function countTag(counters: Float64Array, tag: number): void {
   counters[counter.untagged]!++;
 }
 
-/** Adds up what all threads counted for a tag. */
+/** Sums the weighted responses of all threads for a geo tag. */
 export function sumTag(memory: SharedArrayBuffer, geoTag: string): number {
   const all = new Float64Array(memory);
   const tag = geoTagId(geoTag);

@@ -12,7 +12,7 @@ import { rateVerdict } from "./rate-limit.ts";
 import type { Response } from "./response.ts";
 import type { ZoneIndex } from "./zone-index.ts";
 
-/** What an answer is signed by. */
+/** The per-thread objects that signing uses. */
 export interface AnswerSigningParts {
   readonly query: Query;
   readonly response: Response;
@@ -21,10 +21,10 @@ export interface AnswerSigningParts {
   readonly allowance: AnswerAllowance;
 }
 
-/** Who signs which zone in this thread, and the step of an answer in which that is done. */
+/** Holds this thread's zone signers, and runs the signing step of a response. */
 export class AnswerSigning {
   readonly #parts: AnswerSigningParts;
-  /** By origin, whether or not the zone is here. */
+  /** By origin. May include zones that are not served yet. */
   readonly #signers = new Map<string, ZoneSigner>();
   readonly #stored = new StoredSigner();
   readonly #ownerName: LookupName;
@@ -41,17 +41,16 @@ export class AnswerSigning {
     };
   }
 
-  /** Gives a zone that signatures came with what adds them. */
+  /** Attaches the signer that is used whenever the zone is presigned. */
   adopt(view: ZoneView): void {
     view.presigned = new PresignedSigner(view, this.#stored);
   }
 
-  /** The signer that was set for a zone. */
   signerFor(origin: string): ZoneSigner | undefined {
     return this.#signers.get(origin);
   }
 
-  /** Signs answers of a zone from now on, whether or not it is here yet; `undefined` ends it. */
+  /** Sets the signer of a zone, which need not be served yet. `undefined` stops signing. */
   setSigner(origin: string, signer: ZoneSigner | undefined): void {
     const key = foldNameText(origin);
     if (signer === undefined) this.#signers.delete(key);
@@ -61,8 +60,8 @@ export class AnswerSigning {
   }
 
   /**
-   * Signs the answer if its zone is signed. What is not going to be sent must not use up what signing may cost: others wait
-   * for their signatures.
+   * Signs the response if its zone is signed. Rate-limited responses are skipped, so that they do not use up the
+   * signing budget of other clients.
    */
   sign(client: DatagramClient): void {
     const { query, response, lookup, allowance } = this.#parts;
@@ -70,7 +69,7 @@ export class AnswerSigning {
     const { signer } = read;
     if (signer === undefined || allowance.limit(client, response.rcode, lookup) !== rateVerdict.pass) return;
     response.signed = true;
-    // Part of a set cannot be signed.
+    // A partial RRset cannot be signed.
     response.partial = false;
     if (response.truncated) return;
     const context = this.#context;

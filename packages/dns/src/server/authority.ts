@@ -15,47 +15,51 @@ import { viewLabelText } from "./lookup.ts";
 import { RateLimit } from "./rate-limit.ts";
 import type { AnswerSettings, SharedAuthority } from "./shared-authority.ts";
 
-/** That a peer says its zone has changed (RFC 1996). Unsigned: a reason to ask, never to believe. */
+/** A received NOTIFY (RFC 1996). If it is unsigned, treat it only as a reason to query the primary. */
 export interface NotifyHint {
-  /** Folded to lower case, without the trailing dot. */
+  /** The zone's name in lowercase, without the trailing dot. */
   readonly zone: string;
-  /** Serial and MNAME of the SOA in the answer section, where there is one; the name folded as `zone`. */
+  /** The serial of the SOA in the answer section, if there is one. `mname` is its MNAME, normalized like `zone`. */
   readonly serial?: number;
   readonly mname?: string;
   readonly from: Endpoint;
-  /** Name of the TSIG key that signed it; absent where nobody did. */
+  /** The name of the TSIG key that signed the message. Absent if it is unsigned. */
   readonly key?: string;
 }
 
-/** What is done with NOTIFY hints: `refuse` answers REFUSED, for a sender that has no say about the zone. */
+/** Handles a NOTIFY. Return `refuse` to respond with REFUSED, if the sender is not authorized for the zone. */
 export type TakeNotify = (hint: NotifyHint) => "refuse" | void;
 
-/** What an authority needs of the world, and what it tells of itself. */
+/** The dependencies and settings of an `Authority`. */
 export interface AuthorityOptions {
-  /** Seeds the draws of weighted answers, the hash of names and the cookie secret. */
+  /** Seeds the selection of weighted answers, the name hash and the cookie secret. */
   readonly random: Random;
-  /** Dates server cookies (RFC 9018); without it there are none. */
+  /** The clock for server cookies (RFC 9018), rate limiting and the publication lease. Without it, all are disabled. */
   readonly clock?: Clock;
-  /** Called from within `answer`; must return soon. What it throws is dropped. */
+  /** Called synchronously from `answer`, so it must return quickly. Errors that it throws are ignored. */
   readonly onNotify?: TakeNotify;
-  /** Largest UDP answer and the size advertised, 512 to 4096. Default 1232. */
+  /** The largest UDP response and the advertised EDNS payload size, from 512 to 4096 bytes. Default 1232. */
   readonly udpPayloadBytesMax?: number;
-  /** Answer to `version.bind` and `version.server` in class CH. Default: REFUSED. */
+  /** The answer to `version.bind` and `version.server` in class CH. By default, these queries are refused. */
   readonly version?: string;
-  /** Answer to `id.server` and `hostname.bind`, and in the NSID option. Default: REFUSED, and no option. */
+  /** The answer to `id.server` and `hostname.bind`, and the NSID. By default, these are refused and NSID is omitted. */
   readonly serverId?: string;
-  /** What a question with a wrong server cookie gets (RFC 7873 §5.2.3). Default `answer`. */
+  /**
+   * Whether a query with an invalid server cookie is answered or gets BADCOOKIE (RFC 7873 §5.2.3). Default `answer`.
+   */
   readonly badCookie?: "answer" | "refuse";
   /**
-   * Whether client subnets (RFC 7871) are used, and come back with the scope of the answer. False: the option is ignored,
-   * the resolver's address decides, and no answer has a scope. Default true.
+   * Whether to use EDNS Client Subnet (RFC 7871) and echo it with the scope of the answer. If false, the option is
+   * ignored and the resolver's address is used. Default true.
    */
   readonly ednsSubnet?: boolean;
-  /** UDP answers longer than this need a question with a valid cookie, else they get TC; 128 to 4096. Default: no such limit. */
+  /**
+   * Truncates UDP responses over this size (128 to 4096 bytes) unless the query has a valid cookie. Default: no limit.
+   */
   readonly noCookieOctetsMax?: number;
-  /** Limits like answers over UDP, by the clock. Default: one with its default options; `false`: none. */
+  /** Response rate limiting (RRL) for UDP. Requires `clock`. On with default options unless set to `false`. */
   readonly rateLimit?: RateLimit | false;
-  /** Where addresses are, for `geo` policies. */
+  /** The location data for `geo` policies. */
   readonly geo?: GeoState;
 }
 
@@ -80,27 +84,30 @@ const udpOctetsMax = 4_096;
  */
 export class Authority {
   onNotify: TakeNotify | undefined;
-  /** The key that signed the message answered now; set for that one call by who verified it. */
+  /** The TSIG key that signed the current message. The verifier sets it for the duration of one call. */
   signedBy: string | undefined;
   /**
-   * Takes what needs more than a lookup: UPDATE, signed messages, transfers. While it is set, `answer` returns `deferred`
-   * for them, and whoever reads the transport hands a copy to `requests.handle`.
+   * Handles UPDATE, TSIG-signed messages and zone transfers. While it is set, `answer` returns `deferred` for them, and
+   * the transport passes a copy to `requests.handle`.
    */
   requests: RequestPipeline | undefined;
-  /** Called when what `share` gives has changed: zones came or went, or settings. Not for changes of a zone's content. */
-  onShareChanged: (() => void) | undefined;
-  /** Secrets of server cookies; random ones, until others are set. */
-  readonly cookieSecrets: CookieSecrets;
-  /** Who feeds `localtargets-` names may take it, so that they end with it; absent where there is no clock. */
-  readonly lease: PublicationLease | undefined;
-  /** What limits like answers over UDP, for its numbers and for whoever answers deferred messages. */
-  readonly rateLimit: RateLimit | undefined;
-  /** Reads a message at `offset` of `input` and writes the answer at the start of `output`; 0 is no answer. */
-  readonly answer: AnswerDatagram;
   /**
-   * As `answer`, for messages that were shown to come from their sender, and that were deferred: no rate limit applies, and
-   * they are not deferred again.
+   * Called when the result of `share` changes, such as when a zone is added or removed. Not called for record changes.
    */
+  onShareChanged: (() => void) | undefined;
+  /** The server cookie secrets. A random secret is used until others are set. */
+  readonly cookieSecrets: CookieSecrets;
+  /**
+   * The lease that the publisher of `localtargets-` names may hold, so that they expire if it stops. Requires `clock`.
+   */
+  readonly lease: PublicationLease | undefined;
+  /** The response rate limiter, exposed for its counters and for the request pipeline. */
+  readonly rateLimit: RateLimit | undefined;
+  /**
+   * Answers the message at `offset` of `input` into the start of `output`. Returns the length, or 0 for no response.
+   */
+  readonly answer: AnswerDatagram;
+  /** Like `answer`, but never rate limits or defers. Use it for deferred messages that have been authenticated. */
   readonly answerExempt: AnswerDatagram;
   readonly #core: AnswerCore;
   readonly #seed: number;
@@ -147,25 +154,28 @@ export class Authority {
     this.answerExempt = this.#core.answerExempt;
   }
 
-  /** What names are hashed with: zones that are read with it need not be hashed again when they are served. */
+  /** The seed of the name hash. Zones that are loaded with it need no rehashing when they are served. */
   get hashSeed(): number {
     return this.#seed;
   }
 
-  /** Of all threads that answer. */
+  /** The counters of all threads that answer queries. */
   get counters(): AuthorityCounters {
     return sumCounters(this.#counters);
   }
 
-  /** Answers for which weights drew the group of a geo tag; of `""` those of groups without one, and beyond 32 tags. */
+  /**
+   * Counts the weighted responses that selected a group with this geo tag. `""` counts untagged groups, and tags beyond
+   * the first 32.
+   */
   drawnFor(geoTag: string): number {
     return sumTag(this.#counters, geoTag);
   }
 
   /**
-   * Serves the zone, in place of one with the same origin.
+   * Serves a zone, replacing any zone with the same origin.
    *
-   * @throws DnsError `BadZone` when another authority serves it
+   * @throws DnsError `BadZone` if another authority serves it
    */
   setZone(zone: Zone): void {
     const { tree, origin } = zone;
@@ -181,7 +191,7 @@ export class Authority {
     this.#serveTree(zone);
   }
 
-  /** Serves the tree that the zone has now. */
+  /** Serves the zone's current tree. */
   #serveTree(zone: Zone): void {
     zone.tree.reseed(this.#seed);
     this.#zones.set(zone.origin, { zone, generation: ++this.#generation });
@@ -189,7 +199,7 @@ export class Authority {
     this.onShareChanged?.();
   }
 
-  /** Stops serving a zone; false when there was none. */
+  /** Stops serving a zone. Returns false if it was not served. */
   removeZone(origin: string): boolean {
     const key = foldNameText(origin);
     const present = this.#zones.get(key);
@@ -210,8 +220,9 @@ export class Authority {
   }
 
   /**
-   * What stream clients that ask for keepalive are told (RFC 7828), in milliseconds; 0 asks them to leave. Who serves the
-   * streams sets it. Other threads are not told: they answer datagrams, and clients decide when it changes.
+   * The idle timeout advertised in the TCP keepalive option (RFC 7828), in milliseconds. 0 asks clients to close. The
+   * TCP listener sets it. Worker threads are not notified, because they answer only UDP and clients can trigger
+   * changes.
    */
   get tcpIdleMs(): number {
     return this.#settings.tcpIdleMs;
@@ -222,14 +233,17 @@ export class Authority {
     this.#core.tcpIdleMs = idleMs;
   }
 
-  /** Chooses by other addresses from now on (`geo` policies). */
+  /** Replaces the location data for `geo` policies. */
   setGeo(geo: GeoState): void {
     this.#geo = geo;
     this.#core.setGeo(geo);
     this.onShareChanged?.();
   }
 
-  /** What workers answer from. They follow changes of content by themselves, and `onShareChanged` says when to share anew. */
+  /**
+   * Returns the state that worker threads answer from. They see record changes automatically. Share it again whenever
+   * `onShareChanged` is called.
+   */
   share(): SharedAuthority {
     return {
       seed: this.#seed,
@@ -250,7 +264,7 @@ export class Authority {
   #takeNotify(query: Query, client: DatagramClient): number {
     const message = query.input.subarray(query.start, query.end);
     const { zone, soa } = readNotifySoa(message, query.answerCount > 0 ? query.answersAt - query.start : -1);
-    // Peers tell of their views of a zone also before this cluster has one of its own, as while it starts.
+    // Accept a NOTIFY for a zone's `_localtargets` view even if this cluster has no such view yet, as during startup.
     const viewed = zone.startsWith(`${viewLabelText}.`) ? zone.slice(viewLabelText.length + 1) : zone;
     if (!this.#zones.has(zone) && !this.#zones.has(viewed)) return rcode.notAuth;
     const from = { address: client.address, port: client.port };
@@ -258,7 +272,7 @@ export class Authority {
     try {
       if (this.onNotify?.({ zone, ...soa, from, ...key }) === "refuse") return rcode.refused;
     } catch {
-      // The hint is lost, as a datagram might have been; the answer is not.
+      // Still respond. NOTIFY is unreliable anyway, so losing one is safe.
     }
     return rcode.noError;
   }

@@ -7,7 +7,7 @@ import type { Response } from "./response.ts";
 const classChaos = 3;
 const textOctetsMax = 255;
 
-/** What the server tells about itself in class CH (RFC 4892), which by default is nothing. */
+/** Answers server identification queries in class CH (RFC 4892). None are answered by default. */
 export class ChaosZone {
   readonly #texts: readonly { readonly name: Name; readonly record: Uint8Array }[];
 
@@ -23,7 +23,7 @@ export class ChaosZone {
     );
   }
 
-  /** Writes the answer; false where there is none to give. */
+  /** Writes the answer. Returns false if the name is unknown or not configured. */
   answer(query: Query, response: Response): boolean {
     const entry = this.#texts.find(({ name }) => isSame(name, query));
     if (entry === undefined) return false;
@@ -33,7 +33,7 @@ export class ChaosZone {
   }
 }
 
-/** A TXT record of class CH with TTL 0, owned by the question's name. */
+/** Builds a TXT record of class CH with TTL 0, owned by the QNAME. */
 function textRecord(text: string): Uint8Array {
   const octets = new TextEncoder().encode(text).slice(0, textOctetsMax);
   const length = octets.length + 1;

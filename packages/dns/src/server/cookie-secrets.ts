@@ -4,40 +4,40 @@ const secretsMax = 3;
 const secretOctets = 16;
 const headWords = 2;
 
-/** What cookies are made with, and with what else they may have been made. */
+/** The secret that generates server cookies, and others that are accepted when validating them. */
 export interface CookieSecretOctets {
   readonly active: Uint8Array;
-  /** Believed, not used: the next one, and the last one. Default none. */
+  /** Secrets used only for validation, typically the next and the previous one. Default: none. */
   readonly accepted?: readonly Uint8Array[];
 }
 
 /**
- * The secrets of server cookies (RFC 9018 §5), the same for all threads, and for all servers behind one address.
+ * The server cookie secrets (RFC 9018 §5). All threads share them, and all servers behind one address need the same.
  *
- * To change the secret of several servers: first let all accept the new one, then let all give it out, then, when an hour
- * has passed, let all forget the old one.
+ * To rotate the secret of several servers, first add the new one to `accepted` everywhere, then make it `active`
+ * everywhere, and remove the old one an hour later.
  */
 export class CookieSecrets {
   readonly memory: SharedArrayBuffer;
   readonly #words: Int32Array;
   readonly #octets: Uint8Array;
 
-  /** @param memory made by another thread's `CookieSecrets` */
+  /** @param memory the `memory` of another thread's `CookieSecrets` */
   constructor(memory: SharedArrayBuffer = new SharedArrayBuffer(4 * headWords + secretsMax * secretOctets)) {
     this.memory = memory;
     this.#words = new Int32Array(memory, 0, headWords);
     this.#octets = new Uint8Array(memory, 4 * headWords);
   }
 
-  /** Another number after each change. */
+  /** A number that changes whenever the secrets do. */
   get version(): number {
     return Atomics.load(this.#words, 0);
   }
 
   /**
-   * Replaces all secrets, of 16 octets each: cookies are made with `active`, and believed where made with any.
+   * Replaces all secrets. Cookies are generated with `active` and validated with any of them.
    *
-   * @throws DnsError `BadRecord` when one is not of 16 octets or there are more than two others
+   * @throws DnsError `BadRecord` if a secret is not 16 bytes long, or `accepted` has more than two
    */
   set({ active, accepted = [] }: CookieSecretOctets): void {
     const all = [active, ...accepted];
@@ -53,14 +53,14 @@ export class CookieSecrets {
     Atomics.add(this.#words, 0, 1);
   }
 
-  /** Copies of all secrets, the active one first. */
+  /** Returns copies of all secrets, the active one first. */
   read(): { readonly version: number; readonly all: readonly Uint8Array[] } {
     for (;;) {
       const version = this.version;
       const all = Array.from({ length: this.#words[1]! }, (_, index) =>
         this.#octets.slice(index * secretOctets, (index + 1) * secretOctets),
       );
-      // Odd while they are being replaced, which takes no longer than reading them.
+      // The version is odd during a write, which is brief enough to spin on.
       if (version % 2 === 0 && version === this.version) return { version, all };
     }
   }

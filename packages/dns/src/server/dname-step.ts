@@ -7,7 +7,7 @@ import type { ZoneView } from "../zone/zone-view.ts";
 import { chainNamesMax, type AliasChain } from "./alias-chain.ts";
 import type { Response } from "./response.ts";
 
-/** Redirects a name below a DNAME (RFC 6672 §3): writes the DNAME and a CNAME made from it, and follows that. */
+/** Performs DNAME substitution (RFC 6672 §3): writes the DNAME and a synthesized CNAME, and follows the CNAME. */
 export class DnameStep {
   readonly #response: Response;
   readonly #chain: AliasChain;
@@ -27,13 +27,13 @@ export class DnameStep {
     this.#chain = chain;
   }
 
-  /** Starts an answer: it has no DNAME yet. */
+  /** Resets the state for a new response. */
   begin(): void {
     this.#writtenCount = 0;
     this.#steps = 0;
   }
 
-  /** True when it has led to another name, which is then to be looked up for a question of type `type`. */
+  /** Applies the DNAME at node `owner` for QTYPE `type`. Returns true if the lookup continues with a new name. */
   follow(view: ZoneView, owner: number, type: number): boolean {
     const response = this.#response;
     const chain = this.#chain;
@@ -97,7 +97,7 @@ export class DnameStep {
     );
   }
 
-  /** Copies the first labels of the name looked up, in the case that it has in the answer. */
+  /** Copies the first labels of the current name, in the case that they have in the response. */
   #copyLabels(labels: number): number {
     const { output } = this.#response;
     let length = 0;
@@ -108,7 +108,7 @@ export class DnameStep {
     return length;
   }
 
-  /** Writes a CNAME from the name looked up to `#synthesised`; where its rdata starts, or -1. */
+  /** Writes a CNAME from the current name to `#synthesised`. Returns its RDATA offset, or -1 if it does not fit. */
   #writeCname(ttl: number, length: number): number {
     const response = this.#response;
     const { output } = response;

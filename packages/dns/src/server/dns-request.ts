@@ -1,38 +1,38 @@
 import type { DatagramClient, LogFields } from "@meridian/runtime";
 
-/** A message that needs more than a lookup, from whichever transport. */
+/** A message that needs more than a lookup, such as an UPDATE, a zone transfer or a TSIG-signed query. */
 export interface DnsRequest {
-  /** As received, the TSIG record included. The request's own: nobody writes to it any more. */
+  /** The message as received, including any TSIG record. The request owns this buffer. */
   readonly message: Uint8Array;
   readonly client: Readonly<DatagramClient>;
-  /** Aborts when the client is gone or the server closes. */
+  /** Aborts when the client disconnects or the server closes. */
   readonly signal: AbortSignal;
 }
 
-/** Answers such messages: one message, several for a transfer, none for silence. */
+/** Answers deferred requests. Yields one response, several for a zone transfer, or none to drop the request. */
 export interface RequestPipeline {
   handle(request: DnsRequest): AsyncIterable<Uint8Array>;
 }
 
-/** What tells one signed message from all others, however often it is sent. */
+/** Identifies a signed message, so that retransmissions and replays can be recognized. */
 export interface RequestSignature {
-  /** All of it, whatever part was sent. */
+  /** The full MAC, even if the message carried a truncated one. */
   readonly mac: Uint8Array;
-  /** Its time and fudge, since the epoch. */
+  /** Time Signed plus Fudge, as a Unix timestamp. */
   readonly validUntilSeconds: number;
 }
 
-/** A request whose signature, if it had one, was verified and taken off. */
+/** A request whose TSIG record, if it had one, has been verified and removed. */
 export interface VerifiedRequest extends DnsRequest {
-  /** The name of the key that signed it, folded, without the trailing dot; `undefined` where nobody signed. */
+  /** The TSIG key name in lowercase, without the trailing dot. `undefined` if the request is unsigned. */
   readonly key: string | undefined;
-  /** Present where there is a key. */
+  /** Present if `key` is. */
   readonly signature?: RequestSignature;
-  /** Most octets of each answer; the signature has its own room beside them. */
+  /** The size limit of each response, after reserving space for its TSIG record. */
   readonly octetsMax: number;
-  /** Takes why the request is refused, for the log: the client learns no more than an rcode. The reason is constant. */
+  /** Logs why the request is refused, since the client only sees an rcode. `reason` must be a constant string. */
   readonly onRefused?: (reason: string, details?: LogFields) => void;
 }
 
-/** Answers one kind of request with plain messages, which are signed behind it where the request was. */
+/** Handles one kind of request. It yields unsigned responses, which the pipeline signs if the request was signed. */
 export type RequestHandler = (request: VerifiedRequest) => AsyncIterable<Uint8Array>;

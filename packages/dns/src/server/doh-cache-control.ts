@@ -3,8 +3,8 @@ import { typeOpt, typeSoa } from "../message/type-numbers.ts";
 import { skipName } from "../message/wire-name.ts";
 
 /**
- * How long HTTP caches may keep one of our answers (RFC 8484 §5.1): the least TTL of its answer section; without one, that
- * of the SOA, which is the negative TTL already. Failures are not kept.
+ * Returns the Cache-Control header for one of our responses (RFC 8484 §5.1). `max-age` is the lowest TTL in the answer
+ * section or, if that is empty, the TTL of the SOA, which is already the negative TTL. Errors are not cached.
  */
 export function cacheControlOf(message: Uint8Array): string {
   const code = message[3]! & 15;

@@ -10,28 +10,27 @@ import { headerOctets } from "../message/header.ts";
 import type { RequestPipeline } from "./dns-request.ts";
 import { cacheControlOf } from "./doh-cache-control.ts";
 
-/** Questions over HTTP are refused above this size before anything is decoded. */
+/** Larger DoH queries are rejected before they are decoded. */
 export const dohQuestionOctetsMax: number = 16 * 1024;
 
 const mediaType = "application/dns-message";
 const answerOctetsMax = 65_535;
-/** Deferred requests answered at once; more are told to come again. */
+/** Limit on concurrent deferred requests. Further ones get status 503. */
 const requestsMax = 256;
 
-/** What answers DNS over HTTPS. */
 export interface DohHandlerOptions {
   readonly answer: AnswerDatagram;
   /** Answers what `answer` defers. */
   readonly requests: () => RequestPipeline | undefined;
   /** Such as `/dns-query`. */
   readonly path: string;
-  /** A request carried a message. */
+  /** Called for each request that contains a DNS message. */
   readonly onQuestion: () => void;
 }
 
 /**
- * Answers DNS over HTTPS (RFC 8484): GET with `?dns=` and POST. Messages pass the same function as those of all other
- * transports, so what is refused there is refused here.
+ * Serves DNS over HTTPS (RFC 8484): GET with `?dns=`, and POST. It uses the same answer function as the other
+ * transports, so the same messages are refused.
  */
 export function dohHandler({ answer, requests, path, onQuestion }: DohHandlerOptions): HttpHandler {
   const output = new Uint8Array(answerOctetsMax);
@@ -64,13 +63,13 @@ export function dohHandler({ answer, requests, path, onQuestion }: DohHandlerOpt
     const client = new ReusedClient("https", request.client);
     const length = answer(message, 0, message.length, client, output);
     if (length === deferred) return answerDeferred(message, request);
-    // What gets silence over UDP gets an answer that HTTP needs: nobody may wait for ever.
+    // UDP would drop this message, but an HTTP client needs a response.
     if (length === 0) return failure(400, "the message is not a DNS query");
     return dnsResponse(output.slice(0, length));
   };
 }
 
-/** The message that a request carries, or how to refuse it. */
+/** Extracts the DNS message from a request, or returns an error response. */
 function messageOf(request: HttpRequest, path: string): Uint8Array | HttpResponse {
   const { method, target, headers, body } = request;
   const mark = target.indexOf("?");
@@ -88,7 +87,7 @@ function messageOfQuery(query: string): Uint8Array | HttpResponse {
   if (found === undefined) return failure(400, "missing query parameter: dns");
   const text = found.slice(4);
   if (text.length > Math.ceil((dohQuestionOctetsMax * 4) / 3)) return failure(414, "the query is too long");
-  // Base64url without padding (RFC 8484 §6); one letter more than whole groups is half an octet.
+  // Unpadded base64url (RFC 8484 §6). One character after the last full group cannot encode a byte.
   if (!/^[A-Za-z0-9_-]*$/.test(text) || text.length % 4 === 1)
     return failure(400, "the dns parameter is not valid base64url");
   const message = new Uint8Array(Buffer.from(text, "base64url"));

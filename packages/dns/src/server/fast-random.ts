@@ -1,6 +1,6 @@
 import type { Random } from "@meridian/runtime";
 
-/** A quick generator for choices that need no secrecy (sfc32), seeded once from the runtime. */
+/** A fast, non-cryptographic random number generator (sfc32), seeded once from the runtime. */
 export class FastRandom {
   readonly #state: Int32Array;
 

@@ -1,7 +1,7 @@
 import type { RateLimitOptions } from "./rate-limit.ts";
 import type { TcpLimits } from "./tcp-sessions.ts";
 
-/** The values that a configuration may give an option: whole numbers in a range, or true and false. */
+/** The valid values of an option: integers in a range, or a boolean. */
 export type OptionRange = { readonly min: number; readonly max: number } | "boolean";
 
 /** Valid values of each response rate limiting option. */

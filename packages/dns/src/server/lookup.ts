@@ -34,21 +34,21 @@ import type { Response, Section } from "./response.ts";
 import type { ZoneIndex } from "./zone-index.ts";
 import { ZonesRead } from "./zones-read.ts";
 
-/** `localtargets-`, which no wildcard stands in for: these names are what a cluster says of itself. */
+/** Wildcards never match names with this prefix, because they report a cluster's own addresses. */
 const localTargets = Uint8Array.from("localtargets-", (character) => character.charCodeAt(0));
-/** The first label of the zone in which a cluster says the same for its peers to transfer. */
+/** The first label of the view zone, in which a cluster publishes its `localtargets-` names for peers to transfer. */
 export const viewLabelText = "_localtargets";
 const viewLabel = Uint8Array.from(viewLabelText, (character) => character.charCodeAt(0));
 
 /**
- * Answers a question from zones: RFC 1034 §4.3.2 with RFC 4592 (wildcards), RFC 6672 (DNAME) and RFC 6604 (the rcode is
- * that of the last step). A loop, never recursion; allocates nothing.
+ * Answers a query from the zones, following RFC 1034 §4.3.2 with RFC 4592 (wildcards), RFC 6672 (DNAME) and RFC 6604
+ * (the rcode is that of the last step). It is iterative and does not allocate.
  *
- * What it reads may be overwritten meanwhile by the thread that changes zones; whoever runs it asks `read.isCurrent`
- * afterwards, and runs it again if not.
+ * The writer thread may change a zone during a lookup. The caller must check `read.isCurrent` afterwards, and retry if
+ * it is false.
  */
 export class Lookup {
-  /** The zones that the answer is from. */
+  /** The zones that the current response was read from. */
   readonly read: ZonesRead = new ZonesRead();
   readonly #zones: ZoneIndex;
   readonly #response: Response;
@@ -59,7 +59,7 @@ export class Lookup {
   #type = 0;
   #overTcp = false;
   #bySubnet = false;
-  /** What the answer is to a rate limit, and the hash of the name that its account is for (`RateLimit`). */
+  /** The response class and name hash that select the `RateLimit` account. */
   limitClass: number = responseClass.positive;
   limitHash = 0;
 
@@ -82,7 +82,7 @@ export class Lookup {
     this.#addresses = new AdditionalAddresses(response, seed);
   }
 
-  /** Starts an answer: nothing was read for it yet. */
+  /** Resets the state for a new response. */
   begin(): void {
     this.read.begin();
     this.limitClass = responseClass.positive;
@@ -90,8 +90,8 @@ export class Lookup {
   }
 
   /**
-   * Writes the answer from one zone, and from those that a chain leads to; false where the zone is not ready, or nobody
-   * vouches any more for what a cluster says of itself.
+   * Writes the answer from a zone, and from any zones that an alias chain leads to. Returns false if the zone is not
+   * ready, or if the name needs the publication lease and that has expired.
    */
   run(view: ZoneView, query: Query, overTcp: boolean): boolean {
     const response = this.#response;
@@ -118,7 +118,7 @@ export class Lookup {
     return true;
   }
 
-  /** Looks up one name. True when a CNAME has led to another name, which is then to be looked up. */
+  /** Looks up the current name. Returns true if an alias leads to another name to look up. */
   #step(view: ZoneView): boolean {
     const { name, nameAt } = this.#chain;
     const type = this.#type;
@@ -138,7 +138,7 @@ export class Lookup {
       const top = topmostBreak(words, encloser, node);
       if (top !== 0) {
         if ((words[top + nodeWord.info]! & nodeFlag.cut) === 0) return this.#dnames.follow(view, top, type);
-        // The parent side owns the DS set at a cut (RFC 4035 §3.1.4.1); all else there is the child's.
+        // The parent is authoritative for the DS RRset at a cut (RFC 4035 §3.1.4.1). Anything else gets a referral.
         if (top !== node || type !== typeDs) return this.#refer(view, top);
       }
     }
@@ -164,8 +164,8 @@ export class Lookup {
   }
 
   /**
-   * Whether a set behind an alias is to be asked for on its own: it is chosen by the client's subnet, and the scope of such
-   * an answer would be taken for the alias's, too (RFC 7871 §7.2.1 advises to leave such chains to the resolver).
+   * Whether the resolver should query an alias target separately. If its RRset depends on the client subnet, the scope
+   * of the response would also apply to the alias. RFC 7871 §7.2.1 advises leaving such chains to the resolver.
    */
   #isForOthers(words: Int32Array, set: number): boolean {
     return this.#bySubnet && !this.#chain.isAtQuestion && (words[set]! & setFlag.geo) !== 0;
@@ -193,8 +193,8 @@ export class Lookup {
   }
 
   /**
-   * Whether what fits of a set is better than nothing: k8gb asks `localtargets-` names without EDNS, never comes back over
-   * TCP, and takes a truncated answer for all there is.
+   * Whether to send the part of an RRset that fits. k8gb queries `localtargets-` names without EDNS, never retries over
+   * TCP, and treats a truncated answer as complete.
    */
   #isPartOfUse(words: Int32Array, set: number): boolean {
     const type = words[set]! & 0xffff;
@@ -202,7 +202,7 @@ export class Lookup {
     return isAddress && !this.#overTcp && this.#chain.isAtQuestion && isLocalTargets(this.#chain.name);
   }
 
-  /** RFC 8482: over UDP the smallest set, so that ANY is no amplifier; over TCP all. */
+  /** Answers ANY with the smallest RRset over UDP, to prevent amplification (RFC 8482), and with all over TCP. */
   #answerAny(view: ZoneView, content: number): false {
     const { words } = view;
     const count = words[content + contentWord.info]! & 0xffff;
@@ -225,7 +225,7 @@ export class Lookup {
     if (cname === 0) return false;
     const base = this.#write(view, cname, "answer");
     const { words, octets } = view;
-    // A tailored CNAME has no known target: what follows would not hold for the same clients (RFC 7871 §7.2.1).
+    // A tailored CNAME has no fixed target, and the rest of the chain could have another scope (RFC 7871 §7.2.1).
     if (base < 0 || (words[cname]! & setFlag.targets) === 0) return false;
     const target = targetsAt(words, cname) + 1;
     const length = words[target]! >>> 16;
@@ -233,7 +233,7 @@ export class Lookup {
     return this.#chain.follow(octets, { start, length, at: base + (words[target]! & 0xffff) });
   }
 
-  /** RFC 1034 §4.2.1: the NS set of the cut, without AA, and the addresses below it that nobody else could tell. */
+  /** Writes a referral (RFC 1034 §4.2.1): the NS RRset of the cut and its glue, without the AA bit. */
   #refer(view: ZoneView, owner: number): false {
     const response = this.#response;
     const chain = this.#chain;
@@ -278,7 +278,9 @@ function isRedirected(type: number): boolean {
   return type !== typeCname && type !== typeAny && type !== typeRrsig && type !== typeNsec;
 }
 
-/** Names that are answered only while somebody vouches for them: `localtargets-*`, and the apex of their view. */
+/**
+ * Whether a name is answered only while the publication lease is held: `localtargets-*` and the apex of a view zone.
+ */
 function isVouchedFor(name: LookupName): boolean {
   return isLocalTargets(name) || isViewApex(name);
 }

@@ -17,25 +17,25 @@ import { extendedError, type OptRecord } from "./opt-record.ts";
 import type { Query } from "./query.ts";
 import type { RecordOrder } from "./record-order.ts";
 
-/** What a message came to that is not for this thread. */
+/** Returned instead of an rcode for a message that must be handled elsewhere. */
 export const notHere = -1;
 
-/** What only the thread can answer that has the zones. */
+/** Hooks that only the main thread, which owns the zones, provides. */
 export interface MainThread {
-  /** Whether messages that are more than a lookup are `deferred` all the same. */
+  /** Whether UPDATE, transfers and TSIG-signed messages are `deferred` to a request pipeline. */
   readonly defers: boolean;
-  /** Takes a NOTIFY whose question is of class IN and type SOA, and gives the rcode of its answer. */
+  /** Handles a NOTIFY of class IN and type SOA, and returns the rcode of the response. */
   notify(query: Query, client: DatagramClient): number;
 }
 
-/** What answers are made with: one of each for a thread, used again for every answer. */
+/** The per-thread objects that are reused for every response. */
 export interface AnswerParts extends AnswerSigningParts {
   readonly order: RecordOrder;
   readonly opt: OptRecord;
   readonly chaos: ChaosZone;
   readonly signing: AnswerSigning;
   readonly counters: Float64Array;
-  /** Absent: this thread is not the main one. */
+  /** `undefined` in worker threads. */
   readonly main: MainThread | undefined;
 }
 
@@ -44,8 +44,8 @@ const classChaos = 3;
 const classAny = 255;
 
 /**
- * Decides what any message comes to: fills the answer, save for OPT and header, and gives its response code or `notHere`. The
- * checks have an order, since each answer's rcode depends on which is first.
+ * Validates and dispatches any message. Writes the response, except for the OPT record and the header, and returns its
+ * rcode or `notHandled`. The order of the checks matters, because the first one that fails determines the rcode.
  */
 export class MessageDecision {
   readonly #parts: AnswerParts;
@@ -54,7 +54,7 @@ export class MessageDecision {
     this.#parts = parts;
   }
 
-  /** @param defers whether messages that are more than a lookup are `notHere` */
+  /** @param defers whether to return `notHandled` for UPDATE, transfers and TSIG-signed messages */
   decide(client: DatagramClient, defers: boolean): number {
     const { query, response, opt, allowance } = this.#parts;
     opt.extendedError = extendedError.none;
@@ -76,7 +76,7 @@ export class MessageDecision {
     if (query.signatureAt >= 0) return rcode.notAuth;
     if (asked === opcode.update) return this.#prohibited();
     if (questions === 0) {
-      // RFC 7873 §5.4: without a question a client asks for a cookie only.
+      // RFC 7873 §5.4: a query without a question only requests a server cookie.
       return asked === opcode.query && query.cookieAt >= 0 && opt.hasCookies ? rcode.noError : rcode.formErr;
     }
     if (asked === opcode.notify) return this.#takeNotify(client);
@@ -102,7 +102,7 @@ export class MessageDecision {
       return rcode.servFail;
     }
     if (query.dnssecOk) signing.sign(client);
-    // An answer for every class at once cannot be authoritative (RFC 1035 §6.2).
+    // A response to QCLASS ANY cannot be authoritative (RFC 1035 §6.2).
     if (query.class === classAny) response.authoritative = false;
     return response.rcode;
   }

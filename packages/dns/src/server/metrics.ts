@@ -6,22 +6,22 @@ import type { QueryLog } from "./query-log.ts";
 import { responseClassNames, type RateLimit } from "./rate-limit.ts";
 import type { DnsServer } from "./serve-dns.ts";
 
-/** Whose numbers are told. What is absent has no series. */
+/** The components to export metrics for. An omitted component has no series. */
 export interface DnsMetricsSources {
   readonly authority: Authority;
   readonly server: Pick<DnsServer, "counters">;
   readonly rateLimit?: RateLimit;
   readonly queryLog?: QueryLog;
-  /** Numbers of the threads that answer datagrams, summed (`UdpWorkers`). */
+  /** Returns the summed counters of the UDP worker threads (`UdpWorkers`). */
   readonly threads?: () => ThreadCounters;
-  /** Of a `GeoSource`. */
+  /** Returns the status of a `GeoSource`. */
   readonly geo?: () => GeoStatus;
-  /** The tags of weighted groups (`WeightedGroup`) whose answers are told of. */
+  /** Returns the `WeightedGroup` tags for which weighted responses are exported. */
   readonly geoTags?: () => Iterable<string>;
   readonly parts?: PartCounters;
 }
 
-/** Parts beside the server, each with counters by outcome. */
+/** Optional components, each with counters by outcome. */
 export interface PartCounters {
   /** An `UpdateServer`. */
   readonly updates?: Counted<"applied" | "unchanged" | "refused">;
@@ -39,7 +39,7 @@ interface Counted<Outcome extends string> {
   readonly counters: Readonly<Record<Outcome, number>>;
 }
 
-/** What happened to datagrams in threads, since the start. */
+/** Cumulative datagram counters of the worker threads. */
 export interface ThreadCounters {
   readonly received: number;
   readonly answered: number;
@@ -49,8 +49,8 @@ export interface ThreadCounters {
 }
 
 /**
- * Registers the metrics of a DNS server, all named `meridian_dns_*`. They are read when they are scraped, so answering pays
- * nothing for them; their labels are transports, response codes, classes and zones served, never names that clients ask.
+ * Registers the metrics of a DNS server, all named `meridian_dns_*`. They are collected at scrape time, so they add no
+ * cost to queries. Labels hold values such as transports, rcodes and served zones, never query names.
  */
 export function registerDnsMetrics(registry: Registry, sources: DnsMetricsSources): void {
   const { authority, server, rateLimit, queryLog, threads, geo, geoTags, parts } = sources;
@@ -71,7 +71,7 @@ export function registerDnsMetrics(registry: Registry, sources: DnsMetricsSource
   );
   metrics.counter("meridian_dns_responses_total", "DNS responses, by response code.", {
     label: "rcode",
-    // Few of the codes ever occur; those that did not have no series.
+    // Most rcodes never occur, so omit those with a count of 0.
     values: () =>
       [...authority.counters.rcodes]
         .map((count, rcode) => [rcodeToText(rcode), count] as const)
@@ -269,7 +269,7 @@ function registerRateLimit(metrics: ScrapedMetrics, rateLimit: RateLimit): void 
 type Values =
   (() => number) | { readonly label: string; readonly values: () => (readonly [string, number])[] };
 
-/** Metrics whose values are those of other counters at the moment of the scrape. */
+/** Registers metrics whose values are read from other counters at scrape time. */
 class ScrapedMetrics {
   readonly #registry: Registry;
 
@@ -284,7 +284,7 @@ class ScrapedMetrics {
       labelNames: labelsOf(values),
       registers: [this.#registry],
       collect: () => {
-        // A counter of this library only counts up from what it has; what it had is the last scrape.
+        // A prom-client counter can only be incremented, so clear the value of the last scrape first.
         counter.reset();
         for (const [labels, value] of seriesOf(values)) counter.inc(labels, value);
       },

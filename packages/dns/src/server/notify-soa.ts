@@ -5,8 +5,8 @@ import { readName } from "../message/wire-name.ts";
 import { foldName, nameToText } from "../name/name.ts";
 
 /**
- * Reads the zone of a NOTIFY and, where `answersAt` is the place of a record, the SOA there (RFC 1996 §3.7). An SOA
- * that is malformed or of another name is no SOA: it would only have been a hint.
+ * Reads the zone name of a NOTIFY and, unless `answersAt` is negative, the SOA at that offset (RFC 1996 §3.7). The SOA
+ * is only advisory, so it is ignored if it is malformed or has another owner.
  */
 export function readNotifySoa(
   message: Uint8Array,
@@ -18,7 +18,7 @@ export function readNotifySoa(
     const reader = new OctetReader(message, answersAt);
     const owner = nameToText(foldName(readName(reader)));
     const type = reader.uint16();
-    // Class, TTL and length.
+    // Skip CLASS, TTL and RDLENGTH.
     reader.take(8);
     if (type !== typeSoa || owner !== zone) return { zone };
     const mname = nameToText(foldName(readName(reader)));

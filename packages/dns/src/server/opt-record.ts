@@ -6,10 +6,10 @@ import { optionCode, optOctets, type Query } from "./query.ts";
 import type { Response } from "./response.ts";
 import { cookieOctets, type ServerCookie } from "./server-cookie.ts";
 
-/** RFC 8467 §4.1: padded answers are multiples of this. */
+/** Responses are padded to a multiple of this size (RFC 8467 §4.1). */
 const paddingBlock = 468;
 
-/** What we say about ourselves in OPT records. */
+/** The server's values for OPT records. */
 export interface OptSettings {
   readonly payloadSize: number;
   readonly serverId: Uint8Array | undefined;
@@ -27,12 +27,12 @@ export const extendedError = {
 } as const;
 
 /**
- * Writes the OPT record of answers (RFC 6891): there if and only if the question had one, with our version and none of
- * the options that we do not know. Its size is known beforehand, so that no answer grows over its limit.
+ * Writes the OPT record of a response (RFC 6891), which has one only if the query did. It carries our EDNS version and
+ * never echoes unknown options. Its size is reserved in advance, so that the response stays within its limit.
  */
 export class OptRecord {
   extendedError = -1;
-  /** Said to stream clients that ask for keepalive (RFC 7828). */
+  /** The idle timeout advertised in the TCP keepalive option (RFC 7828). */
   tcpIdleMs = 30_000;
   readonly #settings: OptSettings;
 
@@ -48,7 +48,7 @@ export class OptRecord {
     return this.#settings.cookie;
   }
 
-  /** How many octets `write` will take at most; extended errors come only with empty answers and are left out. */
+  /** Returns the space to reserve for `write`. Extended errors are not counted, as only empty responses have them. */
   sizeFor(query: Query, overTcp: boolean): number {
     if (!query.hasOpt) return 0;
     const { serverId, cookie } = this.#settings;
@@ -80,9 +80,9 @@ export class OptRecord {
     output[at + 10] = 0;
     response.at = at + optOctets;
     response.additional++;
-    // RFC 6891 §6.1.3: a BADVERS answer speaks of the version only.
+    // A BADVERS response carries only the version, without options (RFC 6891 §6.1.3).
     if (context.isBadVersion) return;
-    // By far the most questions have no options, and so no answers.
+    // Fast path: most queries have no options, so their responses need none.
     if (query.hasOptions || this.extendedError >= 0) this.#writeOptions(query, response, context);
     const length = response.at - at - optOctets;
     output[at + 9] = length >>> 8;
@@ -106,7 +106,7 @@ export class OptRecord {
       at = writeOptionHead(output, at, { code: optionCode.clientSubnet, length: query.subnetLength });
       for (let index = 0; index < query.subnetLength; index++)
         output[at + index] = query.input[query.subnetAt + index]!;
-      // 0 where the answer does not depend on the subnet, so that it holds for all (RFC 7871 §7.2.1).
+      // Scope 0 means that the answer is valid for all subnets (RFC 7871 §7.2.1).
       output[at + 3] = context.scope;
       at += query.subnetLength;
     }
@@ -128,7 +128,7 @@ export class OptRecord {
       output[at++] = this.extendedError;
     }
     const { transport } = context.client;
-    // RFC 7830 §3: only where nobody on the way can read the answer, so that its size may be hidden, too.
+    // Padding hides the size of a response, which is useful only on encrypted transports (RFC 7830 §3).
     if (query.wantsPadding && (transport === "tls" || transport === "https")) {
       const length = paddingBlock - ((at + 4) % paddingBlock || paddingBlock);
       if (at + 4 + length <= output.length) {
@@ -141,20 +141,20 @@ export class OptRecord {
   }
 }
 
-/** What the record depends on besides the question. One object is used for all answers. */
+/** The inputs of the OPT record other than the query. One object is reused for all responses. */
 export interface OptContext {
   /** The upper 8 bits of the response code. */
   extendedRcode: number;
   isBadVersion: boolean;
-  /** Prefix length around the client subnet that the answer holds for. */
+  /** The ECS scope prefix length. */
   scope: number;
-  /** The zone that the question is of, where the answer is from it. */
+  /** The zone of the QNAME, if the response comes from it. */
   zone: ZoneView | undefined;
   overTcp: boolean;
   client: DatagramClient;
 }
 
-/** When secondaries should give the zone up (RFC 7314), and its serial (RFC 9660): both stand at the end of the SOA. */
+/** Writes the EXPIRE (RFC 7314) and ZONEVERSION (RFC 9660) options, using the fields at the end of the SOA. */
 function writeZoneOptions(
   query: Query,
   output: Uint8Array,

@@ -1,15 +1,15 @@
-/** As many as a batch of datagrams has. */
+/** The size of a datagram batch. */
 const viewsMax = 64;
 
 /**
- * Views over buffers that come again and again, mostly in the same order: making one takes as long as half an answer.
+ * Caches a `DataView` for each output buffer, because creating one takes half as long as answering a query. The buffers
+ * recur, mostly in the same order.
  */
 export class OutputViews {
   readonly #outputs: Uint8Array[] = [];
   readonly #views: DataView[] = [];
   #next = 0;
 
-  /** A view over the same octets. */
   over(output: Uint8Array): DataView {
     const outputs = this.#outputs;
     let index = this.#next;

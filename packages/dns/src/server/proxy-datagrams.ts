@@ -3,8 +3,9 @@ import { ProxyHeader } from "./proxy-header.ts";
 import type { ProxySources } from "./proxy-sources.ts";
 
 /**
- * Wraps an answering function, so that what comes from a proxy is answered as from its client: in limits, cookies, subnets
- * and logs. A datagram of a proxy without a whole header gets silence; the answer leaves without one.
+ * Wraps an answer function with PROXY protocol v2 support. A datagram from a proxy is attributed to the original client
+ * for rate limits, cookies, geo answers and logs. It is dropped if it lacks a complete header. Responses have no
+ * header.
  */
 export function answerProxied(answer: AnswerDatagram, sources: ProxySources): AnswerDatagram {
   if (sources.none) return answer;

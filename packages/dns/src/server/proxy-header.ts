@@ -1,37 +1,36 @@
-/** The longest header taken, with its TLVs. */
+/** The maximum header size, including TLVs. */
 export const proxyHeaderOctetsMax = 512;
 
 const signature = Uint8Array.of(0x0d, 0x0a, 0x0d, 0x0a, 0x00, 0x0d, 0x0a, 0x51, 0x55, 0x49, 0x54, 0x0a);
 const fixedOctets = 16;
 const commandLocal = 0x20;
 const commandProxy = 0x21;
-/** Octets of both addresses and both ports, by address family. */
+/** Size of the address block (both addresses and both ports), by address family. */
 const addressOctets = { 1: 12, 2: 36 } as const;
-/** Octets of `::ffff:`, by which a proxy that listens to both families has IPv4 clients (RFC 4291 §2.5.5.2). */
+/** Size of the `::ffff:` prefix with which a dual-stack proxy reports IPv4 clients (RFC 4291 §2.5.5.2). */
 const mappedPrefixOctets = 12;
 const transportStream = 1;
 const transportDatagram = 2;
 
 /**
- * Reads PROXY protocol v2 headers in place. One object is used for all: the fields hold until the next `read`.
- *
- * Source: the PROXY protocol, version 2, §2.2.
+ * Parses PROXY protocol v2 headers (§2.2 of the specification) in place. The object is reused, so its fields are valid
+ * until the next `read`.
  */
 export class ProxyHeader {
-  /** Octets of the header; what it precedes starts behind them. */
+  /** Length of the header, which is also the offset of the payload. */
   length = 0;
-  /** Whether the proxy speaks for itself (LOCAL): the peer is then the client. */
+  /** Whether the command is LOCAL, in which case the proxy itself is the client. */
   local = false;
-  /** Where the client's address starts in the octets read, and how long it is; ::ffff:a.b.c.d is IPv4. */
+  /** Offset of the client address in the input. An IPv4-mapped address is reported as IPv4. */
   addressAt = 0;
   addressOctets: 4 | 16 = 4;
   port = 0;
 
   /**
-   * Reads the header at `octets[at]`.
+   * Parses the header at `octets[at]`.
    *
-   * @returns `ok`; `short` when more octets are needed, never for more than 512 in all; `bad` when it is no header that is
-   *   meant for this transport
+   * @returns `ok`; `short` if more bytes are needed (never over 512 in total); `bad` if the header is invalid or is for
+   * another transport
    */
   // oxlint-disable-next-line max-params -- an options object per datagram would be the hot path's only allocation
   read(
@@ -51,7 +50,7 @@ export class ProxyHeader {
     this.length = fixedOctets + dataOctets;
     if ((command !== commandLocal && command !== commandProxy) || this.length > proxyHeaderOctetsMax)
       return "bad";
-    // What LOCAL says of addresses is to be passed over, whatever it is.
+    // The address block of a LOCAL header must be ignored.
     this.local = command === commandLocal;
     if (!this.local) {
       const expected = transport === "stream" ? transportStream : transportDatagram;

@@ -2,14 +2,14 @@ import type { DatagramClient } from "@meridian/runtime";
 import { DnsError } from "../dns-error.ts";
 import { isInNetwork, networkFromText, type GeoNetwork } from "../geo/geo-network.ts";
 
-/** The networks whose hosts speak for others: from them a PROXY header is required, from all others it is no message. */
+/** The networks of trusted proxies. A PROXY header is required from them, and is not recognized from other sources. */
 export class ProxySources {
   readonly #networks: readonly GeoNetwork[];
 
   /**
-   * Takes networks as `10.0.0.0/8` or `2001:db8::/32`, or single addresses.
+   * Accepts CIDR ranges, such as `10.0.0.0/8` or `2001:db8::/32`, and single addresses.
    *
-   * @throws DnsError `BadRecord` for a text that is none
+   * @throws DnsError `BadRecord` for an invalid entry
    */
   constructor(networks: readonly string[]) {
     this.#networks = networks.map((text) => {

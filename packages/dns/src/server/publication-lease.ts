@@ -1,12 +1,12 @@
 import type { Clock } from "@meridian/runtime";
 
-/** Until when, in shared memory, so that threads see the end even where the thread that renews it hangs. */
+/** The expiry time is in shared memory, so that workers see the lease expire even if the renewing thread hangs. */
 const octets = 8;
 
 /**
- * Who feeds the names that begin with `localtargets-`, and the zones `_localtargets.*`, holds this lease and renews it; once
- * it is over those names and the apexes of those zones are answered SERVFAIL, in every thread, since nobody knows any more whether they are true. All else is answered as before. A lease
- * that nobody ever took never ends.
+ * A lease that the publisher of `localtargets-*` names and `_localtargets.*` zones renews periodically. After it
+ * expires, every thread answers SERVFAIL for those names and for the apexes of those zones, because the data may be
+ * stale. Other names are unaffected. The lease does not expire until it has been renewed once.
  */
 export class PublicationLease {
   readonly memory: SharedArrayBuffer;
@@ -20,7 +20,7 @@ export class PublicationLease {
     if (memory === undefined) this.#until[0] = Number.POSITIVE_INFINITY;
   }
 
-  /** Holds for so long from now on. */
+  /** Sets the lease to expire `ms` milliseconds from now. */
   renew(ms: number): void {
     this.#until[0] = this.#clock.monotonicMs() + ms;
   }

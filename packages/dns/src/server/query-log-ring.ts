@@ -2,35 +2,35 @@ import { deferred, type AnswerDatagram, type DatagramClient } from "@meridian/ru
 import { headerOctets } from "../message/header.ts";
 import { typeOpt } from "../message/type-numbers.ts";
 
-/** A ring that one thread fills and another empties. It can be sent to a worker. */
+/** The shared state of a single-producer, single-consumer ring buffer. It can be sent to a worker. */
 export interface SharedQueryLogRing {
   readonly memory: SharedArrayBuffer;
-  /** One of so many answers is noted. */
+  /** The sampling interval: one in this many queries is recorded. */
   readonly every: number;
 }
 
-/** One answered question, as it was noted. */
+/** A recorded query and its result. */
 export interface QueryNote {
   readonly timeMs: number;
   readonly transport: DatagramClient["transport"];
   readonly client: Uint8Array;
   readonly port: number;
-  /** The header of the question. */
+  /** The header of the query. */
   readonly asked: Uint8Array;
-  /** Name, type and class as sent; empty where there is no whole question. */
+  /** QNAME, QTYPE and QCLASS as received. Empty if the question is missing or incomplete. */
   readonly question: Uint8Array;
-  /** Third and fourth octet of the answer's header. */
+  /** The third and fourth octets of the response header. */
   readonly flags: number;
-  /** The response code with the bits that OPT has of it (RFC 6891 §6.1.3). */
+  /** The extended rcode, including the bits from the OPT record (RFC 6891 §6.1.3). */
   readonly rcode: number;
-  /** 0 is silence; -1 an answer that is made elsewhere. */
+  /** The length of the response: 0 if the query was dropped, -1 if it was deferred. */
   readonly answerOctets: number;
 }
 
 const slots = 4_096;
 /**
- * Time 8, answer octets 4, port 2, flags 2, transport 1, address length 1, question length 2, address 16, response code 2,
- * then the message.
+ * Slot layout, in bytes: time 8, response length 4, port 2, flags 2, transport 1, address length 1, message length 2,
+ * address 16, rcode 2, then the message.
  */
 const fixedOctets = 38;
 const messageOctetsMax = 282;
@@ -38,13 +38,12 @@ const slotOctets = fixedOctets + messageOctetsMax;
 const transports = ["udp", "tcp", "tls", "https"] as const;
 
 /**
- * Notes answered questions where nobody has to wait for them: in a ring of fixed slots. When the reader is too slow, notes
- * are lost and counted, and answering goes on. Of the message only header and question are noted, so that no client
- * subnet, cookie or signature can reach a log.
+ * Records queries in a non-blocking ring buffer with fixed-size slots. If the reader falls behind, entries are dropped
+ * and counted. Only the header and question are copied, so no client subnet, cookie or signature can reach a log.
  */
 export class QueryLogRing {
   readonly shared: SharedQueryLogRing;
-  /** Notes made, notes read and notes lost, each modulo 2^32. */
+  /** The numbers of entries written, read and dropped, each modulo 2^32. */
   readonly #counters: Int32Array;
   readonly #octets: Uint8Array;
   readonly #view: DataView;
@@ -61,14 +60,14 @@ export class QueryLogRing {
     return new QueryLogRing({ memory: new SharedArrayBuffer(16 + slots * slotOctets), every: options.every });
   }
 
-  /** Notes lost since the start, modulo 2^32. */
+  /** The number of entries dropped since startup, modulo 2^32. */
   get lost(): number {
     return Atomics.load(this.#counters, 2) >>> 0;
   }
 
   /**
-   * Wraps an answering function, so that its answers are noted. `nowMs` is the wall clock. With `passesOn`, what is deferred
-   * goes to another thread and is noted there.
+   * Wraps an answer function so that its queries are recorded. `nowMs` is the wall clock. With `passesOn`, deferred
+   * messages are skipped, because the thread that handles them records them.
    */
   noting(
     answer: AnswerDatagram,
@@ -102,7 +101,7 @@ export class QueryLogRing {
     };
   }
 
-  /** Takes the oldest note out. */
+  /** Removes and returns the oldest entry. */
   take(): QueryNote | undefined {
     const counters = this.#counters;
     const read = Atomics.load(counters, 1);
@@ -125,7 +124,7 @@ export class QueryLogRing {
     return note;
   }
 
-  /** Where the next note goes, or -1 when the ring is full. */
+  /** Returns the offset of the next free slot, or -1 if the ring is full. */
   #claim(): number {
     const written = Atomics.load(this.#counters, 0);
     if (((written - Atomics.load(this.#counters, 1)) | 0) >= slots) {
@@ -136,12 +135,14 @@ export class QueryLogRing {
   }
 }
 
-/** The counters wrap at 2^32, of which the number of slots is a divisor. */
+/** The slot count divides 2^32, so the mapping stays continuous when a counter wraps. */
 function slotAt(counter: number): number {
   return ((counter >>> 0) % slots) * slotOctets;
 }
 
-/** The response code of an answer; only those without records have one that needs OPT, which is then behind the question. */
+/**
+ * Returns the extended rcode. Only responses without records use the upper bits, so OPT directly follows the question.
+ */
 function rcodeOf(answer: Uint8Array, questionEndsAt: number): number {
   const low = answer[3]! & 15;
   for (let at = 6; at < 10; at++) if (answer[at] !== 0) return low;
@@ -149,7 +150,7 @@ function rcodeOf(answer: Uint8Array, questionEndsAt: number): number {
   return isOpt ? (answer[questionEndsAt + 5]! << 4) | low : low;
 }
 
-/** The offset behind the first question, or behind the header where there is no whole one. */
+/** Returns the offset after the first question, or after the header if there is no complete question. */
 function questionEnd(input: Uint8Array, start: number, end: number): number {
   const limit = Math.min(end, start + messageOctetsMax);
   const questionAt = start + headerOctets;

@@ -3,20 +3,25 @@ import { rcodeToText, typeToText } from "../message/codes.ts";
 import { nameToAbsoluteText } from "../name/name.ts";
 import { QueryLogRing, type QueryNote } from "./query-log-ring.ts";
 
-/** What to log of each question, and how. */
+/** The destination, format and sampling rate of a `QueryLog`. */
 export interface QueryLogOptions {
-  /** Takes whole lines. While it is busy, notes wait in a ring of 4,096; what does not fit is lost and counted. */
+  /**
+   * Writes complete lines. Meanwhile, up to 4,096 entries per thread are buffered. Further ones are counted as lost.
+   */
   readonly write: (lines: string) => Promise<void>;
-  /** `json`: one object a line; `text`: time, transport, client, question, response code, flags, octets. Default `json`. */
+  /**
+   * `json` writes one object per line. `text` writes time, transport, client, opcode, question, rcode, flags and size.
+   * Default `json`.
+   */
   readonly format?: "json" | "text";
-  /** The share of answers that is logged, above 0 and up to 1: every so-manieth. Default 1. */
+  /** The fraction of queries to log, above 0 and up to 1. For example, 0.1 logs every tenth query. Default 1. */
   readonly rate?: number;
 }
 
-/** Numbers of the log; they only rise. */
+/** Cumulative line counts of a `QueryLog`. */
 export interface QueryLogCounters {
   readonly written: number;
-  /** Not written, since the ring was full or writing failed. */
+  /** Lines lost because a buffer was full or a write failed. */
   readonly lost: number;
 }
 
@@ -24,8 +29,8 @@ const drainMs = 100;
 const linesMax = 1_000;
 
 /**
- * Logs questions and what became of them. Answering never waits for it, and without a log nothing of it runs. Logs no
- * client subnet, cookie, signature or content of an answer.
+ * Logs queries and their results. Logging never blocks a response, and costs nothing when it is disabled. Client
+ * subnets, cookies, signatures and response records are never logged.
  */
 export class QueryLog implements AsyncDisposable {
   readonly #runtime: Runtime;
@@ -50,19 +55,19 @@ export class QueryLog implements AsyncDisposable {
     return { written: this.#written, lost };
   }
 
-  /** A ring of one more thread that answers. It stays with the log, so that a restarted thread goes on with it. */
+  /** Creates the ring buffer for another answering thread. The log keeps it, so a restarted thread can reuse it. */
   addRing(): QueryLogRing {
     const ring = QueryLogRing.create({ every: this.#every });
     this.#rings.push(ring);
     return ring;
   }
 
-  /** Wraps this thread's answering function. */
+  /** Wraps this thread's answer function so that its queries are logged. */
   noting(answer: AnswerDatagram): AnswerDatagram {
     return this.addRing().noting(answer, { nowMs: () => this.#runtime.clock.now() });
   }
 
-  /** Writes what is left. */
+  /** Flushes the remaining entries. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop?.();
     await this.#writing;
@@ -71,7 +76,7 @@ export class QueryLog implements AsyncDisposable {
 
   #schedule(): void {
     this.#stop = this.#runtime.clock.after(drainMs, () => {
-      // One write at a time: a slow sink must not gather them.
+      // Only one write at a time, so that writes do not pile up behind a slow sink.
       if (this.#idle) this.#writing = this.#writeAll();
       this.#schedule();
     });
@@ -83,7 +88,7 @@ export class QueryLog implements AsyncDisposable {
     this.#idle = true;
   }
 
-  /** Writes up to `linesMax` lines; false when there was less. */
+  /** Writes up to `linesMax` lines. Returns true if more may be waiting. */
   async #writeOnce(): Promise<boolean> {
     const lines: string[] = [];
     for (const ring of this.#rings) {

@@ -2,10 +2,9 @@ import { headerOctets } from "../message/header.ts";
 import { typeAny, typeMetaMin, typeOpt, typeTsig } from "../message/type-numbers.ts";
 import { LookupName } from "../name/lookup-name.ts";
 
-/** What reading a message came to. */
 export type QueryVerdict = "ok" | "malformed";
 
-/** The EDNS options that are known here. */
+/** The supported EDNS option codes. */
 export const optionCode = {
   nsid: 3,
   clientSubnet: 8,
@@ -17,25 +16,25 @@ export const optionCode = {
   zoneVersion: 19,
 } as const;
 
-/** An OPT record without options. */
+/** Size of an OPT record without options. */
 export const optOctets = 11;
 
 /**
- * A received message, read in place. One object is used again for every message: nothing is allocated, and every
- * offset is checked against the message's end before it is read.
+ * A received message, parsed in place. The object is reused for every message, so parsing does not allocate. Every
+ * offset is checked against the end of the message before it is read.
  */
 export class Query {
   input: Uint8Array = new Uint8Array();
-  /** Over `input`, where it is read not for the first time: a buffer that comes once is read sooner than this is made. */
+  /** A view of `input`, created only when a buffer recurs. For a one-off buffer, it costs more than it saves. */
   view: DataView | undefined;
-  /** Where the message starts in `input`, and its end. */
+  /** The bounds of the message in `input`. */
   start = 0;
   end = 0;
-  /** The first question's name, folded. */
+  /** The QNAME of the first question, in lowercase. */
   readonly name: LookupName;
-  /** Whether a question was read whole, so that it can be repeated in the answer. */
+  /** Whether a complete question was read, so that the response can echo it. */
   hasQuestion = false;
-  /** Octets of the question with type and class. */
+  /** Length of the question, including QTYPE and QCLASS. */
   questionLength = 0;
   type = 0;
   class = 0;
@@ -47,7 +46,7 @@ export class Query {
   version = 0;
   payloadSize = 0;
   dnssecOk = false;
-  /** The CO flag: NXDOMAIN may be said of a name whose absence is signed (RFC 9824 §5.1). */
+  /** The CO flag: the client accepts NXDOMAIN with compact denial (RFC 9824 §5.1). */
   compactOk = false;
   /** Whether OPT has any options. */
   hasOptions = false;
@@ -62,19 +61,19 @@ export class Query {
   /** Where the CLIENT-SUBNET option's data starts, or -1. */
   subnetAt = -1;
   subnetLength = 0;
-  /** Where the TSIG record starts and where behind its name, or -1. */
+  /** Offsets of the TSIG record and of the fields after its name, or -1. */
   signatureAt = -1;
   signatureFieldsAt = -1;
 
   readonly #readsSubnet: boolean;
 
-  /** With `ednsSubnet` false a client subnet is an option like those that nobody knows. */
+  /** If `ednsSubnet` is false, the client subnet option is ignored like an unknown option. */
   constructor(seed: number, { ednsSubnet }: { readonly ednsSubnet: boolean } = { ednsSubnet: true }) {
     this.name = new LookupName(seed);
     this.#readsSubnet = ednsSubnet;
   }
 
-  /** Points at a message of at least 12 octets and forgets the one before. */
+  /** Resets the state for a new message, which must be at least 12 octets long. */
   open(input: Uint8Array, start: number, length: number): void {
     if (input === this.input) this.view ??= new DataView(input.buffer, input.byteOffset, input.byteLength);
     else this.#change(input);
@@ -99,9 +98,9 @@ export class Query {
   }
 
   /**
-   * As `open`, `readQuestion` and `readSections` in one, for the questions that are by far the most: an ordinary type of class
-   * IN, and no other record than an OPT record with no option but a cookie. False, and the message is to be opened as any other, where
-   * it is none of them.
+   * Fast path that combines `open`, `readQuestion` and `readSections` for the most common queries: an ordinary type in
+   * class IN, with at most an OPT record whose only option is a cookie. Returns false for any other message, which the
+   * caller must then `open` again.
    */
   openPlain(input: Uint8Array, start: number, length: number): boolean {
     const end = start + length;
@@ -135,7 +134,7 @@ export class Query {
     this.view = undefined;
   }
 
-  /** Reads an OPT record without options or with a cookie only; false, and nothing is read, where something else follows. */
+  /** Reads an OPT record that has no options or only a cookie. For anything else, returns false and changes nothing. */
   #readPlainOpt(at: number): boolean {
     const { input, end } = this;
     const dataAt = at + optOctets;
@@ -179,14 +178,14 @@ export class Query {
     return "ok";
   }
 
-  /** Reads all other sections, and with them OPT and TSIG. */
+  /** Reads the remaining sections, including the OPT and TSIG records. */
   readSections(): QueryVerdict {
     this.answerCount = this.count(6);
     const others = this.answerCount + this.count(8);
     const additional = this.count(10);
     const total = others + additional;
     let at = this.answersAt;
-    // By far the most queries end here or with one OPT record.
+    // Most queries end here or after one OPT record.
     if (total === 0) return "ok";
     const { input, end } = this;
     if (total === 1 && additional === 1 && this.#readPlainOpt(at)) return "ok";
@@ -203,7 +202,7 @@ export class Query {
         if (index < others || this.hasOpt || input[recordAt] !== 0) return "malformed";
         if (!this.#readOpt(at, dataEnd)) return "malformed";
       } else if (type === typeTsig) {
-        // RFC 8945 §5.1: the last record of the additional section.
+        // RFC 8945 §5.1: TSIG must be the last record of the additional section.
         if (index < others || index !== total - 1 || dataEnd !== end) return "malformed";
         this.signatureAt = recordAt;
         this.signatureFieldsAt = at;
@@ -213,7 +212,7 @@ export class Query {
     return "ok";
   }
 
-  /** The offset behind a name that may be compressed, or -1. A pointer ends it, so nothing is followed. */
+  /** Returns the offset after a possibly compressed name, or -1 if it is invalid. Does not follow pointers. */
   #skipName(from: number): number {
     const { input, end, start } = this;
     for (let at = from; at < end;) {
@@ -246,7 +245,7 @@ export class Query {
     return true;
   }
 
-  /** What stands where class and TTL stand in other records (RFC 6891 §6.1.3). */
+  /** Reads the values that OPT stores in the CLASS and TTL fields (RFC 6891 §6.1.3). */
   #readOptFields(at: number): void {
     const { input } = this;
     this.hasOpt = true;
@@ -263,7 +262,7 @@ export class Query {
         this.wantsServerId = true;
         return true;
       case optionCode.cookie:
-        // RFC 7873 §5.3: only the first counts.
+        // RFC 7873 §5.3: only the first COOKIE option is used.
         if (this.cookieAt >= 0) return true;
         this.cookieAt = at;
         this.cookieLength = length;
@@ -291,7 +290,7 @@ export class Query {
     }
   }
 
-  /** RFC 7871 §6: family, prefix, scope 0, and exactly as many octets as the prefix needs, the rest of the last one zero. */
+  /** Validates an ECS option (RFC 7871 §6): a known family, scope 0, and a minimal address with zero padding bits. */
   #isSubnet(at: number, length: number): boolean {
     const { input } = this;
     if (length < 4) return false;
@@ -306,7 +305,7 @@ export class Query {
   }
 }
 
-/** RFC 7873 §4: 8 octets of the client, and 8 to 32 of the server if it has any. */
+/** RFC 7873 §4: an 8-octet client cookie, optionally followed by a server cookie of 8 to 32 octets. */
 function isCookieLength(octets: number): boolean {
   return octets === 8 || (octets >= 16 && octets <= 40);
 }

@@ -1,26 +1,26 @@
-/** How much of the same a server answers to one network (response rate limiting). */
+/** The settings of response rate limiting (RRL), which limits similar responses to one client network. */
 export interface RateLimitOptions {
-  /** Answers each second for each prefix, class and name. Default 1,000. */
+  /** Responses per second for each client prefix, response class and name. Default 1,000. */
   readonly perSecond?: number;
-  /** Errors each second for each prefix: FORMERR, REFUSED, SERVFAIL and their like. Default 50. */
+  /** Error responses, such as FORMERR, REFUSED and SERVFAIL, per second for each client prefix. Default 50. */
   readonly errorsPerSecond?: number;
-  /** Every so-manieth limited answer leaves empty with TC, so that a real client comes by TCP; 0 drops all. Default 2. */
+  /** Every nth limited response is sent empty with TC, so that real clients retry over TCP. 0 drops all. Default 2. */
   readonly slip?: number;
-  /** Clients of one prefix of this many bits count as one. Default 24. */
+  /** The prefix length by which IPv4 clients are grouped. Default 24. */
   readonly ipv4PrefixBits?: number;
-  /** Default 56. */
+  /** The prefix length by which IPv6 clients are grouped. Default 56. */
   readonly ipv6PrefixBits?: number;
-  /** Accounts held at once, rounded up to a power of two. 16 octets each. Default 65,536. */
+  /** The number of accounts in the table, rounded up to a power of two. Each takes 16 bytes. Default 65,536. */
   readonly accountsMax?: number;
-  /** Counts what it would limit, and lets it pass. Default false. */
+  /** Counts the responses that would be limited, but still sends them. Default false. */
   readonly logOnly?: boolean;
-  /** Lets 127.0.0.0/8 and ::1 pass, which nobody can forge from outside. Default true. */
+  /** Exempts 127.0.0.0/8 and ::1, which cannot be spoofed from outside. Default true. */
   readonly exemptLoopback?: boolean;
 }
 
 /**
- * What an answer is to the limit, and which name its account is for: the question's name for `positive`, the zone's for
- * `nodata` and `nxdomain`, the cut's for `referral`, the wildcard's for `wildcard`, none for `error`.
+ * The response classes. Each keys its accounts by a different name: the QNAME for `positive`, the zone for `nodata` and
+ * `nxdomain`, the zone cut for `referral`, the wildcard for `wildcard`, and none for `error`.
  */
 export const responseClass = {
   positive: 0,
@@ -31,27 +31,27 @@ export const responseClass = {
   error: 5,
 } as const;
 
-/** The class by name, in the order of its number. */
+/** The class names, indexed by class number. */
 export const responseClassNames: readonly string[] = Object.keys(responseClass);
 
-/** What becomes of an answer: sent, sent empty with TC, or not sent. */
+/** Whether a response is sent, sent empty with TC, or dropped. */
 export const rateVerdict = { pass: 0, slip: 1, drop: 2 } as const;
 
-/** The client as `check` needs it; a `DatagramClient` is one. */
+/** The part of a `DatagramClient` that `check` needs. */
 export interface LimitedClient {
   /** An IPv4 address is in the first 4 octets. */
   readonly octets: Uint8Array;
   readonly octetCount: 4 | 16;
 }
 
-/** One table for all threads of a server. It can be sent to a worker. */
+/** The rate limit table that all threads of a server share. It can be sent to a worker. */
 export interface SharedRateLimit {
   readonly options: Required<RateLimitOptions>;
   readonly seed: number;
   readonly memory: SharedArrayBuffer;
 }
 
-/** Answers limited since the start, by class; they only rise. */
+/** Cumulative counts of limited responses, indexed by response class. */
 export interface RateLimitCounters {
   readonly slipped: readonly number[];
   readonly dropped: readonly number[];
@@ -68,18 +68,19 @@ const defaults: Required<RateLimitOptions> = {
   exemptLoopback: true,
 };
 
-/** An account may be used up to this far ahead: so many answers in a row as it gives in this time. */
+/** The burst allowance: an account may use this much of its rate in advance. */
 const burstMs = 1_000;
 const classCount = responseClassNames.length;
 const counterWords = 4 * classCount;
 
 /**
- * Limits how many like answers leave for one network, so that the server is of no use to those who forge addresses.
+ * Response rate limiting (RRL). It limits similar responses to one network, so that the server cannot be used for
+ * reflection attacks with spoofed addresses.
  *
- * A fixed table of accounts in shared memory: `check` allocates nothing, and each name has two places it may be in, so
- * that a flood of others rarely displaces a busy account. An account is one number, the time up to which its answers are
- * paid for (the generic cell rate algorithm): within any T seconds (T + 1) times the limit pass, rounded. Threads that
- * write one account at once may lose an answer's price; they never pay twice.
+ * Accounts are in a fixed-size table in shared memory, so `check` does not allocate. Each key has two candidate slots,
+ * so a flood of other keys rarely evicts a busy account. An account is a single timestamp, as in the generic cell rate
+ * algorithm (GCRA): in any T seconds, about (T + 1) times the limit is allowed. Threads that update an account
+ * concurrently may fail to charge a response, but never charge one twice.
  */
 export class RateLimit {
   readonly shared: SharedRateLimit;
@@ -108,7 +109,7 @@ export class RateLimit {
     this.#counters = new Int32Array(memory, 16 * accounts, counterWords);
   }
 
-  /** A new table. The seed keeps strangers from choosing names that share an account. */
+  /** Creates a table. The seed prevents attackers from choosing names that share an account. */
   static create(options: RateLimitOptions & { readonly seed: number }): RateLimit {
     const { seed, ...given } = options;
     const complete = { ...defaults, ...given };
@@ -117,11 +118,10 @@ export class RateLimit {
   }
 
   /**
-   * Takes one answer off its account. Only for answers over UDP whose question has neither a valid cookie nor a valid
-   * signature. `kind` is one of `responseClass`, `nameHash` is 0 for errors, and `nowMs` is the wall clock: the one that all
-   * threads share.
+   * Charges one response to its account. Use it only for UDP responses to queries without a valid cookie or signature.
+   * `kind` is a `responseClass`, `nameHash` is 0 for errors, and `nowMs` is the wall clock, which all threads share.
    *
-   * @returns one of `rateVerdict`
+   * @returns a `rateVerdict`
    */
   // oxlint-disable-next-line max-params -- an options object per answer would be the hot path's only allocation
   check(client: LimitedClient, kind: number, nameHash: number, nowMs: number): 0 | 1 | 2 {
@@ -135,9 +135,9 @@ export class RateLimit {
     const at = this.#find(first, second, tag);
     const interval = kind === responseClass.error ? this.#errorIntervalMs : this.#intervalMs;
     const paid = this.#paidUntilMs;
-    // What lies further ahead than a burst was written before the clock was set back.
+    // A timestamp far beyond the burst allowance was written before the clock was set back.
     const from = paid[at]! > nowMs && paid[at]! <= nowMs + 2 * burstMs ? paid[at]! : nowMs;
-    // Half an interval of slack, so that the sum of many rounded intervals does not cost one answer.
+    // Allow half an interval of slack, so that accumulated rounding errors do not limit a response.
     if (from - nowMs < burstMs - interval / 2) {
       paid[at] = from + interval;
       return 0;
@@ -149,7 +149,7 @@ export class RateLimit {
     return slips ? 1 : 2;
   }
 
-  /** Summed over all threads. In log-only mode, what would have been limited. */
+  /** The counters of all threads. In log-only mode, they count the responses that would have been limited. */
   get counters(): RateLimitCounters {
     const all = Array.from({ length: 2 * classCount }, (_, index) => {
       const [low, high] = [this.#counters[2 * index]!, this.#counters[2 * index + 1]!];
@@ -158,7 +158,7 @@ export class RateLimit {
     return { slipped: all.slice(0, classCount), dropped: all.slice(classCount) };
   }
 
-  /** The account's place: where it is, else the one of its two places that is paid for the least ahead. */
+  /** Returns the account's slot. A new account takes whichever of its two slots has the earlier timestamp. */
   #find(first: number, second: number, tag: number): number {
     const tags = this.#tags;
     const a = first & this.#mask;

@@ -13,12 +13,12 @@ import type { Query } from "./query.ts";
 const recordsMax = 8192;
 const headOctets = 12;
 
-/** Chooses and orders the records of sets whose policy is `geo` or `weightedOrder`. Allocates nothing. */
+/** Selects and orders the records of RRsets with a `geo` or `weightedOrder` policy. Does not allocate. */
 export class RecordOrder {
   /** The first `count` are the records to write, in order. */
   readonly indexes: Uint16Array = new Uint16Array(recordsMax);
   count = 0;
-  /** Prefix length for which the answer holds, where it was chosen by the client subnet; else 0 (RFC 7871 §7.2.1). */
+  /** The ECS scope prefix length if the answer depends on the client subnet, otherwise 0 (RFC 7871 §7.2.1). */
   scope = 0;
   readonly #random: FastRandom;
   readonly #selector = new GeoSelector();
@@ -42,13 +42,12 @@ export class RecordOrder {
     this.#random = random;
   }
 
-  /** Goes by another state from the next answer on. */
   setGeo(geo: GeoState): void {
     this.#selector.update(geo);
     this.#client.update(geo);
   }
 
-  /** Starts an answer. */
+  /** Resets the state for a new response. */
   begin(query: Query, from: DatagramClient): void {
     this.#query = query;
     this.#from = from;
@@ -82,7 +81,7 @@ export class RecordOrder {
     if (client.bySubnet && choice.scope > this.scope) this.scope = choice.scope;
   }
 
-  /** Draws groups without replacement, each with probability weight / what is left, those of weight 0 last. */
+  /** Samples groups without replacement, each with probability weight / remaining weight. Weight 0 comes last. */
   #drawOrder(words: Int32Array, set: number): void {
     const [weights, groups] = [this.#weights, this.#groups];
     let at = choiceAt(words, set);

@@ -1,38 +1,39 @@
 import type { Clock, LogFields, Logger } from "@meridian/runtime";
 
-/** Why somebody did not get what they asked for. None of it is a secret. */
+/** A refused request. No field is secret. */
 export interface Refusal {
   readonly what: "signature" | "transfer" | "update";
-  /** A constant: an error of TSIG, or a sentence. */
+  /** A constant string: a TSIG error name or a sentence. */
   readonly reason: string;
   /** Address of the client. */
   readonly client: string;
-  /** The key that signed, as the request says; proved or not. */
+  /** The key name that the request claims, which may be unverified. */
   readonly key: string | undefined;
-  /** The zone asked for, or the name of a question. */
+  /** The zone name or QNAME of the request. */
   readonly zone: string;
   readonly details?: LogFields | undefined;
 }
 
 interface Told {
   readonly untilMs: number;
-  /** The same again since the line. */
+  /** Repeats suppressed since the last log line. */
   more: number;
 }
 
-/** The same is told once in this time. */
+/** Identical refusals are logged once per interval. */
 const quietMs = 60_000;
-/** Lines in that time, and what is remembered. */
+/** Limit on log lines per interval, and on tracked entries. */
 const toldMax = 100;
 
 /**
- * Tells of refused requests, each kind by each client and key once a minute and at most 100 in a minute, whoever floods the
- * server with what. What has no line is counted: `more` of the same since its last line, `others` since the last line of all.
+ * Logs refused requests with rate limiting: once a minute for each kind, reason, client and key, and at most 100 lines
+ * a minute. Suppressed refusals are counted: `more` is the number of repeats since this refusal was last logged, and
+ * `others` is the number of other refusals that could not be logged.
  */
 export class RefusalLog {
   readonly #clock: Clock;
   readonly #log: Logger;
-  /** By what is the same, in the order of their lines. */
+  /** By deduplication key, in the order they were logged. */
   readonly #told = new Map<string, Told>();
   #others = 0;
 
@@ -41,7 +42,7 @@ export class RefusalLog {
     this.#log = log;
   }
 
-  /** @param knownKey a key of ours; the names of others are free to invent, and do not make one refusal another */
+  /** @param knownKey whether the key is configured; a client can invent other names, so deduplication ignores them */
   note(refusal: Refusal, knownKey: boolean): void {
     const { details, ...fields } = refusal;
     const { what, reason, client, key } = fields;

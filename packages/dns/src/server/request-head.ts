@@ -5,41 +5,40 @@ import { readName, skipName } from "../message/wire-name.ts";
 import { optionCode } from "./query.ts";
 import { cookieOctets } from "./server-cookie.ts";
 
-/** What all requests have in common: header, question, EDNS. */
+/** The parts that all requests have in common: header, question and EDNS. */
 export interface RequestHead {
   readonly id: number;
   readonly opcode: number;
   readonly recursionDesired: boolean;
   readonly questionCount: number;
-  /** Type and class of the first question; 0 where there is none. */
+  /** QTYPE and QCLASS of the first question, or 0 if there is none. */
   readonly type: number;
   readonly class: number;
-  /** The first question as it was sent, to be repeated; empty where there is none. */
+  /** The first question as received, to echo in the response. Empty if there is none. */
   readonly question: Uint8Array;
   readonly edns:
     | {
         readonly payloadSize: number;
         readonly version: number;
         readonly dnssecOk: boolean;
-        /** The client's part of a COOKIE option (RFC 7873 §4), if there is a well-formed one. */
+        /** The client cookie (RFC 7873 §4), if there is a well-formed COOKIE option. */
         readonly cookie: Uint8Array | undefined;
-        /** The data of a client subnet option with scope 0, to be repeated (RFC 7871 §7.2.1), if there is one. */
+        /** The client subnet option with its scope set to 0, to echo in the response (RFC 7871 §7.2.1). */
         readonly subnet: Uint8Array | undefined;
       }
     | undefined;
-  /** Whether any section is cut short, OPT is misplaced, or octets follow the last record. */
+  /** Whether a section is truncated, OPT is misplaced, or data follows the last record. */
   readonly malformed: boolean;
 }
 
-/** Largest datagram to a client without EDNS, and the size that we advertise. */
+/** The UDP size limit without EDNS, and the payload size that we advertise. */
 const plainOctetsMax = 512;
 const payloadSize = 1232;
-/** Family, two prefix lengths and up to a whole IPv6 address. */
+/** Size range of a client subnet option: family, two prefix lengths, and up to a full IPv6 address. */
 const subnetOctetsMin = 4;
 const subnetOctetsMax = 20;
-/** The options that speak of something else than the EDNS version have no place beside this (RFC 6891 §6.1.3). */
 
-/** Reads the head of a message of at least 12 octets; what cannot be read is left at its zero. Never throws. */
+/** Parses a message of at least 12 octets. Fields that cannot be read keep their zero values. Never throws. */
 export function readRequestHead(message: Uint8Array): RequestHead {
   const reader = new OctetReader(message);
   const head = {
@@ -85,7 +84,7 @@ export function readRequestHead(message: Uint8Array): RequestHead {
   return head;
 }
 
-/** What answers of any kind have to repeat. @throws DnsError `BadMessage` where an option is cut */
+/** Reads the options that every response echoes. @throws DnsError `BadMessage` if an option is truncated */
 function readOptions(options: Uint8Array): Pick<NonNullable<RequestHead["edns"]>, "cookie" | "subnet"> {
   const reader = new OctetReader(options);
   let cookie: Uint8Array | undefined;
@@ -102,24 +101,24 @@ function readOptions(options: Uint8Array): Pick<NonNullable<RequestHead["edns"]>
   return { cookie, subnet };
 }
 
-/** Most octets of a datagram to the client. */
+/** Returns the size limit of a UDP response to this request. */
 export function datagramOctetsMax({ edns }: RequestHead): number {
   return edns === undefined
     ? plainOctetsMax
     : Math.min(payloadSize, Math.max(plainOctetsMax, edns.payloadSize));
 }
 
-/** What an answer without records says. */
+/** The fields of a response without records. */
 export interface EmptyAnswer {
-  /** 12 bits, of which 8 need OPT. */
+  /** The 12-bit rcode. Its upper 8 bits need an OPT record. */
   readonly rcode: number;
-  /** Then it is as short as can be. */
+  /** Sets TC and omits all EDNS options. */
   readonly truncated?: boolean;
-  /** Why (RFC 8914 §4). */
+  /** The Extended DNS Error code (RFC 8914 §4). */
   readonly extendedError?: number | undefined;
 }
 
-/** An answer without records: header, question and, where the request had one, OPT. */
+/** Builds a response with only the header, the question and, if the request had one, an OPT record. */
 export function composeEmptyAnswer(
   head: RequestHead,
   { rcode: code, truncated = false, extendedError }: EmptyAnswer,
@@ -157,15 +156,15 @@ function writeOption(writer: OctetWriter, code: number, data: Uint8Array): void 
   writer.octets(data);
 }
 
-/** The answer with everything but header, question and OPT taken out, and TC set. */
+/** Reduces a response to its header, question and OPT record, and sets TC. */
 export function truncateAnswer(answer: Uint8Array, head: RequestHead): Uint8Array {
   const truncated = composeEmptyAnswer(head, { rcode: rcodeOf(answer), truncated: true });
-  // AA and RD are the answer's.
+  // Keep the AA and RD bits of the original response.
   truncated[2] = answer[2]! | 2;
   return truncated;
 }
 
-/** All 12 bits of the response code of an answer, which is one of our own. */
+/** Returns the 12-bit rcode of a well-formed response that this server built. */
 function rcodeOf(answer: Uint8Array): number {
   const count = (at: number): number => (answer[at]! << 8) | answer[at + 1]!;
   let at = headerOctets;
@@ -178,13 +177,13 @@ function rcodeOf(answer: Uint8Array): number {
   return answer[3]! & 15;
 }
 
-/** Octets of an OPT record without options, and of a COOKIE option. */
+/** Sizes of an OPT record without options, and of a COOKIE option. */
 const optOctets = 11;
 const cookieOptionOctets = 4 + cookieOctets;
 
 /**
- * An answer that has no record but OPT, with a COOKIE option put into it (RFC 7873 §5.2); any other answer, one that has a
- * cookie, and one that would be longer than `octetsMax`, as it is.
+ * Adds a COOKIE option (RFC 7873 §5.2) to a response whose only record is OPT. Returns the response unchanged if it has
+ * other records, already has a cookie, or would exceed `octetsMax`.
  */
 export function addCookie(answer: Uint8Array, cookie: Uint8Array, octetsMax: number): Uint8Array {
   const counts = answer.subarray(6, 12);

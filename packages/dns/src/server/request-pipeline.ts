@@ -21,27 +21,29 @@ import {
 } from "./request-head.ts";
 import { cookieOctets, ServerCookie } from "./server-cookie.ts";
 
-/** Who answers which kind of request, and whose signatures count. */
+/** The handler for each kind of request, and the TSIG keys to accept. */
 export interface RequestPipelineOptions {
   readonly clock: Clock;
   readonly log: Logger;
   readonly keyring: TsigKeyring;
-  /** Answers signed questions and NOTIFY; an `Authority` is one. */
+  /** Answers signed queries and NOTIFY messages. Usually an `Authority`. */
   readonly authority: {
     readonly answerExempt: AnswerDatagram;
     signedBy: string | undefined;
-    /** Make the cookies of answers that are not its own (RFC 9018); absent: those have none. */
+    /**
+     * The secrets for cookies (RFC 9018) in responses that the authority does not build. Without them, those have none.
+     */
     readonly cookieSecrets?: CookieSecrets;
   };
-  /** Answers UPDATE (RFC 2136); absent: REFUSED. */
+  /** Handles UPDATE (RFC 2136). Without it, updates get REFUSED. */
   readonly update?: RequestHandler;
-  /** Answers AXFR and IXFR; absent: REFUSED. */
+  /** Handles AXFR and IXFR. Without it, transfers get REFUSED. */
   readonly transfer?: RequestHandler;
-  /** Limits what nobody signed, over UDP: the authority's own. */
+  /** Limits UDP responses to unauthenticated requests. Pass `Authority.rateLimit`. */
   readonly rateLimit?: RateLimit;
 }
 
-/** Why a kind of request is not taken. */
+/** The Extended DNS Error that accompanies each rejection rcode. */
 const extendedErrors = new Map<number, number>([
   [rcode.notImp, extendedError.notSupported],
   [rcode.refused, extendedError.prohibited],
@@ -62,7 +64,7 @@ export function createRequestPipeline(options: RequestPipelineOptions): RequestP
   const { clock } = options;
   const secrets = options.authority.cookieSecrets;
   const cookies = secrets === undefined ? undefined : new ServerCookie({ secrets, clock });
-  // Apart, so that nobody without a key can crowd out what is told of those who have one.
+  // Separate logs, so that unauthenticated clients cannot crowd out the refusals of authenticated ones.
   const refusals = { ofStrangers: new RefusalLog(options), ofKeyHolders: new RefusalLog(options) };
   const parts = { ...options, cookies, refusals };
   return { handle: (request) => answerRequest(request, parts) };
@@ -106,7 +108,7 @@ async function* answerRequest(
         noteRefusal({ what: kindOf(head), reason, key, details }, { request, head, options });
       const plain = { ...request, message: stripped, key, signature, octetsMax, onRefused };
       for await (const answer of dispatch(plain, { head, options })) {
-        // A client that takes 512 octets and signs with a long name may have no room for even the question.
+        // With a 512-octet limit and a long key name, even the question may not fit.
         const fits = answer.length <= octetsMax || client.transport !== "udp";
         const whole = fits ? answer : truncateAnswer(answer, head);
         yield signer.sign(withCookie(whole, octetsMax, { request, head, options }));
@@ -120,7 +122,7 @@ interface Context {
   readonly options: PipelineParts;
 }
 
-/** For the log. Only a right MAC proves that somebody holds a key. */
+/** Logs a refusal. A client counts as authenticated only if its MAC is valid. */
 function noteRefusal(
   { what, reason, key, details }: Omit<Refusal, "client" | "zone">,
   { request, head, options }: Context & { readonly request: DnsRequest },
@@ -139,7 +141,7 @@ function kindOf(head: RequestHead): "transfer" | "update" {
   return head.opcode === opcode.update ? "update" : "transfer";
 }
 
-/** The authority gives a cookie in its own answers, and this in those that have nothing but an rcode (RFC 7873 §5.2). */
+/** Adds a cookie to a response that has only an rcode (RFC 7873 §5.2). The authority adds its own cookies. */
 function withCookie(
   answer: Uint8Array,
   octetsMax: number,
@@ -153,7 +155,7 @@ function withCookie(
   return addCookie(answer, cookie, octetsMax);
 }
 
-/** Nobody proved who sent the request, and over UDP nobody proved whence: its answers count against the rate limit. */
+/** Rate limits the responses to an unauthenticated request over UDP, where the source address may be spoofed. */
 async function* limited(
   answers: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   { request, head, options }: Context & { readonly request: DnsRequest },
@@ -196,9 +198,9 @@ async function* dispatch(
     }
   } catch (error) {
     if (request.signal.aborted) return;
-    // A transfer that was begun and cannot go on: only the end of the connection tells the client.
+    // In the middle of a transfer, closing the connection is the only way to signal an error.
     if (answered) throw error;
-    // A fault of ours, or of the disk: the client should hear of it, and whoever runs the server should see it.
+    // An internal or storage error: log it for the operator, and send SERVFAIL to the client.
     options.log.error("failed to answer a DNS request", {
       error,
       opcode: head.opcode,
@@ -208,7 +210,7 @@ async function* dispatch(
   }
 }
 
-/** Who answers, or the rcode to refuse with. */
+/** Returns the handler for a request, or the rcode to reject it with. */
 function handlerFor(request: VerifiedRequest, { head, options }: Context): RequestHandler | number {
   switch (head.opcode) {
     case opcode.update:
@@ -219,7 +221,7 @@ function handlerFor(request: VerifiedRequest, { head, options }: Context): Reque
       return (plain) => lookUp(plain, options);
     case opcode.query:
       if (head.type !== typeAxfr && head.type !== typeIxfr) return (plain) => lookUp(plain, options);
-      // A datagram cannot hold a zone (RFC 5936 §4.2).
+      // AXFR is not defined over UDP (RFC 5936 §4.2).
       if (head.type === typeAxfr && request.client.transport === "udp") return rcode.notImp;
       return options.transfer ?? rcode.refused;
     default:
@@ -227,12 +229,12 @@ function handlerFor(request: VerifiedRequest, { head, options }: Context): Reque
   }
 }
 
-/** The authority's own answer, in the same turn. */
+/** Answers a request synchronously from the authority. */
 async function* lookUp(
   { message, client, octetsMax, key }: VerifiedRequest,
   { authority }: RequestPipelineOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  // Datagrams are cut to size behind the signature's room is known; frames must leave that room by themselves.
+  // The caller truncates UDP responses. Over a stream, the buffer size must leave room for the TSIG record.
   const output = new Uint8Array(client.transport === "udp" ? messageOctetsMax : octetsMax);
   authority.signedBy = key;
   const length = authority.answerExempt(message, 0, message.length, client, output);

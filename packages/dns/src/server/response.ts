@@ -10,46 +10,45 @@ import { OutputViews } from "./output-views.ts";
 import type { Query } from "./query.ts";
 import type { RecordOrder } from "./record-order.ts";
 
-/** Up to here a loop is quicker than a call of `set`. */
+/** Up to this size, a loop is faster than `TypedArray.set`. */
 const loopOctetsMax = 96;
-/** A record has two names at most, and a set no more records than fit a message. */
+/** A record has at most two names, and an RRset has no more records than fit in a message. */
 const patchesMax = 16_384;
 
 export type Section = "answer" | "authority" | "additional";
 
 /**
- * The answer being written, at the start of a buffer that the caller lends. One object is used again for every answer.
- * The header is written last.
+ * Writes a response at the start of the caller's buffer, with the header last. The object is reused for every response.
  */
 export class Response implements UnsignedAnswer {
   output: Uint8Array = new Uint8Array();
-  /** Where the next octet goes. */
+  /** The write offset. */
   at = 0;
-  /** What the sections may fill; OPT has been set aside before. */
+  /** The size limit of the message, less the space reserved for the OPT record. */
   limit = 0;
   authoritative = false;
   truncated = false;
-  /** The answer section holds part of a set, which stays although the answer is truncated. */
+  /** Whether the answer section holds a partial RRset, which is kept although the response is truncated. */
   partial = false;
   rcode = 0;
   answers = 0;
   authority = 0;
   additional = 0;
-  /** Where the owner of what `write` writes next stands, below 0x4000. */
+  /** Offset of the owner name for the next `write`. Must be below 0x4000. */
   ownerAt: number = questionNameAt;
-  /** Where the origin of its zone stands. */
+  /** Offset of the zone's origin for the next `write`. */
   originAt: number = questionNameAt;
-  /** The set that `write` wrote last, after its weights were drawn. */
+  /** The set that `write` wrote last. For a weighted RRset, this is the selected group. */
   written = 0;
-  /** What the last step of the lookup came to, and where the name stands that it was about. */
+  /** The result of the last lookup step, and the offset of its name. */
   outcome: AnswerOutcome = "data";
   nameAt: number = questionNameAt;
-  /** Whether it is from a signed zone and the question had DO. */
+  /** Whether the response is from a signed zone and the query had the DO bit. */
   signed = false;
-  /** Whether weights drew a group, and its tag's number (`geoTagId`). */
+  /** Whether a weighted group was selected, and its `geoTagId`. */
   isDrawn = false;
   drawnTag = 0;
-  /** Over `output`, to write four octets at once. */
+  /** A view of `output`, for writing four bytes at a time. */
   #output: DataView = new DataView(this.output.buffer);
   readonly #outputs: OutputViews = new OutputViews();
   #questionEnd = 0;
@@ -62,7 +61,7 @@ export class Response implements UnsignedAnswer {
     this.#order = order;
   }
 
-  /** Starts an answer without a question. */
+  /** Resets the state for a new response, which has no question yet. */
   begin(output: Uint8Array): void {
     if (output !== this.output) {
       this.output = output;
@@ -85,7 +84,7 @@ export class Response implements UnsignedAnswer {
     this.#questions = 0;
   }
 
-  /** Repeats the question bit for bit, the case of its name included. */
+  /** Echoes the question exactly, including the case of its name. */
   writeQuestion(query: Query): void {
     const { output } = this;
     const length = query.questionLength;
@@ -93,7 +92,7 @@ export class Response implements UnsignedAnswer {
     const from = query.start + headerOctets;
     const { view } = query;
     if (view !== undefined && from + length + 3 <= input.length) {
-      // Up to three octets too many, which what follows is written over.
+      // May copy up to three extra bytes, which later writes overwrite.
       const target = this.#output;
       for (let index = 0; index < length; index += 4)
         target.setInt32(headerOctets + index, view.getInt32(from + index, true), true);
@@ -104,9 +103,9 @@ export class Response implements UnsignedAnswer {
   }
 
   /**
-   * Writes a record set that is owned by the name at `ownerAt`, in the zone whose origin stands at `originAt`.
+   * Writes an RRset, using the owner name at `ownerAt` and the origin at `originAt`.
    *
-   * @returns where it starts, or -1 when it does not fit
+   * @returns the offset of the RRset, or -1 if it does not fit
    */
   write(view: ZoneView, given: number, section: Section): number {
     const { words } = view;
@@ -138,8 +137,8 @@ export class Response implements UnsignedAnswer {
   }
 
   /**
-   * Writes as many records as fit of a set that does not fit whole and whose owner is the question's name (RFC 2181 §9
-   * lets part of a set stand where TC is set).
+   * Writes as many records as fit of an oversized RRset owned by the QNAME. RFC 2181 §9 allows a partial RRset if TC is
+   * set.
    */
   writePart(view: ZoneView, set: number): void {
     const { output, at } = this;
@@ -157,10 +156,10 @@ export class Response implements UnsignedAnswer {
   }
 
   /**
-   * Writes the name at `ownerAt` out as the owner of all records from `start` on, which have a pointer there: in a message of
-   * over 16,383 octets it may stand where no pointer leads to.
+   * Replaces the owner pointer of each record from `start` on with the full name at `ownerAt`. This is needed for names
+   * beyond offset 16,383, which a compression pointer cannot reach.
    *
-   * @returns false, and all is as it was, when they do not fit
+   * @returns false if the result does not fit, in which case nothing is changed
    */
   spellOwners(start: number, ownerAt: number): boolean {
     const { output } = this;
@@ -169,7 +168,7 @@ export class Response implements UnsignedAnswer {
     let grown = 0;
     for (let at = start; at < this.at; at += lengthAt(at)) grown += spelled - 2;
     if (this.at + grown > this.limit) return false;
-    // First all to the end, then one after the other to its place, which is never behind it.
+    // Move all records to the end first. Copying each back to its final offset then overwrites no unread data.
     output.copyWithin(start + grown, start, this.at);
     this.at += grown;
     let to = start;
@@ -183,7 +182,7 @@ export class Response implements UnsignedAnswer {
     return true;
   }
 
-  /** Writes one whole record of the answer section that is ready as it is, or sets TC. */
+  /** Appends a prebuilt record to the answer section, or sets TC if it does not fit. */
   writeRecord(record: Uint8Array): void {
     if (this.at + record.length > this.limit) {
       this.truncated = true;
@@ -194,13 +193,13 @@ export class Response implements UnsignedAnswer {
     this.answers++;
   }
 
-  /** Says that something did not fit. */
+  /** Sets TC because something did not fit. */
   overflow(): false {
     this.truncated = true;
     return false;
   }
 
-  /** Leaves only the question, with TC: the client comes back over TCP. The rcode stays. */
+  /** Removes all records and sets TC, so that the client retries over TCP. Keeps the rcode. */
   truncate(): void {
     this.at = this.#questionEnd;
     this.answers = 0;
@@ -210,15 +209,15 @@ export class Response implements UnsignedAnswer {
     this.partial = false;
   }
 
-  /** Leaves only the question. */
+  /** Removes all records and clears TC. */
   clear(): void {
     this.truncate();
     this.truncated = false;
   }
 
   /**
-   * Where the name stands that follows from the one at `nameAt` by dropping `labels` labels: never at a pointer, so
-   * that pointers to it are no chains.
+   * Returns the offset of the name at `nameAt` without its first `labels` labels. The result is never the offset of a
+   * pointer, which avoids pointer chains.
    */
   locate(nameAt: number, labels: number): number {
     const { output } = this;
@@ -230,7 +229,7 @@ export class Response implements UnsignedAnswer {
     }
   }
 
-  /** Writes the header: id, opcode and RD as asked, QR set, all else ours. */
+  /** Writes the header, with the ID, opcode and RD bit of the query. Returns the length of the response. */
   finish(query: Query): number {
     const { output } = this;
     const { input, start } = query;
@@ -250,7 +249,7 @@ export class Response implements UnsignedAnswer {
     return this.at;
   }
 
-  /** Copies a body, beginning at octet `split`. */
+  /** Copies a set's body, rotated to start at offset `split`. */
   // oxlint-disable-next-line max-params -- allocates nothing
   #copy(view: ZoneView, from: number, length: number, split: number): void {
     const { output, at } = this;
@@ -262,7 +261,7 @@ export class Response implements UnsignedAnswer {
     }
     const rest = at + length - split;
     if ((split & 3) === 0 && at + length + 3 <= output.length) {
-      // Bodies start at whole words. Up to three octets too many are written over by what follows.
+      // Bodies are word-aligned. This may copy up to three extra bytes, which later writes overwrite.
       const target = this.#output;
       let word = (from + split) >>> 2;
       for (let to = at; to < rest; to += 4) target.setInt32(to, words[word++]!, true);
@@ -275,7 +274,7 @@ export class Response implements UnsignedAnswer {
     for (let index = 0; index < split; index++) output[rest + index] = octets[from + index]!;
   }
 
-  /** Lets the records between two places be owned by the name at `ownerAt`. */
+  /** Points the owner of each record between `start` and `end` at `ownerAt`. */
   #writeOwners(start: number, end: number): void {
     const { output } = this;
     const owner = 0xc000 | this.ownerAt;
@@ -289,7 +288,7 @@ export class Response implements UnsignedAnswer {
     const { output } = this;
     const tail = tailAt(words, set);
     const count = words[tail]!;
-    // No set has more pointers than records twice over; only words that are being overwritten say so.
+    // Only a read that races with a write can exceed `patchesMax`.
     for (let index = 1; index <= count && index <= patchesMax; index++) {
       const patch = words[tail + index]!;
       const pointer = 0xc000 | (this.originAt + (patch >>> 16));
@@ -310,7 +309,7 @@ export class Response implements UnsignedAnswer {
     return set + words[group + 1]!;
   }
 
-  /** Writes the records that a place or weights choose, in the order that they say. */
+  /** Writes the records that a `geo` or `weightedOrder` policy selects, in its order. */
   #writeOrdered(view: ZoneView, set: number, section: Section): number {
     const order = this.#order;
     order.arrange(view, set);
@@ -342,7 +341,7 @@ export class Response implements UnsignedAnswer {
   }
 }
 
-/** Where a record starts in a set's body. */
+/** Returns the offset of a record in a set's body. */
 function startOf({ words, octets }: ZoneView, set: number, index: number): number {
   const tail = words[set + setWord.tail]!;
   const stride = tail >>> 16;

@@ -16,13 +16,13 @@ import { ProxySources } from "./proxy-sources.ts";
 import { TcpSessions, type TcpCounters, type TcpLimits } from "./tcp-sessions.ts";
 import { UdpRequests } from "./udp-requests.ts";
 
-/** What to serve, where, and within which limits. */
+/** The authority, listeners and limits of a DNS server. */
 export interface ServeDnsOptions {
   readonly authority: Authority;
-  /** Each is served over UDP and TCP. With port 0 both get the same free port. */
+  /** The endpoints to serve over both UDP and TCP. With port 0, both get the same free port. */
   readonly listen: readonly Endpoint[];
   readonly tcp?: TcpLimits;
-  /** DNS over TLS (RFC 7858), usually on port 853, within the limits of TCP. Off by default. */
+  /** DNS over TLS (RFC 7858), usually on port 853. The `tcp` limits apply. Off by default. */
   readonly tls?: { readonly listen: readonly Endpoint[]; readonly identity: TlsServerIdentity };
   /** DNS over HTTPS (RFC 8484), HTTP/2 and HTTP/1.1. Off by default. */
   readonly https?: {
@@ -32,46 +32,46 @@ export interface ServeDnsOptions {
     readonly path?: string;
   };
   /**
-   * Networks of proxies, such as `10.0.0.0/8`: what comes from them must begin with a PROXY protocol v2 header and is
-   * answered as from the client that the header names. On all listeners but HTTPS. Default: none.
+   * The networks of trusted proxies, such as `10.0.0.0/8`. Their traffic must start with a PROXY protocol v2 header,
+   * and is attributed to the client in that header. Applies to all listeners except HTTPS. Default: none.
    */
   readonly proxies?: readonly string[];
-  /** How long open connections may finish at close. Default 1,000. */
+  /** The grace period for open connections at shutdown. Default 1,000. */
   readonly closeGraceMs?: number;
-  /** Stands in for the authority's own function, to see or change what it does. */
+  /** Replaces `authority.answer`, for example with a wrapper that logs queries. */
   readonly answer?: AnswerDatagram;
-  /** Serves the datagrams, in place of the runtime's network; for threads that answer them. */
+  /** Replaces the runtime's `network.serveUdp`, for example with `UdpWorkers.serveUdp`. */
   readonly serveUdp?: Network["serveUdp"];
 }
 
-/** Numbers of the listeners; those of the answers are the authority's. */
+/** The counters of the listeners. For response counters, see `Authority.counters`. */
 export interface DnsServerCounters extends TcpCounters {
   httpsQuestions: number;
-  /** Datagrams lost since too many that need more than a lookup were under way. */
+  /** Deferred UDP requests dropped because too many were in progress. */
   udpRequestsLost: number;
-  /** Answers lost since too many waited for the network; those of threads are counted by the threads. */
+  /** UDP responses dropped because the send queue was full. Worker threads count theirs separately. */
   udpAnswersLost: number;
 }
 
 /**
- * Running listeners. Disposing it stops accepting, sends the answers that are due, then closes. Clients that ask for
- * keepalive meanwhile are told to leave (RFC 7828).
+ * A running DNS server. Disposing it stops accepting, sends pending responses, and closes the listeners. Meanwhile, the
+ * TCP keepalive option advertises a timeout of 0, which asks clients to close (RFC 7828).
  */
 export interface DnsServer extends AsyncDisposable {
-  /** As bound, in the order of `listen`. */
+  /** The bound endpoints, in the order of `listen`. */
   readonly local: readonly Endpoint[];
   readonly localTls: readonly Endpoint[];
   readonly localHttps: readonly Endpoint[];
   readonly counters: Readonly<DnsServerCounters>;
   /**
-   * Uses another certificate for TLS and HTTPS from the next handshake on; open connections go on.
+   * Replaces the TLS and HTTPS certificate for new handshakes. Open connections are unaffected.
    *
-   * @throws NetworkError `Broken` when certificate and key do not fit; the one before stays
+   * @throws NetworkError `Broken` if the certificate and key do not match, in which case the old ones stay in use
    */
   setIdentity(identity: TlsServerIdentity): void;
 }
 
-/** A port that is free for UDP may be taken for TCP; then the next free one is tried. */
+/** A free UDP port may be in use for TCP, in which case another one is tried. */
 const freePortTriesMax = 20;
 /** The ALPN name of DNS over TLS. */
 const dotProtocols = ["dot"] as const;
@@ -193,7 +193,7 @@ class DnsListeners {
   }
 
   async close(graceMs: number): Promise<void> {
-    // UDP first: it has nothing in flight but what is deferred.
+    // Close UDP first: only deferred requests can be in flight there.
     await Promise.all(this.udp.map((server) => server[Symbol.asyncDispose]()));
     this.#udpRequests[Symbol.dispose]();
     for (const server of [...this.tcp, ...this.tls]) server.stop();

@@ -4,45 +4,47 @@ import type { CookieSecrets } from "./cookie-secrets.ts";
 import { SipHash } from "./sip-hash.ts";
 
 const clientOctets = 8;
-/** How old a server cookie may be, how far ahead of our clock, and when a new one is given (RFC 9018 §4.3). */
+/** The maximum age and clock skew of a server cookie, and the age at which it is renewed (RFC 9018 §4.3). */
 const ageSecondsMax = 3_600;
 const aheadSecondsMax = 300;
 const renewSeconds = 1_800;
 
-/** Data octets of the COOKIE option in our answers: the client's 8 and the server's 16 (RFC 9018 §4). */
+/** Size of the COOKIE option data in responses: an 8-octet client cookie and a 16-octet server cookie (RFC 9018 §4). */
 export const cookieOctets = 24;
 
-/** How many cookies are kept that were good: a client sends one with all its questions, and hashing it takes longer. */
+/**
+ * Size of the cache of valid cookies. A client repeats its cookie in every query, and a lookup is faster than hashing.
+ */
 const knownCookies = 256;
-/** Cookie, address, and how many octets the address has; 0 where there is none. */
+/** Size of a cache entry: cookie, client address and address length. A length of 0 marks an empty entry. */
 const knownOctets = cookieOctets + 16 + 1;
 
-/** What a COOKIE option says of its sender: that it received an answer of ours, that it says so wrongly, or nothing. */
+/** The result of validating a server cookie. `none` means that the query has no server cookie. */
 export type CookieVerdict = "none" | "valid" | "bad";
 
-/** Where a COOKIE option's data stands, and who sent it. */
+/** The location of a COOKIE option's data, and the client that sent it. */
 export interface CookieSource {
   readonly input: Uint8Array;
   readonly at: number;
-  /** Octets of the option's data; absent where it is the client's part only. */
+  /** Length of the option data. Defaults to that of a client cookie alone. */
   readonly length?: number;
   readonly client: DatagramClient;
 }
 
-/** Makes and checks server cookies (RFC 9018): a client that repeats one has shown that it can receive at its address. */
+/** Generates and validates server cookies (RFC 9018). A valid cookie shows that the client's address is not spoofed. */
 export class ServerCookie {
   readonly #secrets: CookieSecrets | undefined;
   readonly #clock: Clock;
   readonly #block: Uint8Array = new Uint8Array(32);
-  /** Cookies made with the first secret that were good, each with its client's address. */
+  /** Recently validated cookies of the active secret, each with its client's address. */
   readonly #known: Uint8Array = new Uint8Array(knownCookies * knownOctets);
-  /** The first makes cookies; all check them. */
+  /** One per secret. The first generates cookies, and all are used for validation. */
   #hashes: readonly SipHash[] = [];
   #version = -1;
-  /** Whether the cookie checked last can be given again as it is. */
+  /** Whether the last validated cookie can be echoed instead of renewed. */
   #isFresh = false;
 
-  /** @param options `secret` for one secret for ever, or `secrets` that may change */
+  /** @param options either a fixed `secret`, or `secrets` that can be rotated */
   constructor(options: {
     readonly secret?: Uint8Array;
     readonly secrets?: CookieSecrets;
@@ -53,13 +55,13 @@ export class ServerCookie {
     if (options.secret !== undefined) this.#hashes = [new SipHash(options.secret)];
   }
 
-  /** Checks the option of a question. */
+  /** Validates the COOKIE option of a query. */
   verify({ input, at, length = clientOctets, client }: CookieSource): CookieVerdict {
     this.#isFresh = false;
     if (length === clientOctets) return "none";
     if (length !== cookieOctets || input[at + 8] !== 1) return "bad";
     const seconds = readUint32(input, at + 12);
-    // Serial arithmetic, as the moment has 32 bits (RFC 9018 §4.3).
+    // The timestamp has 32 bits, so compare it with serial number arithmetic (RFC 9018 §4.3).
     const age = (this.#seconds() - seconds) | 0;
     if (age > ageSecondsMax || age < -aheadSecondsMax) return "bad";
     this.#refresh();
@@ -85,8 +87,8 @@ export class ServerCookie {
   }
 
   /**
-   * Writes the cookie for a question's option and returns the offset behind it: the one that `verify` has just found
-   * good, while it is young, else a new one.
+   * Writes the response cookie and returns the offset after it. Echoes the cookie that `verify` just accepted if it is
+   * fresh, and otherwise generates a new one.
    */
   write(output: Uint8Array, outputAt: number, source: CookieSource): number {
     if (this.#isFresh) {
@@ -108,7 +110,7 @@ export class ServerCookie {
     return outputAt + cookieOctets;
   }
 
-  /** Forgets what was verified: the next question is another's. */
+  /** Clears the result of `verify` before the next query. */
   reset(): void {
     this.#isFresh = false;
   }
@@ -117,7 +119,9 @@ export class ServerCookie {
     return wallSeconds(this.#clock) >>> 0;
   }
 
-  /** Client cookie and address; version and moment are left to the caller. Returns the octets to hash. */
+  /**
+   * Copies the client cookie and address into the hash input and returns its length. The caller adds version and time.
+   */
   #fill({ input, at, client }: CookieSource): number {
     const block = this.#block;
     for (let index = 0; index < clientOctets; index++) block[index] = input[at + index]!;
@@ -126,7 +130,7 @@ export class ServerCookie {
     return 16 + octetCount;
   }
 
-  /** Whether the cookie of this client is at a place of `#known`. Takes as long wherever it differs. */
+  /** Whether the cache entry at `cacheAt` holds this cookie and client. Compares in constant time. */
   #isKnown(knownAt: number, { input, at, client }: CookieSource): boolean {
     const known = this.#known;
     const { octets, octetCount } = client;
@@ -178,7 +182,7 @@ function writeHalf(octets: Uint8Array, at: number, value: number): void {
   octets[at + 3] = value >>> 24;
 }
 
-/** Where a cookie is kept, by the end of its hash. */
+/** Returns the offset of a cookie's cache entry, selected by the last byte of its hash. */
 function placeOf(input: Uint8Array, hashAt: number): number {
   return (input[hashAt + 7]! % knownCookies) * knownOctets;
 }

@@ -1,45 +1,45 @@
 import type { GeoState } from "../geo/geo-state.ts";
 import type { SharedRateLimit } from "./rate-limit.ts";
 
-/** What an authority answers from, in shared memory. Can be sent to a worker thread. */
+/** The state that an authority answers from, in shared memory. It can be sent to a worker thread. */
 export interface SharedAuthority {
-  /** Hashes names; the same in all threads. */
+  /** The seed of the name hash, which is the same in all threads. */
   readonly seed: number;
   readonly zones: readonly SharedZone[];
-  /** Counters of all threads, `counterSlots` of them. */
+  /** The counters of all threads, in `counterSlots` slots. */
   readonly counters: SharedArrayBuffer;
-  /** Secrets of server cookies; absent: no cookies. */
+  /** The memory of the `CookieSecrets`. If absent, cookies are disabled. */
   readonly cookies?: SharedArrayBuffer;
-  /** Until when `localtargets-` names are answered (`PublicationLease`); absent: without end. */
+  /** The memory of the `PublicationLease`. If absent, `localtargets-` names never expire. */
   readonly lease?: SharedArrayBuffer;
   readonly settings: AnswerSettings;
   readonly rateLimit?: SharedRateLimit;
   readonly geo?: GeoState;
 }
 
-/** One zone as workers see it. */
+/** A zone's shared memory, for worker threads. */
 export interface SharedZone {
   readonly origin: string;
   readonly memory: SharedArrayBuffer;
-  /** Another number for another memory: buffers that were sent cannot be compared. */
+  /** Changes whenever `memory` is replaced. Buffers that were sent to a thread cannot be compared by identity. */
   readonly generation: number;
 }
 
-/** How answers are made, whatever the zone. */
+/** The response settings that apply to all zones. */
 export interface AnswerSettings {
   readonly udpPayloadBytesMax: number;
   readonly version?: string;
   readonly serverId?: string;
   readonly tcpIdleMs: number;
-  /** What a question with a wrong server cookie gets: its answer with a fresh cookie, or BADCOOKIE (RFC 7873 §5.2.3). */
+  /** Whether a query with an invalid server cookie gets an answer with a new cookie, or BADCOOKIE (RFC 7873 §5.2.3). */
   readonly badCookie: "answer" | "refuse";
-  /** Longer UDP answers need a question with a valid cookie; others get TC. */
+  /** UDP responses over this size are truncated unless the query has a valid cookie. */
   readonly noCookieOctetsMax: number;
-  /** Whether client subnets (RFC 7871) are used and answered. */
+  /** Whether EDNS Client Subnet (RFC 7871) is used and echoed. */
   readonly ednsSubnet: boolean;
 }
 
-/** How many threads can count at once: the main thread in slot 0, and for each of 64 sockets two, as one replaces another. */
+/** Slot 0 is the main thread's. Each of up to 64 sockets has two, because its threads overlap during a restart. */
 export const counterSlots = 129;
-/** Numbers of each slot, 8 octets each. */
+/** The number of 8-byte counters in a slot. */
 export const counterNumbers = 128;

@@ -1,13 +1,13 @@
 /**
- * SipHash-2-4 over 32-bit halves, without 64-bit integers and without allocation. One object per key.
+ * SipHash-2-4 on 32-bit halves, without 64-bit integers or allocation. Use one object per key.
  *
- * The result is left in `low` and `high`, which as octets are `low` then `high`, least octet first.
+ * The result is left in `low` and `high`. Its byte form is `low` then `high`, each little-endian.
  */
 export class SipHash {
   low = 0;
   high = 0;
   readonly #key: Int32Array;
-  /** The halves of the message's words; the last word holds what is left of the octets, and their number. */
+  /** The message as 32-bit halves. The last 64-bit word holds the remaining bytes and the message length. */
   #words: Int32Array = new Int32Array(16);
 
   constructor(key: Uint8Array) {
@@ -18,7 +18,7 @@ export class SipHash {
     const blockRounds = this.#fill(octets, length) * 2;
     const words = this.#words;
     const key = this.#key;
-    // In variables, which the processor has in registers; as elements of an array they cost three times as much.
+    // Local variables stay in registers. Array elements are three times slower.
     let low0 = key[0]! ^ 0x70736575;
     let high0 = key[1]! ^ 0x736f6d65;
     let low1 = key[2]! ^ 0x6e646f6d;
@@ -73,7 +73,7 @@ export class SipHash {
     this.high = high0 ^ high1 ^ high2 ^ high3;
   }
 
-  /** Splits the message, and returns how many words of 64 bits it has. */
+  /** Splits the message into `#words` and returns the number of 64-bit words. */
   #fill(octets: Uint8Array, length: number): number {
     const count = (length >>> 3) + 1;
     if (2 * count > this.#words.length) this.#words = new Int32Array(2 * count);
@@ -81,14 +81,14 @@ export class SipHash {
     words[2 * count - 2] = 0;
     words[2 * count - 1] = length << 24;
     const whole = length & ~3;
-    // Only the last word has a length to be kept, and it has at most one whole half.
+    // This cannot overwrite the length: the message fills at most the low half of the last word completely.
     for (let at = 0; at < whole; at += 4) words[at >>> 2] = readHalf(octets, at);
     for (let at = whole; at < length; at++) words[at >>> 2]! |= octets[at]! << (8 * (at & 3));
     return count;
   }
 }
 
-/** What a sum of two halves carries: 1 where it is less than one of them. */
+/** The carry of a 32-bit addition: 1 if the sum is less than an operand. */
 function carry(sum: number, part: number): 0 | 1 {
   return sum >>> 0 < part >>> 0 ? 1 : 0;
 }

@@ -1,15 +1,15 @@
 import { deferred, type AnswerDatagram, type DatagramClient, type StreamConnection } from "@meridian/runtime";
 
-/** A DNS message over a stream has at most so many octets (RFC 1035 §4.2.2). */
+/** The maximum size of a DNS message over TCP (RFC 1035 §4.2.2). */
 const messageOctetsMax = 65_535;
-/** Answers of one read leave together; when they reach this size, they leave before the next question is looked at. */
+/** The responses to one read are sent together. A batch of this size is flushed before the next query is answered. */
 const batchOctetsMax = 32 * 1024;
-/** Where the batch begins, behind the room for the answer that is being written. */
+/** Offset of the batch, after the scratch space for the current response. */
 const batchAt = messageOctetsMax + 1;
 
 /**
- * The answers that one read of one connection has brought so far. One serves all connections of a server, since a read is
- * answered to its end before the next one begins; so an idle connection holds no buffer.
+ * Batches the responses to one read of one connection. Each read is processed synchronously, so all connections of a
+ * server share one instance, and idle connections hold no buffer.
  */
 export class TcpOutput {
   #octets: Uint8Array = new Uint8Array(batchAt + batchOctetsMax + 2 + messageOctetsMax);
@@ -20,7 +20,7 @@ export class TcpOutput {
     return this.#end - batchAt >= batchOctetsMax;
   }
 
-  /** Adds the answer to the message at `input[at]`; what the answering function returned. */
+  /** Answers the message at `input[at]` and adds the response to the batch. Returns the result of `answer`. */
   // oxlint-disable-next-line max-params -- an options object per question would be the hot path's only allocation
   add(answer: AnswerDatagram, input: Uint8Array, at: number, length: number, client: DatagramClient): number {
     const answered = answer(input, at, length, client, this.#answer);
@@ -44,7 +44,7 @@ export class TcpOutput {
     this.#answer = this.#octets.subarray(0, messageOctetsMax);
   }
 
-  /** Forgets the batch, of a connection that is to be reset. */
+  /** Discards the batch, before its connection is reset. */
   clear(): void {
     this.#end = batchAt;
   }

@@ -6,7 +6,7 @@ import type { RequestPipeline } from "./dns-request.ts";
 import { ProxyHeader, proxyHeaderOctetsMax } from "./proxy-header.ts";
 import type { TcpOutput } from "./tcp-output.ts";
 
-/** Requests of one connection that are answered at once; questions behind them wait. */
+/** Limit on concurrent deferred requests per connection. Reading pauses at the limit. */
 const requestsMax = 8;
 
 /** What all sessions of a server share. */
@@ -17,40 +17,39 @@ export interface TcpSessionHost {
   readonly output: TcpOutput;
   readonly monotonicMs: () => number;
   readonly log: Logger;
-  /** Longer questions reset the connection. */
+  /** A longer message resets the connection. */
   readonly frameOctetsMax: number;
-  /** After so many questions a connection is ended. */
+  /** A connection is closed after this many queries. */
   readonly questionsMax: number;
-  /** A read brought so many whole questions. */
+  /** Called after a read that completed at least one query, with their number. */
   readonly onActive: (session: TcpSession, questions: number) => void;
   readonly onClose: (session: TcpSession) => void;
 }
 
-/** How a connection begins. */
 export interface TcpSessionOptions {
   readonly connection: StreamConnection;
   readonly transport: "tcp" | "tls";
-  /** Whether a peer speaks for others, and says so first. */
+  /** Whether a peer is a trusted proxy, which must send a PROXY header first. */
   readonly proxied: (peer: DatagramClient) => boolean;
 }
 
 /**
- * One connection: all questions that came in one read are answered with one write, in the order they came. What needs more
- * than a lookup is answered when it is ready, between the others (RFC 7766 §7).
+ * One TCP or TLS connection. The queries of one read are answered in order, with one write. Deferred requests are
+ * answered out of order, when they are ready (RFC 7766 §7).
  *
- * A client that does not take its answers is not read any more, so at most one batch and one answer wait for it.
+ * Reading pauses while the client does not read its responses, so at most one batch and one response are queued.
  */
 export class TcpSession implements StreamSink {
-  /** When the last whole question was there, or the connection began. */
+  /** Monotonic time of the last complete query or finished request. Initially the time of the connection. */
   activeMs: number;
   asked = 0;
-  /** Since when answers have not been taken, or undefined. */
+  /** Monotonic time at which the client stopped reading responses, or `undefined`. */
   congestedSinceMs: number | undefined;
-  /** Who is limited: the peer, which is not the client where it is a proxy. */
+  /** The remote end, to which connection limits apply. For a proxied connection, this is the proxy. */
   readonly peer: DatagramClient;
   readonly proxied: boolean;
   readonly transport: "tcp" | "tls";
-  /** Its IPv4 address or IPv6 /64: what one client can hold without effort. */
+  /** The peer's IPv4 address or IPv6 /64, which is the range that one client typically controls. */
   readonly network: string;
   /** Why the connection ended; undefined while it is open. */
   end: "clean" | "reset" | "evicted" | "expired" | undefined;
@@ -58,12 +57,12 @@ export class TcpSession implements StreamSink {
   readonly #connection: StreamConnection;
   readonly #client: ReusedClient;
   #awaitsProxy: boolean;
-  /** A frame that has not arrived whole, or a PROXY header. */
+  /** Buffer for an incomplete frame or PROXY header. */
   #partial: Uint8Array | undefined;
   #filled = 0;
-  /** The length's first octet, when a read ended between the two; else -1. */
+  /** First octet of the length prefix if a read ended in the middle of it, otherwise -1. */
   #firstOctet = -1;
-  /** What was read and must wait. */
+  /** Input that was received but not yet processed when reading paused. */
   #held: Uint8Array | undefined;
   #requests = 0;
   #abort: AbortController | undefined;
@@ -86,7 +85,7 @@ export class TcpSession implements StreamSink {
     if (transport === "tls" && !this.proxied) connection.secure(new Uint8Array());
   }
 
-  /** Whether a request is being answered, which is no idleness of the client. */
+  /** Whether a deferred request is in progress, in which case the connection is not idle. */
   get busy(): boolean {
     return this.#requests > 0;
   }
@@ -116,7 +115,7 @@ export class TcpSession implements StreamSink {
     this.#host.onClose(this);
   }
 
-  /** Ends the connection after the answers that are due. */
+  /** Closes the connection once the pending responses are sent. */
   drain(): void {
     this.#draining = true;
     this.#endIfDone();
@@ -148,7 +147,7 @@ export class TcpSession implements StreamSink {
     else this.#read(rest);
   }
 
-  /** Answers all questions that are whole with these octets. */
+  /** Answers every query that this chunk completes. */
   #read(octets: Uint8Array): void {
     const { output } = this.#host;
     const askedBefore = this.asked;
@@ -156,7 +155,7 @@ export class TcpSession implements StreamSink {
     let at = 0;
     while (at < length) {
       if (this.#partial === undefined && this.#firstOctet < 0 && at + 1 < length) {
-        // By far the most questions lie whole in one read, and are answered where they lie.
+        // Fast path: most queries arrive in one read, and are answered without copying.
         const frameLength = (octets[at]! << 8) | octets[at + 1]!;
         if (this.#isBadLength(frameLength)) return this.#resetRead();
         if (at + 2 + frameLength <= length) {
@@ -198,7 +197,9 @@ export class TcpSession implements StreamSink {
     this.#filled = 0;
   }
 
-  /** Goes on with a frame that is not whole, and answers it if it is now. Returns where to read on, or -1 for a broken stream. */
+  /**
+   * Continues an incomplete frame and answers it once it is complete. Returns the next offset, or -1 on invalid input.
+   */
   #fill(octets: Uint8Array, from: number): number {
     let at = from;
     if (this.#partial === undefined) {
@@ -221,11 +222,11 @@ export class TcpSession implements StreamSink {
     return this.#take(partial, 0, partial.length) ? at : -1;
   }
 
-  /** Answers one question, or has it answered; false when it is none. */
+  /** Answers or defers one query. Returns false if the message is not a query that can be handled. */
   #take(octets: Uint8Array, at: number, length: number): boolean {
     const { output, answer } = this.#host;
     const answered = output.add(answer, octets, at, length, this.#client);
-    // What gets no answer on UDP is no question: a client that sends it is not to be trusted with a connection.
+    // A message that UDP would drop is not a query, so the connection is reset.
     if (answered === 0) return false;
     this.asked++;
     if (answered !== deferred) return true;
@@ -250,7 +251,7 @@ export class TcpSession implements StreamSink {
       }
     } catch (error) {
       if (!signal.aborted) this.#host.log.warn("failed to answer a TCP request", { error });
-      // The client is left with part of an answer, or none: it must not wait for the rest.
+      // The response is incomplete or missing. Reset, so that the client does not wait for it.
       this.reset("reset");
     }
     this.#requests--;
@@ -282,7 +283,7 @@ export class TcpSession implements StreamSink {
     this.#endIfDone();
   }
 
-  /** The client may have closed its side only: ours follows when its answers are out. */
+  /** After a half-close or a drain, closes our side once all responses are sent. */
   #endIfDone(): void {
     if (this.#sentEnd || !(this.#peerEnded || this.#draining)) return;
     if (this.#requests > 0 || this.#held !== undefined) return;

@@ -4,40 +4,43 @@ import type { ProxySources } from "./proxy-sources.ts";
 import { TcpOutput } from "./tcp-output.ts";
 import { TcpSession, type TcpSessionHost } from "./tcp-session.ts";
 
-/** How long the first question may take to arrive. */
+/** Timeout for the first query of a connection. */
 const firstQuestionMs = 8_000;
-/** How long written answers may wait to be taken. */
+/** Timeout for a client that does not read its responses. */
 export const congestedMs = 10_000;
-/** Above this share of the connections allowed, silent ones are let go after `crowdedIdleMs`. */
+/** Above this fraction of the connection limit, the idle timeout drops to `crowdedIdleMs`. */
 const crowdedShare = 0.75;
 const crowdedIdleMs = 3_000;
 const sweepMs = 1_000;
 
-/** What TCP and TLS connections may cost. */
+/** Resource limits for TCP and TLS connections. */
 export interface TcpLimits {
-  /** A connection without a question for this long is closed. Default 30,000; 3,000 above three quarters of `connectionsMax`. */
+  /** The idle timeout. Default 30,000. It drops to at most 3,000 while over 75% of `connectionsMax` are open. */
   readonly idleMs?: number;
-  /** At this many, the longest idle connection is closed for a new one. Default 1,000 over all endpoints. */
+  /**
+   * The connection limit across all endpoints. At the limit, a new connection evicts the longest idle one. Default
+   * 1,000.
+   */
   readonly connectionsMax?: number;
-  /** The same for each IPv4 address and each IPv6 /64. Default 100. Proxies are exempt: they speak for many. */
+  /** The connection limit for each IPv4 address or IPv6 /64. Trusted proxies are exempt. Default 100. */
   readonly connectionsPerClientMax?: number;
-  /** After so many questions a connection is ended. Default: no limit. */
+  /** Closes a connection after this many queries. Default: no limit. */
   readonly questionsMax?: number;
-  /** Longer questions reset the connection. Default 16,384; long updates need up to 65,535. */
+  /** A message over this size resets the connection. Default 16,384 bytes. Large updates need up to 65,535. */
   readonly questionOctetsMax?: number;
 }
 
-/** Numbers of TCP and TLS connections; all but `tcpOpen` only rise. */
+/** Counters of TCP and TLS connections. All are cumulative except `tcpOpen`. */
 export interface TcpCounters {
-  /** Connections accepted since the start. */
+  /** Connections accepted. */
   tcpConnections: number;
-  /** Open now. */
+  /** Connections currently open. */
   tcpOpen: number;
-  /** Closed to make room for a newcomer. */
+  /** Connections closed to make room for a new one. */
   tcpEvicted: number;
-  /** Closed for their silence, or for taking no answers. */
+  /** Connections closed because they were idle or did not read their responses. */
   tcpExpired: number;
-  /** Reset for what they sent, or broken by the client. */
+  /** Connections reset because of invalid input, or aborted by the client. */
   tcpReset: number;
   tcpQuestions: number;
   tlsQuestions: number;
@@ -48,11 +51,11 @@ export interface TcpSessionsOptions {
   readonly requests: () => RequestPipeline | undefined;
   readonly proxies: ProxySources;
   readonly limits: TcpLimits;
-  /** Told what clients that ask for keepalive should be told from now on. */
+  /** Called with the idle timeout to advertise in the TCP keepalive option, initially and whenever it changes. */
   readonly onIdleMs: (idleMs: number) => void;
 }
 
-/** All connections of a server: few, silent ones for a short time only, and never more than the limits. */
+/** Tracks all TCP and TLS connections of a server, and enforces their limits and timeouts. */
 export class TcpSessions {
   readonly counters: TcpCounters = {
     tcpConnections: 0,
@@ -69,7 +72,7 @@ export class TcpSessions {
   readonly #connectionsMax: number;
   readonly #perClientMax: number;
   readonly #host: TcpSessionHost;
-  /** The longest idle first. */
+  /** Ordered by last activity, longest idle first. */
   readonly #sessions = new Set<TcpSession>();
   readonly #perClient = new Map<string, number>();
   #crowded = false;
@@ -121,7 +124,7 @@ export class TcpSessions {
     return session;
   }
 
-  /** Ends all connections after the answers that are due; resets those that are left after `graceMs`. */
+  /** Closes all connections once their pending responses are sent. Resets those still open after `graceMs`. */
   async drain(graceMs: number): Promise<void> {
     this.#draining = true;
     this.#options.onIdleMs(0);
@@ -146,7 +149,7 @@ export class TcpSessions {
     this.#sessions.add(session);
   }
 
-  /** Takes the session off the lists, at its end or before. */
+  /** Stops tracking a session. Safe to call more than once. */
   #remove(session: TcpSession): void {
     if (!this.#sessions.delete(session)) return;
     const left = (this.#perClient.get(session.network) ?? 1) - 1;
@@ -168,7 +171,7 @@ export class TcpSessions {
     this.#options.onIdleMs(crowded ? Math.min(crowdedIdleMs, this.#idleMs) : this.#idleMs);
   }
 
-  /** Makes room by the longest idle connection, of all or of one client; one that is being answered goes last. */
+  /** Evicts the longest idle connection, of all or of one client. Busy connections are evicted last. */
   #evict(network?: string): void {
     let longest: TcpSession | undefined;
     for (const session of this.#sessions) {
@@ -181,7 +184,7 @@ export class TcpSessions {
     if (longest !== undefined) this.#close(longest, "evicted");
   }
 
-  /** Off the lists at once, although the connection goes a moment later. */
+  /** Removes the session immediately, although the connection closes asynchronously. */
   #close(session: TcpSession, reason: "evicted" | "expired"): void {
     session.reset(reason);
     this.#remove(session);

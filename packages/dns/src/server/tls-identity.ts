@@ -1,21 +1,21 @@
 import { decodeText, type Runtime, type TlsServerIdentity } from "@meridian/runtime";
 import type { WatchedFile } from "../geo/geo-source.ts";
 
-/** Where a certificate and its key are, and who wants to know when they change. */
+/** The certificate and key files to watch, and the callback for changes. */
 export interface TlsIdentityFilesOptions {
   readonly certificate: WatchedFile;
   readonly privateKey: WatchedFile;
-  /** What is served when following begins. */
+  /** The certificate and key that are in use when watching starts. */
   readonly served: TlsServerIdentity;
-  /** How often the files are looked at. Default 10,000. */
+  /** The polling interval. Default 10,000. */
   readonly pollMs?: number;
-  /** Takes a new pair: `DnsServer.setIdentity`. What it throws means that the pair does not fit; the one before stays. */
+  /** Applies a new pair, usually with `DnsServer.setIdentity`. If it throws, the previous pair stays in use. */
   readonly onIdentity: (identity: TlsServerIdentity) => void;
 }
 
 /**
- * Follows the files of a certificate, so that a renewed one is served without a restart. A pair that is half written does
- * not fit and is tried again at each look, until it does.
+ * Polls certificate and key files, so that a renewed certificate is served without a restart. A mismatched pair, as in
+ * the middle of a renewal, is retried at each poll.
  */
 export class TlsIdentityFiles implements AsyncDisposable {
   readonly #runtime: Runtime;
@@ -33,7 +33,7 @@ export class TlsIdentityFiles implements AsyncDisposable {
     this.#schedule();
   }
 
-  /** Looks at the files now, as a nudge (SIGHUP) asks for. */
+  /** Checks the files immediately, for example on SIGHUP. */
   look(): Promise<void> {
     return (this.#looking ??= this.#look().finally(() => (this.#looking = undefined)));
   }

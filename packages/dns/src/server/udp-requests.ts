@@ -4,19 +4,18 @@ import type { RequestPipeline } from "./dns-request.ts";
 import { ProxyHeader } from "./proxy-header.ts";
 import type { ProxySources } from "./proxy-sources.ts";
 
-/** Datagrams whose answer is under way; more are lost, as on any full queue. */
+/** Limit on concurrent deferred requests. Further ones are dropped. */
 const requestsMax = 256;
 
-/** What answers the datagrams that need more than a lookup. */
 export interface UdpRequestsOptions {
   readonly requests: () => RequestPipeline | undefined;
   readonly proxies: ProxySources;
   readonly log: Logger;
-  /** A datagram was lost, since too many were under way. */
+  /** Called when a request is dropped because too many are in progress. */
   readonly onLost: () => void;
 }
 
-/** Has deferred datagrams answered, a bounded number at once. Disposing it aborts those under way. */
+/** Passes deferred UDP requests to the pipeline, with limited concurrency. Disposing it aborts those in progress. */
 export class UdpRequests implements Disposable {
   readonly #options: UdpRequestsOptions;
   readonly #header: ProxyHeader = new ProxyHeader();
@@ -41,7 +40,7 @@ export class UdpRequests implements Disposable {
     this.#abort.abort();
   }
 
-  /** As the answering function saw it: without the proxy's header, from the proxy's client. */
+  /** Strips the PROXY header and substitutes the original client, as `answerProxied` did for the answer function. */
   #unwrap(message: Uint8Array, client: DatagramClient): { message: Uint8Array; client: DatagramClient } {
     const header = this.#header;
     if (!this.#options.proxies.has(client)) return { message, client };

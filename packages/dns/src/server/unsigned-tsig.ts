@@ -6,8 +6,8 @@ import type { Response } from "./response.ts";
 const badKey = 17;
 
 /**
- * Appends the TSIG record that says "I do not know this key" (RFC 8945 §5.2.1): without a MAC, since there is no key to
- * make one with. Leaves it out where the question's own is malformed or the answer has no room.
+ * Appends a TSIG record with error BADKEY (RFC 8945 §5.2.1). It has no MAC, because the key is unknown. Does nothing if
+ * the request's TSIG record is malformed or the response has no room.
  */
 export function writeUnknownKey(query: Query, response: Response): void {
   try {

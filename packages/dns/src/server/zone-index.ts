@@ -6,14 +6,14 @@ import type { ZoneView } from "../zone/zone-view.ts";
 
 const slotsMin = 8;
 
-/** The zones of an authority by origin, found from any suffix of a name. */
+/** A hash table of an authority's zones by origin, searched by the suffixes of a name. */
 export class ZoneIndex {
   readonly #name: LookupName;
   #views: (ZoneView | undefined)[] = Array<ZoneView | undefined>(slotsMin).fill(undefined);
   #hashes: Int32Array = new Int32Array(slotsMin);
   #mask = slotsMin - 1;
   #size = 0;
-  /** No origin has more labels, so longer suffixes need not be looked for. */
+  /** The most labels of any origin. Longer suffixes need no lookup. */
   #labelsMax = 0;
 
   constructor(seed: number) {
@@ -53,8 +53,8 @@ export class ZoneIndex {
   }
 
   /**
-   * The zone to answer from: the deepest that the name is in. Only a DS question at the apex of a zone goes to its
-   * parent zone, if that is here, too (RFC 4035 §3.1.4.1).
+   * Returns the closest enclosing zone of a name. A DS query for a zone's apex goes to the parent zone instead, if that
+   * is also served (RFC 4035 §3.1.4.1).
    */
   deepest(name: LookupName, type: number): ZoneView | undefined {
     const { labels } = name;
@@ -68,7 +68,7 @@ export class ZoneIndex {
     return child;
   }
 
-  /** The slot of the zone named by the suffix that starts at `label`, or the free one where it would be. */
+  /** Returns the slot of the zone named by the suffix at `label`, or the empty slot where it would go. */
   #slotOf(name: LookupName, label: number): number {
     const hash = name.hashes[label]!;
     const mask = this.#mask;

@@ -1,20 +1,20 @@
 import type { ZoneSigner } from "../zone/zone-signer.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
 
-/** The zones that one answer was read from, in the order in which its chain came to them. */
+/** The zones that one response was read from, in the order in which its alias chain reached them. */
 export class ZonesRead {
-  /** The zone that the last step was in; of an earlier answer, until one is entered. */
+  /** The zone of the last lookup step. It is stale from the previous response until `enter` is called. */
   #last: ZoneView | undefined;
-  /** The first `#count` count. */
+  /** Only the first `#count` entries are valid. */
   readonly #views: ZoneView[] = [];
   #count = 0;
 
-  /** Starts an answer: nothing was read for it yet. */
+  /** Resets the state for a new response. */
   begin(): void {
     this.#count = 0;
   }
 
-  /** Starts reading a zone, unless this answer did already. */
+  /** Starts a read of a zone, unless this response has already started one. */
   enter(view: ZoneView): void {
     this.#last = view;
     for (let index = 0; index < this.#count; index++) if (this.#views[index] === view) return;
@@ -22,18 +22,18 @@ export class ZonesRead {
     this.#views[this.#count++] = view;
   }
 
-  /** Whether what was read since `begin` is of one generation of each zone. */
+  /** Whether none of the zones has changed since it was entered. */
   get isCurrent(): boolean {
     for (let index = 0; index < this.#count; index++) if (!this.#views[index]!.isCurrent) return false;
     return true;
   }
 
-  /** The zone that the question is of, if any was read. */
+  /** The zone of the QNAME, if any zone was read. */
   get first(): ZoneView | undefined {
     return this.#count === 0 ? undefined : this.#views[0];
   }
 
-  /** The signer of the zone that the last step was in, else of the first zone that has one. */
+  /** The signer of the last step's zone or, if that is unsigned, of the first signed zone. */
   get signer(): ZoneSigner | undefined {
     if (this.#last?.signer !== undefined) return this.#last.signer;
     for (let index = 0; index < this.#count; index++) {
@@ -43,7 +43,7 @@ export class ZonesRead {
     return undefined;
   }
 
-  /** A signer of the other kind, where the answer is from zones of both. */
+  /** Returns a signer of the other kind, if the response draws on both online-signed and presigned zones. */
   signerBeside({ kind }: ZoneSigner): ZoneSigner | undefined {
     for (let index = 0; index < this.#count; index++) {
       const { signer } = this.#views[index]!;

@@ -4,42 +4,41 @@ import { UdpThread, type DeferredMessage } from "./udp-thread.ts";
 import { ending, sumCounters, type WorkerCounters } from "./worker-control.ts";
 import type { ToWorker, WorkerStart } from "./worker-messages.ts";
 
-/** A thread that ends by itself this soon after another is not started again at once. */
+/** A thread that crashes after a shorter uptime counts toward the restart backoff. */
 const steadyMs = 60_000;
 const waitMsMax = 10_000;
 const waitMsFirst = 100;
-/** How long a thread may take to answer what is queued when the server stops. */
+/** How long a thread may take to answer queued datagrams at shutdown. */
 const drainMs = 2_000;
 
-/** Which of the two threads that one socket may have at once. */
+/** Distinguishes the two threads that a socket has during a restart. */
 export type ThreadPlace = 0 | 1;
 
-/** What a socket and the thread that answers it need. */
 export interface SocketWorkerOptions {
   readonly socket: MmsgSocket;
   /**
-   * What a thread starts with, as things are now. A thread and the one that replaces it run at once for a moment: each place
-   * has its own of what only one thread may write.
+   * Returns the current startup data for a thread. A thread briefly overlaps with its replacement, so each index has
+   * its own single-writer resources.
    */
   readonly start: (place: ThreadPlace) => Omit<WorkerStart, "control" | "socket" | "replaces">;
-  /** A reply came after the socket was closed. */
+  /** Called when a deferred reply is dropped because the socket is closed. */
   readonly onReplyLost?: () => void;
   readonly onDeferred: (message: DeferredMessage, reply: (octets: Uint8Array) => void) => void;
 }
 
 /**
- * One socket and the thread that answers it. The socket outlives its threads: what arrives while one follows another
- * waits in it, so that none is lost. A thread that ends by a fault of ours is followed by another.
+ * Supervises the thread that answers one socket, and restarts it if it crashes. The socket outlives its threads, so
+ * datagrams that arrive during a restart wait in its receive buffer.
  */
 export class SocketWorker {
   readonly #runtime: Runtime;
   readonly #options: SocketWorkerOptions;
-  /** For replies to deferred messages, from this thread. */
+  /** Sends the replies to deferred messages from the main thread. */
   readonly #replies: MmsgBatch;
   #thread: UdpThread;
-  /** The one that is to replace it, until it answers. */
+  /** The replacement thread, until it is ready. */
   #coming: UdpThread | undefined;
-  /** The one that was replaced, until it has ended. */
+  /** The replaced thread, until it has exited. */
   #leaving: UdpThread | undefined;
   #past: WorkerCounters = sumCounters([]);
   #place: ThreadPlace = 0;
@@ -57,7 +56,7 @@ export class SocketWorker {
     this.#thread = this.#startThread(this.#place, false);
   }
 
-  /** Resolves when its thread answers. */
+  /** Resolves when the thread is ready to answer. */
   get ready(): Promise<void> {
     return this.#thread.ready;
   }
@@ -77,15 +76,15 @@ export class SocketWorker {
   }
 
   /**
-   * Replaces the thread: the new one answers before the old one stops.
+   * Replaces the thread. The new one is ready before the old one stops.
    *
-   * @throws the error of the new thread when it does not come up; the old one then stays
+   * @throws the new thread's error if it fails to start, in which case the old one keeps running
    */
   restart(): Promise<void> {
     return (this.#restarting ??= this.#restart().finally(() => (this.#restarting = undefined)));
   }
 
-  /** Answers what is queued, then closes the socket. */
+  /** Answers the queued datagrams, then closes the socket. */
   async close(): Promise<void> {
     this.#closing = true;
     this.#cancelRestart?.();
@@ -95,7 +94,7 @@ export class SocketWorker {
     const cancel = this.#runtime.clock.after(drainMs, () => void thread.terminate());
     await thread.ended;
     cancel();
-    // Only now: a descriptor that a thread still reads from could be another file's by then.
+    // Close only after the thread has exited, or it could read from a reused file descriptor.
     this.#isClosed = true;
     this.#options.socket[Symbol.dispose]();
     this.#replies[Symbol.dispose]();
@@ -122,7 +121,7 @@ export class SocketWorker {
     try {
       await next.ready;
     } catch (error) {
-      // A crash of the old one meanwhile was left for the new one to mend.
+      // If the old thread crashed meanwhile, `#onEnded` ignored it because a replacement was starting.
       if (before.hasEnded) this.#startAnother(before, undefined);
       throw error;
     } finally {
@@ -138,7 +137,7 @@ export class SocketWorker {
   }
 
   #onEnded(thread: UdpThread, error: Error | undefined): void {
-    // One that was replaced, or that never took over, is nothing to be sorry for.
+    // Ignore expected exits: at shutdown, during a restart, or of a thread that is not the current one.
     if (this.#closing || thread !== this.#thread || this.#restarting !== undefined) return;
     this.#startAnother(thread, error);
   }

@@ -2,14 +2,14 @@ import { Worker } from "node:worker_threads";
 import { WorkerControl, type ending, type WorkerCounters } from "./worker-control.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./worker-messages.ts";
 
-/** A message that a thread could not answer by itself. */
+/** A message that a worker passes to the main thread. */
 export type DeferredMessage = Extract<FromWorker, { kind: "deferred" }>;
 
-/** A running thread as the main thread sees it. */
+/** The main thread's handle to a worker thread. */
 export class UdpThread {
-  /** Resolves when it answers; rejects when it ended before that. */
+  /** Resolves when the thread is ready to answer. Rejects if it exits before that. */
   readonly ready: Promise<void>;
-  /** Resolves when it has ended, with the error that ended it, if there was one. */
+  /** Resolves when the thread has exited, with its error if it failed. */
   readonly ended: Promise<Error | undefined>;
   hasEnded = false;
   readonly #worker: Worker;
@@ -42,7 +42,7 @@ export class UdpThread {
         reject(error ?? new Error("the worker thread exited before it was ready")),
       );
     });
-    // Whoever does not wait for it learns of the end by `ended`.
+    // Avoid an unhandled rejection. Callers that do not await `ready` get the error from `ended`.
     this.ready.catch(() => {});
   }
 
@@ -55,12 +55,12 @@ export class UdpThread {
     this.#control.announceMail();
   }
 
-  /** Has it end: at once after the batch that it is at, or after it has answered all that is queued. */
+  /** Asks the thread to exit, either after its current batch or after it has answered all queued datagrams. */
   end(how: (typeof ending)["now" | "drained"]): void {
     this.#control.end(how);
   }
 
-  /** Ends it from outside, wherever it is. */
+  /** Terminates the thread forcibly. */
   async terminate(): Promise<void> {
     await this.#worker.terminate();
   }

@@ -15,8 +15,8 @@ import type { FromWorker, ToWorker, WorkerStart } from "./worker-messages.ts";
 import { ZonePages } from "./zone-pages.ts";
 
 /*
- * A thread that answers the datagrams of one socket. It is blocked in a system call most of the time and never returns
- * to its event loop before it ends, so there are no timers and no promises here.
+ * Entry point of a thread that answers the datagrams of one socket. It mostly blocks in a system call and does not
+ * return to its event loop until it exits, so timers and promises cannot be used here.
  */
 
 if (parentPort === null) throw new Error("this module must run in a worker thread");
@@ -25,12 +25,12 @@ const start = workerData as WorkerStart;
 const control = new WorkerControl(start.control);
 const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
 
-/** When the batch that is answered now was received: limits and cookies need no more, and it is read once for all. */
+/** When the current batch arrived. This is precise enough for rate limits and cookies, and saves clock reads. */
 let receivedMs = runtime.clock.now();
 const clock: Clock = { ...runtime.clock, now: () => receivedMs };
 
-// Lets V8 compile an answer as one piece of code; by default it stops inlining half-way. For the whole process: there is no
-// such setting for one thread. Such a compilation briefly takes about 30 MiB, which a small container cannot spare.
+// Raise V8's inlining limits so that the query path compiles as one unit. The flags apply to the whole process, since
+// there are none per thread. The compilation briefly takes about 30 MiB, which a small container cannot spare.
 if ((process.constrainedMemory() || Infinity) >= 256 * 2 ** 20) {
   setFlagsFromString("--max-inlined-bytecode-size=2000");
   setFlagsFromString("--max-inlined-bytecode-size-cumulative=10000");
@@ -38,7 +38,7 @@ if ((process.constrainedMemory() || Infinity) >= 256 * 2 ** 20) {
 }
 
 let warmUp: WarmUp | undefined;
-// Who replaces another has time: that one still answers.
+// A replacement can finish warming up first, because the old thread is still answering.
 while (start.replaces && !isWarm()) stepWarmUp();
 const core = new AnswerCore(start.shared, { ...runtime, clock, slot: start.slot });
 const pages = new ZonePages();
@@ -80,7 +80,7 @@ function answerUntilEnd(): void {
     if (how === ending.now) return;
     options.wait = how === ending.none && isWarm() && pages.areGathered;
     const count = batch.serve(answer, options);
-    // Whom nobody asks yet uses the time; what is asked warms up as well.
+    // Warm up only while idle. Real queries warm up the code too.
     if (count === 0 && !isWarm()) stepWarmUp();
     else if (count === 0) pages.step();
     control.setCounters(batch, deferred, deferredLost);

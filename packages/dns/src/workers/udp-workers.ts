@@ -21,26 +21,26 @@ import type { DeferredMessage } from "./udp-thread.ts";
 import { sumCounters, type WorkerCounters } from "./worker-control.ts";
 import type { ToWorker } from "./worker-messages.ts";
 
-/** What threads answer from: an `Authority`. */
+/** The part of an `Authority` that `UdpWorkers` needs. */
 export interface SharingAuthority {
   share(): SharedAuthority;
   onShareChanged: (() => void) | undefined;
 }
 
-/** How many threads, and what they know. */
+/** The options of `UdpWorkers`. */
 export interface UdpWorkersOptions {
   readonly authority: SharingAuthority;
-  /** Threads, and sockets, for each address; at least 1. All together at most 64. */
+  /** Threads per listen address, each with its own socket. At least 1, and at most 64 across all addresses. */
   readonly threads: number;
-  /** Networks of proxies, as in `ServeDnsOptions`. */
+  /** The networks of trusted proxies, as in `ServeDnsOptions`. */
   readonly proxies?: readonly string[];
-  /** Notes what the threads answer; what comes to the main thread is noted by the function given to `serveUdp`. */
+  /** Logs the queries that workers answer. To log deferred ones, wrap the answer function given to `serveUdp`. */
   readonly queryLog?: QueryLog;
   /** Binds the sockets but leaves queries in their receive buffers until `resume`. Default false. */
   readonly paused?: boolean;
 }
 
-/** What only one thread at a time may write. */
+/** Resources that only one thread at a time may write to. */
 interface WrittenByThread {
   readonly slot: number;
   readonly ring: QueryLogRing | undefined;
@@ -68,7 +68,7 @@ export class UdpWorkers {
   readonly #paused = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   #past: WorkerCounters = sumCounters([]);
 
-  /** Follows the authority's `onShareChanged` from now on; who set it before is still called. */
+  /** Installs an `onShareChanged` handler on the authority. A previously set handler is still called. */
   constructor(runtime: Runtime, options: UdpWorkersOptions) {
     const { authority } = options;
     this.#runtime = runtime;
@@ -82,9 +82,9 @@ export class UdpWorkers {
   }
 
   /**
-   * Stands in for `Network.serveUdp`. Resolves when all threads answer.
+   * A replacement for `Network.serveUdp`. Resolves when all threads are ready.
    *
-   * @throws NetworkError as `Network.serveUdp`; or the error of a thread that did not come up
+   * @throws NetworkError like `Network.serveUdp`, or the error of a thread that failed to start
    */
   readonly serveUdp = async (options: UdpServerOptions): Promise<UdpServer> => {
     const workers = this.#openSockets(options).map((socket) => this.#startWorker(socket, options));
@@ -115,12 +115,12 @@ export class UdpWorkers {
     Atomics.notify(this.#paused, 0);
   }
 
-  /** Numbers of all threads since the start. */
+  /** Cumulative counters, summed over all threads. */
   get counters(): WorkerCounters {
     return sumCounters([this.#past, ...[...this.#workers].map((worker) => worker.counters)]);
   }
 
-  /** Signs the answers of a zone from now on, or with other keys. */
+  /** Starts to sign a zone's responses, or replaces its keys. */
   sign(signing: ZoneSigning): void {
     this.#signings.set(nameToText(signing.origin), signing);
     this.#post({ kind: "sign", signing });
@@ -131,9 +131,9 @@ export class UdpWorkers {
   }
 
   /**
-   * Replaces all threads, one after another; no datagram is lost.
+   * Replaces all threads, one at a time, without losing datagrams.
    *
-   * @throws the error of a thread that did not come up; those before it are new, all others stay
+   * @throws the error of a thread that failed to start; the remaining threads are then not replaced
    */
   async restart(): Promise<void> {
     for (const worker of this.#workers) await worker.restart();
@@ -203,7 +203,7 @@ export class UdpWorkers {
     return { worker, places };
   }
 
-  /** Where the main thread counts is slot 0. More threads than slots share one, whose numbers are then too low. */
+  /** Slot 0 belongs to the main thread. If slots run out, threads share the last one, which may then undercount. */
   #freeSlot(): number {
     let slot = 1;
     while (slot < counterSlots - 1 && this.#slots.has(slot)) slot++;

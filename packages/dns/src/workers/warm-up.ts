@@ -29,22 +29,22 @@ const questions: readonly (readonly [name: string, type: string])[] = [
   ["warm.invalid", "SOA"],
   ["elsewhere.invalid", "A"],
 ];
-/** Room for each of their messages. */
+/** Buffer space for each query. */
 const messageStride = 128;
 const roundsMax = 4_000;
 const roundsPerStep = 8;
 const budgetMs = 400;
 
 /**
- * Answers synthetic questions from a zone of its own until V8 has compiled the code that answers, so that the questions of
- * clients do not meet it interpreted, several times slower. No counter, limit or zone of the server is touched.
+ * Answers synthetic queries from a private zone until V8 has compiled the query path, which is several times slower
+ * when interpreted. The server's counters, rate limits and zones are not touched.
  *
- * In steps of about a millisecond, so that a thread can answer its first clients meanwhile.
+ * It runs in steps of about a millisecond, so that the thread can answer real queries in between.
  */
 export class WarmUp {
   readonly #runtime: Pick<Runtime, "clock">;
   readonly #core: AnswerCore;
-  /** All messages in one buffer, as a batch of datagrams is: one that comes once is read in another way. */
+  /** All queries share one buffer, like a datagram batch, because `Query` takes another path for one-off buffers. */
   readonly #input: Uint8Array = new Uint8Array(questions.length * 2 * messageStride);
   readonly #lengths: number[] = [];
   readonly #client = new ReusedClient("udp", { address: "192.0.2.200", port: 53_000 });
@@ -54,7 +54,7 @@ export class WarmUp {
 
   constructor({ random, clock }: Pick<Runtime, "random" | "clock">) {
     this.#runtime = { clock };
-    // Its code is compiled as well, and lets all pass.
+    // Log-only mode exercises the rate limiter without dropping responses.
     const rateLimit = RateLimit.create({ seed: 1, logOnly: true });
     const authority = new Authority({ random, clock, rateLimit });
     const { zone } = parseZoneFile(zoneText);

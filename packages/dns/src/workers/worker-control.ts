@@ -1,21 +1,21 @@
-/** How a thread is to end: not; at once; after it has answered all that is queued. */
+/** Shutdown modes of a worker: keep running, exit now, or exit after answering all queued datagrams. */
 export const ending = { none: 0, now: 1, drained: 2 } as const;
 
-/** Numbers of one thread since its start. Written by it alone. */
+/** Cumulative datagram counters of worker threads. */
 export interface WorkerCounters {
   readonly received: number;
   readonly answered: number;
-  /** Answers that the kernel did not take. */
+  /** Responses that the kernel did not accept. */
   readonly unsendable: number;
   /** Datagrams from port 0. */
   readonly unanswerable: number;
   /** Messages handed to the main thread. */
   readonly deferred: number;
-  /** Messages that it had no room for. */
+  /** Messages dropped because the main thread's queue was full. */
   readonly deferredLost: number;
 }
 
-/** Those of them that `MmsgBatch` counts. */
+/** The counters that `MmsgBatch` maintains. */
 type BatchCounters = Pick<WorkerCounters, "received" | "answered" | "unsendable" | "unanswerable">;
 
 const counterNames = [
@@ -29,12 +29,12 @@ const counterNames = [
 
 const word = { ending: 0, mail: 1, deferredPending: 2 } as const;
 const wordOctets = 64;
-/** More messages than this wait for the main thread of one worker: it is flooded, and loses them as a full queue does. */
+/** Limit on one worker's messages waiting for the main thread. Further ones are dropped. */
 const deferredPendingMax = 1_024;
 
 /**
- * What the main thread and one worker tell each other without a message: the worker looks here after each batch, which
- * costs next to nothing, and takes messages only when it is told that there are some.
+ * Shared-memory signals between the main thread and one worker. The worker checks them after each batch, which is
+ * nearly free, and reads its message port only when a message has been announced.
  */
 export class WorkerControl {
   readonly memory: SharedArrayBuffer;
@@ -56,12 +56,12 @@ export class WorkerControl {
     Atomics.store(this.#words, word.ending, how);
   }
 
-  /** Says that a message was posted. */
+  /** Signals that a message was posted to the worker. */
   announceMail(): void {
     Atomics.add(this.#words, word.mail, 1);
   }
 
-  /** Whether messages were posted since the last time this was asked. */
+  /** Whether any message was posted since the last call. */
   takeMail(): boolean {
     const posted = Atomics.load(this.#words, word.mail);
     if (posted === this.#mailSeen) return false;
@@ -69,7 +69,7 @@ export class WorkerControl {
     return true;
   }
 
-  /** Takes room for one message to the main thread; false when it has too many already. */
+  /** Reserves a place in the main thread's queue. Returns false if it is full. */
   reserveDeferred(): boolean {
     if (Atomics.load(this.#words, word.deferredPending) >= deferredPendingMax) return false;
     Atomics.add(this.#words, word.deferredPending, 1);
@@ -98,7 +98,6 @@ export class WorkerControl {
   }
 }
 
-/** The sum over threads. */
 export function sumCounters(all: readonly WorkerCounters[]): WorkerCounters {
   const sums = counterNames.map((name) => [name, all.reduce((sum, counters) => sum + counters[name], 0)]);
   return Object.fromEntries(sums);

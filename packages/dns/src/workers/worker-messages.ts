@@ -4,14 +4,14 @@ import type { Name } from "../name/name.ts";
 import type { SharedQueryLogRing } from "../server/query-log-ring.ts";
 import type { SharedAuthority } from "../server/shared-authority.ts";
 
-/** What a thread is started with. */
+/** The `workerData` of a worker thread. */
 export interface WorkerStart {
   readonly socket: MmsgDescriptor;
-  /** Words that both sides read and write (`WorkerControl`). */
+  /** The memory of the `WorkerControl`. */
   readonly control: SharedArrayBuffer;
   readonly shared: SharedAuthority;
   readonly signings: readonly ZoneSigning[];
-  /** The slot of the authority's counters. */
+  /** The thread's slot in the authority's counters. */
   readonly slot: number;
   /** Whether another thread answers until this one is ready. */
   readonly replaces: boolean;
@@ -21,17 +21,17 @@ export interface WorkerStart {
   readonly queryLog?: SharedQueryLogRing;
 }
 
-/** What a running thread is told. It looks when `WorkerControl` says that there is something. */
+/** A message to a running worker, which reads it when `WorkerControl` announces it. */
 export type ToWorker =
   | { readonly kind: "share"; readonly shared: SharedAuthority }
   | { readonly kind: "sign"; readonly signing: ZoneSigning }
   | { readonly kind: "unsign"; readonly origin: Name };
 
-/** What a thread tells. */
+/** A message from a worker to the main thread. */
 export type FromWorker =
   | { readonly kind: "ready" }
   | {
-      /** A message that needs more than a lookup, and where from, as text and as the socket wants it for the reply. */
+      /** A message that needs more than a lookup, with its sender as text and as a raw socket address for the reply. */
       readonly kind: "deferred";
       readonly message: Uint8Array;
       readonly address: string;

@@ -2,15 +2,15 @@ import { HugePages } from "@meridian/runtime/node";
 import type { SharedAuthority } from "../server/shared-authority.ts";
 
 /**
- * Gives the memory of large zones huge pages, in steps of about a millisecond: an answer from a million names waits for
- * memory most of its time, a fifth of it less with them. Threads that do it at once do not harm each other.
+ * Moves the memory of large zones to huge pages, in steps of about a millisecond. Lookups in a zone with a million
+ * names mostly wait for memory, and huge pages cut that by a fifth. Several threads may safely do this at once.
  */
 export class ZonePages {
   #waiting: HugePages[] = [];
-  /** Memory that was seen has no later generation. */
+  /** The highest zone generation seen so far. */
   #newest = 0;
 
-  /** Takes in the zones that have come since the last call. */
+  /** Queues the zones that were added since the last call. */
   add({ zones }: SharedAuthority): void {
     const seen = this.#newest;
     for (const { generation, memory } of zones) {
@@ -25,7 +25,7 @@ export class ZonePages {
     return this.#waiting.length === 0;
   }
 
-  /** Gathers one huge page. */
+  /** Collapses the next range into a huge page. */
   step(): void {
     const pages = this.#waiting.at(-1);
     pages?.gather();

@@ -1,8 +1,8 @@
 import { DnsError } from "../dns-error.ts";
 
-/** Octets of a block are a multiple of this. */
+/** Block sizes are multiples of this many words. */
 const unitWords = 4;
-/** Words of a cache line: a block that fits in one lies in one, so that reading it waits for memory once. */
+/** Cache line size in words. A block that fits in a line never straddles two, so it costs one cache miss at most. */
 const lineWords = 16;
 const unitsExactMax = 64;
 const classCount = 160;
@@ -12,28 +12,28 @@ const stepOctetsMin = 65_536;
 const reserveOctetsMax = 2 ** 31 - 65_536;
 const reserveOctetsMin = 2 ** 26;
 
-/** `SharedArrayBuffer` with the length that ECMAScript 2024 lets grow in place, so that no reader has to be told. */
+/** An ECMAScript 2024 growable `SharedArrayBuffer`. It grows in place, so readers need no new buffer. */
 type Growable = SharedArrayBuffer & { grow(octets: number): void; readonly maxByteLength: number };
 
 /**
- * Shared memory that one thread hands out in blocks and takes back, and that others may read. It grows in place up to
- * 2 GiB of address space; what is not used yet costs no memory.
+ * A block allocator over shared memory, with one writer thread and any number of readers. It grows in place up to 2
+ * GiB; the unused part takes only address space.
  *
- * Blocks go by word index (4 octets), start at multiples of 16 octets and are not zeroed. Freed blocks are kept by size:
- * exact up to 1 KiB, above that in four sizes for each doubling. The size is remembered by whoever has the block.
+ * Blocks are addressed by word index (4 bytes), aligned to 16 bytes and not zeroed. There is a free list per size
+ * class: exact sizes up to 1 KiB, then four classes per doubling. The caller tracks the size of each block.
  */
 export class Arena {
   readonly memory: SharedArrayBuffer;
-  /** Of a fixed length, and made anew when the memory grows: views that follow the length by themselves are slow. */
+  /** A fixed-length view that is recreated when the memory grows, because length-tracking views are slow. */
   octets: Uint8Array;
   words: Int32Array;
-  /** First word that was never handed out. */
+  /** The first word that has never been allocated. */
   #top: number;
-  /** First free block of each class, 0 for none; a free block's first word is the next. */
+  /** Head of the free list of each size class, or 0. The first word of a free block points to the next one. */
   readonly #free: Int32Array = new Int32Array(classCount);
   readonly #growable: Growable;
 
-  /** @param fixedWords words at the start that are the caller's own; the first holds the length in octets, for readers */
+  /** @param fixedWords words reserved for the caller at the start; the first holds the size in bytes, for readers */
   constructor(fixedWords: number) {
     this.#growable = reserve();
     this.memory = this.#growable;
@@ -43,22 +43,22 @@ export class Arena {
     this.#top = roundUp(fixedWords);
   }
 
-  /** Octets handed out ever, free blocks included. */
+  /** High-water mark of the allocations, including freed blocks. */
   get usedOctets(): number {
     return this.#top * 4;
   }
 
   /**
-   * Makes sure that blocks of so many words in all, in so many blocks, can be had without growing.
+   * Ensures that `blocks` blocks with a total of `words` words can be allocated without growing.
    *
-   * @throws DnsError `TooLarge` when the memory is at its end
+   * @throws DnsError `TooLarge` if the memory limit is reached
    */
   reserve(words: number, blocks: number): void {
-    // A block's class may be up to a fifth larger than the block, and a gap before it almost a line.
+    // Allow for rounding up to the size class (up to 25%) and for cache line padding before each block.
     this.#growTo(this.#top + Math.ceil(words * 1.25) + blocks * lineWords);
   }
 
-  /** @throws DnsError `TooLarge` when the memory is at its end */
+  /** @throws DnsError `TooLarge` if the memory limit is reached */
   allocate(words: number): number {
     const units = Math.ceil(words / unitWords);
     const index = classOf(units);
@@ -77,7 +77,7 @@ export class Arena {
     return at;
   }
 
-  /** Takes a block back. `words` is what it was allocated with. */
+  /** `words` must be the size that the block was allocated with. */
   free(at: number, words: number): void {
     const index = classOf(Math.ceil(words / unitWords));
     this.words[at] = this.#free[index]!;
@@ -100,12 +100,12 @@ export class Arena {
     this.#growable.grow(octets);
     this.octets = new Uint8Array(this.memory, 0, octets);
     this.words = new Int32Array(this.memory, 0, octets / 4);
-    // Readers take new views when they see another length than theirs.
+    // Readers recreate their views when this length differs from theirs.
     Atomics.store(this.words, 0, octets);
   }
 }
 
-/** Address space is reserved, not memory; where even that is short, less of it will do. */
+/** Reserves address space without committing memory. Retries with half the size if the reservation fails. */
 function reserve(): Growable {
   for (let octets = reserveOctetsMax; ; octets /= 2) {
     try {

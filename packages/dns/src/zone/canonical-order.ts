@@ -3,8 +3,8 @@ const leftStarts = new Uint8Array(labelsMax);
 const rightStarts = new Uint8Array(labelsMax);
 
 /**
- * Compares two names in lower case, each at an offset of octets, in canonical order (RFC 4034 §6.1): negative where the left
- * one comes first. What is no name comes to an end, too.
+ * Compares two lowercase names, each given as buffer and offset, in canonical order (RFC 4034 §6.1). Negative if the
+ * left one sorts first. Terminates even if the data is not a valid name.
  */
 // oxlint-disable-next-line max-params -- called millions of times, and for each denial
 export function compareNames(left: Uint8Array, leftAt: number, right: Uint8Array, rightAt: number): number {
@@ -24,7 +24,7 @@ export function compareNames(left: Uint8Array, leftAt: number, right: Uint8Array
   return leftCount - rightCount;
 }
 
-/** Where the labels of a name start, from the name's start; how many there are. */
+/** Fills `starts` with the label offsets, relative to the name, and returns the number of labels. */
 function readStarts(octets: Uint8Array, at: number, starts: Uint8Array): number {
   let count = 0;
   for (let start = 0; start < 255 && count < labelsMax; start += octets[at + start]! + 1) {

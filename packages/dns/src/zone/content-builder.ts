@@ -22,28 +22,28 @@ import type { AnswerPolicy } from "./record-set.ts";
 import { recordTtl, type WireSet } from "./wire-set.ts";
 import { content, contentFlag, set as setWord, setFlag } from "./zone-layout.ts";
 
-/** What is left of 65,535 octets beside a header, the longest question and our OPT record. */
+/** What remains of a 65,535-octet message after the header, the longest question and the OPT record. */
 const bodyOctetsMax = 65_000;
 const headOctets = 12;
 
-/** A name in rdata that leads on, and where it stands in the body. */
+/** A target name in RDATA that lookups follow, and its offset in the body. */
 interface Target {
   readonly at: number;
   readonly name: Name;
 }
 
 /**
- * Builds contents as they lie in a zone's memory (`zone-layout`), in a scratch buffer: position-independent, so that equal
- * content is equal octets wherever it lies.
+ * Builds content blocks (see `zone-layout.ts`) in a scratch buffer. Blocks are position-independent, so equal content
+ * can be compared byte by byte.
  */
 export class ContentBuilder {
-  /** What was built is at the start, `length` words of it; valid until the next `begin`. */
+  /** The first `length` words hold the block. Valid until the next `begin`. */
   words: Int32Array = new Int32Array(256);
   octets: Uint8Array = new Uint8Array(this.words.buffer);
   length = 0;
   readonly #origin: Name;
 
-  /** @param origin of the zone, which names in rdata are compressed by */
+  /** @param origin the zone's origin, against which names in RDATA are compressed */
   constructor(origin: Name) {
     this.#origin = origin;
   }
@@ -54,7 +54,7 @@ export class ContentBuilder {
     this.words[content.info] = 0;
   }
 
-  /** Appends a set. @throws DnsError `TooLarge` or `BadRecord`; then the content must be begun anew */
+  /** Appends an RRset. @throws DnsError `TooLarge` or `BadRecord`, after which `begin` must be called again */
   add(set: WireSet): void {
     this.#addSet(set, this.#origin);
     this.words[content.info]!++;
@@ -62,25 +62,25 @@ export class ContentBuilder {
     if (set.type !== typeNsec3 && set.type !== typeRrsig) this.words[content.info]! |= contentFlag.visible;
   }
 
-  /** Ends the content and returns its words. */
+  /** Finishes the block and returns its size in words. */
   end(): number {
     this.words[content.size] = this.length;
     return this.length;
   }
 
-  /** A copy of what was built. */
+  /** Returns a copy of the block. */
   take(): Int32Array {
     return this.words.slice(0, this.length);
   }
 
-  /** Appends a set that is part of another's tail, and returns where it starts. */
+  /** Appends a weighted group as a nested set in another set's tail, and returns its word index. */
   addChosen(set: WireSet): number {
     const at = this.length;
     this.#addSet(set, this.#origin);
     return at;
   }
 
-  /** Appends words, zeroed, and returns where they start. */
+  /** Appends zeroed words and returns the index of the first. */
   #take(count: number): number {
     const at = this.length;
     const end = at + count;
@@ -95,7 +95,6 @@ export class ContentBuilder {
     return at;
   }
 
-  /** Appends one word. */
   push(word: number): void {
     this.words[this.#take(1)] = word;
   }
@@ -113,7 +112,7 @@ export class ContentBuilder {
     const starts: number[] = [];
     const patches: number[] = [];
     const targets: Target[] = [];
-    // Records that change places have no names whose place is known, so none is compressed or followed.
+    // Reordered records have no fixed offsets, so their names are neither compressed nor followed.
     const isMoved = policy.kind === "geo" || policy.kind === "weightedOrder";
     const hasNames = !isMoved && !nameless.has(type);
     let end = bodyAt;
@@ -128,7 +127,7 @@ export class ContentBuilder {
     }
     const bodyOctets = end - bodyAt;
     this.length = at + setWord.body + ((bodyOctets + 3) >>> 2);
-    // What compression saved was written to by nobody, or overwritten with other octets: equal content must be equal octets.
+    // Zero the space that compression saved, so that equal content has equal bytes.
     this.octets.fill(0, end, this.length * 4);
     const { words } = this;
     words[at + setWord.extent] = bodyOctets | (rdatas.length << 16);
@@ -147,7 +146,7 @@ export class ContentBuilder {
     this.words[at + setWord.size] = this.length - at;
   }
 
-  /** Owner, type, class, TTL and room for the length; where the data starts. */
+  /** Writes owner, type, class and TTL, leaves room for RDLENGTH, and returns the offset of the RDATA. */
   #writeHead(at: number, type: number, ttl: number): number {
     this.#writeUint16(at, ownerPointer);
     this.#writeUint16(at + 2, type);
@@ -222,7 +221,7 @@ export class ContentBuilder {
   }
 }
 
-/** Types without names in their data that could be compressed or followed, as far as they are many. */
+/** Fast path: common types whose RDATA has no name to compress or follow. */
 const nameless: ReadonlySet<number> = new Set([typeA, typeAaaa, typeTxt, typeRrsig, typeNsec, typeNsec3]);
 
 function flagOf(type: number): number {
@@ -244,7 +243,7 @@ function flagOf(type: number): number {
   }
 }
 
-/** A set with places in it that are looked up later is not turned: it is copied in two pieces, and then they move. */
+/** A set with pointers or targets does not rotate, because rotation would invalidate their stored offsets. */
 function rotationFlags(
   policy: AnswerPolicy,
   set: { readonly count: number; readonly isPlain: boolean },
@@ -258,7 +257,7 @@ function strideOf(starts: readonly number[], length: number): number {
   return starts.every((start, index) => start === index * stride) && starts.length > 0 ? stride : 0;
 }
 
-/** The types whose rdata names lead on: to the rest of a chain, or to addresses worth adding. */
+/** Whether lookups follow the names in this type's RDATA, to continue an alias chain or to add addresses. */
 function hasTarget(type: number): boolean {
   switch (type) {
     case typeNs:
@@ -274,7 +273,7 @@ function hasTarget(type: number): boolean {
   }
 }
 
-/** The longest suffix, root excepted, that a name shares with the origin. */
+/** Finds the longest suffix, other than the root, that a name shares with the origin. */
 function sharedSuffix(
   name: Name,
   origin: Name,

@@ -3,13 +3,13 @@ import type { AnswerPolicy } from "./record-set.ts";
 import { fixedPolicy, rotatePolicy, type WireSet } from "./wire-set.ts";
 import { content, set as setWord, setFlag } from "./zone-layout.ts";
 
-/** Memory that sets lie in. */
+/** Views of the memory that holds RRsets. */
 export interface SetMemory {
   readonly words: Int32Array;
   readonly octets: Uint8Array;
 }
 
-/** Reads a content back into the sets that it was built from, all names written out. Copies; nothing of the memory is kept. */
+/** Decodes a content block into RRsets with uncompressed names. The result does not reference the memory. */
 export function readContent(memory: SetMemory, contentAt: number, origin: Name): WireSet[] {
   const sets: WireSet[] = [];
   const count = memory.words[contentAt + content.info]! & 0xffff;
@@ -20,7 +20,7 @@ export function readContent(memory: SetMemory, contentAt: number, origin: Name):
   return sets;
 }
 
-/** The set at a word index. */
+/** Decodes the set at a word index. */
 export function readSet(memory: SetMemory, at: number, origin: Name): WireSet {
   const { words, octets } = memory;
   const info = words[at + setWord.info]!;
@@ -39,20 +39,20 @@ export function readSet(memory: SetMemory, at: number, origin: Name): WireSet {
   return { type: info & 0xffff, ttl: words[at + setWord.ttl]!, rdatas, policy: readPolicy(memory, at) };
 }
 
-/** Word index of what a set's tail has behind the starts of records. */
+/** Word index of the part of a set's tail that follows the record offsets. */
 export function tailAt(words: Int32Array, at: number): number {
   const tail = at + (words[at + setWord.tail]! & 0xffff);
   if ((words[at + setWord.info]! & setFlag.varied) === 0) return tail;
   return tail + ((words[at + setWord.extent]! >>> 17) + ((words[at + setWord.extent]! >>> 16) & 1));
 }
 
-/** Word index of the targets, where a set has any. */
+/** Word index of a set's targets, if it has any. */
 export function targetsAt(words: Int32Array, at: number): number {
   const tail = tailAt(words, at);
   return (words[at + setWord.info]! & setFlag.patched) === 0 ? tail : tail + 1 + words[tail]!;
 }
 
-/** Word index of what choosing needs, where the set is `tailored`. */
+/** Word index of the selection data of a `tailored` set. */
 export function choiceAt(words: Int32Array, at: number): number {
   const policy = policyAt(words, at);
   return policy + 1 + ((words[policy]! + 3) >>> 2);
@@ -77,7 +77,7 @@ function readPatches(words: Int32Array, at: number): Map<number, number> {
   return patches;
 }
 
-/** Writes the origin, or its end, in place of each pointer to it. */
+/** Replaces each compression pointer with the origin, or the suffix of it that the pointer refers to. */
 function expand(
   rdata: Uint8Array,
   options: { readonly patches: Map<number, number>; readonly from: number; readonly origin: Name },

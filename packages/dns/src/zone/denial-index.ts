@@ -4,16 +4,16 @@ import { compareNames } from "./canonical-order.ts";
 import { node as nodeWord } from "./zone-layout.ts";
 import type { ZoneView } from "./zone-view.ts";
 
-/** Up to here each that goes is searched for by itself. */
+/** Up to this many removed nodes are searched for individually. More are filtered out in one pass. */
 const soughtMax = 32;
 
 /**
- * The nodes that own NSEC, or NSEC3, in canonical order, in a zone's memory: what covers a name that does not exist is then
- * found by halving. Changes are gathered and made together.
+ * The nodes that own NSEC (or NSEC3) records, in canonical order in the zone's memory, so that a binary search finds
+ * the record that covers a nonexistent name. Changes are batched until `apply`.
  */
 export class DenialIndex {
   readonly #arena: Arena;
-  /** The header word that says where the list is; the next one says how many it has. */
+  /** Index of the header word that points to the list. The next word holds its length. */
   readonly #word: number;
   #capacity = 0;
   #added: number[] = [];
@@ -26,7 +26,7 @@ export class DenialIndex {
     arena.words[word + 1] = 0;
   }
 
-  /** Words of memory that `apply` takes at most, with so many nodes more than are known now. */
+  /** The most words that `apply` would allocate after `more` further additions. */
   wordsFor(more: number): number {
     const total = this.#count + this.#added.length + more;
     return total > this.#capacity ? capacityFor(total) : 0;
@@ -36,14 +36,14 @@ export class DenialIndex {
     this.#added.push(node);
   }
 
-  /** The node may be used for another name before `apply`. */
+  /** The node's memory may be reused for another name before `apply`. */
   remove(node: number): void {
     const index = this.#added.indexOf(node);
     if (index >= 0) this.#added.splice(index, 1);
     else this.#removed.add(node);
   }
 
-  /** Makes the changes. Readers must be kept from believing what they read meanwhile. */
+  /** Applies the batched changes. Call it inside the seqlock's write section if the zone has readers. */
   apply(): void {
     if (this.#removed.size > 0) this.#compact();
     if (this.#added.length > 0) this.#merge();
@@ -53,7 +53,7 @@ export class DenialIndex {
     return this.#arena.words[this.#word + 1]!;
   }
 
-  /** Takes removed nodes out, by their number alone: their names may be others' by now. */
+  /** Drops removed nodes. Matches them by index only, because their memory may already hold other names. */
   #compact(): void {
     const { words } = this.#arena;
     const start = words[this.#word]!;
@@ -77,7 +77,7 @@ export class DenialIndex {
     const added = this.#added;
     this.#added = [];
     const { octets } = arena;
-    // They mostly come in order, which sorting is quick with.
+    // Nodes mostly arrive in order, so the sort is fast.
     added.sort((left, right) => compareNames(octets, nameAt(left), octets, nameAt(right)));
     const count = this.#count;
     const total = count + added.length;
@@ -114,8 +114,8 @@ export class DenialIndex {
 }
 
 /**
- * The place in a list of the last name that is not behind the given one, in lower case; of the last name of all where there is
- * none, since the list is a ring. -1 where it is empty.
+ * Returns the list index of the last name that sorts at or before the lowercase `name`. If there is none, the search
+ * wraps around to the last name. Returns -1 for an empty list.
  */
 export function precedingPlace(view: ZoneView, word: number, name: Name): number {
   const { words, octets } = view;

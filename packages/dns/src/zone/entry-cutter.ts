@@ -5,9 +5,9 @@ import { readEntries, type ZoneEntry } from "./zone-text.ts";
 /** The fast path for simple lines of a master file. */
 export interface LineTaker {
   /**
-   * An entry that is one line of plain words.
+   * Parses an entry that is a single line of plain words.
    *
-   * @returns false where it is more than that can be read from; the cutter then yields it as an entry
+   * @returns false if the line needs the full parser, in which case the splitter yields it as an entry
    */
   takeLine(
     octets: Uint8Array,
@@ -16,7 +16,7 @@ export interface LineTaker {
 }
 
 const kind = { word: 0, blank: 1, newline: 2, comment: 3, special: 4 } as const;
-/** Quotes, parentheses, escapes and what is not ASCII need the careful reader; so does `$` at the start. */
+/** Quotes, parentheses, escapes, `$` and non-ASCII bytes need the full parser. */
 const kinds: Uint8Array = Uint8Array.from({ length: 256 }, (_, octet) => {
   if (octet === 0x0a) return kind.newline;
   if (octet === 0x20 || octet === 0x09 || octet === 0x0d) return kind.blank;
@@ -25,7 +25,7 @@ const kinds: Uint8Array = Uint8Array.from({ length: 256 }, (_, octet) => {
     ? kind.word
     : kind.special;
 });
-/** An entry longer than any record can be is one whose parenthesis is not closed. */
+/** Longer than any valid record. An entry of this size has an unclosed parenthesis. */
 const entryOctetsMax = 1 << 20;
 
 const tooLong = "the line is over 1 MiB long; check that this is a zone file";
@@ -34,7 +34,7 @@ const newline = 0x0a;
 const quote = 0x22;
 const backslash = 0x5c;
 
-/** Cuts the octets of a master file into entries, whatever pieces they come in. */
+/** Splits a master file into entries, regardless of chunk boundaries. */
 export class EntryCutter {
   readonly #taker: LineTaker;
   readonly #decoder = new TextDecoder("utf-8", { ignoreBOM: true });
@@ -48,7 +48,7 @@ export class EntryCutter {
     this.#line = firstLine;
   }
 
-  /** Passes simple lines to the taker and yields the other entries, in order. The last line may lack its end. */
+  /** Passes simple lines to the fast path and yields the other entries, in order. The last newline is optional. */
   *cut(piece: Uint8Array, isLast: boolean): Generator<ZoneEntry> {
     if (this.#isStopped) return;
     const octets = this.#rest.length === 0 ? piece : concatenate([this.#rest, piece]);
@@ -71,7 +71,7 @@ export class EntryCutter {
     this.#rest = new Uint8Array(octets.subarray(at));
   }
 
-  /** Returns the start of the first line that the taker does not take. */
+  /** Returns the offset of the first line that the fast path does not handle. */
   #takeLines(octets: Uint8Array, start: number): number {
     const place = this.#place;
     for (let at = start; ;) {
@@ -94,7 +94,7 @@ export class EntryCutter {
   }
 }
 
-/** The offset behind the newline that ends an entry, or -1 where that is still to come. */
+/** Returns the offset after the newline that ends an entry, or -1 if the entry is incomplete. */
 function endOfEntry(octets: Uint8Array, start: number): number {
   let depth = 0;
   for (let at = start; at < octets.length; at++) {
@@ -125,7 +125,7 @@ function endOfEntry(octets: Uint8Array, start: number): number {
   return -1;
 }
 
-/** The offset of the closing quote; a quoted text ends on its line, closed or not. */
+/** Returns the offset of the closing quote. An unterminated string ends with its line. */
 function endOfQuoted(octets: Uint8Array, start: number): number {
   for (let at = start; at < octets.length; at++) {
     if (octets[at] === quote) return at;

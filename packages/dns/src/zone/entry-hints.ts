@@ -12,7 +12,7 @@ const vendorTypes: ReadonlyMap<string, string> = new Map([
   ...["WINS", "WINSR"].map((type) => [type, windowsLookup] as const),
 ]);
 
-/** Why the file is no zone file at all. Quotes nothing, because it may be a private key included by mistake. */
+/** Explains why the file is not a zone file. Quotes nothing, because it may be a private key included by mistake. */
 export function notZoneData({ tokens, problem }: ZoneEntry, isFirstRecord: boolean): string | undefined {
   if (tokens.some(({ text, quoted }) => !quoted && text.includes("\0")))
     return "NUL byte (binary data, or damaged UTF-16); save the file as UTF-8, or convert BIND's raw format with named-compilezone";
@@ -21,7 +21,7 @@ export function notZoneData({ tokens, problem }: ZoneEntry, isFirstRecord: boole
   return undefined;
 }
 
-/** Why the word at `index` was taken for the record type. */
+/** Explains why the word at `index` was read as the record type. */
 export function explainUnknownType(tokens: readonly TextToken[], index: number, isIndented: boolean): string {
   const { text } = tokens[index]!;
   const vendor = vendorTypes.get(text.toUpperCase());

@@ -20,13 +20,13 @@ import { GenerateDirective } from "./generate-directive.ts";
 import type { ZoneFileReport } from "./zone-file-report.ts";
 import type { ZoneEntry, ZoneFileProblem } from "./zone-text.ts";
 
-/** A record of a master file. The object is used again for the next one. */
+/** A record of a master file. The object is reused for the next record. */
 export interface FileRecord {
   line: number;
-  /** Folded; the same object as that of the record before where the owner is the same. */
+  /** Lowercase. Consecutive records with the same owner share the same object. */
   owner: Name;
   type: number;
-  /** Absent where neither the record nor anything before it gives one. */
+  /** `undefined` if the record has no TTL and none is inherited. */
   ttl: number | undefined;
   rdata: Uint8Array;
 }
@@ -41,10 +41,10 @@ export interface Include {
   readonly name: string;
 }
 
-/** Runs a directive step by step. Whoever iterates reads a yielded file, and may pause at `undefined`. */
+/** Expands a directive step by step. The caller reads each yielded file, and may pause when `undefined` is yielded. */
 export type Expansion = Generator<Include | undefined, void>;
 
-/** What follows the owner of a record. */
+/** The fields that follow a record's owner name. */
 interface RecordFields {
   readonly ttl: number | undefined;
   readonly type: number;
@@ -58,7 +58,7 @@ const targetTypes: ReadonlySet<number> = new Set([typeCname, typeMx, typeNs, typ
 const windowsAgingTimestamp = /^\[AGE:\d+\]$/i;
 const secondsPerUnit: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400, w: 604_800 };
 
-/** Reads entries of a master file as records, with what stands for the fields that they leave out. */
+/** Parses master file entries into records, filling in the owner and TTL where they are omitted. */
 export class FileRecordReader implements LineTaker {
   readonly #report: ZoneFileReport;
   readonly #budget: ExpansionBudget;
@@ -101,7 +101,7 @@ export class FileRecordReader implements LineTaker {
     this.#setOrigin(options.origin);
   }
 
-  /** Reads what most lines of a large file are: `name [ttl] [IN] A address` in plain words. */
+  /** Fast path for the most common line of large files: `name [ttl] [IN] A address`, without quotes or escapes. */
   takeLine(
     octets: Uint8Array,
     line: { readonly start: number; readonly end: number; readonly number: number },
@@ -320,7 +320,7 @@ export class FileRecordReader implements LineTaker {
     return problem;
   }
 
-  /** Reads an owner of plain characters into `#owner`; false for one that needs the careful reader. */
+  /** Parses an owner name without escapes into `#owner`. Returns false if it needs the full parser. */
   #readOwner(octets: Uint8Array, start: number, end: number): boolean {
     const name = this.#name;
     if (octets[start] === 0x40) return false;
@@ -358,7 +358,7 @@ export class FileRecordReader implements LineTaker {
     return true;
   }
 
-  /** The owner before where it is the same name, else a copy. */
+  /** Returns the previous owner if the name is the same, otherwise a copy of the name. */
   #sameOwner(name: Name, length: number): Name {
     const owner = this.#owner;
     if (owner?.length === length) {
@@ -402,7 +402,7 @@ function repeatsOrigin(name: Name, length: number, origin: Name): boolean {
   return true;
 }
 
-/** A time in seconds, or with units as in `1h30m`; `undefined` when it is neither. */
+/** Parses a duration given in seconds or with units, as in `1h30m`. Returns `undefined` for other text. */
 export function secondsFromText(text: string): number | undefined {
   if (/^[0-9]{1,10}$/.test(text)) return Number(text) <= 0xffff_ffff ? Number(text) : undefined;
   if (!/^([0-9]{1,10}[smhdw])+$/i.test(text)) return undefined;
@@ -413,7 +413,7 @@ export function secondsFromText(text: string): number | undefined {
   return seconds <= 0xffff_ffff ? seconds : undefined;
 }
 
-/** Whether the last dot is a dot, and not an escaped one. */
+/** Whether the text ends with an unescaped dot. */
 function endsWithDot(text: string): boolean {
   let backslashes = 0;
   while (text[text.length - 2 - backslashes] === "\\") backslashes++;
@@ -434,7 +434,7 @@ function isDigit(octet: number): boolean {
   return octet >= 0x30 && octet <= 0x39;
 }
 
-/** Whether a word is the given one, in upper or lower case. */
+/** Compares a token with the uppercase `word`, ignoring case. */
 // oxlint-disable-next-line max-params -- called several times for each line of a large file
 function isWord(octets: Uint8Array, start: number, end: number, word: string): boolean {
   if (end - start !== word.length) return false;
@@ -443,7 +443,7 @@ function isWord(octets: Uint8Array, start: number, end: number, word: string): b
   return true;
 }
 
-/** A number up to the largest TTL, or -1. */
+/** Parses a TTL in seconds. Returns -1 if it is not a number or is too large. */
 function readNumber(octets: Uint8Array, start: number, end: number): number {
   if (end - start > 10) return -1;
   let value = 0;
@@ -454,7 +454,7 @@ function readNumber(octets: Uint8Array, start: number, end: number): number {
   return value <= ttlMax ? value : -1;
 }
 
-/** Reads a dotted address without leading zeros; false where it is none. */
+/** Parses an IPv4 address without leading zeros into `rdata`. Returns false if it is invalid. */
 function readAddress(
   octets: Uint8Array,
   { start, end }: { readonly start: number; readonly end: number },

@@ -2,7 +2,7 @@ import { typeA, typeAaaa, typeCname, typeNs } from "../message/type-numbers.ts";
 import { foldName, isAtOrBelow, nameToText, parentName, type Name } from "../name/name.ts";
 import type { ZoneTree } from "./zone-tree.ts";
 
-/** Why resolvers cannot find the address of one of the zone's own name servers, if the zone should have it. */
+/** Explains why an apex name server whose name is in the zone has no usable address, if that is the case. */
 export function nameServerProblem(tree: ZoneTree, server: Name): string | undefined {
   if (!isAtOrBelow(server, tree.origin)) return undefined;
   let types = tree.view.typesAt(foldName(server));
@@ -19,7 +19,7 @@ export function nameServerProblem(tree: ZoneTree, server: Name): string | undefi
     : `name server ${nameToText(server)} has no address; add an A or AAAA record for it, or correct the NS record`;
 }
 
-/** Why a delegation to a server inside the delegated zone cannot be followed. */
+/** Reports missing glue for a name server inside the delegated zone. */
 export function glueProblem(tree: ZoneTree, server: Name): string | undefined {
   if (hasAddress(tree.view.typesAt(foldName(server)))) return undefined;
   return `name server ${nameToText(server)} is inside the delegated zone and has no address; add an A or AAAA glue record for it`;

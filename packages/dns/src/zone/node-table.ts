@@ -4,10 +4,10 @@ import { header, segmentBits } from "./zone-layout.ts";
 
 const slotsMin = 16;
 const slotsMax = 2 ** segmentBits;
-/** Only names that were made to collide could need more. */
+/** Only deliberately colliding names could need a larger directory. */
 const directoryMax = 2 ** 18;
 
-/** A part of the table. `entries` are those of all hashes that end in the same `depth` bits behind the slot's. */
+/** A segment holds the entries whose hashes agree in the `depth` bits above the slot bits. */
 interface Segment {
   at: number;
   entries: number;
@@ -15,17 +15,18 @@ interface Segment {
 }
 
 /**
- * The nodes of a zone by the hash of their names: extendible hashing, so that a table of millions grows by one segment at a
- * time and in no long step. Written by one thread and read by others through `ZoneView.find`. The hash is seeded, so
- * nobody can choose names that collide.
+ * A hash table from names to nodes. It uses extendible hashing, so a table with millions of entries grows one segment
+ * at a time, without a long rehash. One thread writes it, and others read it through `ZoneView.find`. The hash is
+ * seeded to prevent hash flooding.
  *
- * A segment has slots with linear probing. While there is one it doubles; a full one of the largest size is split in two by
- * the next bit of the hash. The directory has a segment for each value of these bits, the same one several times where
- * others were split more often: with segments for the bits 0, 01 and 11 it is `[0, 01, 0, 11]`, for 00, 01, 10 and 11.
+ * Segments use linear probing. A single segment doubles until it reaches the maximum size. After that, a full segment
+ * is split by the next bit of the hash. The directory has an entry for each value of these bits, and repeats a segment
+ * that was split less often than others. With segments for the bits 0, 01 and 11, the entries for 00, 01, 10 and 11 are
+ * `[0, 01, 0, 11]`.
  */
 export class NodeTable {
   readonly #arena: Arena;
-  /** As the directory in shared memory. */
+  /** Mirrors the directory in shared memory. */
   #segments: Segment[];
 
   constructor(arena: Arena) {
@@ -41,10 +42,10 @@ export class NodeTable {
   }
 
   /**
-   * Makes sure that nodes with these hashes can be inserted, which then takes no memory. Parts of the table are replaced as a
-   * whole, so none is ever seen half filled.
+   * Ensures that nodes with these hashes can be inserted without allocating. Segments are replaced atomically, so
+   * readers never see a partly filled one.
    *
-   * @throws DnsError `TooLarge` where memory is at its end, or names collide beyond all chance
+   * @throws DnsError `TooLarge` if the memory limit is reached or too many names collide
    */
   reserve(hashes: readonly number[]): void {
     if (hashes.length === 1) {
@@ -55,7 +56,7 @@ export class NodeTable {
         this.#grow(segment, 1);
       }
     }
-    // Several names of one batch may need the same node above them.
+    // Several names in a batch may need the same ancestor node.
     const unique = new Set(hashes);
     for (let isShort = unique.size > 0; isShort;) {
       isShort = false;
@@ -72,7 +73,7 @@ export class NodeTable {
     }
   }
 
-  /** Adds a node that is not there yet, within what was reserved. */
+  /** Inserts a new node. Space for it must have been reserved. */
   insert(hash: number, node: number): void {
     const { words } = this.#arena;
     const segment = this.#segmentOf(hash);
@@ -91,7 +92,7 @@ export class NodeTable {
       slot = (slot + 1) & mask;
     }
     segment.entries--;
-    // Entries behind the gap move into it unless they would then stand before their own slot.
+    // Backward-shift deletion: later entries move into the gap unless that would put them before their home slot.
     for (let next = (slot + 1) & mask; words[table + 2 * next + 1] !== 0; next = (next + 1) & mask) {
       const home = words[table + 2 * next]! & mask;
       if (((next - home) & mask) < ((next - slot) & mask)) continue;
@@ -102,7 +103,6 @@ export class NodeTable {
     words[table + 2 * slot + 1] = 0;
   }
 
-  /** Forgets all nodes. */
   clear(): void {
     const { words } = this.#arena;
     const slots = words[header.mask]! + 1;
@@ -116,7 +116,7 @@ export class NodeTable {
     return this.#segments[(hash >>> segmentBits) & (this.#segments.length - 1)]!;
   }
 
-  /** Three of five slots at most are taken. */
+  /** The maximum load factor is 3/5. */
   #hasRoom({ entries }: Segment, more: number): boolean {
     return (entries + more) * 5 <= (this.#arena.words[header.mask]! + 1) * 3;
   }
@@ -132,7 +132,7 @@ export class NodeTable {
     this.#widen(segment, wanted);
   }
 
-  /** Gives the only segment more slots. */
+  /** Resizes the segment while the table has only one. */
   #widen(segment: Segment, slots: number): void {
     const arena = this.#arena;
     const at = this.#allocateSegment(slots);
@@ -167,7 +167,7 @@ export class NodeTable {
     const { words } = arena;
     const directory = words[header.table]!;
     this.#publish(() => {
-      // All places of the segment have the same lowest bits.
+      // All directory entries of the segment have the same low bits.
       const first = this.#segments.indexOf(segment);
       for (let index = first; index < this.#segments.length; index += bit) {
         const half = (index & bit) === 0 ? low : high;
@@ -196,7 +196,7 @@ export class NodeTable {
     arena.free(former, size);
   }
 
-  /** Copies all entries of a segment into those that `target` names. */
+  /** Copies each entry of a segment into the segment that `target` returns for its hash. */
   #move(from: number, target: (hash: number) => number, mask: number): void {
     const { words } = this.#arena;
     const slots = words[header.mask]! + 1;

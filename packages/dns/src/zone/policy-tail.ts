@@ -6,7 +6,7 @@ import { setFlag } from "./zone-layout.ts";
 
 const weightMax = 1_000_000;
 
-/** What a tail is appended to. */
+/** The part of `ContentBuilder` that appends to a set's tail. */
 export interface TailWriter {
   push(word: number): void;
   pushOctets(octets: Uint8Array): void;
@@ -17,9 +17,9 @@ export interface TailWriter {
 }
 
 /**
- * Appends what answering by a set's policy needs, and the policy itself, to the set that starts at word `setAt`.
+ * Appends a set's answer policy, and the selection data for it, to the set that starts at word `setAt`.
  *
- * @returns the flags that say so
+ * @returns the `setFlag` bits for what was appended
  * @throws DnsError `BadRecord`
  */
 export function buildPolicyTail(writer: TailWriter, setAt: number, set: WireSet): number {
@@ -82,7 +82,7 @@ function buildOrder(writer: TailWriter, set: WireSet, groups: readonly WeightedG
     }
     return { weight, indexes };
   });
-  // Records without a group are answered all the same, behind the others.
+  // Records that belong to no group are still returned, with weight 0.
   const all = [...members, { weight: 0, indexes: [...left.values()] }].filter(
     ({ indexes }) => indexes.length > 0,
   );

@@ -26,38 +26,38 @@ import type { ContentBuilder } from "./content-builder.ts";
 import type { RecordSet } from "./record-set.ts";
 import { joinSets, wireSetFromText, type WireSet } from "./wire-set.ts";
 
-/** A record set that a zone cannot hold, and why. */
+/** The reason why a zone rejects an RRset. */
 export interface RecordProblem {
-  /** As it was given. */
+  /** The owner name as the caller wrote it. */
   readonly owner: string;
   readonly type: string;
-  /** One line: what is wrong and what to do. */
+  /** A one-line message that describes the problem and how to fix it. */
   readonly message: string;
 }
 
-/** What an owner is to have, built. */
+/** The new RRsets of an owner name, and the content block built from them. */
 export interface OwnerContent {
   readonly name: Name;
   readonly sets: readonly WireSet[];
-  /** Absent: nothing at all. */
+  /** `undefined` if the owner has no RRsets. */
   readonly words: Int32Array | undefined;
 }
 
-/** Sets at one name: each is looked at for each other, so thousands would keep a server from its answers (CVE-2024-1737). */
+/** Each RRset at a name is checked against all others, so thousands would stall the server (CVE-2024-1737). */
 export const typesPerNameMax = 256;
 export const tooManyTypes: string = `a name can have at most ${typesPerNameMax} record types; use several names`;
 
-/** Where record sets are to go. */
+/** The zone that RRsets are built for. */
 export interface Destination {
   readonly origin: Name;
   readonly builder: ContentBuilder;
-  /** Whether signatures and denials may be among them: the zone has been signed elsewhere. */
+  /** Whether RRSIG, NSEC and NSEC3 records are allowed, because the zone is presigned. */
   readonly signedElsewhere: boolean;
 }
 
 /**
- * Builds a batch of changes for a zone, owner by owner. Owners and sets that differ only in case are one (RFC 4343); sets
- * of one type at one owner become one, with the least TTL.
+ * Validates and builds a batch of changes, one owner at a time. Owner names are case-insensitive (RFC 4343). RRsets
+ * with the same owner and type are merged and get the lowest TTL.
  */
 export function buildChanges(
   changes: ReadonlyMap<string, readonly RecordSet[]>,
@@ -88,7 +88,7 @@ export function buildChanges(
   return { contents, problems };
 }
 
-/** Builds what one owner is to have. A set that cannot be there is reported and left out. */
+/** Builds the content block of one owner. Invalid RRsets are reported and omitted. */
 export function buildOwner(
   { name, sets }: { readonly name: Name; readonly sets: readonly WireSet[] },
   { origin, builder, signedElsewhere }: Destination,
@@ -114,7 +114,7 @@ export function buildOwner(
   return { name, sets: kept, words: builder.take() };
 }
 
-/** Adds a set to those of its owner, joined with one of its type. @returns why that cannot be */
+/** Adds an RRset to `sets`, merging it with one of the same type. @returns an error message on failure */
 export function addSet(sets: WireSet[], set: WireSet): string | undefined {
   const index = sets.findIndex((other) => other.type === set.type);
   const other = sets[index];
@@ -131,7 +131,7 @@ function addText(sets: WireSet[], set: RecordSet): string | undefined {
   try {
     return addSet(sets, wireSetFromText(set));
   } catch (error) {
-    // A type of questions is told as such, not by data that it has no form for.
+    // For a meta-type, report the type itself rather than the failure to parse its data.
     return metaTypeProblem(set.type) ?? dnsErrorText(error);
   }
 }
@@ -172,7 +172,7 @@ function isNamed(set: RecordSet, { name, owner }: { readonly name: Name; readonl
   }
 }
 
-/** What the DNS forbids about a set at its place, beyond its own content. */
+/** Checks the rules on where an RRset may appear and what it may coexist with. */
 function conflictOf(
   set: WireSet,
   { sets, name, origin }: { readonly sets: readonly WireSet[]; readonly name: Name; readonly origin: Name },
@@ -196,7 +196,7 @@ function conflictOf(
   if (isSole && set.rdatas.length > 1)
     return `a name can have only one ${typeToText(type)} record; remove the others`;
   const isBeside = (other: WireSet): boolean => other !== set && other.rdatas.length > 0;
-  // What signing makes may stand beside an alias (RFC 4035 §2.5), and is told of as such.
+  // DNSSEC records may coexist with a CNAME (RFC 4035 §2.5). `signatureProblem` checks them.
   if (type === typeCname && sets.some((other) => isBeside(other) && !signatureTypes.has(other.type)))
     return "a CNAME cannot coexist with other records (RFC 1034 §3.6.2); remove the CNAME or the other records";
   if (type === typeDname && !atApex && sets.some((other) => other.type === typeNs && other.rdatas.length > 0))
@@ -204,16 +204,19 @@ function conflictOf(
   return undefined;
 }
 
-/** What signing makes of a zone (RFC 4034, RFC 5155). */
+/** The record types that signing adds to a zone (RFC 4034, RFC 5155). */
 export const signatureTypes: ReadonlySet<number> = new Set([typeRrsig, typeNsec, typeNsec3, typeNsec3Param]);
 
-/** Signatures beside data that is not signed would be bogus to everybody who validates. */
+/** Validators would treat signatures in an unsigned zone as bogus. */
 function signatureProblem({ type }: WireSet): string | undefined {
   if (!signatureTypes.has(type)) return undefined;
   return `${typeToText(type)} records are not allowed because the zone's SOA is not signed; load the fully signed zone, or remove them`;
 }
 
-/** Each denial hashes three names so often. Over it validators take the zone for unsigned anyway (RFC 9276 §3.2). */
+/**
+ * Each denial hashes three names with this many iterations. Above the limit, validators treat the zone as insecure
+ * anyway (RFC 9276 §3.2).
+ */
 const iterationsMax = 150;
 
 function iterationsProblem({ rdatas }: WireSet): string | undefined {

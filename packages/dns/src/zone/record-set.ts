@@ -1,57 +1,58 @@
-/** How the records of one set are chosen and ordered for each answer. */
+/** How the records of an RRset are selected and ordered for each response. */
 export type AnswerPolicy =
   /** All records, in the order given. */
   | { readonly kind: "fixed" }
-  /** All records; each answer starts one record further on. */
+  /** All records, round robin: each response starts with the next record. */
   | { readonly kind: "rotate" }
   /**
-   * One group per answer, drawn with probability weight / sum of weights; so the share survives resolvers that shuffle.
-   * Groups of weight 0 are drawn only where all are 0. Weights are integers from 0 to 1,000,000.
+   * One group per response, selected with probability weight / sum of weights, so the ratio holds even if resolvers
+   * shuffle records. Groups with weight 0 are selected only if all weights are 0. Weights are integers from 0 to
+   * 1,000,000.
    */
   | { readonly kind: "weighted"; readonly groups: readonly WeightedGroup[] }
   /**
-   * All records, in an order drawn anew: groups without replacement, each with probability weight / what is left, those of
-   * weight 0 last; within a group at random. What k8gb does; it steers only clients that take the first and are asked
-   * directly, since resolvers shuffle.
+   * All records, in a weighted random order, as in k8gb. Groups are sampled without replacement, each with probability
+   * weight / remaining weight, and groups with weight 0 come last. Records within a group are shuffled. Because
+   * resolvers shuffle records, this only steers clients that query the server directly and use the first record.
    */
   | { readonly kind: "weightedOrder"; readonly groups: readonly WeightedGroup[] }
   /**
-   * Records near the client, in the order given; all where nothing is known of the client or nothing is near. With
-   * `groups`: those of the first of the location's tags that has any. Without: those whose own address has the value that
-   * the client's has in the first field in which any do (k8gb's way).
+   * The records near the client, in the order given, or all records if the client's location is unknown or none match.
+   * With `groups`, the first of the location's tags that has records is used. Without them, the records' own addresses
+   * are located and matched against the client on the first field that gives any match, as in k8gb.
    */
   | { readonly kind: "geo"; readonly groups?: readonly GeoGroup[] };
 
-/** Records of one place. */
+/** The records for one location. */
 export interface GeoGroup {
   /** Compared exactly with the tags and field values of a client's location. */
   readonly tag: string;
-  /** In presentation form. */
+  /** RDATA in presentation format. */
   readonly data: readonly string[];
 }
 
-/** Records that are answered together, and how often. */
+/** Records that are returned together, and their weight. */
 export interface WeightedGroup {
   readonly weight: number;
-  /** The geo tag under which answers with this group are counted. */
+  /** The geo tag under which responses with this group are counted. */
   readonly tag?: string;
-  /** In presentation form; a group without data is left out. */
+  /** RDATA in presentation format. A group without data is ignored. */
   readonly data: readonly string[];
 }
 
-/** The records of one owner name and type, in presentation form. */
+/** An RRset: the records of one owner name and type, in presentation format. */
 export interface RecordSet {
-  /** Absolute, without trailing dot (one is tolerated), in any case; compared without case. */
+  /** The absolute owner name. It is case-insensitive, and the trailing dot is optional. */
   readonly name: string;
   /** A mnemonic such as `A`, or `TYPE666`. */
   readonly type: string;
   /** In seconds. */
   readonly ttl: number;
   /**
-   * One entry per record, in presentation form, names in it absolute. Empty: the name exists without data, so it is
-   * answered NODATA and no wildcard covers it.
+   * The RDATA of each record in presentation format, with absolute names. An empty list makes the name exist without
+   * data: queries get NODATA, and wildcards do not match it.
    */
   readonly data: readonly string[];
-  /** Absent: `fixed`. */
+  /** Defaults to `fixed`. */
   readonly policy?: AnswerPolicy;
 }

@@ -4,8 +4,9 @@ import { content } from "./zone-layout.ts";
 import type { OwnerChange, ZoneTree } from "./zone-tree.ts";
 
 /**
- * What makes the owners of one tree those of another of the same origin, the apex excepted; found in slices. `undefined`
- * where more than `ownersMax` differ. Means nothing where `from` changes meanwhile; `to` must not.
+ * Computes, in time slices, the changes that turn `from` into `to`, ignoring the apex. Both must have the same origin.
+ * Returns `undefined` if more than `ownersMax` owners differ. `to` must not change meanwhile, and the result is invalid
+ * if `from` does.
  */
 export async function treeDifference(
   { from, to }: { readonly from: ZoneTree; readonly to: ZoneTree },

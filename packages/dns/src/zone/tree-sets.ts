@@ -4,7 +4,7 @@ import type { RecordSet } from "./record-set.ts";
 import { wireSetToText, type WireSet } from "./wire-set.ts";
 import type { ZoneTree } from "./zone-tree.ts";
 
-/** Every record set of a tree: the apex's first, then those of the owners in canonical order (RFC 4034 §6.1). */
+/** Yields every RRset of a tree: the apex first, then the other owners in canonical order (RFC 4034 §6.1). */
 export function* allRecordSets(tree: ZoneTree): IterableIterator<RecordSet> {
   const keyed: { readonly node: number; readonly key: string }[] = [];
   for (const node of tree.nodes())
@@ -15,13 +15,13 @@ export function* allRecordSets(tree: ZoneTree): IterableIterator<RecordSet> {
   for (const { node } of keyed) yield* recordSetsAt(tree, node);
 }
 
-/** The record sets of a folded name, in canonical form. */
+/** Returns the RRsets of a lowercase name, in normalized presentation format. */
 export function recordSetsOf(tree: ZoneTree, name: Name): readonly RecordSet[] {
   const node = tree.find(name);
   return node === 0 ? [] : recordSetsAt(tree, node);
 }
 
-/** As `recordSetsOf`, in wire form. */
+/** Like `recordSetsOf`, in wire format. */
 export function wireSetsOf(tree: ZoneTree, name: Name): readonly WireSet[] {
   const node = tree.find(name);
   return node === 0 ? [] : wireSetsAt(tree, node);
@@ -37,7 +37,7 @@ function wireSetsAt(tree: ZoneTree, node: number): readonly WireSet[] {
   return contentAt === 0 ? [] : readContent(tree.view, contentAt, tree.origin);
 }
 
-/** Labels from the right, each followed by a separator below every octet, so that text order is canonical order. */
+/** A key that sorts in canonical order: the labels in reverse, joined by a separator that sorts before any octet. */
 function canonicalKey(name: Name): string {
   const labels: string[] = [];
   for (let at = 0; name[at] !== 0; at += name[at]! + 1) {

@@ -1,6 +1,6 @@
 import type { Name } from "../name/name.ts";
 
-/** One record of class IN in wire form, nothing compressed. Its octets are shared and never changed. */
+/** A record of class IN in uncompressed wire format. Its buffers are shared and must not be modified. */
 export interface WireRecord {
   readonly owner: Name;
   readonly type: number;
@@ -9,19 +9,19 @@ export interface WireRecord {
   readonly rdata: Uint8Array;
 }
 
-/** One serial step of a zone as the records that went and came, in the order of RFC 1995 §4: each list begins with the SOA. */
+/** The records removed and added between two serials. Each list starts with the SOA, as in IXFR (RFC 1995 §4). */
 export interface ZoneDelta {
   readonly fromSerial: number;
   readonly toSerial: number;
   readonly removed: readonly WireRecord[];
   readonly added: readonly WireRecord[];
-  /** Set where the content was exchanged for one too different to be told: the lists then have the SOA only. */
+  /** Set if the zone was replaced and the difference was too large to list. The lists then contain only the SOA. */
   readonly isAnew?: true;
 }
 
-/** A zone as it was at one moment, however it changes while it is read. To be disposed of. */
+/** A point-in-time view of a zone that later changes do not affect. Dispose of it after use. */
 export interface ZoneSnapshot extends Disposable {
   readonly serial: number;
-  /** The SOA first, then all the rest once, the NS set of the apex included. */
+  /** Yields the SOA first, then every other record once, including the apex NS RRset. */
   records(): IterableIterator<WireRecord>;
 }

@@ -7,47 +7,45 @@ import { foldName, nameToText, type Name } from "../name/name.ts";
 import type { AnswerPolicy, RecordSet } from "./record-set.ts";
 import type { WireRecord } from "./wire-record.ts";
 
-/** A record set with its data in wire form, names in it not compressed: what a content is built from and read back into. */
+/** An RRset with uncompressed wire-format RDATA. Content blocks are built from these and decoded into them. */
 export interface WireSet {
   readonly type: number;
   readonly ttl: number;
-  /** No two are equal (RFC 2181 §5). Empty: the name exists without data. */
+  /** Has no duplicates (RFC 2181 §5). An empty list makes the name exist without data. */
   readonly rdatas: readonly Uint8Array[];
   readonly policy: AnswerPolicy;
 }
 
 const ttlMax = 0x7fff_ffff;
 
-/** What sets have whose policy is not given. */
+/** The default policy. */
 export const fixedPolicy: AnswerPolicy = { kind: "fixed" };
 export const rotatePolicy: AnswerPolicy = { kind: "rotate" };
 
-/** Reads a record set from presentation form. @throws DnsError `BadRecord` or `BadName` */
+/** @throws DnsError `BadRecord` or `BadName` */
 export function wireSetFromText(set: RecordSet): WireSet {
   const type = typeFromText(set.type);
   checkTtl(set.ttl);
   return { type, ttl: set.ttl, rdatas: rdatasFromText(type, set.data), policy: set.policy ?? fixedPolicy };
 }
 
-/** Writes a record set in presentation form. */
 export function wireSetToText(owner: Name, { type, ttl, rdatas, policy }: WireSet): RecordSet {
   const data = rdatas.map((rdata) => rdataToText(type, rdata));
   const set = { name: nameToText(owner), type: typeToText(type), ttl, data };
   return policy.kind === "fixed" ? set : { ...set, policy };
 }
 
-/** The records of a set, in order. */
 export function wireRecordsOf(owner: Name, { type, ttl, rdatas }: WireSet): WireRecord[] {
   return rdatas.map((rdata) => ({ owner, type, ttl: recordTtl({ type, ttl }, rdata), rdata }));
 }
 
-/** A record's TTL: its set's, but of a signature that of the set which it covers (RFC 4034 §3), as it says itself. */
+/** Returns the RRset's TTL, or for an RRSIG its Original TTL field, which is the covered RRset's (RFC 4034 §3). */
 export function recordTtl({ type, ttl }: Pick<WireSet, "type" | "ttl">, rdata: Uint8Array): number {
   if (type !== typeRrsig || rdata.length < 8) return ttl;
   return (rdata[4]! & 0x7f) * 0x100_0000 + ((rdata[5]! << 16) | (rdata[6]! << 8) | rdata[7]!);
 }
 
-/** Joins two sets of one type: all records of both, each once, with the least TTL (RFC 2181 §5.2). */
+/** Merges two RRsets of one type, dropping duplicates and using the lower TTL (RFC 2181 §5.2). */
 export function joinSets(left: WireSet, right: WireSet): WireSet {
   return {
     type: left.type,
@@ -57,12 +55,12 @@ export function joinSets(left: WireSet, right: WireSet): WireSet {
   };
 }
 
-/** Records in wire form, each once. @throws DnsError `BadRecord` or `BadName` */
+/** Parses RDATA and drops duplicates. @throws DnsError `BadRecord` or `BadName` */
 export function rdatasFromText(type: number, data: readonly string[]): Uint8Array[] {
   return uniqueRdatas(data.map((text) => rdataFromText(type, text)));
 }
 
-/** Leaves each record once, where it comes first. */
+/** Drops duplicates, keeping the first occurrence. */
 export function uniqueRdatas(rdatas: Uint8Array[]): Uint8Array[] {
   if (rdatas.length < 2) return rdatas;
   if (rdatas.length === 2) return equalOctets(rdatas[0]!, rdatas[1]!) ? [rdatas[0]!] : rdatas;
@@ -74,14 +72,14 @@ export function uniqueRdatas(rdatas: Uint8Array[]): Uint8Array[] {
   return unique.size === rdatas.length ? rdatas : [...unique.values()];
 }
 
-/** Equal for records that are the same: names in rdata are compared without case (RFC 2136 §1.1.1, RFC 4034 §6.2). */
+/** A key for comparing records, in which names in RDATA are case-insensitive (RFC 2136 §1.1.1, RFC 4034 §6.2). */
 export function rdataKey(type: number, rdata: Uint8Array): string {
   const folded = rdata.slice();
   for (const { at, name } of rdataNames(type, rdata)) folded.set(foldName(name), at);
   return octetsKey(folded);
 }
 
-/** A text that is the same for the same octets only. */
+/** Converts bytes to a string with one character per byte, for use as a map key. */
 export function octetsKey(octets: Uint8Array): string {
   let key = "";
   for (const octet of octets) key += String.fromCharCode(octet);

@@ -1,11 +1,11 @@
 import type { Clock } from "@meridian/runtime";
 
-/** How long other work may have to wait. */
+/** How long a slice may block the event loop. */
 const sliceMs = 5;
-/** Looking at the clock costs more than a step of most work. */
+/** Reading the clock costs more than a typical step. */
 const stepsPerLook = 64;
 
-/** Cuts long work into slices between which the thread answers others. */
+/** Splits long-running work into 5 ms slices, and yields to the event loop between them. */
 export class WorkSlices {
   readonly #clock: Clock;
   #startedMs: number;
@@ -16,12 +16,12 @@ export class WorkSlices {
     this.#startedMs = clock.monotonicMs();
   }
 
-  /** To be awaited after a large step: a pause where the slice is over. */
+  /** Await this after an expensive step. It yields to the event loop if the current slice is used up. */
   pause(): Promise<void> | undefined {
     return this.#clock.monotonicMs() - this.#startedMs < sliceMs ? undefined : this.#rest();
   }
 
-  /** As `pause`, after a step of microseconds. */
+  /** Like `pause`, for steps that take microseconds. Checks the clock only on every 64th call. */
   step(): Promise<void> | undefined {
     return ++this.#steps % stepsPerLook === 0 ? this.pause() : undefined;
   }

@@ -4,7 +4,7 @@ import { nameFromText, nameToAbsoluteText } from "../name/name.ts";
 import type { ContentBuilder } from "./content-builder.ts";
 import { fixedPolicy, rdatasFromText, type WireSet } from "./wire-set.ts";
 
-/** The fields of a zone's SOA record. Names are absolute; all times in seconds. */
+/** The fields of a zone's SOA record. Names are absolute, and times are in seconds. */
 export interface ZoneSoa {
   readonly mname: string;
   readonly rname: string;
@@ -12,35 +12,35 @@ export interface ZoneSoa {
   readonly refresh: number;
   readonly retry: number;
   readonly expire: number;
-  /** How long a negative answer may be kept (RFC 2308 §4); the SOA of one carries min(ttl, minimum). */
+  /** The negative caching TTL (RFC 2308 §4). The SOA in a negative response has the lower of `ttl` and `minimum`. */
   readonly minimum: number;
   readonly ttl: number;
 }
 
-/** What the apex of a zone has. */
+/** The records at a zone's apex. */
 export interface ZoneApex {
   readonly soa: ZoneSoa;
   /** At least one. */
   readonly nameServers: readonly string[];
   readonly nameServerTtl: number;
-  /** What signing put there; hides what was given of the same types. */
+  /** RRsets added for DNSSEC by `setApexExtra`. They shadow `given` RRsets of the same type. */
   readonly extra: readonly WireSet[];
-  /** What changes of owners gave it. */
+  /** RRsets that ordinary changes, such as `replace`, put at the apex. */
   readonly given: readonly WireSet[];
 }
 
-/** What a step changes of SOA and NS. */
+/** A change to the SOA and the apex NS RRset. */
 export interface ApexChange {
   readonly soa?: Partial<Omit<ZoneSoa, "serial">>;
-  /** The whole apex NS set. */
+  /** Replaces the whole apex NS RRset. */
   readonly nameServers?: readonly string[];
   readonly nameServerTtl?: number;
 }
 
 /**
- * The apex after a change.
+ * Returns the apex with a change applied.
  *
- * @param whole all sets that the apex is to have beside SOA and NS; absent: those that it has
+ * @param whole the new apex RRsets other than SOA and NS, or `undefined` to keep the current ones
  */
 export function apexAfter(
   present: ZoneApex,
@@ -49,7 +49,7 @@ export function apexAfter(
 ): ZoneApex {
   if (soa === undefined && nameServers === undefined && nameServerTtl === undefined && whole === undefined)
     return present;
-  // A change may hand all sets of the apex back, those of signing among them; what those hide stays as it is.
+  // A change may pass back all apex RRsets, including the `extra` ones. Keep the RRsets that those shadow.
   const isExtra = ({ type }: WireSet): boolean => present.extra.some((extra) => extra.type === type);
   const given = whole && [
     ...whole.filter((set) => !isExtra(set)),
@@ -64,18 +64,18 @@ export function apexAfter(
   };
 }
 
-/** The apex as a content. @throws DnsError `BadName` or `BadRecord` */
+/** Builds the content block of the apex. @throws DnsError `BadName` or `BadRecord` */
 export function buildApex(builder: ContentBuilder, apex: ZoneApex): Int32Array {
   const given = apex.given.filter(({ type }) => apex.extra.every((extra) => extra.type !== type));
   return build(builder, [soaSet(apex.soa), nameServerSet(apex), ...apex.extra, ...given]);
 }
 
-/** The SOA as negative answers have it (RFC 2308 §3), as a content. */
+/** Builds a content block with the SOA for negative responses (RFC 2308 §3). */
 export function buildNegativeSoa(builder: ContentBuilder, soa: ZoneSoa): Int32Array {
   return build(builder, [{ ...soaSet(soa), ttl: Math.min(soa.ttl, soa.minimum) }]);
 }
 
-/** A SOA record as a set. @throws DnsError `BadName` or `BadRecord` */
+/** @throws DnsError `BadName` or `BadRecord` */
 export function soaSet(soa: ZoneSoa): WireSet {
   const { mname, rname, serial, refresh, retry, expire, minimum, ttl } = soa;
   const data = `${absolute(mname)} ${absolute(rname)} ${serial} ${refresh} ${retry} ${expire} ${minimum}`;

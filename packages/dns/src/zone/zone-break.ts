@@ -1,9 +1,12 @@
 import { node as nodeWord, nodeFlag } from "./zone-layout.ts";
 
-/** More names than that are above no name. */
+/** No valid name has more ancestors than this. */
 const ancestorsMax = 128;
 
-/** The zone cut or DNAME nearest to the apex, at or above a node, or 0; a DNAME does not apply to its own owner, `exact`. */
+/**
+ * Returns the topmost zone cut or DNAME at or above node `from`, or 0. A DNAME at node `exact` is skipped, because a
+ * DNAME does not apply to its own owner.
+ */
 export function topmostBreak(words: Int32Array, from: number, exact: number): number {
   let top = 0;
   let node = from;
@@ -15,7 +18,7 @@ export function topmostBreak(words: Int32Array, from: number, exact: number): nu
   return top;
 }
 
-/** Whether a node owns nothing but NSEC3 and its signatures, and nothing is below it (RFC 5155 §7.2.8). */
+/** Whether a node has no children and owns only NSEC3 records and their signatures (RFC 5155 §7.2.8). */
 export function isHidden(words: Int32Array, node: number): boolean {
   return (words[node + nodeWord.info]! & nodeFlag.hidden) !== 0 && words[node + nodeWord.children] === 0;
 }

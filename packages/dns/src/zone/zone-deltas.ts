@@ -3,12 +3,12 @@ import { typeSoa } from "../message/type-numbers.ts";
 import type { WireRecord, ZoneDelta } from "./wire-record.ts";
 import { octetsKey, wireRecordsOf, type WireSet } from "./wire-set.ts";
 
-/** One serial step of a zone, as it was made. */
+/** A committed change from one serial to the next. */
 interface MadeStep {
   readonly origin: Name;
   readonly serials: readonly [from: number, to: number];
   readonly soas: readonly [from: WireSet, to: WireSet];
-  /** Absent: too many to be told. */
+  /** `undefined` if too many owners changed to list them. */
   readonly owners:
     | readonly {
         readonly name: Name;
@@ -18,7 +18,7 @@ interface MadeStep {
     | undefined;
 }
 
-/** Those who want to know the records of each step. */
+/** Computes the delta of each zone change and passes it to the listeners. */
 export class ZoneDeltas {
   readonly #listeners = new Set<(delta: ZoneDelta) => void>();
 
@@ -47,13 +47,13 @@ export class ZoneDeltas {
       try {
         listener(delta);
       } catch {
-        // The change is made; whoever only wanted to know of it cannot undo it.
+        // The change is already committed, so a failing listener must not make it look failed.
       }
     }
   }
 }
 
-/** All records but the SOA, which stands at the front of a delta. */
+/** Indexes all records except the SOA, which a delta lists first. */
 function recordsByKey(owner: Name, sets: readonly WireSet[]): Map<string, WireRecord> {
   const records = new Map<string, WireRecord>();
   for (const set of sets) {

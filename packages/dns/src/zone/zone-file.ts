@@ -10,7 +10,7 @@ import { ZoneLoader } from "./zone-loader.ts";
 import type { ZoneFileProblem } from "./zone-text.ts";
 import type { Zone } from "./zone.ts";
 
-/** The zone of a master file with warnings about likely mistakes, or the errors that keep it from loading. */
+/** The parsed zone, with warnings about likely mistakes, or the errors that prevent it from loading. */
 export type ZoneFileResult =
   | { readonly zone: Zone; readonly warnings?: readonly ZoneFileProblem[]; readonly problems?: undefined }
   | {
@@ -20,15 +20,15 @@ export type ZoneFileResult =
     };
 
 export interface ZoneFileOptions {
-  /** The zone's origin, which the SOA must be of, and what relative names start from. */
+  /** The zone's origin. It must match the owner of the SOA, and is the initial origin for relative names. */
   readonly origin?: string;
-  /** An authority's, so that serving the zone does not hash all its names again. */
+  /** Pass `Authority.hashSeed` to avoid rehashing every name when the authority starts to serve the zone. */
   readonly hashSeed?: number;
 }
 
 /** A zone file, or a file that it includes, for `ZoneFileReader.read`. */
 export interface ZoneFileSource {
-  /** The name in messages. */
+  /** The file name used in messages. */
   readonly path: string;
   /** Equal for all paths that lead to the same file. */
   readonly id: string;
@@ -63,8 +63,8 @@ export function parseZoneFile(text: string, options: ZoneFileOptions = {}): Zone
 }
 
 /**
- * As `parseZoneFile`, for files that come piece by piece: records go into the zone's memory as they are read, so that a
- * file of any size takes no more memory than its zone. Call either `write` and `end`, or `read`.
+ * A streaming version of `parseZoneFile`. Records go into the zone's memory as they are read, so a file of any size
+ * needs no more memory than its zone. Call either `write` and `end`, or `read`.
  */
 export class ZoneFileReader {
   readonly #report = new ZoneFileReport();
@@ -92,12 +92,12 @@ export class ZoneFileReader {
     this.#cutter = new EntryCutter(this.#records, 1);
   }
 
-  /** Takes the next bytes of the file. They may be reused once this returns. */
+  /** Parses the next chunk of the file. The buffer may be reused once this returns. */
   write(octets: Uint8Array): void {
     this.#parseNow(this.#decoder.write(octets), false);
   }
 
-  /** Ends the file. */
+  /** Finishes parsing and returns the zone or its errors. */
   end(): ZoneFileResult {
     this.#parseNow(this.#decoder.flush(), true);
     const zone = this.#report.isAborted ? undefined : this.#loader.end();

@@ -1,38 +1,38 @@
 /**
- * How a zone lies in shared memory. Everything is found by word index; a block that was published is not changed any more,
- * save where noted, and whoever replaces one frees it.
+ * The layout of a zone in shared memory. All references are word indexes. Published blocks are immutable except where
+ * noted, and the writer frees a block when it replaces it.
  *
- * For the zone `p.test` with `www A 192.0.2.1, 192.0.2.2`: the header names a table; the slot for the hash of `www.p.test`
- * names a node; the node has the name, its parent `p.test`, and a content; the content has one set; the set has 32 octets
- * that go into an answer as they are.
+ * For the zone `p.test` with `www A 192.0.2.1, 192.0.2.2`: the header points to a hash table, and the slot for
+ * `www.p.test` points to a node. The node holds the name, its parent `p.test` and a content block. The block holds one
+ * set (RRset), whose 32-byte body is copied into responses unchanged.
  */
 
-/** Words of the header. The origin's octets start at `origin`. */
+/** Word offsets in the header. The origin, in wire format, starts at `origin`. */
 export const header = {
-  /** Octets that the memory has by now; readers compare it with their views. */
+  /** Current size of the memory in bytes. Readers compare it with the length of their views. */
   length: 0,
-  /** Odd while a change is being published; one that changes during an answer makes the answer void. */
+  /** The seqlock counter, odd while a change is being published. A response is rebuilt if it changes meanwhile. */
   sequence: 1,
-  /** The hash table: a directory of segments, which hold pairs of hash and node, 0 for none. */
+  /** The hash table: a directory of segments, which hold (hash, node) pairs. Node 0 marks an empty slot. */
   table: 2,
-  /** Slots of a segment less one; the low bits of a hash are its slot. */
+  /** Slots per segment minus one. The low bits of a hash select the slot. */
   mask: 3,
   apex: 4,
-  /** The SOA set as negative answers have it: TTL min(own TTL, minimum), RFC 2308 §3. */
+  /** The SOA set for negative responses, with the lower of its TTL and its minimum (RFC 2308 §3). */
   negativeSoa: 5,
   ready: 6,
-  /** How many nodes are zone cuts, own a DNAME or are hidden; where there is none, lookups need not walk up. */
+  /** Number of nodes that are zone cuts, own a DNAME or are hidden. If it is 0, lookups need not check ancestors. */
   breaks: 7,
   names: 8,
-  /** What names are hashed with. */
+  /** Seed of the name hash. */
   seed: 9,
   originLabels: 10,
   originLength: 11,
-  /** Segments in the directory less one; the bits of a hash above `segmentBits` are its place. */
+  /** Directory size minus one. The bits of a hash above `segmentBits` select the entry. */
   directoryMask: 12,
-  /** 1 where the apex has signatures: the zone was signed elsewhere and is served with what it has. */
+  /** 1 if the apex has RRSIG records: the zone was signed elsewhere and is served with its stored signatures. */
   presigned: 13,
-  /** The nodes that own NSEC and NSEC3, each list in canonical order (`DenialIndex`), and how many there are. */
+  /** The lists of nodes that own NSEC and NSEC3 records, in canonical order (`DenialIndex`), and their lengths. */
   nsec: 14,
   nsecCount: 15,
   nsec3: 16,
@@ -41,22 +41,24 @@ export const header = {
   words: 84,
 } as const;
 
-/** A segment of the hash table has at most two to the power of so many slots, and exactly so many where there are several. */
+/** A hash table segment has up to 2^segmentBits slots, and exactly that many if there are several segments. */
 export const segmentBits = 12;
 
-/** Words of a node, one for each name: an owner, or an empty non-terminal above one. Its name's octets, folded, follow. */
+/**
+ * Word offsets in a node. Each owner name and each empty non-terminal has a node, which ends with its lowercase name.
+ */
 export const node = {
   hash: 0,
   parent: 1,
-  /** What it owns, or 0. */
+  /** The node's content block, or 0. */
   content: 2,
   /** The child `*`, or 0. */
   wildcard: 3,
   children: 4,
-  /** All nodes are chained, the newest first. */
+  /** All nodes form a doubly linked list, newest first. */
   next: 5,
   previous: 6,
-  /** Octets of the name (the low 8 bits) and flags. */
+  /** Name length in the low 8 bits, and `nodeFlag` bits. */
   info: 7,
   name: 8,
 } as const;
@@ -65,15 +67,15 @@ export const nodeFlag = {
   /** An NS set below the apex: a zone cut. */
   cut: 0x100,
   dname: 0x200,
-  /** Gone from the table; kept only for snapshots. */
+  /** Removed from the hash table, and kept only for snapshots. */
   dead: 0x400,
-  /** Owns NSEC3 and its signatures only: no name of the zone to those who ask (RFC 5155 §7.2.8). */
+  /** Owns only NSEC3 records and their signatures, so queries treat the name as nonexistent (RFC 5155 §7.2.8). */
   hidden: 0x800,
 } as const;
 
-/** Words of a content: what one owner has. Its sets follow, one behind the other. */
+/** Word offsets in a content block, which holds all RRsets of one owner, stored consecutively. */
 export const content = {
-  /** Words of the whole block. */
+  /** Size of the whole block in words. */
   size: 0,
   /** Number of sets in the low 16 bits, and flags. */
   info: 1,
@@ -87,51 +89,51 @@ export const contentFlag = {
   nsec: 0x8_0000,
   nsec3: 0x10_0000,
   rrsig: 0x20_0000,
-  /** Any type but NSEC3 and RRSIG. */
+  /** Has a type other than NSEC3 and RRSIG. */
   visible: 0x40_0000,
 } as const;
 
 /**
- * Words of a record set. Its body follows: records as they stand in an answer, each owner a pointer to the question.
+ * Word offsets in a set (RRset). The body holds the records in wire format, each owner being a pointer to the QNAME.
  *
- * Names in rdata that end like the zone's origin end in a pointer whose value depends on where the origin stands in the
- * message: for zone `cloud.example.com` and a target `ns.example.com` the body has `2 ns` and a pointer, and `patches`
- * holds that pointer's place and 6, the offset of `example.com` within the origin.
+ * A name in RDATA that shares a suffix with the zone's origin ends in a pointer, whose value depends on the origin's
+ * offset in the response. For zone `cloud.example.com` and target `ns.example.com`, the body holds `2 ns` and a
+ * pointer. The patch list holds that pointer's offset and 6, the offset of `example.com` within the origin.
  */
 export const set = {
   /** Type in the low 16 bits, and flags. */
   info: 0,
-  /** Words to the next set. */
+  /** Distance to the next set, in words. */
   size: 1,
-  /** Octets of the body in the low 16 bits, number of records above. A set without records makes its owner exist. */
+  /** Body length in bytes (low 16 bits) and record count (high 16 bits). An empty set makes its owner exist. */
   extent: 2,
   ttl: 3,
-  /** Word offset of the tail from the set's start in the low 16 bits; octets of a record, where all have the same, above. */
+  /** Word offset of the tail within the set (low 16 bits) and, if all records have one size, that size (high 16). */
   tail: 4,
   body: 5,
 } as const;
 
-/** What a set's tail has, in this order. */
+/** Flags of a set. Those from `varied` on each mark a part of the tail. The parts are stored in this order. */
 export const setFlag = {
-  /** Each answer starts one record further on. */
+  /** Each response starts with the next record. */
   rotates: 0x1_0000,
-  /** The policy is `rotate`, whether or not there is anything to turn. */
+  /** The policy is `rotate`, even if the set cannot rotate. */
   isRotate: 0x2_0000,
-  /** Two octets for each record: where it starts in the body. */
+  /** Records vary in size. The tail has the 16-bit body offset of each. */
   varied: 0x4_0000,
-  /** A word with their number, then one for each: place in the low, offset in the origin in the high half. */
+  /** A count, then one word per pointer: its body offset (low 16 bits) and its offset in the origin (high 16 bits). */
   patched: 0x8_0000,
-  /** A word with their number, then for each its place in the low half, its length in the high half, its octets. */
+  /** A count, then per target a word with its body offset (low 16 bits) and length (high 16 bits), and its name. */
   targets: 0x10_0000,
-  /** A word with its length, then the policy in JSON, for `recordSets`. */
+  /** A length, then the policy as JSON, for `recordSets`. */
   policy: 0x100_0000,
-  /** A word with their number, then two for each: the sum of weights up to it, the word offset of its set. */
+  /** A count, then three words per group: the cumulative weight, the word offset of its set, and its tag ID. */
   choice: 0x20_0000,
-  /** A word with their number, then for each group its weight, how many records it has, and a word for each with its index. */
+  /** A count, then per group its weight, its record count, and one word per record with the record's index. */
   order: 0x40_0000,
-  /** A word that is 1 where tags decide, then the tag id of each record. */
+  /** A word that is 1 if records are selected by tag, then the tag ID of each record. */
   geo: 0x80_0000,
 } as const;
 
-/** The sets whose records are chosen or ordered for each answer by more than their turn. */
+/** Flags of the sets whose records are selected or ordered per response, other than by rotation. */
 export const tailored: number = setFlag.choice | setFlag.order | setFlag.geo;

@@ -33,12 +33,12 @@ import type { ZoneSoa } from "./zone-apex.ts";
 import { content as contentWord } from "./zone-layout.ts";
 import { ZoneTree } from "./zone-tree.ts";
 
-/** What is wrong, and with whose records where that is known. */
+/** A load error, with the affected owner name if it is known. */
 export interface LoadProblem extends ZoneFileProblem {
   readonly owner?: Name;
 }
 
-/** Records of one owner and type that follow each other. */
+/** Consecutive records with the same owner and type. */
 interface FileSet {
   readonly type: number;
   readonly line: number;
@@ -61,15 +61,15 @@ type Warn = (kind: WarningKind, problem: ZoneFileProblem) => void;
 const rebuiltWordsMax = 128;
 
 /**
- * Fills a zone with the records of a file as they come. Records of one owner usually stand together and go into the zone
- * at once; where the same owner comes again, what it has is read back and joined.
+ * Builds a zone from a stream of records. An owner's records are usually consecutive and are inserted together. If an
+ * owner recurs, its existing RRsets are read back and merged.
  */
 export class ZoneLoader implements FileRecordTaker {
   readonly #report: (problem: LoadProblem) => void;
   readonly #warn: Warn | undefined;
   readonly #seed: number;
   readonly #expected: Name | undefined;
-  /** What comes before the SOA, from which the zone's name and the missing TTLs are known. */
+  /** Records that precede the SOA. They wait for it, because it gives the origin and the default TTL. */
   #early: FileRecord[] = [];
   #soa:
     | { readonly line: number; readonly owner: Name; readonly values: ZoneSoa; readonly key: string }
@@ -80,14 +80,14 @@ export class ZoneLoader implements FileRecordTaker {
   #owner: Name | undefined;
   #sets: FileSet[] = [];
   readonly #apexSets: FileSet[] = [];
-  /** By node. */
+  /** RRsets to merge into large owners at the end, by node. */
   readonly #deferred = new Map<number, { readonly owner: Name; readonly sets: FileSet[] }>();
   /** NS records whose target may need an address in this zone. */
   readonly #nameServers: { readonly line: number; readonly server: Name; readonly isApex: boolean }[] = [];
-  /** Pairs of node and line, for the types that must be alone at their owner: what conflicts are told of. */
+  /** (node, line) pairs of CNAME and DNAME records, for the line numbers of conflicts that are found later. */
   readonly #soleLines: number[] = [];
   readonly #takesAnySignatures: boolean;
-  /** Where the first signature or denial stands, where any does. */
+  /** Line of the first RRSIG, NSEC, NSEC3 or NSEC3PARAM record, or -1. */
   #signatureLine = -1;
 
   constructor(options: {
@@ -95,9 +95,9 @@ export class ZoneLoader implements FileRecordTaker {
     readonly report: (problem: LoadProblem) => void;
     /** Given for zone files. A repeated SOA and out-of-zone records are then ignored, as in BIND. */
     readonly warn?: Warn;
-    /** Of whoever will serve the zone. */
+    /** The hash seed of the authority that will serve the zone. */
     readonly hashSeed?: number | undefined;
-    /** Takes signatures also where the apex has none, as while somebody signs a zone. Default false. */
+    /** Accepts DNSSEC records even if the SOA is unsigned, as while the primary is signing the zone. Default false. */
     readonly takesAnySignatures?: boolean;
   }) {
     this.#takesAnySignatures = options.takesAnySignatures ?? false;
@@ -114,7 +114,7 @@ export class ZoneLoader implements FileRecordTaker {
     else this.#add(record);
   }
 
-  /** The zone, or `undefined` where something was reported. */
+  /** Finishes the zone. Returns `undefined` if a reported error prevents building it. */
   end(): Zone | undefined {
     const soa = this.#soa;
     if (soa === undefined) {
@@ -199,7 +199,7 @@ export class ZoneLoader implements FileRecordTaker {
     set.ttl = lowest;
   }
 
-  /** Puts the sets of the owner that ends here into the zone. */
+  /** Inserts the buffered RRsets of the current owner into the zone. */
   #flush(): void {
     const [owner, sets, tree] = [this.#owner, this.#sets, this.#tree];
     if (owner === undefined || tree === undefined) return;
@@ -226,7 +226,7 @@ export class ZoneLoader implements FileRecordTaker {
     const present = tree.find(owner);
     const presentContent = present === 0 ? 0 : tree.contentOf(present);
     const first = sets[0]!;
-    // By far the most owners have one set of addresses, which nothing can be wrong with.
+    // Fast path: most owners have a single address RRset, which needs no conflict checks.
     if (sets.length === 1 && presentContent === 0 && isAddress(first.type)) {
       try {
         builder.begin();
@@ -247,7 +247,7 @@ export class ZoneLoader implements FileRecordTaker {
     this.#deferred.set(present, deferred);
   }
 
-  /** Adds sets to what an owner has. */
+  /** Merges RRsets into the owner's existing content. */
   #rebuild(owner: Name, sets: readonly FileSet[]): void {
     const tree = this.#tree!;
     const builder = this.#builder!;
@@ -273,7 +273,7 @@ export class ZoneLoader implements FileRecordTaker {
     if (sole !== undefined) this.#soleLines.push(tree.find(owner), sole.line);
   }
 
-  /** One set for each type. */
+  /** Merges RRsets of the same type. */
   #join(owner: Name, present: readonly WireSet[], sets: readonly FileSet[]): WireSet[] {
     const joined = present.map(({ type, ttl, rdatas }): FileSet => ({
       type,
@@ -292,7 +292,7 @@ export class ZoneLoader implements FileRecordTaker {
     return joined.map((set) => toWireSet(this.#warn === undefined ? set : withoutCaseDuplicates(set)));
   }
 
-  /** Where a set began that is found wrong now. */
+  /** Returns the first line of the RRset that an error is about. */
   #lineOf(type: number, sets: readonly FileSet[], node: number): number {
     const set = sets.find((other) => other.type === type);
     if (set !== undefined) return set.line;

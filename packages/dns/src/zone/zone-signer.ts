@@ -1,58 +1,61 @@
 import type { Name } from "../name/name.ts";
 
-/** An answer as it stands before its OPT record, for a signer to complete. Positions are offsets in `output`. */
+/** A response, before its OPT record is added, for a signer to complete. Positions are offsets in `output`. */
 export interface UnsignedAnswer {
-  /** Question and records are written, the header is not: its counts are the fields below. */
+  /** Holds the question and the records. The header is written later, from the counts below. */
   readonly output: Uint8Array;
-  /** Where the message ends; the signer moves it. */
+  /** The end of the message. The signer advances it. */
   at: number;
-  /** What the message may fill; OPT has been set aside. */
+  /** The size limit of the message, less the space reserved for the OPT record. */
   readonly limit: number;
   answers: number;
   authority: number;
   additional: number;
   /** NXDOMAIN becomes NOERROR with compact denial (RFC 9824). */
   rcode: number;
-  /** Set where signatures do not fit: the answer then leaves with the question only. */
+  /** Set if the signatures do not fit. The response then contains only the question. */
   truncated: boolean;
-  /** What the last step came to. */
+  /** The result of the last lookup step. */
   readonly outcome: AnswerOutcome;
-  /** Where the name stands that the last step was about: the one that does not exist or has no such data. */
+  /** Offset of the name of the last lookup step. In a negative response, this is the name to deny. */
   readonly nameAt: number;
 }
 
-/** What an answer tells of the last name of its chain. */
+/** The lookup result for the last name of an alias chain. */
 export type AnswerOutcome = "data" | "nodata" | "nxdomain" | "referral" | "elsewhere";
 
-/** What a signer may ask about the question and the zones. */
+/** What a signer needs to know about the query and the served zones. */
 export interface SigningContext {
-  /** Asked for. */
+  /** The QTYPE. */
   readonly type: number;
-  /** The CO flag: NXDOMAIN may stay (RFC 9824 §5.1). */
+  /** The CO flag: the client accepts NXDOMAIN with compact denial (RFC 9824 §5.1). */
   readonly compactOk: boolean;
   readonly overTcp: boolean;
-  /** The signer of the zone that owns a record of this answer; `undefined` where that zone is not signed. */
+  /** Returns the signer of the zone that a record in the response belongs to, or `undefined` if it is unsigned. */
   signerOf(owner: Name, type: number): ZoneSigner | undefined;
 }
 
 /**
- * Signs answers of one zone. The same in every thread: made from keys there, and asked for each answer to a question
- * with DO. Synchronous; never throws.
+ * Signs the responses of one zone. Each thread builds its own signer from the same keys, and calls it for every query
+ * with the DO bit. It is synchronous and never throws.
  */
 export interface ZoneSigner {
-  /** Signs from keys, or has what the zone came with. An answer from zones of both kinds is signed by one of each. */
+  /** `online` signs with keys; `stored` uses a presigned zone's signatures. A response may need one of each. */
   readonly kind: "online" | "stored";
-  /** The zone's origin, folded. */
+  /** The zone's origin, in lowercase. */
   readonly origin: Name;
-  /** Types at a name of the zone: `undefined` where there is no such name, `[]` at an empty non-terminal. Set by the zone. */
+  /** Returns the types at a name: `undefined` if it does not exist, `[]` for an empty non-terminal. Set by the zone. */
   typesAt: ((name: Name) => readonly number[] | undefined) | undefined;
-  /** The rdata of a record set of the zone: DS sets for referrals, the SOA. Set by the zone. */
+  /** Returns an RRset of the zone, such as the DS RRset for a referral or the SOA. Set by the zone. */
   recordsAt:
     | ((
         name: Name,
         type: number,
       ) => { readonly ttl: number; readonly rdatas: readonly Uint8Array[] } | undefined)
     | undefined;
-  /** Adds signatures and denials. Called on the signer of the zone that the last step was in, else of the first one signed. */
+  /**
+   * Adds signatures and denial of existence. Called on the signer of the zone of the last lookup step or, if that zone
+   * is unsigned, of the first signed zone.
+   */
   sign(answer: UnsignedAnswer, context: SigningContext): void;
 }

@@ -5,8 +5,8 @@ import { wireRecordsOf } from "./wire-set.ts";
 import type { ZoneTree } from "./zone-tree.ts";
 
 /**
- * The records of a tree as they are now. Nothing is copied: until it is disposed of, no memory of the tree is used again,
- * and contents that are replaced are remembered.
+ * Takes a snapshot of a tree without copying. Until the snapshot is disposed, the tree reuses no freed memory and
+ * remembers the content blocks that it replaces.
  */
 export function snapshotOf(
   tree: ZoneTree,
@@ -16,7 +16,7 @@ export function snapshotOf(
   const readNode = (node: number, contentAt: number): WireRecord[] => {
     const name = tree.view.nameOf(node);
     return readContent(tree.view, contentAt, tree.origin).flatMap((set) =>
-      // Serials change in place, so the SOA there may be a later one.
+      // The serial is updated in place, so the stored SOA may be newer than the snapshot.
       set.type === typeSoa ? [] : wireRecordsOf(name, set),
     );
   };

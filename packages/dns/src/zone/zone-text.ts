@@ -3,7 +3,7 @@ import { octetsToText, type TextToken } from "../message/rdata-text.ts";
 /** One entry of a master file: a line, or several that parentheses join. */
 export interface ZoneEntry {
   readonly line: number;
-  /** Whether it starts with a blank, so that the owner is the one before. */
+  /** Whether the entry starts with whitespace, and so inherits the previous owner. */
   readonly continued: boolean;
   readonly tokens: TextToken[];
   /** The first syntax error. The tokens are then incomplete. */
@@ -12,13 +12,13 @@ export interface ZoneEntry {
   nonAscii?: string | undefined;
 }
 
-/** What is wrong with a master file, and where. */
+/** An error or warning in a zone file, with its location. */
 export interface ZoneFileProblem {
   /** The included file that the line is in. Absent for the zone file itself. */
   readonly file?: string;
-  /** Counted from 1; 0 when the problem is of the whole file. */
+  /** The 1-based line number, or 0 if the problem concerns the whole file. */
   readonly line: number;
-  /** One line: what is wrong and what to write instead. */
+  /** A one-line message that describes the problem and how to fix it. */
   readonly message: string;
 }
 
@@ -31,8 +31,8 @@ const endsWord = Uint8Array.from({ length: 256 }, (_, code) =>
 const byteOrderMark = "\xef\xbb\xbf";
 
 /**
- * Cuts a master file (RFC 1035 §5.1) into entries: comments go, parentheses join lines, quotes and backslashes keep
- * what they cover together.
+ * Tokenizes a master file (RFC 1035 §5.1) into entries. Drops comments, joins lines in parentheses, and keeps quoted
+ * and escaped text in one token.
  *
  * @param text one character per byte of the file
  */

@@ -6,33 +6,33 @@ import { NodeTable } from "./node-table.ts";
 import { content, contentFlag, header, node as nodeWord, nodeFlag, set as setWord } from "./zone-layout.ts";
 import { ZoneView } from "./zone-view.ts";
 
-/** What an owner is to have: a content as `ContentBuilder` makes it, or nothing. */
+/** An owner's new content block from `ContentBuilder`, or `undefined` to remove the owner. */
 export interface OwnerChange {
-  /** Folded, in the zone. */
+  /** A lowercase name in the zone. */
   readonly name: Name;
-  /** A copy of its own, or a view of the builder's for a single change. */
+  /** A copy of the block. A single change may use the builder's buffer instead. */
   readonly words: Int32Array | undefined;
 }
 
-/** Whoever answers from a tree. */
+/** The authority that serves a tree. */
 export interface TreeServer {
-  /** Its zone has another tree from now on. */
+  /** Called when the zone has switched to another tree. */
   treeReplaced(): void;
 }
 
 /** Changes that become visible together. */
 export interface ZoneChanges {
   readonly owners: readonly OwnerChange[];
-  /** The SOA as negative answers have it, a content with one set; absent: as it is, but for the serial. */
+  /** A content block with the SOA for negative responses. If omitted, only the current one's serial is updated. */
   readonly negativeSoa?: Int32Array;
   readonly serial: number;
 }
 
-/** What a snapshot needs to know of changes after it was made. */
+/** The state that a snapshot needs to ignore later changes. */
 export interface Pin {
-  /** The newest node at that moment. */
+  /** The newest node when the snapshot was taken. */
   readonly head: number;
-  /** Contents at that moment of nodes that have another one since. */
+  /** The original content block of each node that has changed since. */
   readonly before: Map<number, number>;
 }
 
@@ -40,9 +40,8 @@ export interface Pin {
  * The nodes of a zone, written by one thread. Every ancestor of an owner up to the apex is a node, so that empty
  * non-terminals exist (RFC 8020) and the closest encloser is the first suffix found.
  *
- * A change is made in two steps: all memory is had and filled, then everything is published between two steps of the
- * sequence, which makes void whatever readers were doing. So memory that is freed by a change can be used again by the
- * next at once: nobody who still reads it will believe it.
+ * A change first allocates and fills all the memory it needs, and is then published under a seqlock, which invalidates
+ * concurrent reads. Freed memory can therefore be reused at once: a reader that still uses it discards its result.
  */
 export class ZoneTree {
   readonly origin: Name;
@@ -55,14 +54,14 @@ export class ZoneTree {
   readonly #nsec: DenialIndex;
   readonly #nsec3: DenialIndex;
   #lookup: LookupName;
-  /** The newest node; all are chained from it. */
+  /** Head of the list of all nodes, newest first. */
   #head = 0;
   readonly #pins = new Set<Pin>();
-  /** Blocks freed while pinned: pairs of place and words. */
+  /** Blocks whose release waits for the last pin, as (index, size in words) pairs. */
   #pinned: number[] = [];
   #deadNodes: number[] = [];
 
-  /** @param seed of whoever will answer from it, so that names need not be hashed again then */
+  /** @param seed the hash seed of the authority that will serve the tree, to avoid rehashing */
   constructor(origin: Name, seed = 0) {
     this.origin = origin;
     this.#lookup = new LookupName(seed);
@@ -85,7 +84,7 @@ export class ZoneTree {
     return this.#arena.memory;
   }
 
-  /** For the writing thread: what it reads is always current. */
+  /** The writer thread's view, which is always current. */
   get view(): ZoneView {
     if (this.#view.octets.length !== this.#arena.octets.length) this.#view.refresh();
     return this.#view;
@@ -99,7 +98,7 @@ export class ZoneTree {
     return this.#arena.usedOctets;
   }
 
-  /** Another number after each change. */
+  /** Changes with every published change. */
   get generation(): number {
     return this.#arena.words[header.sequence]!;
   }
@@ -121,7 +120,7 @@ export class ZoneTree {
     return this.#arena.words[header.seed]!;
   }
 
-  /** Hashes all names anew under another seed, the one that questions are hashed with. */
+  /** Rehashes all names with the seed that queries are hashed with. */
   reseed(seed: number): void {
     const arena = this.#arena;
     if (arena.words[header.seed] === seed) return;
@@ -138,7 +137,7 @@ export class ZoneTree {
     }
   }
 
-  /** The node of a folded name, or 0. */
+  /** Returns the node of a lowercase name, or 0. */
   find(name: Name): number {
     this.#lookup.set(name);
     return this.view.find(this.#lookup, 0);
@@ -159,13 +158,13 @@ export class ZoneTree {
     return true;
   }
 
-  /** All nodes but dead ones. */
+  /** Yields all live nodes. */
   *nodes(): IterableIterator<number> {
     for (let at = this.#head; at !== 0; at = this.#arena.words[at + nodeWord.next]!)
       if ((this.#arena.words[at + nodeWord.info]! & nodeFlag.dead) === 0) yield at;
   }
 
-  /** Makes changes, and makes them visible together. @throws DnsError `TooLarge`, and then nothing is changed */
+  /** Applies changes atomically. @throws DnsError `TooLarge`, in which case nothing is changed */
   publish({ owners, negativeSoa, serial }: ZoneChanges): void {
     const arena = this.#arena;
     this.#reserve(owners, negativeSoa);
@@ -175,7 +174,7 @@ export class ZoneTree {
     for (let index = 0; index < stored; index++) blocks[index] = this.#store(owners[index]!.words);
     const only = stored === 0 && owners.length === 1 ? this.#store(owners[0]!.words) : 0;
     const sequence = arena.words[header.sequence]!;
-    // A read-modify-write, so that no processor moves what follows before it.
+    // An atomic read-modify-write, so that the CPU cannot move the following writes before it.
     Atomics.add(arena.words, header.sequence, 1);
     try {
       for (let index = 0; index < owners.length; index++)
@@ -196,7 +195,7 @@ export class ZoneTree {
   }
 
   /**
-   * Puts an owner's content at once, without a word to readers: for trees that nobody reads yet. `words` is only read.
+   * Sets an owner's content without taking the seqlock, for trees that have no readers yet. `words` is copied.
    *
    * @throws DnsError `TooLarge`
    */
@@ -205,7 +204,7 @@ export class ZoneTree {
     this.#put(change.name, this.#store(change.words));
   }
 
-  /** Keeps what is there now readable until `unpin`. */
+  /** Keeps the current content readable until `unpin`. */
   pin(): Pin {
     const pin: Pin = { head: this.#head, before: new Map() };
     this.#pins.add(pin);
@@ -221,7 +220,7 @@ export class ZoneTree {
     this.#deadNodes = [];
   }
 
-  /** Nodes and contents as they were when a pin was set. */
+  /** Yields the nodes and content blocks as they were when the pin was taken. */
   *pinnedContents({
     head,
     before,
@@ -232,7 +231,7 @@ export class ZoneTree {
     }
   }
 
-  /** Makes sure that publishing needs no memory that could be missing. */
+  /** Reserves all the memory that a change needs, so that publishing cannot fail. */
   #reserve(owners: readonly OwnerChange[], negativeSoa: Int32Array | undefined): void {
     let words = negativeSoa?.length ?? 0;
     let blocks = 3;
@@ -246,13 +245,13 @@ export class ZoneTree {
       if ((given[content.info]! & contentFlag.nsec) !== 0) denials++;
       if ((given[content.info]! & contentFlag.nsec3) !== 0) hashedDenials++;
       lookup.set(name);
-      // It ends at the apex at last, which always exists.
+      // The loop ends at the apex at the latest, which always exists.
       for (let label = 0; this.view.find(lookup, label) === 0; label++) {
         words += nodeWords(lookup.length - lookup.starts[label]!);
         hashes.push(lookup.hashes[label]!);
       }
     }
-    // The table first: it takes from what is reserved.
+    // Grow the table first, or it would use up the arena's reservation.
     if (hashes.length > 0) this.#table.reserve(hashes);
     if (negativeSoa !== undefined || denials + hashedDenials > 0)
       words += this.#nsec.wordsFor(denials) + this.#nsec3.wordsFor(hashedDenials);
@@ -269,7 +268,7 @@ export class ZoneTree {
     return at;
   }
 
-  /** Puts a content in place of an owner's former one; 0 removes it. */
+  /** Replaces an owner's content block. 0 removes it. */
   #put(name: Name, contentAt: number): void {
     const { words } = this.#arena;
     const node = contentAt === 0 ? this.find(name) : this.#ensure(name);
@@ -290,7 +289,7 @@ export class ZoneTree {
     if (contentAt === 0) this.#prune(node);
   }
 
-  /** Keeps the lists of denials, by the flags of a node's content before and after a change. */
+  /** Updates the NSEC and NSEC3 indexes, given a node's content flags before and after a change. */
   #index(node: number, before: number, after: number): void {
     this.#keep(this.#nsec, node, { before, after, flag: contentFlag.nsec });
     this.#keep(this.#nsec3, node, { before, after, flag: contentFlag.nsec3 });
@@ -306,7 +305,7 @@ export class ZoneTree {
     else index.add(node);
   }
 
-  /** The node of a name in the zone, made with those above it where they are missing. */
+  /** Returns the node of a name in the zone, creating it and any missing ancestors. */
   #ensure(name: Name): number {
     const lookup = this.#lookup;
     lookup.set(name);
@@ -349,7 +348,7 @@ export class ZoneTree {
     return at;
   }
 
-  /** Removes a node that has nothing, and those above that stood only for it. */
+  /** Removes an empty leaf node, and the empty non-terminals that existed only for it. */
   #prune(from: number): void {
     const { words } = this.#arena;
     let at = from;
@@ -388,7 +387,7 @@ export class ZoneTree {
     else this.#pinned.push(contentAt, length);
   }
 
-  /** The serial is 20 octets before the end of an SOA (RFC 1035 §3.3.13); at the apex, that set is the first. */
+  /** The serial starts 20 octets before the end of an SOA (RFC 1035 §3.3.13), which is the first set at the apex. */
   #writeSerial(serial: number): void {
     const apexContent = this.contentOf(this.apex);
     if (apexContent === 0) return;

@@ -4,35 +4,35 @@ import { readSet, type SetMemory } from "./content-reader.ts";
 import { content, header, node as nodeWord, segmentBits, set as setWord } from "./zone-layout.ts";
 import type { ZoneSigner } from "./zone-signer.ts";
 
-/** So many slots in a row are never all taken; only words that are being overwritten look so. */
+/** A segment is never full, so only a read that races with a write reaches this limit. */
 const probesMax = 2 ** segmentBits;
-/** Rotating sets start at least so many words from each other, so that each has a counter of its own. */
+/** Rotating sets are at least 2^rotationShift words apart, so each maps to its own counter. */
 const turnShift = 3;
-/** This thread's own, so that no two wait for one another. */
+/** The target of memory fences. Each thread has its own, to avoid contention. */
 const barrier = new Int32Array(new SharedArrayBuffer(4));
-/** A publishing thread that was put aside by the kernel is waited for this long at a time. */
+/** Timeout of each wait for the writer, which the kernel may have descheduled. */
 const publishWaitMs = 1;
 
 /**
- * A zone's memory as a reader sees it, in any thread.
+ * A reader's view of a zone's memory, in any thread.
  *
- * Reads are optimistic: between `begin` and `isCurrent` anything may be overwritten, so whatever was read is believed only
- * if the sequence has not moved since; then it is of one generation. Every loop over words is bounded for that reason.
+ * Reads are optimistic, under a seqlock: between `begin` and `isCurrent` any word may be overwritten, so a result is
+ * valid only if the sequence is unchanged. For the same reason, every loop over the memory is bounded.
  */
 export class ZoneView implements SetMemory {
   readonly memory: SharedArrayBuffer;
   readonly origin: Name;
   readonly originLabels: number;
-  /** Octets of the origin. */
+  /** Length of the origin in wire format. */
   readonly originLength: number;
   octets: Uint8Array;
   words: Int32Array;
-  /** Adds the signatures that the zone came with, where it did. */
+  /** Adds the stored signatures if the zone is presigned. */
   presigned: ZoneSigner | undefined;
   #signer: ZoneSigner | undefined;
   #lookup: LookupName | undefined;
   #lookupSeed = 0;
-  /** Which record the next answer starts with, for each rotating set. Private, so that threads do not fight for it. */
+  /** The next start record of each rotating set. Per thread, to avoid contention. */
   #turns: Uint16Array = new Uint16Array();
   #sequence = 0;
 
@@ -47,11 +47,11 @@ export class ZoneView implements SetMemory {
     this.originLabels = words[header.originLabels]!;
   }
 
-  /** Starts reading: waits until nothing is being published, and takes in grown memory. */
+  /** Starts a read: waits until no change is being published, and refreshes the views if the memory has grown. */
   begin(): void {
     let sequence = Atomics.load(this.words, header.sequence);
     while ((sequence & 1) !== 0) {
-      // Only another thread publishes while this one reads, so the wait is never the main thread's.
+      // The main thread is the writer, so it never waits here.
       Atomics.wait(this.words, header.sequence, sequence, publishWaitMs);
       sequence = Atomics.load(this.words, header.sequence);
     }
@@ -59,14 +59,14 @@ export class ZoneView implements SetMemory {
     if (this.words[header.length] !== this.octets.length) this.refresh();
   }
 
-  /** Whether everything read since `begin` is of one generation. */
+  /** Whether the zone is unchanged since `begin`, so that everything read is consistent. */
   get isCurrent(): boolean {
-    // Keeps the reads before it before the one that follows, on processors that would reorder them.
+    // A fence, for CPUs that could move the earlier reads after the load below.
     Atomics.store(barrier, 0, 0);
     return Atomics.load(this.words, header.sequence) === this.#sequence;
   }
 
-  /** Signs answers from this zone in this thread: from keys, or with what the zone came with. */
+  /** The zone's signer in this thread: the online signer if one is set, otherwise the presigned one. */
   get signer(): ZoneSigner | undefined {
     return this.#signer ?? (this.words[header.presigned] === 0 ? undefined : this.presigned);
   }
@@ -78,7 +78,7 @@ export class ZoneView implements SetMemory {
     signer.recordsAt = (name, type) => this.recordsAt(name, type);
   }
 
-  /** The types at a name: `undefined` where there is no such name, `[]` at an empty non-terminal. */
+  /** Returns the types at a name: `undefined` if it does not exist, `[]` for an empty non-terminal. */
   typesAt(name: Name): number[] | undefined {
     const node = this.findName(name);
     if (node === 0) return undefined;
@@ -93,7 +93,7 @@ export class ZoneView implements SetMemory {
     return types;
   }
 
-  /** The records of a name and type in wire form. */
+  /** Returns the RRset of a name and type in wire format. */
   recordsAt(
     name: Name,
     type: number,
@@ -102,7 +102,7 @@ export class ZoneView implements SetMemory {
     return node === 0 ? undefined : this.recordsOf(node, type);
   }
 
-  /** As `recordsAt`, of a node. */
+  /** Like `recordsAt`, for a node. */
   recordsOf(
     node: number,
     type: number,
@@ -133,7 +133,7 @@ export class ZoneView implements SetMemory {
     return 0;
   }
 
-  /** Whether the node's name is that of a lookup name from octet `start` on. */
+  /** Whether the node's name equals the suffix of `name` at offset `start`. */
   isNamed(node: number, name: LookupName, start: number): boolean {
     const { words } = this;
     const length = words[node + nodeWord.info]! & 0xff;
@@ -153,7 +153,7 @@ export class ZoneView implements SetMemory {
     return false;
   }
 
-  /** The set of a type in a content, or 0. Sets without records are none. */
+  /** Returns the set of a type in a content block, or 0. Empty sets are skipped. */
   findSet(contentAt: number, type: number): number {
     const { words } = this;
     const count = words[contentAt + content.info]! & 0xffff;
@@ -166,7 +166,7 @@ export class ZoneView implements SetMemory {
     return 0;
   }
 
-  /** The record that an answer with this set of `count` records starts with; the next will start one further on. */
+  /** Returns the index of the record that this response starts with, and advances the set's rotation. */
   takeTurn(set: number, count: number): number {
     const index = set >>> turnShift;
     if (index >= this.#turns.length) this.#growTurns();
@@ -182,7 +182,7 @@ export class ZoneView implements SetMemory {
     return this.octets.slice(at, at + (this.words[node + nodeWord.info]! & 0xff));
   }
 
-  /** The node of a name in lower case, or 0. */
+  /** Returns the node of a lowercase name, or 0. */
   findName(name: Name): number {
     const seed = this.words[header.seed]!;
     if (this.#lookup === undefined || this.#lookupSeed !== seed) this.#lookup = new LookupName(seed);
@@ -191,7 +191,7 @@ export class ZoneView implements SetMemory {
     return this.find(this.#lookup, 0);
   }
 
-  /** Takes in memory that has grown. `begin` does it for readers. */
+  /** Recreates the views after the memory has grown. `begin` does this for readers. */
   refresh(): void {
     const octets = Atomics.load(this.words, header.length);
     this.octets = new Uint8Array(this.memory, 0, octets);
@@ -205,7 +205,7 @@ export class ZoneView implements SetMemory {
   }
 }
 
-/** Whether a name of as many octets stands at a word. */
+/** Whether the name at word `at`, which must have the same length, equals the lookup name. */
 function isSameWords(words: Int32Array, at: number, { words: asked, length }: LookupName): boolean {
   const whole = length >>> 2;
   for (let index = 0; index < whole; index++) if (words[at + index] !== asked[index]) return false;

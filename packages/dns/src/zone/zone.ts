@@ -23,41 +23,41 @@ import type { ZoneSigner } from "./zone-signer.ts";
 import { snapshotOf } from "./zone-snapshot.ts";
 import { ZoneTree, type OwnerChange } from "./zone-tree.ts";
 
-/** What a zone is before it has any records. */
+/** The origin and apex records of a new zone. */
 export interface ZoneOptions {
   readonly origin: string;
   readonly soa: ZoneSoa;
-  /** The apex NS set: exactly these names, at least one. They need not be in the zone. */
+  /** The apex NS RRset: exactly these names, at least one. They need not be in the zone. */
   readonly nameServers: readonly string[];
   readonly nameServerTtl: number;
-  /** Whether the zone can be answered from yet; until then every answer is SERVFAIL. Default true. */
+  /** Whether the zone is ready to be served. Until it is, queries for it get SERVFAIL. Default true. */
   readonly ready?: boolean;
 }
 
-/** What one step of a zone changes beside its owners. */
+/** The options of a zone change, including changes to the SOA and the apex NS RRset. */
 export interface ZoneStep extends ApexChange {
-  /** Where the serial goes if that is newer; else to the next. */
+  /** The new serial. If it is omitted or not newer, the current serial is incremented. */
   readonly serial?: number;
-  /** Takes signatures and denials also where the apex has none: who signs may have begun elsewhere in the zone. */
+  /** Accepts DNSSEC records even if the apex is unsigned, because a signer may start anywhere in the zone. */
   readonly signedElsewhere?: boolean;
 }
 
-/** Changes that a zone has built from record sets, and what it would refuse of them, at most one per record set. */
+/** The result of `Zone.prepare`: the built changes, and at most one problem per RRset. */
 export interface PreparedChanges {
   readonly contents: readonly OwnerContent[];
   readonly problems: readonly RecordProblem[];
 }
 
-/** Readers wait while a difference is made, a microsecond for each owner; a larger one is no difference but another zone. */
+/** Readers wait about 1 µs per owner while a diff is applied. For larger diffs, the whole tree is swapped instead. */
 const madeOwnersMax = 4_000;
 
-/** One step, ready to be made. */
+/** A change that is ready to be committed. */
 interface Step {
   readonly contents: readonly OwnerChange[];
   readonly apex: ZoneApex;
-  /** Where the serial goes if that is newer. */
+  /** The new serial, used only if it is newer. */
   readonly wanted?: number | undefined;
-  /** Where the serial goes whatever it is now. */
+  /** The new serial, used even if it is older. */
   readonly exact?: number;
 }
 
@@ -70,7 +70,7 @@ interface Step {
  * name servers given.
  */
 export class Zone {
-  /** Folded to lower case, without the trailing dot; `.` for the root. */
+  /** The zone's name in lowercase, without the trailing dot. The root is `.`. */
   readonly origin: string;
   #tree: ZoneTree;
   readonly #builder: ContentBuilder;
@@ -79,7 +79,7 @@ export class Zone {
   #signing: ZoneSigner | undefined;
 
   /**
-   * @param tree filled already, for what loads zones; of the same origin
+   * @param tree a prefilled tree with the same origin, for zone loaders
    * @throws DnsError `BadZone`, `BadName` or `BadRecord`
    */
   constructor(options: ZoneOptions, tree?: ZoneTree) {
@@ -93,7 +93,7 @@ export class Zone {
     this.tree.ready = options.ready ?? true;
   }
 
-  /** For the authority, which answers from it. */
+  /** The zone's storage, from which `Authority` answers. */
   get tree(): ZoneTree {
     return this.#tree;
   }
@@ -114,17 +114,17 @@ export class Zone {
     return this.tree.ready;
   }
 
-  /** Whether the apex has signatures: somebody else signed the zone, and it is served with what it has. */
+  /** Whether the apex has RRSIG records. The zone was then signed elsewhere, and is served with those signatures. */
   get presigned(): boolean {
     return this.tree.presigned;
   }
 
-  /** How many names there are, empty non-terminals included. */
+  /** The number of names, including empty non-terminals. */
   get nameCount(): number {
     return this.tree.names;
   }
 
-  /** Signs this zone's answers in this thread where the question has DO. */
+  /** The signer that this thread uses for queries with the DO bit. */
   get signing(): ZoneSigner | undefined {
     return this.#signing;
   }
@@ -135,39 +135,36 @@ export class Zone {
   }
 
   /**
-   * Replaces everything that the given owners have; `[]` removes an owner. All or nothing, and one serial step for
-   * the whole batch: to `serial` where that is newer (RFC 1982), else to the next. A batch that changes nothing makes
-   * no step unless a newer serial comes with it.
+   * Atomically replaces all RRsets of the given owners. `[]` removes an owner. The serial advances once per batch: to
+   * `options.serial` if that is newer (RFC 1982), otherwise by one. A batch that changes nothing keeps the serial,
+   * unless it has a newer one.
    *
-   * @returns whether the serial moved
-   * @throws DnsError `BadZone` with the first of `check`'s problems
+   * @returns whether the serial changed
+   * @throws DnsError `BadZone` with the first problem that `check` would report
    */
   replace(changes: ReadonlyMap<string, readonly RecordSet[]>, options: ZoneStep = {}): boolean {
     return this.#make(this.#build(changes, options.signedElsewhere ?? this.presigned), options);
   }
 
-  /**
-   * Builds what `replace` would make of changes and changes nothing, so that `replacePrepared` is short when the moment
-   * comes.
-   */
+  /** Validates and builds changes without applying them, so that a later `replacePrepared` is fast. */
   prepare(changes: ReadonlyMap<string, readonly RecordSet[]>): PreparedChanges {
     const { origin } = this.tree;
     return buildChanges(changes, { origin, builder: this.#builder, signedElsewhere: this.presigned });
   }
 
-  /** As `replace`, with changes that this zone has prepared and found no problems in. */
+  /** Like `replace`, for changes that this zone's `prepare` returned without problems. */
   replacePrepared({ contents }: PreparedChanges, options: ZoneStep = {}): boolean {
     return this.#make(contents, options);
   }
 
-  /** The problems that `replace` would refuse the changes for, at most one per record set; empty when it would not. */
+  /** Returns the problems for which `replace` would reject the changes, at most one per RRset. */
   check(changes: ReadonlyMap<string, readonly RecordSet[]>): readonly RecordProblem[] {
     return this.prepare(changes).problems;
   }
 
   /**
-   * Replaces owners and sets the serial as it is, for content that was stored with its serial: a file, a transfer.
-   * Not for changes, since the serial may go back.
+   * Replaces owners and sets the serial exactly, for content that comes with its serial, as from a file or a transfer.
+   * The serial may decrease, so use `replace` for ordinary changes.
    *
    * @throws DnsError `BadZone`
    */
@@ -177,10 +174,10 @@ export class Zone {
   }
 
   /**
-   * Replaces the whole content, SOA and apex NS included, with the serial as given: for fetched record sets. Owners that stay
-   * the same are not touched, and listeners hear of the difference only.
+   * Replaces the whole zone, including the SOA and the apex NS RRset, and sets the serial exactly. Use it for fetched
+   * RRsets. Unchanged owners are not rewritten, and listeners receive only the difference.
    *
-   * @throws DnsError `BadZone` with the first record set that a zone cannot hold; then nothing is changed
+   * @throws DnsError `BadZone` for the first invalid RRset, in which case nothing is changed
    */
   replaceAll(soa: ZoneSoa, sets: Iterable<RecordSet>): void {
     const changes = new Map<string, RecordSet[]>([[this.origin, []]]);
@@ -208,11 +205,14 @@ export class Zone {
   }
 
   /**
-   * Takes over the content of another zone of the same origin, serial included, in one step that is short whatever the
-   * size: for content that was read aside. What `setApexExtra` gave stays. The other must be served nowhere, and is of no
-   * more use. The difference is found before, in slices; it is made where it is small, else the memory is exchanged.
+   * Atomically takes over the content and serial of another zone with the same origin, such as a freshly loaded one.
+   * RRsets from `setApexExtra` are kept unless the other zone is presigned. The other zone must not be served, and
+   * cannot be used afterwards.
    *
-   * @throws DnsError `BadZone` for a zone of another origin, or one that is served
+   * The difference is computed first, in time slices. A small one is applied, and otherwise the memory is swapped, so
+   * the switch is brief for a zone of any size.
+   *
+   * @throws DnsError `BadZone` if the other zone has a different origin or is being served
    */
   async adopt(other: Zone, slices: WorkSlices): Promise<void> {
     if (other.origin !== this.origin || other.tree.servedBy !== undefined)
@@ -227,7 +227,7 @@ export class Zone {
       contents = await treeDifference(trees, { slices, ownersMax: madeOwnersMax });
       isOld = this.#tree.generation !== generation;
     }
-    // Keys of ours have no place beside the signatures of others.
+    // Our DNSSEC keys do not belong in a zone that was signed elsewhere.
     const extra = other.presigned ? [] : this.#apex.extra;
     const apex = { ...other.#apex, extra };
     if (contents !== undefined) this.#commit({ contents, apex, exact: other.serial });
@@ -237,7 +237,7 @@ export class Zone {
   #exchangeTree(other: Zone, apex: ZoneApex): void {
     const { signing, ready, soa } = this;
     const server = this.#tree.servedBy;
-    // Nobody reads the other yet.
+    // The other zone has no readers yet.
     other.#commit({ contents: [], apex, exact: other.serial });
     this.#tree.servedBy = undefined;
     this.#tree = other.#tree;
@@ -255,59 +255,61 @@ export class Zone {
     });
   }
 
-  /** Starts (or, with `false`, stops) answering from the zone. */
+  /** Marks the zone as ready to be served. With `false`, queries for it get SERVFAIL. */
   setReady(ready = true): void {
     this.tree.ready = ready;
   }
 
-  /** Changes SOA fields; one serial step when any differs. The serial moves only forward, an older one is ignored. */
+  /** Changes SOA fields, and advances the serial if any differs. An older serial is ignored. */
   setSoa(soa: Partial<ZoneSoa>): void {
     const { serial, ...rest } = soa;
     this.#commit({ contents: [], apex: this.#apexAfter({ soa: rest }, []), wanted: serial });
   }
 
-  /** Replaces the apex NS set; one serial step if it differs. */
+  /** Replaces the apex NS RRset, and advances the serial if it differs. */
   setNameServers(names: readonly string[], ttl: number = this.#apex.nameServerTtl): void {
     this.#commit({ contents: [], apex: this.#apexAfter({ nameServers: names, nameServerTtl: ttl }, []) });
   }
 
   /**
-   * Replaces what the apex has beside SOA, NS and what `replace` gives it: DNSKEY, CDS, CDNSKEY. One serial step if it
-   * differs.
+   * Replaces the extra apex RRsets (DNSKEY, CDS, CDNSKEY), which are kept separately from those of `replace`. Advances
+   * the serial if they differ.
    */
   setApexExtra(sets: readonly RecordSet[]): void {
     this.#commit({ contents: [], apex: { ...this.#apex, extra: sets.map(wireSetFromText) } });
   }
 
-  /** The types of what `setApexExtra` gave: not part of what a zone is given, and not to be stored with it. */
+  /** The types set by `setApexExtra`. They are not part of the zone's source data, and should not be stored with it. */
   get apexExtraTypes(): ReadonlySet<number> {
     return new Set(this.#apex.extra.map(({ type }) => type));
   }
 
-  /** Every record set: the apex with SOA and NS first, then the owners in canonical order (RFC 4034 §6.1). */
+  /**
+   * Yields every RRset: the apex first, starting with SOA and NS, then the owners in canonical order (RFC 4034 §6.1).
+   */
   *recordSets(): IterableIterator<RecordSet> {
     yield* allRecordSets(this.tree);
   }
 
-  /** The record sets of one owner, in canonical form; the apex's begin with SOA and NS. */
+  /** Returns the RRsets of one owner, in normalized presentation format. At the apex, SOA and NS come first. */
   recordSetsOf(owner: string): readonly RecordSet[] {
     return recordSetsOf(this.tree, foldName(nameFromText(owner)));
   }
 
-  /** The types at a name: `undefined` where there is no such name, `[]` at an empty non-terminal. */
+  /** Returns the types at a name: `undefined` if it does not exist, `[]` for an empty non-terminal. */
   typesAt(name: Name): number[] | undefined {
     return this.tree.view.typesAt(name);
   }
 
   /**
-   * Calls a listener with the records of each serial step, when the change is made. Costs nothing without listeners. What
-   * a listener throws is dropped.
+   * Calls a listener synchronously with the delta of each serial change. Deltas are computed only while there are
+   * listeners. Errors that a listener throws are ignored.
    */
   observe(listener: (delta: ZoneDelta) => void): Disposable {
     return this.#deltas.observe(listener);
   }
 
-  /** The records as they are now, to be read while the zone changes on. Dispose of it soon: it holds memory. */
+  /** Takes a snapshot that can be read while the zone changes. Dispose of it promptly, because it pins memory. */
   snapshot(): ZoneSnapshot {
     return snapshotOf(this.tree, {
       serial: this.serial,
@@ -341,7 +343,7 @@ export class Zone {
     return apexAfter(this.#apex, change, whole);
   }
 
-  /** Makes a step if it makes any difference; false where it does not. */
+  /** Commits a change. Returns false if it would have no effect. */
   #commit({ contents, apex, wanted, exact }: Step): boolean {
     const { tree } = this;
     const { origin } = tree;
@@ -375,7 +377,7 @@ export class Zone {
     return true;
   }
 
-  /** The apex as it would be with the present serial, so that it can be compared. */
+  /** Builds the apex with the current serial, so that it can be compared with the stored one. */
   #buildApex(apex: ZoneApex): Int32Array {
     if (apex.nameServers.length === 0)
       throw new DnsError("BadZone", `zone ${this.origin} has no name servers; add at least one`);
