@@ -8,7 +8,7 @@ import { composeMessage, parseMessage, type MessageRecord } from "./message.ts";
 import { rdataFromText, rdataToText } from "./rdata.ts";
 import { textToTxtData } from "./rdata-text.ts";
 
-/** Presentation form in, wire form, presentation form out where it differs. */
+/** Type, input text, wire format, and the output text if it differs from the input. */
 const rdataCases: readonly (readonly [type: string, text: string, wire: string, out?: string])[] = [
   ["A", "192.0.2.1", "c0000201"],
   ["AAAA", "2001:DB8:0:0:1:0:0:1", "20010db8000000000001000000000001", "2001:db8::1:0:0:1"],
@@ -55,7 +55,7 @@ const rdataCases: readonly (readonly [type: string, text: string, wire: string, 
   ["TYPE666", "\\# 3 010203", "010203"],
   ["TYPE666", "\\# 0", ""],
   ["A", "\\# 4 c0000201", "c0000201", "192.0.2.1"],
-  // Without a digest there is no text of the type: the form that fits all types says it.
+  // An empty digest has no presentation format, so the generic RFC 3597 form is used.
   ["DS", "\\# 4 00010d02", "00010d02"],
   ["OPENPGPKEY", "\\# 0", ""],
   ["DS", "1 RSASHA256 SHA-256 ab", "0001 08 02 ab", "1 8 2 ab"],
@@ -72,7 +72,7 @@ const rdataCases: readonly (readonly [type: string, text: string, wire: string, 
   ["EUI48", "00-00-5e-00-53-2a", "00005e00532a", "\\# 6 00005e00532a"],
 ];
 for (const [type, text, wire, out] of rdataCases) {
-  test(`${type} ${text} is ${wire} on the wire, and back`, () => {
+  test(`${type} ${text} encodes to ${wire} and decodes again`, () => {
     const rdata = rdataFromText(typeFromText(type), text);
     assert.deepEqual(rdata, hex(wire));
     assert.equal(rdataToText(typeFromText(type), rdata), out ?? text);
@@ -112,7 +112,7 @@ const badRdata: readonly (readonly [type: string, text: string, message: RegExp]
   ["NS", "a..b.", /empty label/],
 ];
 for (const [type, text, message] of badRdata) {
-  test(`${type} ${text} is refused`, () => {
+  test(`${type} ${text} is rejected`, () => {
     assert.throws(
       () => rdataFromText(typeFromText(type), text),
       (error) => error instanceof DnsError && message.test(error.message),
@@ -125,14 +125,14 @@ const typesWithFields = [
   "OPENPGPKEY CSYNC ZONEMD SVCB HTTPS URI CAA TYPE65000",
 ].flatMap((types) => types.split(" "));
 
-test("a type given by its number is the one of its name", () => {
+test("normalizes TYPEnnn to the type's mnemonic", () => {
   const folded = ["a", "TYPE1", "type0028", "TYPE5", "TYPE65400", "TYPE0"].map(foldTypeText);
   assert.deepEqual(folded, ["A", "A", "AAAA", "CNAME", "TYPE65400", "TYPE0"]);
   for (const text of ["", "TYPE", "TYPE65536", "TYPE-1", "NOPE"])
     assert.throws(() => foldTypeText(text), { code: "BadRecord" });
 });
 
-test("property: any octets that are data of a type are written as text that reads as the same octets", () => {
+test("property: any valid RDATA round-trips through presentation format", () => {
   const names = ["00", "0161 00", "03 2e5c22 00", "01 40 02 ff00 00"].map(hex);
   const piece = fc.oneof(
     fc.uint8Array({ maxLength: 5 }),
@@ -171,7 +171,7 @@ test("property: any octets that are data of a type are written as text that read
   assert.ok(read > 1_000, `only ${read} of the octets were data of their type`);
 });
 
-test("property: any text as data of any type gives rdata or a DnsError, and ends", () => {
+test("property: parsing any text as RDATA terminates, and succeeds or throws DnsError", () => {
   const type = fc.constantFrom("A", "MX", "TXT", "SOA", "CAA", "HTTPS", "NSEC", "TYPE9");
   const text = fc.oneof(
     fc.string({ unit: "binary" }),
@@ -189,7 +189,7 @@ test("property: any text as data of any type gives rdata or a DnsError, and ends
   );
 });
 
-test("a text of any length becomes character strings of at most 255 octets", () => {
+test("textToTxtData splits text into strings of at most 255 octets", () => {
   assert.equal(textToTxtData('say "hi" \\ now'), '"say \\"hi\\" \\\\ now"');
   assert.equal(textToTxtData(""), '""');
   const rdata = rdataFromText(16, textToTxtData("x".repeat(600)));
@@ -217,7 +217,7 @@ const hostile: readonly (readonly [string, string])[] = [
   ["a pointer into the header", "0000 8000 0001 0000 0000 0000 c000 0001 0001"],
   ["a pointer into its own labels", "0000 8000 0001 0000 0000 0000 0161 c00c 0001 0001"],
   ["a reserved label type", "0000 8000 0001 0000 0000 0000 80 00 0001 0001"],
-  ["a name that is cut", "0000 8000 0001 0000 0000 0000 05 61"],
+  ["a truncated name", "0000 8000 0001 0000 0000 0000 05 61"],
   ["counts without records", "0000 8000 ffff ffff ffff ffff"],
   [
     "a character string longer than its record",
@@ -227,13 +227,13 @@ const hostile: readonly (readonly [string, string])[] = [
   ["an A record of five octets", "0000 8000 0000 0001 0000 0000 00 0001 0001 00000000 0005 0102030405"],
 ];
 for (const [name, octets] of hostile) {
-  test(`E4, E5, E23: ${name} is refused`, () => {
+  test(`E4, E5, E23: ${name} is rejected`, () => {
     assert.throws(() => parseMessage(hex(octets)), { code: "BadMessage" });
   });
 }
 
-test("E4, E7, E10: pointers to pointers are followed, and 60 KiB of them cost nothing", () => {
-  // Question `a.`, then each record's owner is a pointer to the owner before.
+test("E4, E7, E10: follows pointers to pointers, and rejects a 4,000-record pointer chain", () => {
+  // The question is `a.`, and each record's owner is a pointer to the previous owner.
   const parts = [hex("0000 8000 0001 0fa0 0000 0000 0161 00 0001 0001")];
   let at = 12;
   for (let index = 0; index < 4000; index++) {
@@ -250,7 +250,7 @@ test("E4, E7, E10: pointers to pointers are followed, and 60 KiB of them cost no
   );
 });
 
-test("property: parsing any octets gives a message or a DnsError", () => {
+test("property: parsing any bytes returns a message or throws DnsError", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), (octets) => {
       try {
@@ -271,7 +271,7 @@ test("compression keeps the case of each name", () => {
   assert.deepEqual(parsed.answers, answers);
 });
 
-test("property: what is composed parses to the same", () => {
+test("property: composed messages round-trip through the parser", () => {
   const label = fc.stringMatching(/^[a-zA-Z0-9_*-]{1,20}$/);
   const name = fc.array(label, { minLength: 1, maxLength: 5 }).map((labels) => labels.join("."));
   const data = fc.oneof(

@@ -26,9 +26,31 @@ import {
 } from "./rdata-field.ts";
 
 const services = {
-  ...{ ECHO: 7, DISCARD: 9, DAYTIME: 13, FTPDATA: 20, FTP: 21, SSH: 22, TELNET: 23, SMTP: 25, TIME: 37 },
-  ...{ WHOIS: 43, DOMAIN: 53, TFTP: 69, GOPHER: 70, FINGER: 79, HTTP: 80, WWW: 80, POP3: 110, SUNRPC: 111 },
-  ...{ AUTH: 113, NNTP: 119, NTP: 123, IMAP: 143, SNMP: 161, LDAP: 389, HTTPS: 443 },
+  ECHO: 7,
+  DISCARD: 9,
+  DAYTIME: 13,
+  FTPDATA: 20,
+  FTP: 21,
+  SSH: 22,
+  TELNET: 23,
+  SMTP: 25,
+  TIME: 37,
+  WHOIS: 43,
+  DOMAIN: 53,
+  TFTP: 69,
+  GOPHER: 70,
+  FINGER: 79,
+  HTTP: 80,
+  WWW: 80,
+  POP3: 110,
+  SUNRPC: 111,
+  AUTH: 113,
+  NNTP: 119,
+  NTP: 123,
+  IMAP: 143,
+  SNMP: 161,
+  LDAP: 389,
+  HTTPS: 443,
 };
 
 /** The ports of WKS (RFC 1035 §3.4.2). */

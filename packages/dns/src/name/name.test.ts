@@ -32,13 +32,13 @@ const forms: readonly (readonly [text: string, wire: Uint8Array, out?: string])[
   ["\\097", octets(1, "a", 0), "a"],
 ];
 for (const [text, wire, out] of forms) {
-  test(`${text} is read and written`, () => {
+  test(`${text} round-trips through wire format`, () => {
     assert.deepEqual(nameFromText(text), wire);
     assert.equal(nameToText(wire), out ?? text);
   });
 }
 
-test("relative names get the origin, absolute ones and names with an escaped final dot are told apart", () => {
+test("appends the origin to relative names, including those that end with an escaped dot", () => {
   const origin = nameFromText("example.com");
   assert.equal(nameToText(nameFromText("www", origin)), "www.example.com");
   assert.equal(nameToText(nameFromText("www.", origin)), "www");
@@ -48,7 +48,7 @@ test("relative names get the origin, absolute ones and names with an escaped fin
 });
 
 const longest = [63, 63, 63, 61].map((length) => "x".repeat(length)).join(".");
-test("255 octets are a name, 256 are not; 63 a label, 64 not", () => {
+test("limits names to 255 octets and labels to 63", () => {
   assert.equal(nameFromText(longest).length, 255);
   assert.throws(() => nameFromText(`${longest}x`), { code: "BadName" });
   assert.throws(() => nameFromText("x".repeat(64)), { code: "BadName" });
@@ -56,19 +56,19 @@ test("255 octets are a name, 256 are not; 63 a label, 64 not", () => {
 });
 
 for (const text of ["", ".a", "a..b", "a b", "ä", "a\\25", "a\\256", "a\\"]) {
-  test(`${JSON.stringify(text)} is no name`, () => {
+  test(`${JSON.stringify(text)} is not a valid name`, () => {
     assert.throws(() => nameFromText(text), { code: "BadName" });
   });
 }
 
-test("only A to Z fold; octets beyond ASCII do not", () => {
+test("lowercases only A to Z, not non-ASCII octets", () => {
   assert.equal(foldNameText("AZ[\\192\\222.C."), "az[\\192\\222.c");
   assert.ok(equalNames(nameFromText("a.B"), nameFromText("A.b")));
   assert.ok(!equalNames(nameFromText("\\192"), nameFromText("\\224")));
   assert.ok(!equalNames(nameFromText("@"), nameFromText("`")));
 });
 
-test("below means whole labels", () => {
+test("isAtOrBelow matches whole labels", () => {
   const origin = nameFromText("cloud.example.com");
   assert.ok(isAtOrBelow(nameFromText("a.CLOUD.example.com"), origin));
   assert.ok(isAtOrBelow(origin, origin));
@@ -78,13 +78,13 @@ test("below means whole labels", () => {
   assert.ok(isAtOrBelow(origin, nameFromText(".")));
 });
 
-test("labels and parents", () => {
+test("counts labels and finds parent names", () => {
   assert.equal(countLabels(nameFromText("a.b.c")), 3);
   assert.equal(nameToText(parentName(nameFromText("a.b.c"))!), "b.c");
   assert.equal(parentName(nameFromText(".")), undefined);
 });
 
-test("property: any labels survive text and back; any text gives a name or a DnsError", () => {
+test("property: any labels round-trip through text, and any text parses or throws DnsError", () => {
   const label = fc.uint8Array({ minLength: 1, maxLength: 63 });
   fc.assert(
     fc.property(fc.array(label, { maxLength: 3 }), (labels) => {
@@ -103,7 +103,7 @@ test("property: any labels survive text and back; any text gives a name or a Dns
   );
 });
 
-test("property: a lookup name's suffixes hash like the same names alone", () => {
+test("property: each suffix of a lookup name has the same hash as that name alone", () => {
   const label = fc.uint8Array({ minLength: 1, maxLength: 20 });
   fc.assert(
     fc.property(fc.array(label, { minLength: 1, maxLength: 6 }), fc.integer(), (labels, seed) => {
@@ -121,7 +121,7 @@ test("property: a lookup name's suffixes hash like the same names alone", () => 
   );
 });
 
-test("property: a lookup name read four octets at once, from any place of a buffer, is that read one by one", () => {
+test("property: reading a lookup name by words at any alignment equals reading it by bytes", () => {
   const label = fc.uint8Array({ minLength: 1, maxLength: 63 });
   fc.assert(
     fc.property(fc.array(label, { maxLength: 4 }), fc.nat(7), fc.nat(4), (labels, before, behind) => {

@@ -1,6 +1,6 @@
 /*
- * The cases and the reports once more, as raw packets to `meridian dns` in a process of its own, by each way that it
- * answers datagrams.
+ * Runs the response cases and field reports again, as raw packets against a `meridian dns` process, on each UDP
+ * datapath.
  */
 import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -22,7 +22,7 @@ const probe = question("www.p.test", "AAAA", { id: 1 });
 const servers = new Map<string, DnsCommand>();
 let folder: string;
 
-/** The zones of the reports have one name; one server needs a name for each. */
+/** All report zones have the same origin, so each needs a unique one on a shared server. */
 function renamed(text: string, index: number): string {
   return text.replaceAll(/\bp\b/g, `p${index}`);
 }
@@ -57,12 +57,12 @@ for (const { datapath, skip } of datapaths) {
     });
   }
 
-  test(`${datapath}: 19 NOTIFY of a stranger for a zone from a file`, { skip }, async () => {
+  test(`${datapath}: 19 unauthorized NOTIFY for a file-backed zone`, { skip }, async () => {
     const notify = question("p.test", "SOA", { opcode: 4 });
     assert.equal(describe(await ask(notify)), "REFUSED");
   });
 
-  test(`${datapath}: 20 UPDATE of a stranger, with a cookie`, { skip }, async () => {
+  test(`${datapath}: 20 unsigned UPDATE with a cookie`, { skip }, async () => {
     const options = [{ code: 10, octets: hex("0102030405060708") }];
     const update = question("p.test", "SOA", { opcode: 5, edns: { ...plainEdns, options } });
     assert.equal(describe(await ask(update)), "REFUSED opt 10=0102030405060708+16");
@@ -79,7 +79,7 @@ for (const { datapath, skip } of datapaths) {
   }
 }
 
-/** What comes back for octets over TCP until the server ends the connection, which `end` asks it to. */
+/** Sends data over TCP and returns the responses until the server closes. With `end`, half-closes after sending. */
 async function askTcp(
   pieces: readonly Uint8Array[],
   { end }: { readonly end: boolean },
@@ -106,7 +106,7 @@ for (const [name, message, expected] of tcpCases) {
   });
 }
 
-test("tcp: three questions in one segment have three answers, and the client's FIN is followed by ours", async () => {
+test("tcp: answers three queries in one segment, and closes after the client's FIN", async () => {
   const asked = [1, 2, 3].map((id) => question("www.p.test", "A", { id }));
   const replies = await askTcp([concat(...asked.map(toFrame))], { end: true });
   assert.deepEqual(
@@ -115,7 +115,7 @@ test("tcp: three questions in one segment have three answers, and the client's F
   );
 });
 
-test("tcp: one octet at a time is answered", async () => {
+test("tcp: answers a query that arrives one byte at a time", async () => {
   const pieces = Array.from(toFrame(question("www.p.test", "A")), (octet) => Uint8Array.of(octet));
   assert.equal((await askTcp(pieces, { end: true })).length, 1);
 });
@@ -123,9 +123,9 @@ test("tcp: one octet at a time is answered", async () => {
 for (const [name, octets] of [
   ["zero octets", hex("0000")],
   ["five octets", hex("0005 0102030405")],
-  ["an answer", toFrame(question("www.p.test", "A", { response: true }))],
+  ["a response", toFrame(question("www.p.test", "A", { response: true }))],
 ] as const) {
-  test(`tcp: a frame of ${name} resets the connection`, { timeout: 30_000 }, async () => {
+  test(`tcp: a frame with ${name} resets the connection`, { timeout: 30_000 }, async () => {
     await assert.rejects(askTcp([octets], { end: false }), { code: "Broken" });
   });
 }

@@ -37,7 +37,7 @@ function cookieOf(message: Message): Uint8Array {
 
 const clientCookie = hex("2464c4abcf10c957");
 
-test("a cookie comes back as it is while it is young, then a new one, and none is good for ever", () => {
+test("echoes a fresh cookie, renews an older one, and rejects one that is expired or too far ahead", () => {
   const seconds = { value: 0 };
   const authority = authorityOf([caseZoneText], { clock: at(seconds), badCookie: "refuse" });
   const first = cookieOf(ask(authority, withOptions({ code: 10, octets: clientCookie })));
@@ -56,7 +56,7 @@ test("a cookie comes back as it is while it is young, then a new one, and none i
   assert.equal(repeat().rcode, 23);
 });
 
-test("a wrong cookie gets BADCOOKIE with a right one where that is wanted, and the answer over TCP", () => {
+test("with badCookie refuse, an invalid cookie gets BADCOOKIE and a new cookie, except over TCP", () => {
   const authority = authorityOf([caseZoneText], { badCookie: "refuse" });
   const wrong = withOptions({
     code: 10,
@@ -69,7 +69,7 @@ test("a wrong cookie gets BADCOOKIE with a right one where that is wanted, and t
   assert.equal(authority.counters.rcodes[23], 1);
 });
 
-test("secrets of cookies roll over without a refused client", () => {
+test("cookie secrets can be rotated without refusing a client", () => {
   const authority = authorityOf([caseZoneText], { badCookie: "refuse" });
   const secrets = authority.cookieSecrets;
   const [old, next] = [new Uint8Array(16).fill(1), new Uint8Array(16).fill(2)];
@@ -86,7 +86,7 @@ test("secrets of cookies roll over without a refused client", () => {
   assert.throws(() => secrets.set({ active: new Uint8Array(8) }), { code: "BadRecord" });
 });
 
-test("the zone's serial and expiry are told to those who ask for them (RFC 9660, RFC 7314)", () => {
+test("returns the ZONEVERSION and EXPIRE options on request (RFC 9660, RFC 7314)", () => {
   const authority = authorityOf([caseZoneText]);
   const options = [
     { code: 19, octets: new Uint8Array() },
@@ -103,7 +103,7 @@ test("the zone's serial and expiry are told to those who ask for them (RFC 9660,
   assert.deepEqual(told("www.example.org", "A"), { 15: hex("0014") });
 });
 
-test("like answers to one network are limited, but not those to a good cookie, over TCP or to the exempt", () => {
+test("rate limits similar responses, except with a valid cookie, over TCP or through answerExempt", () => {
   const rateLimit = RateLimit.create({ perSecond: 5, errorsPerSecond: 2, slip: 2, seed: 1 });
   const authority = authorityOf([caseZoneText], { rateLimit });
   const fates = (message: Uint8Array, count: number): string =>
@@ -132,7 +132,7 @@ test("like answers to one network are limited, but not those to a good cookie, o
   assert.ok(authority.answerExempt(message, 0, message.length, client, output) > 12);
 });
 
-test("a thread answers questions like the main one, leaves the rest to it, and counts for both", () => {
+test("a worker core answers queries like the main thread, defers the rest, and shares its counters", () => {
   const authority = authorityOf([caseZoneText]);
   const core = new AnswerCore(authority.share(), { random: steadyRandom, clock: stillClock, slot: 1 });
   const output = new Uint8Array(4_096);
@@ -155,7 +155,7 @@ test("a thread answers questions like the main one, leaves the rest to it, and c
   assert.equal(authority.counters.queries, 11);
 });
 
-test("a thread follows changes by itself, and zones that come and go by what it is sent", () => {
+test("a worker core sees record changes automatically, and zone removals after update", () => {
   const authority = authorityOf([caseZoneText]);
   let shared = authority.share();
   authority.onShareChanged = () => (shared = authority.share());

@@ -31,7 +31,7 @@ import { ZoneIndex } from "./zone-index.ts";
 /** The per-thread options of an `AnswerCore`. */
 export interface AnswerCoreOptions {
   /** The clock for cookies, rate limiting and the publication lease. Without it, cookies and the lease are disabled. */
-  readonly clock?: Clock;
+  readonly clock?: Clock | undefined;
   /** Seeds the selection of weighted answers. */
   readonly random: Random;
   /** This thread's counter slot: 0 for the main thread, 1 to `counterSlots` - 1 for workers. */
@@ -89,7 +89,9 @@ export class AnswerCore {
     this.#response = new Response(draws, this.#order);
     const { cookies, lease } = shared;
     this.#lookup = new Lookup({
-      ...{ zones: this.#zones, response: this.#response, seed },
+      zones: this.#zones,
+      response: this.#response,
+      seed,
       lease: clock === undefined || lease === undefined ? undefined : new PublicationLease(clock, lease),
     });
     const cookie =

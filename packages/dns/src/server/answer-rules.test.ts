@@ -6,7 +6,7 @@ import { authorityOf, caseZoneText, describe, exchange, plainEdns, question } fr
 import { ruleCases } from "../testdata/rule-cases.ts";
 
 for (const [name, message, expected] of ruleCases) {
-  test(`an answer: ${name}`, () => {
+  test(`response rule: ${name}`, () => {
     const reply = exchange(authorityOf([caseZoneText]), message);
     assert.equal(describe(reply), expected);
     if (reply !== undefined) assertSound(message, reply);
@@ -19,7 +19,7 @@ const small = { edns: { ...plainEdns, payloadSize: 512 } };
 const many = (count: number, line: (index: number) => string): string =>
   Array.from({ length: count }, (_, index) => line(index)).join("\n");
 
-test("a chain goes on in other zones that are served, and its rcode and SOA are those of the last", () => {
+test("an alias chain continues into other served zones, and takes the rcode and SOA of the last", () => {
   const authority = authorityOf([
     zoneOf("p", "a CNAME b.q.\nc CNAME no.q.\nd CNAME e.q."),
     zoneOf("q", "b A 192.0.2.1\ne CNAME x.elsewhere."),
@@ -33,7 +33,7 @@ test("a chain goes on in other zones that are served, and its rcode and SOA are 
   assert.equal(ask("a.p"), "NOERROR aa an: a.p CNAME b.q.");
 });
 
-test("what nobody needs is left out without TC: addresses of mail servers, and glue of siblings", () => {
+test("omits optional MX addresses and sibling glue without setting TC", () => {
   const authority = authorityOf([
     zoneOf(
       "p",
@@ -53,7 +53,7 @@ b NS ns-0.b`,
   }
 });
 
-test("ANY finds sets that are chosen at answer time, too", () => {
+test("ANY includes weighted RRsets", () => {
   const authority = authorityOf([zoneOf("p", "h A 192.0.2.9")]);
   const groups = [{ weight: 1, data: ["192.0.2.1"] }];
   const policy = { kind: "weighted", groups } as const;
@@ -67,7 +67,7 @@ test("ANY finds sets that are chosen at answer time, too", () => {
     );
 });
 
-test("what the server tells of itself is of class CH, and not to be kept", () => {
+test("server identification records have class CH and TTL 0", () => {
   const authority = authorityOf([caseZoneText], { version: "1.0" });
   const reply = exchange(authority, question("version.server", "TXT", { class: 3 }))!;
   const [record] = parseMessage(reply).answers;

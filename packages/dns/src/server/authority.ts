@@ -141,7 +141,7 @@ export class Authority {
     const isDeferring = (): boolean => this.requests !== undefined;
     this.#core = new AnswerCore(this.share(), {
       random,
-      ...(clock === undefined ? {} : { clock }),
+      clock,
       slot: 0,
       main: {
         get defers() {

@@ -1,6 +1,6 @@
 /*
- * What tools say of `meridian dns`: the questions of RFC 8906 §8 and more of their kind by `dig`, and a dozen answers as
- * `dig`, `kdig` and `drill` read them.
+ * Checks `meridian dns` with third-party tools: the queries of RFC 8906 §8 and similar ones with `dig`, and responses
+ * that `dig`, `kdig` and `drill` must parse identically.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -31,7 +31,7 @@ after(async () => {
   await rm(folder, { recursive: true });
 });
 
-/** What a tool prints, or `undefined` where it is not installed; on CI it must be. */
+/** Returns a tool's output, or `undefined` if it is not installed. In CI, a missing tool is an error. */
 async function output(tool: string, words: readonly string[]): Promise<string | undefined> {
   try {
     return (await run(tool, words)).stdout;
@@ -41,7 +41,7 @@ async function output(tool: string, words: readonly string[]): Promise<string | 
   }
 }
 
-/** Status and flags, counts of question, answer and authority, and OPT with the names of its options. */
+/** Summarizes status, flags, the question, answer and authority counts, and the OPT record with its option names. */
 function summary(text: string): string {
   const [, opcode = "", status = ""] = /opcode: (\w+), status: (\w+)/.exec(text) ?? [];
   const [, flags = "", ...counts] =
@@ -61,16 +61,16 @@ const edns1 = ["+nocookie", "+edns=1", "+noednsneg", "+noad", "+norec"];
 const answered = "NOERROR qr aa 1 1 0";
 const badVersion = "BADVERS qr 1 0 0 edns0 1232";
 
-/** RFC 8906 §8.1 and §8.2 by their numbers; those without one ask the same of other values. */
+/** The tests of RFC 8906 §8.1 and §8.2, by section number. Unnumbered ones are variations with other values. */
 const questions: readonly (readonly [name: string, words: readonly string[], expected: string])[] = [
   ["8.1.1 the server is configured for the zone", [...plain, ...soa], answered],
   ["8.1.2 an unknown type", [...plain, "type1000", "p.test"], "NOERROR qr aa 1 0 1"],
   ["8.1.3.1 CD", [...plain, "+cd", ...soa], answered],
   ["8.1.3.2 AD", ["+noedns", "+norec", "+ad", ...soa], answered],
   ["8.1.3.3 the reserved bit", [...plain, "+zflag", ...soa], answered],
-  ["AA in the question", [...plain, "+aaflag", ...soa], answered],
-  ["TC in the question", [...plain, "+tcflag", "+ignore", ...soa], answered],
-  ["RA in the question", [...plain, "+raflag", ...soa], answered],
+  ["AA in the query", [...plain, "+aaflag", ...soa], answered],
+  ["TC in the query", [...plain, "+tcflag", "+ignore", ...soa], answered],
+  ["RA in the query", [...plain, "+raflag", ...soa], answered],
   ["8.1.3.4 RD", ["+noedns", "+noad", "+rec", ...soa], "NOERROR qr aa rd 1 1 0"],
   ["8.1.4 an unknown opcode", [...plain, "+opcode=15", "+header-only"], "RESERVED15 NOTIMP qr 0 0 0"],
   ...[1, 2, 3, 6, 7, 8, 9, 10, 11, 12, 13, 14].map(
@@ -90,11 +90,11 @@ const questions: readonly (readonly [name: string, words: readonly string[], exp
   ["8.2.1 EDNS", [...edns, ...soa], `${answered} edns0 1232`],
   ["8.2.2 EDNS version 1", [...edns1, ...soa], badVersion],
   ["8.2.3 an unknown option", [...edns, "+ednsopt=100", ...soa], `${answered} edns0 1232`],
-  ["8.2.4 unknown flags of EDNS", [...edns, "+ednsflags=0x40", ...soa], `${answered} edns0 1232`],
+  ["8.2.4 unknown EDNS flags", [...edns, "+ednsflags=0x40", ...soa], `${answered} edns0 1232`],
   ["8.2.5 version 1 with unknown flags", [...edns1, "+ednsflags=0x40", ...soa], badVersion],
   ["8.2.6 version 1 with an unknown option", [...edns1, "+ednsopt=100", ...soa], badVersion],
   [
-    "8.2.7 an answer that is truncated",
+    "8.2.7 a truncated response",
     ["+norec", "+noad", "+nocookie", "+dnssec", "+bufsize=512", "+ignore", "txt", "big.p.test"],
     "NOERROR qr aa tc 1 0 0 edns0 do 1232",
   ],
@@ -112,10 +112,10 @@ const questions: readonly (readonly [name: string, words: readonly string[], exp
   ["padding", [...edns, "+padding=128", ...soa], `${answered} edns0 1232`],
   ["keepalive over UDP", [...edns, "+keepalive", ...soa], `${answered} edns0 1232`],
   ["keepalive over TCP", [...edns, "+keepalive", "+tcp", ...soa], `${answered} edns0 1232 TCP KEEPALIVE`],
-  ["a name of somebody else", [...edns, "a", "example.org"], "REFUSED qr 1 0 0 edns0 1232 EDE"],
+  ["a name outside the served zones", [...edns, "a", "example.org"], "REFUSED qr 1 0 0 edns0 1232 EDE"],
 ];
 
-/** One question for each type that a zone may have (RFC 8906 §7.1.2): none is an error, or silence. */
+/** No data type may cause an error or a dropped query (RFC 8906 §7.1.2). */
 const types =
   "a ns md mf cname mb mg mr null wks ptr hinfo minfo mx txt rp afsdb x25 isdn rt nsap nsap-ptr sig key px gpos aaaa loc " +
   "nxt srv naptr kx cert a6 dname apl ds sshfp ipseckey rrsig nsec dnskey dhcid nsec3 nsec3param tlsa smimea hip cds " +
@@ -140,7 +140,7 @@ for (const { datapath, skip } of datapaths) {
     const words = types.split(" ").flatMap((type) => [...plain, "-t", type, "-q", "p.test"]);
     const text = await dig(words);
     if (text === undefined) return context.skip("dig is not installed: apt install bind9-dnsutils");
-    // dig asks many at once, and prints answers as they come.
+    // dig sends many queries at once, and prints the responses as they arrive.
     const answers = text
       .split(";; Got answer:")
       .slice(1)
@@ -187,7 +187,7 @@ function read(text: string): string[] {
 
 for (const { datapath, skip } of datapaths)
   for (const [name, type] of readAlike) {
-    test(`${datapath}: dig, kdig and drill read ${name} ${type} alike`, { skip }, async (context) => {
+    test(`${datapath}: dig, kdig and drill agree on ${name} ${type}`, { skip }, async (context) => {
       const { address, port } = servers.get(datapath)!.local;
       const at = ["-p", String(port)];
       const texts = [

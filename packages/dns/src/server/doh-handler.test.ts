@@ -16,7 +16,7 @@ async function* answersOf(count: number): AsyncGenerator<Uint8Array> {
   for (let index = 0; index < count; index++) yield hex("0000 8000 0000 0000 0000 0000");
 }
 
-/** Answers a deferred request with as many messages as its id says. */
+/** Answers a deferred request with as many messages as its ID. */
 const pipeline: RequestPipeline = { handle: ({ message }) => answersOf((message[0]! << 8) | message[1]!) };
 
 function send(
@@ -49,17 +49,17 @@ const post = (body: Uint8Array, type = "application/dns-message"): Partial<HttpR
 });
 
 for (const [name, request, expected] of [
-  ["an answer may be kept for its least TTL", get(question("www.p.test", "A")), [0, 2, "max-age=60"]],
-  ["the same by POST", post(question("www.p.test", "A")), [0, 2, "max-age=60"]],
+  ["an answer is cacheable for its lowest TTL", get(question("www.p.test", "A")), [0, 2, "max-age=60"]],
+  ["POST is answered like GET", post(question("www.p.test", "A")), [0, 2, "max-age=60"]],
   [
-    "a parameter among others",
+    "other query parameters are ignored",
     { target: `/dns-query?a=b&dns=${base64url(question("www.p.test", "A"))}&c` },
     [0, 2, "max-age=60"],
   ],
-  ["no such name for the negative TTL", get(question("nx.p.test", "A")), [3, 0, "max-age=30"]],
-  ["a refusal not at all", get(question("www.example.org", "A")), [5, 0, "no-store"]],
+  ["NXDOMAIN is cacheable for the negative TTL", get(question("nx.p.test", "A")), [3, 0, "max-age=30"]],
+  ["REFUSED is not cacheable", get(question("www.example.org", "A")), [5, 0, "no-store"]],
 ] as const) {
-  test(`DNS over HTTPS answers: ${name}`, async () => {
+  test(`DNS over HTTPS: ${name}`, async () => {
     const response = await send(request);
     assert.equal(response.status, 200);
     assert.equal(response.headers["content-type"], "application/dns-message");
@@ -73,10 +73,10 @@ for (const [name, request, status] of [
   ["no parameter", {}, 400],
   ["an empty parameter", { target: "/dns-query?dns=" }, 400],
   ["five octets", get(new Uint8Array(5)), 400],
-  ["base64 of the other alphabet", { target: "/dns-query?dns=AAAA+/AAAAAAAAAAAAAA" }, 400],
-  ["half an octet", { target: "/dns-query?dns=AAAAAAAAAAAAAAAAAAAAA" }, 400],
-  ["a parameter of 30,000 letters", { target: `/dns-query?dns=${"A".repeat(30_000)}` }, 414],
-  ["a message that is an answer", get(question("www.p.test", "A", { response: true })), 400],
+  ["standard base64", { target: "/dns-query?dns=AAAA+/AAAAAAAAAAAAAA" }, 400],
+  ["base64url of an invalid length", { target: "/dns-query?dns=AAAAAAAAAAAAAAAAAAAAA" }, 400],
+  ["a parameter of 30,000 characters", { target: `/dns-query?dns=${"A".repeat(30_000)}` }, 414],
+  ["a DNS response", get(question("www.p.test", "A", { response: true })), 400],
   ["another method", { method: "PUT" }, 405],
   ["another media type", post(question("www.p.test", "A"), "application/dns-json"), 415],
   ["no media type", { method: "POST" }, 415],
@@ -90,7 +90,7 @@ for (const [name, request, status] of [
   });
 }
 
-test("what needs more than a lookup goes the way of all transports, with one answer or none", async () => {
+test("deferred requests go to the pipeline, which must yield exactly one response", async () => {
   const asked = (id: number): Partial<HttpRequest> => post(Uint8Array.of(0, id, ...new Uint8Array(20)));
   const statuses = [];
   for (const id of [0, 1, 2]) {

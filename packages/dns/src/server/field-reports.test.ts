@@ -38,7 +38,7 @@ test("field report B7: a chain of forty aliases ends after sixteen steps, each a
   assert.equal(reply.match(/CNAME/g)!.length, 17);
 });
 
-test("field report D6: no answer is larger than the client allows, whatever options come along", () => {
+test("field report D6: a response with EDNS options never exceeds the client's payload size", () => {
   const addresses = Array.from({ length: 40 }, (_, index) => `h A 192.0.2.${index + 1}`).join("\n");
   const authority = authorityOf([reportApex + addresses], { serverId: "x".repeat(60) });
   const options = [
@@ -55,7 +55,7 @@ test("field report D6: no answer is larger than the client allows, whatever opti
   }
 });
 
-test("field report C6: a host whose targets are all gone is NODATA, and so are its other types", () => {
+test("field report C6: a host without targets gets NODATA for every type", () => {
   const authority = authorityOf([reportApex + "h A 192.0.2.1\nbelow.h A 192.0.2.2"]);
   const soa = "p SOA ns.example. h.example. 2 2 3 4 30";
   authority.zone("p")!.replace(new Map([["h.p", [{ name: "h.p", type: "A", ttl: 5, data: [] }]]]));
@@ -64,7 +64,7 @@ test("field report C6: a host whose targets are all gone is NODATA, and so are i
   assert.match(describe(exchange(authority, question("below.h.p", "A"))), /^NOERROR aa an: below/);
 });
 
-test("field report C10: two servers of the same records answer alike, however often they change", () => {
+test("field report C10: two servers with the same records give identical responses after every change", () => {
   const zone = reportApex + "h CNAME lb.q.\nlb A 192.0.2.1";
   const [first, second] = [authorityOf([zone]), authorityOf([zone])];
   for (let round = 0; round < 200; round++) {
@@ -83,13 +83,13 @@ test("field report C10: two servers of the same records answer alike, however of
   }
 });
 
-test("field report D5: what was truncated comes whole over TCP", () => {
+test("field report D5: a response that UDP truncates is complete over TCP", () => {
   const { zone, ask } = zoneReports.find(({ id }) => id.startsWith("D5 "))!;
   const reply = exchange(authorityOf([reportApex + zone]), question(...ask), { transport: "tcp" })!;
   assert.equal(parseMessage(reply).answers.length, 52);
 });
 
-test("field report E8: over TCP no pointer leads beyond 16,383; owners that stand there are written out", () => {
+test("field report E8: over TCP, owners beyond offset 16,383 are written without compression", () => {
   const count = 900;
   const zone = Array.from(
     { length: count },

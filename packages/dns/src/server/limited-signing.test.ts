@@ -7,7 +7,7 @@ import { signZones } from "../testdata/signed-zone.ts";
 import { Authority } from "./authority.ts";
 import { RateLimit } from "./rate-limit.ts";
 
-test("answers that the rate limit keeps back use up no signatures: others get theirs", () => {
+test("rate-limited responses do not use up the signing budget of other clients", () => {
   const { runtime } = new Simulation({ seed: 1 }).node({ name: "dns", addresses: ["192.0.2.53"] });
   const rateLimit = RateLimit.create({ seed: 1, perSecond: 100 });
   const authority = new Authority({ ...runtime, rateLimit });
@@ -27,5 +27,5 @@ test("answers that the rate limit keeps back use up no signatures: others get th
   assert.equal(answered, 100);
   assert.equal(answers.counters.refused, 0);
   assert.ok(answers.counters.made <= 101, `${answers.counters.made} signatures for ${answered} answers`);
-  assert.ok(ask("nobody.p.test", "198.51.100.1"), "a client elsewhere finds the budget used up");
+  assert.ok(ask("nobody.p.test", "198.51.100.1"), "the signing budget was used up for another client");
 });

@@ -26,7 +26,7 @@ const record: fc.Arbitrary<NaiveRecord> = fc.oneof(
 );
 const zoneRecords = fc.array(record, { maxLength: 10 }).map(withoutConflicts);
 
-/** Drops what no zone may hold: CNAME beside other data, a second CNAME, NS at a wildcard. */
+/** Drops records that a zone rejects: a CNAME with other data, a second CNAME, and NS at a wildcard. */
 function withoutConflicts(records: readonly NaiveRecord[]): NaiveRecord[] {
   const kept: NaiveRecord[] = [];
   for (const candidate of records) {
@@ -74,7 +74,7 @@ function served(authority: Authority, asked: readonly string[], type: string): N
     exchange(authority, question([...asked, origin].join("."), type), { transport: "tcp" })!,
   );
   const lines = reply.answers.map(lineOf);
-  // Order counts along the chain, not within the last set.
+  // Order matters along the chain, but not within the last RRset.
   const chain = lines.filter((line) => line.includes(" CNAME "));
   const rest = lines.filter((line) => !line.includes(" CNAME ")).sort();
   const negative = reply.authority.some((found) => found.type === "SOA");
@@ -89,7 +89,7 @@ function served(authority: Authority, asked: readonly string[], type: string): N
 const asked = fc.array(label, { minLength: 1, maxLength: 5 });
 const type = fc.constantFrom("A", "TXT", "CNAME", "MX", "NS");
 
-test("property: any small zone answers any question as the words of RFC 1034 and RFC 4592 say", () => {
+test("property: any small zone answers like a reference implementation of RFC 1034 and RFC 4592", () => {
   fc.assert(
     fc.property(
       zoneRecords,
@@ -110,7 +110,7 @@ test("property: any small zone answers any question as the words of RFC 1034 and
   );
 });
 
-test("property: a zone that was changed step by step answers as one that was made at once", () => {
+test("property: a zone built incrementally answers like one built at once", () => {
   const step = fc.record({ remove: fc.array(owner, { maxLength: 3 }), put: zoneRecords });
   fc.assert(
     fc.property(
@@ -147,7 +147,7 @@ test("property: a zone that was changed step by step answers as one that was mad
   );
 });
 
-test("of a localtargets set that does not fit, what fits is answered: k8gb neither knows EDNS nor comes over TCP", () => {
+test("returns part of an oversized localtargets RRset, because k8gb uses neither EDNS nor TCP", () => {
   const data = Array.from({ length: 60 }, (_, index) => `192.0.2.${index}`);
   const zone = emptyZone();
   const set = (name: string): RecordSet[] => [{ name, type: "A", ttl: 5, data }];

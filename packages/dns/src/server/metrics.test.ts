@@ -13,7 +13,7 @@ import { serveDns } from "./serve-dns.ts";
 
 const endpoint = { address: "10.0.0.2", port: 53 };
 
-test("metrics and health are served beside the server", async () => {
+test("serves DNS metrics and health endpoints", async () => {
   const sim = new Simulation({ seed: 9 });
   const { runtime } = sim.node({ name: "server", addresses: [endpoint.address] });
   const client = sim.node({ name: "client", addresses: ["10.0.0.1"] });

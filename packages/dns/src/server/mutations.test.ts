@@ -49,7 +49,7 @@ const corpus: readonly Uint8Array[] = [
   hex("4242 0000 0001 0000 0000 0001 03777777 0170 0474657374 00 0001 0001 c00c 0029 04d0 00000000 0000"),
 ];
 
-test(`${packets} mutated packets (seed ${seed}): every answer is well-formed, bounded and ours, and the server lives`, () => {
+test(`${packets} mutated packets (seed ${seed}): every response is well-formed, within the size limit and matches its query`, () => {
   const authority = authorityOf([caseZoneText], { version: "1", serverId: "id" });
   const integer = seededIntegers(seed);
   const before = describe(exchange(authority, question("www.p.test", "AAAA")));
@@ -59,7 +59,7 @@ test(`${packets} mutated packets (seed ${seed}): every answer is well-formed, bo
     const octets = exchange(authority, packet, { transport });
     const told = (): string => `packet ${index}: ${Buffer.from(packet).toString("hex")}`;
     if (octets === undefined) {
-      assert.ok(packet.length < 12 || (packet[2]! & 0x80) !== 0, `silence for ${told()}`);
+      assert.ok(packet.length < 12 || (packet[2]! & 0x80) !== 0, `no response to ${told()}`);
       continue;
     }
     assert.ok(transport === "tcp" || octets.length <= 1232, told());
@@ -79,7 +79,7 @@ test(`${packets} mutated packets (seed ${seed}): every answer is well-formed, bo
   assert.equal(describe(exchange(authority, question("www.p.test", "AAAA"))), before);
 });
 
-test("the parser meets the same packets, and turned into answers, with a message or its own error", () => {
+test("parseMessage returns a message or throws DnsError for mutated responses", () => {
   const integer = seededIntegers(seed + 1);
   for (let index = 0; index < packets; index++) {
     const packet = mutate(corpus, integer);

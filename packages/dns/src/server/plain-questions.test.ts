@@ -15,7 +15,7 @@ const labels =
 const types =
   "A A A AAAA NS CNAME SOA MX TXT SRV DS HTTPS ANY OPT AXFR RRSIG NSEC TYPE128 TYPE666 TYPE0".split(" ");
 
-/** Zones within each other, records that turn, that are drawn by weight, and that are in an order drawn by weight. */
+/** Nested zones, and RRsets with the rotate, weighted, weightedOrder and fixed policies. */
 function authority(): Authority {
   const made = authorityOf([
     caseZoneText,
@@ -42,7 +42,7 @@ function authority(): Authority {
   return made;
 }
 
-test(`plain questions are answered octet for octet as by the way that all others take (seed ${seed})`, () => {
+test(`the fast path and the general path give identical responses (seed ${seed})`, () => {
   const integer = seededIntegers(seed);
   const [plain, general] = [authority(), authority()];
   const client = new ReusedClient("udp", { address: "192.0.2.200", port: 40_000 });

@@ -21,35 +21,35 @@ const cases: readonly {
   { name: "TCP over IPv4", octets: `${signature} 21 11 000c ${ipv4}`, transport: "stream", verdict: "ok" },
   { name: "with TLVs", octets: `${signature} 21 12 0010 ${ipv4} 04000100`, verdict: "ok" },
   { name: "LOCAL without addresses", octets: `${signature} 20 00 0000`, verdict: "ok" },
-  { name: "LOCAL with addresses to pass over", octets: `${signature} 20 11 000c ${ipv4}`, verdict: "ok" },
-  { name: "nothing yet", octets: "", verdict: "short" },
+  { name: "LOCAL with addresses to ignore", octets: `${signature} 20 11 000c ${ipv4}`, verdict: "ok" },
+  { name: "empty input", octets: "", verdict: "short" },
   { name: "part of the signature", octets: "0d0a0d0a", verdict: "short" },
   { name: "half a header", octets: `${signature} 21 12`, verdict: "short" },
-  { name: "addresses cut", octets: `${signature} 21 12 000c c0000207`, verdict: "short" },
-  { name: "more announced than there is", octets: `${signature} 21 12 0100 ${ipv4}`, verdict: "short" },
-  { name: "more announced than is taken", octets: `${signature} 21 12 01f1 ${ipv4}`, verdict: "bad" },
-  { name: "65,535 announced", octets: `${signature} 21 12 ffff ${ipv4}`, verdict: "bad" },
+  { name: "truncated addresses", octets: `${signature} 21 12 000c c0000207`, verdict: "short" },
+  { name: "a length beyond the input", octets: `${signature} 21 12 0100 ${ipv4}`, verdict: "short" },
+  { name: "a length over the limit", octets: `${signature} 21 12 01f1 ${ipv4}`, verdict: "bad" },
+  { name: "a length of 65,535", octets: `${signature} 21 12 ffff ${ipv4}`, verdict: "bad" },
   { name: "fewer octets than the addresses need", octets: `${signature} 21 12 000b ${ipv4}`, verdict: "bad" },
-  { name: "IPv6 in the room of IPv4", octets: `${signature} 21 22 000c ${ipv4}`, verdict: "bad" },
+  { name: "IPv6 with the length of IPv4", octets: `${signature} 21 22 000c ${ipv4}`, verdict: "bad" },
   { name: "TCP on a datagram", octets: `${signature} 21 11 000c ${ipv4}`, verdict: "bad" },
   { name: "UDP on a stream", octets: `${signature} 21 12 000c ${ipv4}`, transport: "stream", verdict: "bad" },
-  { name: "a local socket's address", octets: `${signature} 21 31 00d8`, verdict: "bad" },
+  { name: "a Unix socket address", octets: `${signature} 21 31 00d8`, verdict: "bad" },
   { name: "version 1 in binary", octets: `${signature} 11 12 000c ${ipv4}`, verdict: "bad" },
   { name: "an unknown command", octets: `${signature} 22 12 000c ${ipv4}`, verdict: "bad" },
   { name: "the text form of version 1", octets: "50524f585920", verdict: "bad" },
-  { name: "a question", octets: "1234 0100 0001 0000 0000 0000", verdict: "bad" },
+  { name: "a DNS query", octets: "1234 0100 0001 0000 0000 0000", verdict: "bad" },
 ];
 
 for (const { name, octets, transport = "datagram", verdict } of cases) {
   test(`E19: a PROXY header: ${name} is ${verdict}`, () => {
     const bytes = hex(octets);
-    // Among other octets, so that a read over the end would find something.
+    // Surround the header with other bytes, so that an out-of-bounds read would change the result.
     const around = concat(new Uint8Array(3).fill(0xee), bytes, new Uint8Array(600));
     assert.equal(new ProxyHeader().read(around, 3, 3 + bytes.length, transport), verdict);
   });
 }
 
-test("networks of proxies are matched by their bits, and nonsense is refused", () => {
+test("matches proxy networks by prefix, and rejects invalid ones", () => {
   const sources = new ProxySources(["10.0.0.0/8", "192.0.2.64/26", "2001:db8::/33", "203.0.113.7"]);
   const has = (address: string): boolean => sources.has(new ReusedClient("udp", { address, port: 1 }));
   assert.deepEqual(
@@ -63,7 +63,7 @@ test("networks of proxies are matched by their bits, and nonsense is refused", (
   }
 });
 
-test("a datagram of a proxy is answered as from its client, and without a header not at all", () => {
+test("attributes a proxied datagram to its client, and drops one without a header", () => {
   const seen: string[] = [];
   const note = (what: Uint8Array, client: DatagramClient): void => {
     seen.push(`${client.address}#${client.port} ${what.length}`);
@@ -94,7 +94,7 @@ test("a datagram of a proxy is answered as from its client, and without a header
   assert.deepEqual(seen, ["192.0.2.7#4660 30", "10.1.1.1#99 30", "198.51.100.1#99 30", "198.51.100.1#99 58"]);
 });
 
-test("an IPv4 client of a proxy that speaks IPv6 is one of IPv4", () => {
+test("reports an IPv4-mapped client address as IPv4", () => {
   const seen: unknown[] = [];
   const answer = answerProxied(
     // oxlint-disable-next-line max-params -- the shape of AnswerDatagram

@@ -14,7 +14,7 @@ localtargets-www A 192.0.2.1
 _localtargets TXT "stands for the apex of a view"
 `;
 
-test("what a cluster says of itself is answered SERVFAIL once the lease on it is over, and all else as before", () => {
+test("localtargets names get SERVFAIL after the lease expires, and other names are unaffected", () => {
   let nowMs = 0;
   const authority = authorityOf([zoneText], { clock: { ...stillClock, monotonicMs: () => nowMs } });
   const rcodes = (): readonly number[] =>
@@ -23,7 +23,7 @@ test("what a cluster says of itself is answered SERVFAIL once the lease on it is
     );
   const held = [0, 0, 0, 3, 0, 3];
   nowMs = 1e12;
-  assert.deepEqual(rcodes(), held, "nobody ever took the lease");
+  assert.deepEqual(rcodes(), held, "the lease was never renewed");
   authority.lease?.renew(30_000);
   nowMs += 29_999;
   assert.deepEqual(rcodes(), held);

@@ -33,7 +33,7 @@ function start(options: Partial<QueryLogOptions> = {}): Fixture {
   return { sim, log, lines, ask };
 }
 
-test("a line tells who asked what, and what came of it", async () => {
+test("logs the client, question and result of a query", async () => {
   const { sim, lines, ask } = start();
   ask(question("www.p.test", "A"));
   ask(question("nx.p.test", "TYPE65280"));
@@ -54,7 +54,7 @@ test("a line tells who asked what, and what came of it", async () => {
   assert.match(String(told[0]!["time"]), /^\d{4}-\d\d-\d\dT/);
 });
 
-test("all twelve bits of a response code are told", async () => {
+test("logs the extended rcode", async () => {
   const { sim, lines, ask } = start();
   for (const version of [0, 1]) {
     const message = question("www.p.test", "A");
@@ -68,7 +68,7 @@ test("all twelve bits of a response code are told", async () => {
   );
 });
 
-test("as text it is one line of words", async () => {
+test("the text format writes one space-separated line", async () => {
   const { sim, lines, ask } = start({ format: "text" });
   ask(question("www.p.test", "A"));
   await sim.run({ untilMs: 500 });
@@ -82,7 +82,7 @@ test("a rate of one in ten logs every tenth", async () => {
   assert.equal(lines.length, 10);
 });
 
-test("messages without a whole question are logged without one", async () => {
+test("logs messages that have no complete question", async () => {
   const { sim, lines, ask } = start();
   ask(hex("0001 0000 0001 0000 0000 0000 c00c 0001 0001"));
   ask(hex("0001 0000 0001 0000 0000 0000 3f"));
@@ -96,7 +96,7 @@ test("messages without a whole question are logged without one", async () => {
   );
 });
 
-test("no client subnet and no cookie reaches a line", async () => {
+test("never logs a client subnet or cookie", async () => {
   const { sim, lines, ask } = start();
   const message = question("www.p.test", "A");
   // OPT with a subnet of 198.51.100.0/24 and a cookie.
@@ -109,7 +109,7 @@ test("no client subnet and no cookie reaches a line", async () => {
   assert.doesNotMatch(lines[0]!, /198\.51|abcdefgh|6162/);
 });
 
-test("a sink that never ends holds up nothing: what the ring cannot hold is lost and counted", async () => {
+test("a stalled sink does not block queries, and overflowing entries are counted as lost", async () => {
   let taken = 0;
   const { sim, log, ask } = start({
     write: (text) => {
@@ -125,7 +125,7 @@ test("a sink that never ends holds up nothing: what the ring cannot hold is lost
   assert.equal(log.counters.lost, 5_000 - 4_096);
 });
 
-test("a sink that fails loses its lines only", async () => {
+test("a failed write loses only its own lines", async () => {
   let fails = true;
   const lines: string[] = [];
   const { sim, log, ask } = start({
@@ -143,7 +143,7 @@ test("a sink that fails loses its lines only", async () => {
   assert.deepEqual(log.counters, { written: 1, lost: 3 });
 });
 
-test("a ring may be filled by another thread's copy of it", () => {
+test("another thread can write to a ring through its shared memory", () => {
   const ring = QueryLogRing.create({ every: 1 });
   const other = new QueryLogRing(ring.shared);
   const answer = other.noting(() => -1, { nowMs: () => 1_000 });
@@ -158,5 +158,5 @@ test("a ring may be filled by another thread's copy of it", () => {
   assert.equal(ring.take(), undefined);
   const passing = other.noting(() => -1, { nowMs: () => 1_000, passesOn: true });
   passing(message, 0, message.length, client, new Uint8Array(512));
-  assert.equal(ring.take(), undefined, "noted where it is answered");
+  assert.equal(ring.take(), undefined, "a deferred query is logged by the thread that answers it");
 });

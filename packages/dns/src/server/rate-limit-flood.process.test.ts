@@ -14,9 +14,7 @@ import { Authority, type AuthorityOptions } from "./authority.ts";
 import { RateLimit, type RateLimitOptions } from "./rate-limit.ts";
 import { serveDns } from "./serve-dns.ts";
 
-/*
- * Floods against a running server: how much of the same leaves it. In virtual time the bounds are exact.
- */
+/* Floods a running server and counts the responses that pass the rate limit. Virtual time makes the bounds exact. */
 
 const endpoint = { address: "10.0.0.2", port: 53 };
 const seed = 11;
@@ -27,7 +25,7 @@ interface Tally {
   silent: number;
 }
 
-/** What becomes of so many questions a second for so long. */
+/** Sends queries at a fixed rate, and counts full, truncated and dropped responses. */
 async function flood(options: {
   readonly message: Uint8Array;
   readonly seconds: number;
@@ -63,26 +61,26 @@ async function flood(options: {
 
 const www = question("www.p.test", "A");
 
-test("of 5,000 like questions a second the limit passes, and of the rest every second one slips", async () => {
+test("under 5,000 identical queries a second, the limit passes and every second excess response slips", async () => {
   const tally = await flood({ message: www, seconds: 3, perSecond: 5_000 });
-  // One second's worth at once, then 1,000 a second; the packets' jitter on the way moves the last ones.
+  // A burst of one second's worth, then 1,000 a second. Network jitter shifts the last few.
   assert.ok(Math.abs(tally.full - 4_000) <= 10, JSON.stringify(tally));
   assert.ok(Math.abs(tally.truncated - tally.silent) <= 1, JSON.stringify(tally));
 });
 
-test("errors have a lower limit, whatever name is asked", async () => {
+test("error responses have a lower limit", async () => {
   const refused = question("www.example.org", "A");
   const tally = await flood({ message: refused, seconds: 2, perSecond: 1_000 });
   assert.ok(Math.abs(tally.full - 150) <= 3, JSON.stringify(tally));
 });
 
-test("many hosts of one network count as one, and no address is exempt", async () => {
+test("hosts in one network share an account", async () => {
   const from = Array.from({ length: 50 }, (_, index) => `10.0.1.${index + 1}`);
   const tally = await flood({ message: www, seconds: 2, perSecond: 2_000, limit: { perSecond: 100 }, from });
   assert.ok(Math.abs(tally.full - 300) <= 3, JSON.stringify(tally));
 });
 
-test("a truncated answer is never longer than its question", async () => {
+test("a slipped response is never longer than its query", async () => {
   const authority = new Authority({
     ...new Simulation({ seed }).node({ name: "server", addresses: ["10.0.0.2"] }).runtime,
     rateLimit: RateLimit.create({ seed, perSecond: 1, slip: 1 }),
@@ -103,7 +101,7 @@ test("a truncated answer is never longer than its question", async () => {
   assert.deepEqual(lengths.slice(1), [message.length, message.length]);
 });
 
-test("logging only, all pass", async () => {
+test("log-only mode sends every response", async () => {
   const tally = await flood({
     message: www,
     seconds: 2,
@@ -113,7 +111,7 @@ test("logging only, all pass", async () => {
   assert.deepEqual(tally, { full: 4_000, truncated: 0, silent: 0 });
 });
 
-/** Asks with a cookie; undefined is silence. */
+/** Sends a query with a cookie. Returns `undefined` if it is dropped. */
 type AskWithCookie = (cookie: Uint8Array, asked?: Uint8Array) => Uint8Array | undefined;
 
 function withCookies(options: Partial<AuthorityOptions>): AskWithCookie {
@@ -140,7 +138,7 @@ function cookieOf(answer: Uint8Array | undefined): Uint8Array {
   return option!.octets;
 }
 
-test("a valid cookie exempts, a made-up one does not", () => {
+test("a valid cookie exempts a client from the limit, and an invalid one does not", () => {
   const ask = withCookies({ rateLimit: RateLimit.create({ seed, perSecond: 10, slip: 0 }) });
   const cookie = cookieOf(ask(clientCookie));
   const passed = (value: Uint8Array): number =>
@@ -149,7 +147,7 @@ test("a valid cookie exempts, a made-up one does not", () => {
   assert.equal(passed(cookie), 100);
 });
 
-test("where long answers need a valid cookie, who has none gets TC and a cookie", () => {
+test("over noCookieOctetsMax, a client without a valid cookie gets TC and a cookie", () => {
   const ask = withCookies({ noCookieOctetsMax: 300 });
   const big = question("big.p.test", "TXT");
   const first = ask(clientCookie, big)!;
@@ -158,10 +156,10 @@ test("where long answers need a valid cookie, who has none gets TC and a cookie"
   assert.ok(isTruncated(ask(madeUpCookie, big)!));
   const whole = ask(cookieOf(first), big)!;
   assert.ok(!isTruncated(whole) && whole.length > 500);
-  assert.ok(!isTruncated(ask(clientCookie)!), "short answers need none");
+  assert.ok(!isTruncated(ask(clientCookie)!), "short responses need no cookie");
 });
 
-test("over TCP nothing is limited", async () => {
+test("TCP responses are not rate limited", async () => {
   const sim = new Simulation({ seed });
   const node = sim.node({ name: "server", addresses: [endpoint.address] });
   const client = sim.node({ name: "client", addresses: ["10.0.1.1"] });
@@ -184,7 +182,7 @@ test("over TCP nothing is limited", async () => {
 
 for (const [name, exemptLoopback] of [
   ["is exempt by default", true],
-  ["is not where the exemption is switched off", false],
+  ["is limited if exemptLoopback is false", false],
 ] as const)
   for (const { datapath, skip } of datapaths) {
     test(`on real sockets loopback ${name} (${datapath})`, { skip, timeout: 30_000 }, async () => {
@@ -196,9 +194,9 @@ for (const [name, exemptLoopback] of [
       await using server = await serveDns(runtime, {
         authority,
         listen: [{ address: "127.0.0.1", port: 0 }],
-        ...(threads === undefined ? {} : { serveUdp: threads.serveUdp }),
+        serveUdp: threads?.serveUdp,
       });
-      // As many answers as fit the client's receive buffer, should they all come before it reads the first.
+      // Few enough that all responses fit in the client's receive buffer.
       const count = 150;
       const tally = await askInTurn(server.local[0]!, count);
       const { slipped, dropped } = rateLimit.counters;
@@ -210,7 +208,7 @@ for (const [name, exemptLoopback] of [
     });
   }
 
-/** Sends so many questions, and behind them one over and over that is not limited so far, whose answer comes last. */
+/** Sends `count` queries, then repeats a sentinel query until it is answered, which marks the end of the responses. */
 async function askInTurn(to: Endpoint, count: number): Promise<Tally> {
   const socket = createSocket("udp4");
   const tally: Tally = { full: 0, truncated: 0, silent: count };

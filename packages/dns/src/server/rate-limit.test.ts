@@ -14,7 +14,7 @@ function limit(options: RateLimitOptions = {}): RateLimit {
   return RateLimit.create({ seed: 7, perSecond: 10, errorsPerSecond: 5, ...options });
 }
 
-/** How many of `count` questions at one moment get which verdict. */
+/** Counts the verdicts of `count` simultaneous queries. */
 function tally(
   table: RateLimit,
   {
@@ -37,22 +37,22 @@ function tally(
 }
 
 for (const [name, options, kind, expected] of [
-  ["ten pass, and of the rest every second slips", {}, "positive", [10, 45, 45]],
+  ["ten pass, and every second excess response slips", {}, "positive", [10, 45, 45]],
   ["errors have their own limit", {}, "error", [5, 47, 48]],
   ["slip 1 truncates all", { slip: 1 }, "nxdomain", [10, 90, 0]],
   ["slip 0 drops all", { slip: 0 }, "referral", [10, 0, 90]],
-  ["a limit that divides no second is exact as well", { perSecond: 3 }, "wildcard", [3, 48, 49]],
+  ["a limit that does not divide 1,000 is exact too", { perSecond: 3 }, "wildcard", [3, 48, 49]],
   ["log-only lets all pass", { logOnly: true }, "positive", [100, 0, 0]],
 ] as const) {
-  test(`100 answers at once: ${name}`, () => {
+  test(`100 simultaneous responses: ${name}`, () => {
     assert.deepEqual(tally(limit(options), { count: 100, kind: responseClass[kind] }), [...expected]);
   });
 }
 
-test("a steady flood gets the limit each second, and one second's worth at its start", () => {
+test("a steady flood gets the limit each second, plus an initial burst of one second's worth", () => {
   const table = limit();
   let passed = 0;
-  // 1,000 questions a second for 20 s of a wall clock.
+  // 1,000 queries a second for 20 s, at a realistic wall clock time.
   for (let ms = 0; ms < 20_000; ms++) passed += tally(table, { count: 1, nowMs: 1.8e12 + ms })[0]!;
   assert.equal(passed, 20 * 10 + 10);
 });
@@ -64,7 +64,7 @@ test("a rate at the limit is never limited", () => {
   }
 });
 
-test("accounts are kept apart by prefix, class and name, and shared within a prefix", () => {
+test("accounts are separate per prefix, class and name, and shared within a prefix", () => {
   const table = limit();
   const full = { count: 10 };
   assert.equal(tally(table, full)[0], 10);
@@ -79,7 +79,7 @@ test("accounts are kept apart by prefix, class and name, and shared within a pre
   assert.equal(tally(table, { ...full, from: ipv6(2, 2) })[0], 10);
 });
 
-test("loopback passes unless it is told not to", () => {
+test("loopback is exempt unless exemptLoopback is false", () => {
   const loopback = [client(127, 0, 0, 1), client(...[0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0], 1)];
   for (const from of loopback) {
     assert.equal(tally(limit(), { count: 100, from })[0], 100);
@@ -87,24 +87,24 @@ test("loopback passes unless it is told not to", () => {
   }
 });
 
-test("a busy account keeps its place in a small table that a million names flood", () => {
+test("a busy account is not evicted from a small table by a flood of other names", () => {
   const table = limit({ accountsMax: 64 });
   let passed = 0;
   for (let index = 0; index < 100_000; index++) {
     table.check(client(198, 51, index >>> 8, 1), responseClass.positive, index, index / 1_000);
     if (index % 10 === 0) passed += tally(table, { count: 1, nowMs: index / 1_000 })[0]!;
   }
-  // 100 s of clock / 1,000: the flood lasts 100 ms, so 10 at once and one more are due.
+  // The flood lasts 100 ms, so expect the burst of 10 and one more.
   assert.ok(passed >= 10 && passed <= 22, `${passed}`);
 });
 
-test("a clock that was set back costs nobody more than a moment", () => {
+test("setting the clock back does not keep an account limited", () => {
   const table = limit();
   tally(table, { count: 100, nowMs: 1e9 });
   assert.equal(tally(table, { count: 100, nowMs: 5e8 })[0], 10);
 });
 
-test("what was limited is counted by class, for all who share the table", () => {
+test("counts limited responses by class, across all users of the table", () => {
   const table = limit({ logOnly: true });
   const other = new RateLimit(table.shared);
   tally(table, { count: 20 });

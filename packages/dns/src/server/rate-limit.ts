@@ -131,7 +131,7 @@ export class RateLimit {
     const bits = octetCount === 4 ? options.ipv4PrefixBits : options.ipv6PrefixBits;
     const first = mix(this.#hashPrefix(octets, bits) ^ nameHash, kind + octetCount);
     const second = mix(first, 0x5bd1e995);
-    const tag = mix(second, nameHash) | 1; // 0 is an account that nobody has
+    const tag = mix(second, nameHash) | 1; // 0 marks an empty slot
     const at = this.#find(first, second, tag);
     const interval = kind === responseClass.error ? this.#errorIntervalMs : this.#intervalMs;
     const paid = this.#paidUntilMs;

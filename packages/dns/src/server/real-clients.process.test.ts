@@ -17,7 +17,7 @@ const run = promisify(execFile);
 const address = "127.0.0.1";
 
 const mmsg = mmsgAvailability();
-/** Each way to answer datagrams, and why it cannot be tried here. */
+/** The UDP datapaths, each with the reason to skip it on this machine. */
 const datapaths = [
   { datapath: "dgram", skip: false },
   { datapath: "mmsg", skip: mmsg.available ? false : mmsg.reason },
@@ -52,7 +52,7 @@ function localOf(datapath: Datapath): Endpoint {
   return servers.get(datapath)!.local[0]!;
 }
 
-/** What a tool prints, or `undefined` where it is not installed; on CI it must be. */
+/** Returns a tool's output, or `undefined` if it is not installed. In CI, a missing tool is an error. */
 async function output(
   tool: string,
   words: readonly string[],
@@ -98,7 +98,11 @@ const cases: readonly Case[] = [
       /ns\.sub\.p\.test\.\s+60\s+IN\s+A/,
     ],
   },
-  { name: "a big answer, over TCP by itself", dig: ["many.p.test", "A"], expect: [/ANSWER: 100/, /TCP/] },
+  {
+    name: "a large response after falling back to TCP",
+    dig: ["many.p.test", "A"],
+    expect: [/ANSWER: 100/, /TCP/],
+  },
   {
     name: "pipelined TCP",
     dig: ["+tcp", "+keepopen", "www.p.test", "A", "www.p.test", "AAAA"],
@@ -124,7 +128,7 @@ const cases: readonly Case[] = [
     dig: ["+subnet=192.0.2.0/24", "www.p.test", "A"],
     expect: [/CLIENT-SUBNET: 192\.0\.2\.0\/24\/0/],
   },
-  { name: "a zone of somebody else", dig: ["example.org", "A"], expect: [/status: REFUSED/] },
+  { name: "REFUSED for a zone that is not served", dig: ["example.org", "A"], expect: [/status: REFUSED/] },
 ];
 
 for (const { datapath, skip } of datapaths)
@@ -143,7 +147,7 @@ for (const { datapath, skip } of datapaths)
   }
 
 for (const { datapath, skip } of datapaths)
-  test(`dig and its cookie get on (${datapath})`, { skip }, async (context) => {
+  test(`dig accepts the server cookie (${datapath})`, { skip }, async (context) => {
     const text = await output("dig", ["www.p.test", "A"], datapath);
     if (text === undefined) return context.skip("dig is not installed: apt install bind9-dnsutils");
     assert.match(text, /COOKIE: [0-9a-f]{48} \(good\)/);
@@ -155,7 +159,7 @@ const kdigCases: readonly Case[] = [
   { name: "CAA", dig: ["caa.p.test", "CAA"], expect: [/0 issue "ca\.example"/] },
   { name: "a truncated answer, then TCP", dig: ["big.p.test", "TXT", "+bufsize=512"], expect: [/x{250}/] },
   {
-    name: "two questions on one connection",
+    name: "two queries on one connection",
     dig: ["+tcp", "+keepopen", "www.p.test", "A", "nx.p.test", "A"],
     expect: [/192\.0\.2\.2/, /NXDOMAIN/],
   },
@@ -172,7 +176,7 @@ for (const { datapath, skip } of datapaths)
   }
 
 for (const { datapath, skip } of datapaths)
-  test(`our own client asks over real sockets, by UDP and TCP (${datapath})`, { skip }, async () => {
+  test(`DnsClient queries over real UDP and TCP sockets (${datapath})`, { skip }, async () => {
     for (const [name, count] of [
       ["www.p.test", 2],
       ["many.p.test", 100],

@@ -23,7 +23,7 @@ const updateOf = (name: string): Uint8Array =>
     changes: [{ kind: "add", name, type: "A", ttl: 60, data: "192.0.2.1" }],
   });
 
-/** A logger that keeps its warnings. */
+/** A logger that records its warnings. */
 function keeping(): { readonly log: Logger; readonly lines: LogFields[] } {
   const lines: LogFields[] = [];
   const warn = (message: string, fields: LogFields = {}): void => {
@@ -33,7 +33,7 @@ function keeping(): { readonly log: Logger; readonly lines: LogFields[] } {
   return { log: { ...silentLogger, warn }, lines };
 }
 
-test("wrong signatures, refused transfers and refused updates are told with client, key and reason", async () => {
+test("logs invalid signatures, refused transfers and refused updates with client, key and reason", async () => {
   const sim = new Simulation({ seed: 1 });
   const { runtime } = sim.node({ name: "server", addresses: ["10.0.0.1"] });
   const { clock } = runtime;
@@ -47,8 +47,12 @@ test("wrong signatures, refused transfers and refused updates are told with clie
   );
   const transfers = new TransferServer({ clock, zones: authority, policy: new TransferPolicy([]) });
   const pipeline = createRequestPipeline({
-    ...{ clock, log, authority, keyring: new TsigKeyring([key]) },
-    ...{ update: updates.handle, transfer: transfers.answer },
+    clock,
+    log,
+    authority,
+    keyring: new TsigKeyring([key]),
+    update: updates.handle,
+    transfer: transfers.answer,
   });
   const send = async (message: Uint8Array): Promise<number> => {
     const client = new ReusedClient("tcp", { address: "192.0.2.200", port: 4_000 });
@@ -112,7 +116,7 @@ const refusal = (more: Partial<Refusal> = {}): Refusal => ({
   ...more,
 });
 
-test("the same is told once a minute, with how often it came", async () => {
+test("logs identical refusals once a minute, with a repeat count", async () => {
   const sim = new Simulation({ seed: 1 });
   const { clock } = sim.node({ name: "server", addresses: ["10.0.0.1"] }).runtime;
   const { log, lines } = keeping();
@@ -135,7 +139,7 @@ test("the same is told once a minute, with how often it came", async () => {
   assert.equal(lines[3]!["more"], 1_049);
 });
 
-test("a flood from everywhere makes a hundred lines in a minute, and the rest is counted", async () => {
+test("a flood from many clients logs 100 lines a minute, and the rest is counted", async () => {
   const sim = new Simulation({ seed: 1 });
   const { clock } = sim.node({ name: "server", addresses: ["10.0.0.1"] }).runtime;
   const { log, lines } = keeping();

@@ -30,9 +30,9 @@ type Transport = "udp" | "tcp" | "tls" | "https";
 interface World {
   readonly authority: Authority;
   readonly hints: NotifyHint[];
-  /** All answers to a message as it is. */
+  /** Sends a message unchanged and returns all responses. */
   readonly send: (message: Uint8Array, transport?: Transport) => Promise<Uint8Array[]>;
-  /** The one answer to a message that is signed, verified and parsed. */
+  /** Signs and sends a message, then verifies and parses its single response. */
   readonly sendSigned: (message: Uint8Array, transport?: Transport) => Promise<Message & { octets: number }>;
 }
 
@@ -78,7 +78,7 @@ const update = composeMessage({ id: 7, opcode: 5, questions: [{ name: "p.test", 
 const prohibited = { code: 15, octets: Uint8Array.of(0, 18) };
 const rcodeOf = ([answer]: readonly Uint8Array[]): number => parseMessage(answer!).rcode;
 
-test("without whoever answers them, updates and transfers are refused, and other opcodes answered NOTIMP", async () => {
+test("refuses updates and transfers without a handler, and answers other opcodes with NOTIMP", async () => {
   const { send, sendSigned } = world();
   assert.equal(rcodeOf(await send(update)), 5);
   assert.equal((await sendSigned(update)).rcode, 5);
@@ -90,7 +90,7 @@ test("without whoever answers them, updates and transfers are refused, and other
 });
 
 for (const transport of ["udp", "tcp", "tls", "https"] as const) {
-  test(`a signed question over ${transport} has a signed answer from the zone`, async () => {
+  test(`a signed query over ${transport} gets a signed answer from the zone`, async () => {
     const { sendSigned } = world();
     const { answers, authoritative, rcode } = await sendSigned(
       question("www.p.test", "AAAA", { edns: true }),
@@ -99,7 +99,7 @@ for (const transport of ["udp", "tcp", "tls", "https"] as const) {
     assert.deepEqual([rcode, authoritative, answers.map(({ data }) => data)], [0, true, ["2001:db8::1"]]);
   });
 
-  test(`an update over ${transport} goes the same way`, async () => {
+  test(`an update over ${transport} reaches the handler with its key name`, async () => {
     const seen: (string | undefined)[] = [];
     const handler: RequestHandler = async function* ({ key: by, message }) {
       seen.push(by);
@@ -112,9 +112,9 @@ for (const transport of ["udp", "tcp", "tls", "https"] as const) {
   });
 }
 
-test("a signed answer never is larger than the client takes: it is truncated, and signed", async () => {
+test("a signed response that exceeds the client's limit is truncated and still signed", async () => {
   const { sendSigned } = world();
-  // 497 octets of text and what is around them fit a datagram of 600, but not together with a signature.
+  // The response fits in 650 octets by itself, but not with its signature.
   const edns = { ...plainEdns, payloadSize: 650 };
   const whole = await sendSigned(
     question("big.p.test", "TXT", { edns: { ...plainEdns, payloadSize: 1232 } }),
@@ -136,7 +136,7 @@ test("a signed NOTIFY reaches the authority", async () => {
   assert.equal(hints[0]?.zone, "p.test");
 });
 
-test("what is answered for the authority has its cookies, and DO as it was asked", async () => {
+test("responses built by the pipeline carry the authority's cookie and echo the DO bit", async () => {
   const { send, sendSigned, authority } = world();
   const cookie = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8);
   const edns = { payloadSize: 1232, version: 0, dnssecOk: true, options: [{ code: 10, octets: cookie }] };
@@ -157,7 +157,7 @@ test("what is answered for the authority has its cookies, and DO as it was asked
   assert.notDeepEqual(parseMessage((await send(asked))[0]!).edns!.options, own);
 });
 
-test("a handler learns who signed and how much room there is; each of its messages is signed", async () => {
+test("a handler receives the key name and size limit, and each of its messages is signed", async () => {
   const seen: VerifiedRequest[] = [];
   const { send } = world({
     async *transfer(request) {
@@ -187,7 +187,7 @@ test("a handler learns who signed and how much room there is; each of its messag
   assert.equal(seen[0]!.octetsMax, 65_535 - (answers[0]!.length - search.record.at));
 });
 
-test("what a handler throws is told as SERVFAIL, signed, and logged", async () => {
+test("a handler error is logged and answered with a signed SERVFAIL", async () => {
   const logged: string[] = [];
   const { sendSigned } = world({
     log: { ...silentLogger, error: (message) => void logged.push(message) },
@@ -200,7 +200,7 @@ test("what a handler throws is told as SERVFAIL, signed, and logged", async () =
   assert.deepEqual(logged, ["failed to answer a DNS request"]);
 });
 
-test("what is refused says why and repeats the client subnet, with scope 0", async () => {
+test("a rejection carries an extended error and echoes the client subnet with scope 0", async () => {
   const { send } = world();
   const subnet = (scope: number): { code: number; octets: Uint8Array } => ({
     code: 8,
@@ -215,25 +215,29 @@ test("what is refused says why and repeats the client subnet, with scope 0", asy
   assert.deepEqual(await refused({ opcode: 2 }), [subnet(0), { code: 15, octets: Uint8Array.of(0, 21) }]);
 });
 
-test("an update without a zone is malformed, whoever sends it", async () => {
+test("an update without a zone gets FORMERR, signed or not", async () => {
   const { send, sendSigned } = world({ update: async function* () {} });
   const without = composeMessage({ id: 7, opcode: 5, questions: [] });
   assert.equal(rcodeOf(await send(without)), 1);
   assert.equal((await sendSigned(without)).rcode, 1);
 });
 
-test("a truncated answer keeps all of its response code", () => {
+test("a truncated response keeps its extended rcode", () => {
   const asked = question("p.test", "A", { edns: true });
   const [more] = parseMessage(asked).questions;
   const answer = composeMessage({
-    ...{ id: 7, response: true, rcode: 23, edns: plainEdns, questions: [more!] },
+    id: 7,
+    response: true,
+    rcode: 23,
+    edns: plainEdns,
+    questions: [more!],
     answers: [{ name: "p.test", type: "A", class: 1, ttl: 5, data: "192.0.2.1" }],
   });
   const cut = parseMessage(truncateAnswer(answer, readRequestHead(asked)));
   assert.deepEqual([cut.truncated, cut.answers.length, cut.rcode], [true, 0, 23]);
 });
 
-test("malformed requests, and EDNS versions to come, are told so", async () => {
+test("malformed requests get FORMERR, and unknown EDNS versions get BADVERS", async () => {
   const { send, sendSigned } = world();
   assert.equal(rcodeOf(await send(Uint8Array.of(...update, 0))), 1);
   assert.equal(rcodeOf(await send(update.slice(0, -2))), 1);
@@ -241,7 +245,7 @@ test("malformed requests, and EDNS versions to come, are told so", async () => {
   assert.equal(version.rcode, 16);
 });
 
-test("what nobody signed counts against the rate limit over UDP; what is signed does not", async () => {
+test("unauthenticated UDP requests are rate limited, and signed ones are not", async () => {
   const rateLimit = RateLimit.create({ seed: 1, errorsPerSecond: 2, slip: 2 });
   const { send, sendSigned } = world({ rateLimit });
   const rcodes: (string | number)[] = [];

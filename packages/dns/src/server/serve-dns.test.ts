@@ -26,7 +26,7 @@ function connect(sim: Simulation, client: SimNode): Promise<TcpConnection> {
   return sim.complete(client.runtime.network.connectTcp({ to: endpoint }));
 }
 
-/** Everything that comes until the other side ends; throws when it resets. */
+/** Reads messages until the peer closes. Throws if the connection is reset. */
 async function readAll(connection: TcpConnection): Promise<Message[]> {
   const frames = new FrameReader({ octetsMin: 12, octetsMax: 65_535 });
   const messages: Message[] = [];
@@ -38,7 +38,7 @@ async function readAll(connection: TcpConnection): Promise<Message[]> {
 
 const www = toFrame(question("www.p.test", "A"));
 
-test("three questions in one segment get three answers, and the client's half-close is respected", async () => {
+test("answers three queries in one segment, even after the client half-closes", async () => {
   const { sim, client } = await start();
   const connection = await connect(sim, client);
   const done = readAll(connection);
@@ -57,7 +57,7 @@ test("three questions in one segment get three answers, and the client's half-cl
   );
 });
 
-test("one octet at a time is answered as well", async () => {
+test("answers a query that arrives one byte at a time", async () => {
   const { sim, client } = await start();
   const connection = await connect(sim, client);
   const done = readAll(connection);
@@ -70,7 +70,7 @@ for (const [name, octets] of [
   ["a frame of zero octets", hex("0000")],
   ["a frame of five octets", hex("0005 0102030405")],
   ["a frame over 16 KiB", hex("ffff")],
-  ["an answer", toFrame(question("www.p.test", "A", { response: true }))],
+  ["a response", toFrame(question("www.p.test", "A", { response: true }))],
 ] as const) {
   test(`${name} resets the connection`, async () => {
     const { sim, client, server } = await start();
@@ -84,7 +84,7 @@ for (const [name, octets] of [
   });
 }
 
-test("E12: a client that dribbles octets without a question is let go, an idle one later", async () => {
+test("E12: a client that trickles an incomplete query times out sooner than an idle one", async () => {
   const { sim, client, server } = await start({ tcp: { idleMs: 20_000 } });
   const dribbler = await connect(sim, client);
   const asker = await connect(sim, client);
@@ -103,7 +103,7 @@ test("E12: a client that dribbles octets without a question is let go, an idle o
   assert.equal(server.counters.tcpExpired, 2);
 });
 
-test("at the limit the longest silent connection makes room for a new one", async () => {
+test("at the connection limit, a new connection evicts the longest idle one", async () => {
   const { sim, client, server } = await start({ tcp: { connectionsMax: 2 } });
   const broken: string[] = [];
   const open = async (name: string): Promise<TcpConnection> => {
@@ -122,7 +122,7 @@ test("at the limit the longest silent connection makes room for a new one", asyn
   assert.equal(server.counters.tcpOpen, 2);
 });
 
-test("closing ends idle connections by FIN, refuses new ones, and ends in time", async () => {
+test("shutdown closes idle connections with FIN, refuses new ones, and finishes within the grace period", async () => {
   const { sim, client, server } = await start();
   const connection = await connect(sim, client);
   const done = readAll(connection);
@@ -136,7 +136,7 @@ test("closing ends idle connections by FIN, refuses new ones, and ends in time",
   await server[Symbol.asyncDispose]();
 });
 
-test("a port that is taken is said so, and nothing stays bound", async () => {
+test("a bind failure is reported and leaves nothing bound", async () => {
   const { sim } = await start();
   const other = sim.node({ name: "other", addresses: ["10.0.0.3"] });
   const authority = new Authority(other.runtime);

@@ -41,7 +41,7 @@ export interface ServeDnsOptions {
   /** Replaces `authority.answer`, for example with a wrapper that logs queries. */
   readonly answer?: AnswerDatagram;
   /** Replaces the runtime's `network.serveUdp`, for example with `UdpWorkers.serveUdp`. */
-  readonly serveUdp?: Network["serveUdp"];
+  readonly serveUdp?: Network["serveUdp"] | undefined;
 }
 
 /** The counters of the listeners. For response counters, see `Authority.counters`. */
@@ -92,7 +92,7 @@ const httpIdleMs = 20_000;
  * cookies, geo answers and logs.
  *
  * @throws NetworkError when an endpoint cannot be bound; those already bound are closed again
- * @throws DnsError `BadRecord` for a network of proxies that is none
+ * @throws DnsError `BadRecord` if an entry of `proxies` is invalid
  */
 export async function serveDns(runtime: Runtime, options: ServeDnsOptions): Promise<DnsServer> {
   const listeners = new DnsListeners(runtime, options);

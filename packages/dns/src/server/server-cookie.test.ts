@@ -6,7 +6,7 @@ import { CookieSecrets } from "./cookie-secrets.ts";
 import { ServerCookie } from "./server-cookie.ts";
 import { SipHash } from "./sip-hash.ts";
 
-test("SipHash-2-4 gives its authors' vector", () => {
+test("SipHash-2-4 matches the reference test vector", () => {
   const hash = new SipHash(Uint8Array.from({ length: 16 }, (_, index) => index));
   hash.hash(
     Uint8Array.from({ length: 15 }, (_, index) => index),
@@ -33,7 +33,7 @@ const vectors = [
   ],
 ] as const;
 for (const [secret, client, address, seconds, expected] of vectors) {
-  test(`the cookie for ${address} is that of RFC 9018`, () => {
+  test(`the cookie for ${address} matches the RFC 9018 test vector`, () => {
     const cookie = new ServerCookie({
       secret: hex(secret),
       clock: { ...stillClock, now: () => seconds * 1000 },
@@ -51,7 +51,7 @@ for (const [secret, client, address, seconds, expected] of vectors) {
   });
 }
 
-test("a cookie that was good is good again, from nobody else, not once changed, and not after its time or secret", () => {
+test("a cached cookie is invalid from another address, if modified, after expiry or with a new secret", () => {
   const [vector] = vectors;
   const [secret, , address, seconds, expected] = vector;
   let nowSeconds: number = seconds;

@@ -29,7 +29,7 @@ for (const [name, message, expected] of tcpCases) {
   });
 }
 
-test("case 19: an unsigned NOTIFY for a zone that is served is a hint, and whoever takes hints may refuse it", () => {
+test("case 19: an unsigned NOTIFY for a served zone is accepted unless onNotify refuses it", () => {
   const authority = authorityOf([caseZoneText]);
   const notify = question("P.test", "SOA", { opcode: 4 });
   assert.equal(describe(exchange(authority, notify)), "NOERROR aa");
@@ -37,27 +37,27 @@ test("case 19: an unsigned NOTIFY for a zone that is served is a hint, and whoev
   assert.equal(describe(exchange(authority, notify)), "REFUSED");
 });
 
-test("every reply repeats id, question and RD, sets QR and clears RA, Z, AD and CD", () => {
+test("a response echoes ID, question and RD, sets QR, and clears RA, Z, AD and CD", () => {
   const asked = raw("0170", "0001000000000000", hex("03775777 0170 0474457374 00 0001 0001"));
   const reply = exchange(authorityOf([caseZoneText]), asked)!;
   assert.deepEqual([...reply.subarray(0, 4)], [0x42, 0x42, 0x85, 0x00]);
   assert.deepEqual(reply.subarray(12, asked.length), asked.subarray(12));
 });
 
-test("owner names of the answer point at the question", () => {
+test("owner names in the answer are pointers to the QNAME", () => {
   const message = question("www.p.test", "A");
   const reply = exchange(authorityOf([caseZoneText]), message)!;
   assert.deepEqual([...reply.subarray(message.length, message.length + 2)], [0xc0, 0x0c]);
 });
 
-test("FORMERR repeats at most the first question, and none that could not be read", () => {
+test("FORMERR echoes at most the first question, and only if it was readable", () => {
   const authority = authorityOf([caseZoneText]);
   const two = exchange(authority, raw("0000", "0002000000000000", wwwQuestion, wwwQuestion))!;
   assert.equal(two.length, 12 + wwwQuestion.length);
   assert.equal(exchange(authority, raw("0000", "0001000000000000", hex("40")))!.length, 12);
 });
 
-test("case 10: a question for a cookie only is answered with one", () => {
+test("case 10: a cookie-only query gets a server cookie", () => {
   const cookieOnly = raw("0000", "0000000000000001", opt("000c 000a 0008 0102030405060708"));
   const authority = authorityOf([caseZoneText]);
   const reply = parseMessage(exchange(authority, cookieOnly)!);
@@ -70,7 +70,7 @@ test("case 10: a question for a cookie only is answered with one", () => {
   );
 });
 
-test("cases 55 and 56: a cookie, also with a stale server part, gets a fresh one beside the answer", () => {
+test("cases 55 and 56: a missing or stale server cookie gets a fresh one with the answer", () => {
   const authority = authorityOf([caseZoneText]);
   for (const sent of ["0102030405060708", `0102030405060708${"ff".repeat(16)}`]) {
     const reply = parseMessage(exchange(authority, withOption(10, sent))!);
@@ -97,13 +97,13 @@ test("case 51: BADVERS has the question, our version, and nothing else", () => {
   assert.deepEqual(reply.edns, { ...plainEdns, payloadSize: 1232 });
 });
 
-test("case 52: DO is repeated, other EDNS flags and unknown options are not", () => {
+test("case 52: DO is echoed, but other EDNS flags and unknown options are not", () => {
   const asked = raw("0000", "0001000000000001", wwwQuestion, hex("00 0029 04d0 0000 c0ff 0005 0064 0001 01"));
   const reply = exchange(authorityOf([caseZoneText]), asked)!;
   assert.deepEqual(reply.subarray(-11), hex("00 0029 04d0 0000 8000 0000"));
 });
 
-test("case 54: NSID is told when configured and asked for", () => {
+test("case 54: NSID is returned when it is configured and requested", () => {
   const authority = authorityOf([caseZoneText], { serverId: "eu-1" });
   const reply = parseMessage(exchange(authority, withOption(3, "00"))!);
   assert.deepEqual(reply.edns!.options, [{ code: 3, octets: new TextEncoder().encode("eu-1") }]);
@@ -113,14 +113,14 @@ test("case 54: NSID is told when configured and asked for", () => {
   );
 });
 
-test("clients that would answer back, or that cannot be answered, get silence", () => {
+test("drops queries from port 0 and from ports that could cause a loop", () => {
   const authority = authorityOf([caseZoneText]);
   for (const port of [0, 7, 13, 19, 37])
     assert.equal(exchange(authority, question("www.p.test", "A"), { port }), undefined);
   assert.equal(authority.counters.dropped, 5);
 });
 
-test("over TCP a hundred addresses come whole, ANY has every set, and a transfer is refused", () => {
+test("over TCP, 100 addresses are not truncated, ANY returns every RRset, and AXFR is refused", () => {
   const authority = authorityOf([caseZoneText]);
   const tcp = { transport: "tcp" } as const;
   assert.equal(parseMessage(exchange(authority, question("many.p.test", "A"), tcp)!).answers.length, 100);
@@ -128,7 +128,7 @@ test("over TCP a hundred addresses come whole, ANY has every set, and a transfer
   assert.equal(describe(exchange(authority, question("p.test", "AXFR"), tcp)), "REFUSED");
 });
 
-test("version and id are told in class CH when configured", () => {
+test("answers version and ID queries in class CH when configured", () => {
   const authority = authorityOf([caseZoneText], { version: "1.0", serverId: "eu-1" });
   assert.equal(
     describe(exchange(authority, question("Version.Bind", "TXT", { class: 3 }))),
@@ -141,7 +141,7 @@ test("version and id are told in class CH when configured", () => {
   assert.equal(describe(exchange(authority, question("id.server", "A", { class: 3 }))), "NOERROR aa");
 });
 
-test("extended errors tell why: not authoritative, not ready, invalid type", () => {
+test("sends the extended errors Not Authoritative, Not Ready and Invalid Query Type", () => {
   const authority = authorityOf([caseZoneText]);
   const errorOf = (name: string, type: string): unknown =>
     parseMessage(exchange(authority, question(name, type, { edns: true }))!).edns!.options;

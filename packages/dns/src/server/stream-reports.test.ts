@@ -1,5 +1,6 @@
 /*
- * Bugs of other servers in streams, proxies and short messages, by the row that tells of each.
+ * Regression tests for bugs reported against other servers, in streams, proxies and short messages. Titles start with
+ * the ID of the report.
  */
 import assert from "node:assert/strict";
 import test from "node:test";
@@ -38,7 +39,7 @@ test("D19: behind a proxy a cookie is bound to the client, not to the proxy", ()
   assert.notEqual(cookieFor("192.0.2.8", asked), direct);
 });
 
-test("E1: no short message ends the server, over UDP and TCP", async () => {
+test("E1: short messages over UDP and TCP do not crash the server", async () => {
   const { sim, client, connect, server } = await start();
   let replies = 0;
   const socket = await sim.complete(
@@ -59,7 +60,7 @@ test("E1: no short message ends the server, over UDP and TCP", async () => {
   assert.equal(server.counters.tcpOpen, 0);
 });
 
-test("E11: an update is refused over every transport alike", async () => {
+test("E11: an update is refused on every transport", async () => {
   const { sim, authority, connect } = await start();
   const update = question("p.test", "SOA");
   update[2] = 5 << 3;
@@ -93,7 +94,7 @@ test("E11: an update is refused over every transport alike", async () => {
   assert.deepEqual(rcodes, [5, 5, 5, 5, 5, 5]);
 });
 
-test("E21: no question over TCP is lost while the zone is replaced again and again", async () => {
+test("E21: no TCP query is lost while the zone is replaced repeatedly", async () => {
   const { sim, authority, connect } = await start();
   const connection = await connect();
   const done = readAll(connection);

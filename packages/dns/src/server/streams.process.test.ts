@@ -63,7 +63,7 @@ async function makeIdentity(name: string): Promise<TlsServerIdentity> {
   };
 }
 
-/** What a tool prints, or `undefined` where it is not installed; on CI it must be. */
+/** Returns a tool's output, or `undefined` if it is not installed. In CI, a missing tool is an error. */
 async function output(tool: string, words: readonly string[]): Promise<string | undefined> {
   try {
     const { stdout } = await run(tool, words, { timeout: 20_000 });
@@ -84,7 +84,7 @@ const cases: readonly {
   readonly expect: readonly RegExp[];
 }[] = [
   {
-    name: "three questions on one connection",
+    name: "three queries on one connection",
     tool: "dig",
     port: "plain",
     words: ["+tcp", "+keepopen", "www.p.test", "A", "many.p.test", "A", "nx.p.test", "A"],
@@ -171,7 +171,7 @@ for (const [mode, port] of [
   ["tcp", "plain"],
   ["dot", "tls"],
 ] as const) {
-  test(`dnsperf: no question over ${mode} is lost`, async (context) => {
+  test(`dnsperf: no query over ${mode} is lost`, async (context) => {
     const file = path.join(folder, "questions");
     await writeFile(file, "www.p.test A\nmany.p.test A\nnx.p.test A\n".repeat(1_000));
     const words = ["-s", address, "-p", String(ports[port]), "-d", file, "-m", mode, "-n", "2", "-c", "4"];
@@ -182,7 +182,7 @@ for (const [mode, port] of [
   });
 }
 
-test("a new certificate is used from the next handshake on, and open connections go on", async () => {
+test("a new certificate applies to new handshakes, and open connections keep working", async () => {
   const old = connectTls({
     host: address,
     port: ports.tls,
@@ -209,7 +209,7 @@ test("a new certificate is used from the next handshake on, and open connections
   old.destroy();
 });
 
-test("what is no TLS ends that connection only", async () => {
+test("non-TLS data on the TLS port closes only that connection", async () => {
   const socket = connectTcp({ host: address, port: ports.tls });
   socket.write("GET / HTTP/1.1\r\n\r\n");
   await closed(socket);
@@ -218,7 +218,7 @@ test("what is no TLS ends that connection only", async () => {
   next.destroy();
 });
 
-test("a proxy's header comes before the handshake of TLS, and is required", async () => {
+test("a PROXY header precedes the TLS handshake, and is required from a proxy", async () => {
   const header = hex("0d0a0d0a000d0a515549540a 21 11 000c c0000207 c0000201 1234 0035");
   const proxied = connectTcp({ host: address, port: ports.tls, localAddress: "127.0.0.9" });
   proxied.write(header);
@@ -235,7 +235,7 @@ test("a proxy's header comes before the handshake of TLS, and is required", asyn
   await closed(bare);
 });
 
-test("a connection is answered to its end although its client has closed its side", async () => {
+test("sends all responses after the client half-closes", async () => {
   const socket = connectTcp({ host: address, port: ports.plain, allowHalfOpen: true });
   const chunks: Buffer[] = [];
   socket.on("data", (chunk) => chunks.push(chunk));
@@ -248,7 +248,7 @@ test("a connection is answered to its end although its client has closed its sid
 });
 
 test(
-  "10,000 idle connections cost little, and questions are still answered",
+  "10,000 idle connections use little memory, and queries are still answered",
   { timeout: 120_000 },
   async (context) => {
     const child = spawn("sh", ["-c", `ulimit -n 11000 && exec "${process.execPath}" "${idleServer()}"`], {
@@ -258,7 +258,7 @@ test(
     const first = await lines.next();
     if (first.done === true) return context.skip("more open files are not allowed here");
     const port = Number(first.value);
-    // The clients are a process of their own as well, since this one may not open as many.
+    // The clients also run in a child process, because this one has a lower file descriptor limit.
     const clients = spawn(
       "sh",
       ["-c", `ulimit -n 11000 && exec "${process.execPath}" "${idleServer()}" ${port}`],
@@ -290,7 +290,7 @@ test(
   },
 );
 
-/** Resolves when the connection is gone, by a reset, too. */
+/** Resolves when the connection is closed or reset. */
 function closed(socket: Socket): Promise<void> {
   return new Promise((resolve) => {
     socket.on("error", () => {});
@@ -300,7 +300,7 @@ function closed(socket: Socket): Promise<void> {
 }
 
 test(
-  "a server out of file descriptors goes on answering, and accepts again when there are some",
+  "a server out of file descriptors keeps answering UDP, and accepts connections again once some are free",
   { timeout: 60_000 },
   async () => {
     const child = spawn("sh", ["-c", `ulimit -n 100 && exec "${process.execPath}" "${idleServer()}"`], {
@@ -314,7 +314,7 @@ test(
         socket.on("error", () => {});
         clients.push(socket);
       }
-      // Datagrams need no descriptor of their own.
+      // UDP queries need no new descriptor.
       assert.equal((await askUdp(port)).readUInt16BE(6), 2);
       for (const socket of clients) socket.destroy();
       const asker = await askTcpUntilAnswered(port);
@@ -334,7 +334,7 @@ async function askUdp(port: number): Promise<Buffer> {
   return answer;
 }
 
-/** While descriptors are short, connections are closed at once. */
+/** Retries, because connections are closed immediately while the server has no free descriptors. */
 async function askTcpUntilAnswered(port: number): Promise<Buffer> {
   for (;;) {
     const socket = connectTcp({ host: address, port });

@@ -17,7 +17,7 @@ interface Fixture {
   readonly sim: Simulation;
   readonly server: DnsServer;
   readonly authority: Authority;
-  /** Connects from an address, and notes how the connection ended. */
+  /** Connects from an address, and records how the connection ends. */
   readonly connect: (from?: string, to?: typeof endpoint) => Promise<Peer>;
   readonly client: SimNode;
 }
@@ -61,7 +61,7 @@ async function read(peer: Peer, sim: Simulation): Promise<void> {
 
 const settle = (sim: Simulation, ms = 200): Promise<unknown> => sim.run({ untilMs: sim.nowMs + ms });
 
-test("a client at its limit loses its own longest idle connection, and no other client's", async () => {
+test("the per-client limit evicts that client's longest idle connection, and no other client's", async () => {
   const { sim, server, connect } = await start({ tcp: { connectionsPerClientMax: 2 } });
   const other = await connect("10.0.1.2");
   const mine = [await connect(), await connect(), await connect()];
@@ -76,10 +76,10 @@ test("a client at its limit loses its own longest idle connection, and no other 
   await settle(sim);
   await connect();
   await settle(sim);
-  assert.equal(mine[2]!.state, "open", "what was closed does not count");
+  assert.equal(mine[2]!.state, "open", "closed connections do not count");
 });
 
-test("a connection whose request is being answered is not idle: silent ones make room before it", async () => {
+test("idle connections are evicted before one with a request in progress", async () => {
   const { sim, server, connect, authority } = await start({ tcp: { connectionsPerClientMax: 2 } });
   let finish = (): void => {};
   const finished = new Promise<void>((resolve) => (finish = resolve));
@@ -100,7 +100,7 @@ test("a connection whose request is being answered is not idle: silent ones make
   finish();
 });
 
-test("a proxy may hold as many connections as all may", async () => {
+test("proxies are exempt from the per-client connection limit", async () => {
   const { sim, server, connect } = await start({
     tcp: { connectionsPerClientMax: 2 },
     proxies: ["10.9.0.0/16"],
@@ -111,7 +111,7 @@ test("a proxy may hold as many connections as all may", async () => {
   assert.equal(server.counters.tcpEvicted, 0);
 });
 
-test("a connection has so many questions and no more", async () => {
+test("closes a connection after questionsMax queries", async () => {
   const { sim, connect } = await start({ tcp: { questionsMax: 3 } });
   const peer = await connect();
   await sim.complete(peer.connection.write(concat(www, www, www)));
@@ -120,7 +120,7 @@ test("a connection has so many questions and no more", async () => {
   assert.equal(peer.state, "ended");
 });
 
-test("clients that ask for keepalive are told of the idle time that is configured, and other threads of none", async () => {
+test("updates the advertised keepalive timeout without notifying worker threads", async () => {
   const { authority, connect } = await start({ tcp: { idleMs: 5_000, connectionsMax: 2 } });
   assert.equal(authority.tcpIdleMs, 5_000);
   let shared = 0;
@@ -131,7 +131,7 @@ test("clients that ask for keepalive are told of the idle time that is configure
   assert.equal(shared, 0);
 });
 
-test("when most slots are taken, silence is borne for a shorter time", async () => {
+test("shortens the idle timeout when the server is near its connection limit", async () => {
   const { sim, connect, authority } = await start({ tcp: { connectionsMax: 4 } });
   const peers = [await connect(), await connect(), await connect()];
   for (const { connection } of peers) await sim.complete(connection.write(www));
@@ -145,7 +145,7 @@ test("when most slots are taken, silence is borne for a shorter time", async () 
   assert.equal(authority.tcpIdleMs, 30_000);
 });
 
-test("who takes no answers is read no more, and let go after 10 s", async () => {
+test("stops reading from a client that does not read, and closes it after 10 s", async () => {
   let asked = 0;
   const { sim, server, client, authority } = await start({
     answer: (...given) => {
@@ -161,7 +161,7 @@ test("who takes no answers is read no more, and let go after 10 s", async () => 
   })().catch(() => {});
   await settle(sim, 5_000);
   const whenFull = asked;
-  assert.ok(whenFull < 1_000, `${whenFull} questions were answered for nobody`);
+  assert.ok(whenFull < 1_000, `${whenFull} queries were answered although the client was not reading`);
   await settle(sim, 4_000);
   assert.equal(asked, whenFull);
   assert.equal(server.counters.tcpOpen, 1);
@@ -170,7 +170,7 @@ test("who takes no answers is read no more, and let go after 10 s", async () => 
   assert.equal(server.counters.tcpExpired, 1);
 });
 
-test("who takes answers slowly gets them all, in order", async () => {
+test("a slow reader gets all responses in order", async () => {
   const { sim, client } = await start();
   const connection = await sim.complete(client.runtime.network.connectTcp({ to: endpoint }));
   const total = 2_000;
@@ -211,7 +211,7 @@ interface Pipeline {
   readonly finish: (() => void)[];
 }
 
-/** Answers each request with two messages, the second when it is told to. */
+/** Answers each request with two messages, the second when `finish` is called. */
 function install(authority: Authority): Pipeline {
   const requests: DnsRequest[] = [];
   const finish: (() => void)[] = [];
@@ -226,7 +226,7 @@ function install(authority: Authority): Pipeline {
   return { requests, finish };
 }
 
-test("what needs more than a lookup is answered when it is ready, and other questions meanwhile", async () => {
+test("answers other queries while a deferred request is in progress", async () => {
   let own: Authority | undefined;
   const { sim, authority, connect } = await start({ answer: deferring(() => own!) });
   own = authority;
@@ -237,7 +237,7 @@ test("what needs more than a lookup is answered when it is ready, and other ques
   void peer.connection.end();
   await settle(sim);
   assert.deepEqual(idsOf(peer).sort(), [1, 1_000, 2].sort());
-  assert.equal(peer.state, "open", "the client's half-close waits for what is due");
+  assert.equal(peer.state, "open", "a half-closed connection stays open for pending responses");
   assert.deepEqual([requests[0]!.client.address, requests[0]!.client.transport], ["10.0.1.1", "tcp"]);
   finish[0]!();
   await settle(sim);
@@ -246,7 +246,7 @@ test("what needs more than a lookup is answered when it is ready, and other ques
   assert.equal(requests[0]!.signal.aborted, true);
 });
 
-test("of many requests of one connection eight are answered at once, and the others in their turn", async () => {
+test("handles at most eight deferred requests of a connection concurrently", async () => {
   let own: Authority | undefined;
   const { sim, authority, connect } = await start({ answer: deferring(() => own!) });
   own = authority;
@@ -265,7 +265,7 @@ test("of many requests of one connection eight are answered at once, and the oth
   assert.equal(peer.frames.length, 40);
 });
 
-test("a request of a client that has gone is aborted, and a request is no idleness", async () => {
+test("a request in progress prevents the idle timeout, and is aborted when the client disconnects", async () => {
   let own: Authority | undefined;
   const { sim, authority, connect, server } = await start({ answer: deferring(() => own!) });
   own = authority;
@@ -280,7 +280,7 @@ test("a request of a client that has gone is aborted, and a request is no idlene
   assert.equal(server.counters.tcpOpen, 0);
 });
 
-test("a datagram that needs more than a lookup is answered, and of a thousand as many as may wait", async () => {
+test("answers up to 256 concurrent deferred UDP requests, and drops the rest", async () => {
   let own: Authority | undefined;
   const { sim, authority, client, server } = await start({ answer: deferring(() => own!) });
   own = authority;
@@ -305,7 +305,7 @@ for (const [name, to] of [
   ["TCP", endpoint],
   ["TLS", tlsEndpoint],
 ] as const) {
-  test(`what a proxy sends over ${name} is answered as from its client, however the header is cut`, async () => {
+  test(`attributes a proxied ${name} connection to its client, even if the header is fragmented`, async () => {
     const seen = new Set<string>();
     let own: Authority | undefined;
     const { sim, authority, connect } = await start({
@@ -333,7 +333,7 @@ for (const [name, to] of [
   });
 }
 
-test("over TLS an answer is padded where the client pads", async () => {
+test("pads a response over TLS if the query is padded", async () => {
   const { sim, connect } = await start({
     tls: { listen: [tlsEndpoint], identity: { certificatePem: "", privateKeyPem: "" } },
   });
@@ -352,7 +352,7 @@ test("over TLS an answer is padded where the client pads", async () => {
   }
 });
 
-test("while it closes, the server answers what is due and asks clients to leave", async () => {
+test("during shutdown, sends pending responses and advertises a keepalive timeout of 0", async () => {
   let own: Authority | undefined;
   const { sim, authority, connect, server } = await start({
     answer: deferring(() => own!),

@@ -3,7 +3,7 @@ import test from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
 import { TlsIdentityFiles } from "./tls-identity.ts";
 
-test("a renewed pair is served when it fits, whatever happens to its files meanwhile", async () => {
+test("serves a renewed certificate once it matches its key, despite partial or missing files", async () => {
   const sim = new Simulation({ seed: 2 });
   const { runtime } = sim.node({ name: "server", addresses: ["10.0.0.2"] });
   const files = new Map([
@@ -36,7 +36,7 @@ test("a renewed pair is served when it fits, whatever happens to its files meanw
   assert.deepEqual(served, []);
   files.set("cert", "two");
   await wait();
-  assert.deepEqual(served, [], "half a pair is not served");
+  assert.deepEqual(served, [], "a mismatched pair is not served");
   files.set("key", "two");
   await wait();
   await wait();
@@ -45,7 +45,7 @@ test("a renewed pair is served when it fits, whatever happens to its files meanw
   await wait();
   files.set("key", "three").set("cert", "three");
   await sim.complete(follower.look());
-  assert.deepEqual(served, ["two", "three"], "at once when nudged");
+  assert.deepEqual(served, ["two", "three"], "look() reloads immediately");
   await sim.complete(Promise.resolve(follower[Symbol.asyncDispose]()));
   files.set("key", "four").set("cert", "four");
   await wait();

@@ -10,7 +10,7 @@ import { Authority } from "./authority.ts";
 
 const generations = 20_000;
 
-/** The alias, its target and what the former target had, as one batch. */
+/** One batch that repoints the alias, adds its new target and removes the old one. */
 function generation(number: number): Map<string, RecordSet[]> {
   const target = `t${number}.z`;
   const address = `10.${(number >>> 16) & 255}.${(number >>> 8) & 255}.${number & 255}`;
@@ -21,7 +21,7 @@ function generation(number: number): Map<string, RecordSet[]> {
   ]);
 }
 
-test("a thread that answers while another changes the zone never mixes two contents", async () => {
+test("responses never mix two versions of a zone that another thread is changing", async () => {
   const zone = new Zone({
     origin: "z",
     soa: { mname: "m", rname: "r", serial: 1, refresh: 1, retry: 1, expire: 1, minimum: 1, ttl: 1 },
@@ -39,7 +39,7 @@ test("a thread that answers while another changes the zone never mixes two conte
     await once(worker, "message");
     for (let number = 2; number <= generations; number++) {
       zone.replace(generation(number));
-      // Names come in bursts, too, so that memory and table grow under the reader.
+      // Also add names in bursts, so that the memory and the hash table grow during reads.
       if (number % 1_000 === 0) {
         const names = Array.from({ length: 300 }, (_, index) => `n${index}.g${number}.z`);
         zone.replace(

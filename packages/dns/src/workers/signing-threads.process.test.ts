@@ -20,7 +20,7 @@ const skip = availability.available ? false : availability.reason;
 const address = "127.0.0.1";
 const edns = { payloadSize: 1232, version: 0, dnssecOk: true, options: [] };
 
-/** An answer; from a new port each time, so that it comes from any thread. */
+/** Queries from a new source port each time, so that any thread may answer. */
 async function ask(to: Endpoint, name: string): Promise<Message> {
   for (let tries = 1; ; tries++) {
     const socket = createSocket("udp4");
@@ -38,7 +38,7 @@ async function ask(to: Endpoint, name: string): Promise<Message> {
   }
 }
 
-test("threads sign what they answer, with the keys that they were last told", { skip }, async (context) => {
+test("worker threads sign responses with the latest keys", { skip }, async (context) => {
   const folder = await mkdtemp(path.join(tmpdir(), "meridian-signing-"));
   context.after(() => rm(folder, { recursive: true }));
   const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
@@ -74,6 +74,6 @@ test("threads sign what they answer, with the keys that they were last told", { 
     const tag = await signerOf();
     assert.ok(tag === keyTagOf(dnskeyOf(zsk!)) || tag === keyTagOf(dnskeyOf(fresh)), `${tag}`);
     inRow = tag === keyTagOf(dnskeyOf(fresh)) ? inRow + 1 : 0;
-    assert.ok(tries < 500, "the threads go on signing with the old key");
+    assert.ok(tries < 500, "the threads keep signing with the old key");
   }
 });

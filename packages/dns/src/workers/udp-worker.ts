@@ -40,7 +40,7 @@ if ((process.constrainedMemory() || Infinity) >= 256 * 2 ** 20) {
 let warmUp: WarmUp | undefined;
 // A replacement can finish warming up first, because the old thread is still answering.
 while (start.replaces && !isWarm()) stepWarmUp();
-const core = new AnswerCore(start.shared, { ...runtime, clock, slot: start.slot });
+const core = new AnswerCore(start.shared, { random: runtime.random, clock, slot: start.slot });
 const pages = new ZonePages();
 pages.add(start.shared);
 const signer = new AnswerSigner(runtime);

@@ -61,7 +61,7 @@ function question(name: string, more: Partial<Message> = {}): Uint8Array {
   return composeMessage({ id: 7, questions: [{ name, type: "A", class: 1 }], ...more });
 }
 
-/** One answer, asked for again where a datagram got lost; from a new port each time, so that it meets any thread. */
+/** Queries with retries, from a new source port each time, so that any thread may answer. */
 async function ask(to: Endpoint, message: Uint8Array): Promise<Message> {
   for (let tries = 1; ; tries++) {
     const socket = createSocket(to.address.includes(":") ? "udp6" : "udp4");
@@ -80,7 +80,7 @@ async function ask(to: Endpoint, message: Uint8Array): Promise<Message> {
 }
 
 for (const shared of [address, "::1"])
-  test(`threads share a port of ${shared} and answer what it is asked`, { skip }, async () => {
+  test(`threads share a port on ${shared} and answer its queries`, { skip }, async () => {
     await using serving = await serve(3, { address: shared, port: 0 });
     for (let index = 0; index < 24; index++) {
       const answer = await ask(serving.local, question("www.p.test"));
@@ -103,7 +103,7 @@ test("a query that arrives while paused is answered from the zones loaded meanwh
   assert.equal((await answer).answers.length, 2);
 });
 
-test("threads see the end of the lease on local targets by themselves", { skip }, async () => {
+test("worker threads see the publication lease expire without a message", { skip }, async () => {
   await using serving = await serve(1);
   const rcode = async (): Promise<number> =>
     (await ask(serving.local, question("localtargets-www.p.test"))).rcode;
@@ -116,7 +116,7 @@ test("threads see the end of the lease on local targets by themselves", { skip }
 });
 
 test(
-  "what needs more than a lookup is answered by the main thread, through the port that was asked",
+  "the main thread answers deferred messages through the socket that received them",
   { skip },
   async () => {
     const authority = new Authority(runtime);
@@ -144,7 +144,7 @@ test(
     const fromPipeline = await ask(to, update);
     assert.deepEqual([fromPipeline.opcode, fromPipeline.response], [5, true]);
     assert.deepEqual([seen[0]?.address, seen[0]?.octets], [address, address]);
-    // NOTIFY for a zone of ours: the authority of the main thread answers it at once.
+    // The main thread's authority answers a NOTIFY for a served zone synchronously.
     const notify = composeMessage({
       id: 8,
       opcode: 4,
@@ -156,80 +156,68 @@ test(
   },
 );
 
-test(
-  "a change of a zone, and a zone that comes or goes, shows in the next answer of each thread",
-  { skip },
-  async () => {
-    await using serving = await serve(2);
-    const seen = async (name: string): Promise<string> => {
-      const answers = [];
-      for (let index = 0; index < 8; index++) answers.push(await ask(serving.local, question(name)));
-      return [...new Set(answers.map((message) => `${message.rcode}:${message.answers.length}`))].join();
-    };
-    assert.equal(await seen("host.other.test"), "5:0");
-    serving.authority.setZone(
-      loadZone(
-        "$ORIGIN other.test.\n@ 30 SOA ns host 1 7200 1800 86400 30\n@ 30 NS ns.p.test.\nhost 30 A 192.0.2.9\n",
-      ),
-    );
-    assert.equal(await seen("host.other.test"), "0:1");
-    serving.authority.zone("other.test")?.replace(new Map([["host.other.test", []]]));
-    assert.equal(await seen("host.other.test"), "3:0");
-    serving.authority.removeZone("other.test");
-    assert.equal(await seen("host.other.test"), "5:0");
-  },
-);
+test("every thread immediately sees changed, added and removed zones", { skip }, async () => {
+  await using serving = await serve(2);
+  const seen = async (name: string): Promise<string> => {
+    const answers = [];
+    for (let index = 0; index < 8; index++) answers.push(await ask(serving.local, question(name)));
+    return [...new Set(answers.map((message) => `${message.rcode}:${message.answers.length}`))].join();
+  };
+  assert.equal(await seen("host.other.test"), "5:0");
+  serving.authority.setZone(
+    loadZone(
+      "$ORIGIN other.test.\n@ 30 SOA ns host 1 7200 1800 86400 30\n@ 30 NS ns.p.test.\nhost 30 A 192.0.2.9\n",
+    ),
+  );
+  assert.equal(await seen("host.other.test"), "0:1");
+  serving.authority.zone("other.test")?.replace(new Map([["host.other.test", []]]));
+  assert.equal(await seen("host.other.test"), "3:0");
+  serving.authority.removeZone("other.test");
+  assert.equal(await seen("host.other.test"), "5:0");
+});
 
-test(
-  "a thread that ends by a fault is followed by another, and what arrives meanwhile waits",
-  { skip },
-  async () => {
-    const authority = new Authority(runtime);
-    authority.setZone(loadZone(caseZoneText));
-    const socket = openMmsgSocket({ address, port: 0 });
-    let starts = 0;
-    const worker = new SocketWorker(runtime, {
-      socket,
-      // The second try fails at once, so that there is a third, which has to wait a little.
-      start: () => ({
-        shared: authority.share(),
-        signings: [],
-        slot: 1,
-        proxies: ++starts === 2 ? ["no network"] : [],
-      }),
-      onDeferred() {},
-    });
-    await worker.ready;
-    warnings.length = 0;
-    worker.post({ kind: "sign", signing: {} as ZoneSigning });
-    await settled(() => Promise.resolve(String(warnings.length)), "1");
-    const answers = [1, 2, 3].map(() => ask(socket.local, question("www.p.test")));
-    for (const { answers: records } of await Promise.all(answers)) assert.equal(records.length, 2);
-    assert.equal(starts, 3);
-    const expected = "DNS worker thread exited; restarting it";
-    assert.deepEqual(
-      warnings.map(({ message, error }) => [message, error instanceof Error]),
-      [
-        [expected, true],
-        [expected, true],
-      ],
-    );
-    await worker.close();
-  },
-);
+test("restarts a crashed thread, and answers the queries that arrived meanwhile", { skip }, async () => {
+  const authority = new Authority(runtime);
+  authority.setZone(loadZone(caseZoneText));
+  const socket = openMmsgSocket({ address, port: 0 });
+  let starts = 0;
+  const worker = new SocketWorker(runtime, {
+    socket,
+    // The second start fails immediately, so the third one happens after a backoff.
+    start: () => ({
+      shared: authority.share(),
+      signings: [],
+      slot: 1,
+      proxies: ++starts === 2 ? ["no network"] : [],
+    }),
+    onDeferred() {},
+  });
+  await worker.ready;
+  warnings.length = 0;
+  worker.post({ kind: "sign", signing: {} as ZoneSigning });
+  await settled(() => Promise.resolve(String(warnings.length)), "1");
+  const answers = [1, 2, 3].map(() => ask(socket.local, question("www.p.test")));
+  for (const { answers: records } of await Promise.all(answers)) assert.equal(records.length, 2);
+  assert.equal(starts, 3);
+  const expected = "DNS worker thread exited; restarting it";
+  assert.deepEqual(
+    warnings.map(({ message, error }) => [message, error instanceof Error]),
+    [
+      [expected, true],
+      [expected, true],
+    ],
+  );
+  await worker.close();
+});
 
-test(
-  "a thread that does not come up is an error of the start, and leaves the port free",
-  { skip },
-  async () => {
-    const authority = new Authority(runtime);
-    const workers = new UdpWorkers(runtime, { authority, threads: 2, proxies: ["no network"] });
-    const asked = { address, port: 0, answer: authority.answer };
-    await assert.rejects(workers.serveUdp(asked), { code: "BadRecord" });
-  },
-);
+test("serveUdp rejects if a thread fails to start", { skip }, async () => {
+  const authority = new Authority(runtime);
+  const workers = new UdpWorkers(runtime, { authority, threads: 2, proxies: ["no network"] });
+  const asked = { address, port: 0, answer: authority.answer };
+  await assert.rejects(workers.serveUdp(asked), { code: "BadRecord" });
+});
 
-test("a port that is taken is refused, and free again after close", { skip }, async () => {
+test("rejects a port that is in use, and releases the port on close", { skip }, async () => {
   const serving = await serve(2);
   await assert.rejects(serve(2, serving.local), { name: "NetworkError", code: "AddressInUse" });
   await assert.rejects(runtime.network.serveUdp({ ...serving.local, answer: () => 0 }), {
@@ -240,7 +228,7 @@ test("a port that is taken is refused, and free again after close", { skip }, as
   assert.equal((await ask(again.local, question("www.p.test"))).answers.length, 2);
 });
 
-test("at the end all that is queued is answered", { skip }, async () => {
+test("answers all queued datagrams at shutdown", { skip }, async () => {
   const serving = await serve(1);
   const socket = createSocket("udp4");
   const got = new Set<number>();
@@ -314,7 +302,7 @@ test(
 );
 
 test(
-  "a thread shares nothing that it writes with the one it replaces; replies leave until the socket is closed",
+  "a replacement thread gets its own resources, and deferred replies are sent until the socket closes",
   { skip },
   async () => {
     const authority = new Authority(runtime);
@@ -351,9 +339,9 @@ test(
   },
 );
 
-async function settled(look: () => Promise<string>, expected: string): Promise<void> {
+async function settled(read: () => Promise<string>, expected: string): Promise<void> {
   for (let tries = 0; ; tries++) {
-    const seen = await look();
+    const seen = await read();
     if (seen === expected) return;
     assert.ok(tries < 100, `${seen} and not ${expected}`);
     await runtime.clock.sleep(20);

@@ -188,7 +188,7 @@ export class UdpWorkers {
           slot,
           proxies,
           paused: this.#paused,
-          ...(ring === undefined ? {} : { queryLog: ring.shared }),
+          queryLog: ring?.shared,
         };
       },
       onReplyLost: () => served.onLost?.(),

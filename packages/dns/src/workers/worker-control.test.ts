@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import { ending, sumCounters, WorkerControl } from "./worker-control.ts";
 
-test("both sides of a control see the same", () => {
+test("the main thread and a worker see the same control state", () => {
   const main = new WorkerControl();
   const worker = new WorkerControl(main.memory);
   assert.equal(worker.ending, ending.none);
@@ -20,7 +20,7 @@ test("both sides of a control see the same", () => {
   assert.deepEqual(sumCounters([main.counters, worker.counters]).received, 10);
 });
 
-test("a worker that hands on more than is taken runs out of room, until some is", () => {
+test("a worker cannot defer more than 1,024 messages until the main thread releases some", () => {
   const main = new WorkerControl();
   const worker = new WorkerControl(main.memory);
   let handedOn = 0;

@@ -18,7 +18,7 @@ export interface WorkerStart {
   /** One shared word. The thread starts to read its socket once it is 0. */
   readonly paused?: Int32Array;
   readonly proxies: readonly string[];
-  readonly queryLog?: SharedQueryLogRing;
+  readonly queryLog?: SharedQueryLogRing | undefined;
 }
 
 /** A message to a running worker, which reads it when `WorkerControl` announces it. */

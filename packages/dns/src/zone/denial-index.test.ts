@@ -21,7 +21,7 @@ function signedZone(): Zone {
 
 const nsecAt = (name: string): RecordSet[] => [{ name, type: "NSEC", ttl: 60, data: ["p.test. A"] }];
 
-/** The owners of NSEC as the zone's memory lists them. */
+/** The NSEC owners in the order of the zone's index. */
 function listed({ tree: { view } }: Zone): string[] {
   const start = view.words[header.nsec]!;
   const nodes = [...view.words.subarray(start, start + view.words[header.nsecCount]!)];
@@ -44,7 +44,7 @@ test("names are in canonical order (RFC 4034 §6.1)", () => {
       assert.equal(Math.sign(compareNames(name, 0, other, 0)), Math.sign(left - right));
 });
 
-test("the list of denials is in order after any changes, and every name finds the one before it", () => {
+test("the NSEC index stays sorted after any changes, and finds the predecessor of every name", () => {
   const random = new Simulation({ seed: 4034 }).random("denials");
   const below = (limit: number): number => random.uint32() % limit;
   const labels = ["a", "b", "ab", "*", "zz", "\\000", "\\255", "a\\.b"];

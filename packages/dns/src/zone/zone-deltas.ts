@@ -40,7 +40,10 @@ export class ZoneDeltas {
       for (const [key, record] of came) if (!went.has(key)) added.push(record);
     }
     const delta: ZoneDelta = {
-      ...{ fromSerial: serials[0], toSerial: serials[1], removed, added },
+      fromSerial: serials[0],
+      toSerial: serials[1],
+      removed,
+      added,
       ...(owners === undefined ? { isAnew: true } : {}),
     };
     for (const listener of this.#listeners) {

@@ -12,7 +12,7 @@ function setsOf(text: string, origin?: string): string[] {
   return [...zone.recordSets()].map((set) => `${set.name} ${set.ttl} ${set.type} ${set.data.join(" | ")}`);
 }
 
-test("a file with all of the format's forms is read", () => {
+test("parses every syntax form of a master file", () => {
   const text = `${head}; a comment
 ns      A 192.0.2.1
 www  60 IN A 192.0.2.1
@@ -179,7 +179,7 @@ for (const [text, line, message] of warned) {
   });
 }
 
-test("times have units", () => {
+test("parses durations with units", () => {
   assert.deepEqual(["0", "90", "1m30s", "1W2d3H", "2x", "", "1h-", "99999999999"].map(secondsFromText), [
     0,
     90,
@@ -192,12 +192,12 @@ test("times have units", () => {
   ]);
 });
 
-/** A name with so many types. */
+/** Zone file lines for a name with `count` record types. */
 function types(name: string, count: number): string {
   return Array.from({ length: count }, (_, index) => `${name} TYPE${1_000 + index} \\# 1 00\n`).join("");
 }
 
-/** Each file has one fault; expected are the line and a word of the message. */
+/** Files with one error each, with the expected line and message. */
 const faults: readonly (readonly [string, number, RegExp])[] = [
   [`${head}ns A 192.0.2.256\n`, 7, /not an IPv4 address/],
   [`${head}\n\nns 1 IN A\n`, 9, /missing/],
@@ -250,7 +250,7 @@ const faults: readonly (readonly [string, number, RegExp])[] = [
   ["", 0, /no SOA/],
 ];
 for (const [text, line, message] of faults) {
-  test(`line ${line} is told for ${message}`, () => {
+  test(`reports ${message} at line ${line}`, () => {
     const { problems } = parseZoneFile(text);
     assert.deepEqual(
       problems?.map((problem) => problem.line),
@@ -261,7 +261,7 @@ for (const [text, line, message] of faults) {
   });
 }
 
-test("all faults are told at once, in order", () => {
+test("reports all errors at once, in line order", () => {
   const { problems } = parseZoneFile(`${head}a A 1\nb A 192.0.2.1\nc A 2\nd MX x\n`);
   assert.deepEqual(
     problems!.map((problem) => problem.line),
@@ -286,7 +286,7 @@ test("an SOA of another zone is one error, which names a missing trailing dot", 
     assert.deepEqual(parseZoneFile(`${start} ${rest}`, { origin: "z.org" }).problems, [{ line: 1, message }]);
 });
 
-test("property: any text gives a zone or problems, and nothing is thrown", () => {
+test("property: any text yields a zone or problems, and never throws", () => {
   const piece = fc.oneof(
     fc.constantFrom(
       "@",

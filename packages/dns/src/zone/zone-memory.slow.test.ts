@@ -26,7 +26,7 @@ const keyOf = ({ owner, type, ttl, rdata }: WireRecord): string =>
   `${octetsKey(owner)} ${type} ${ttl} ${octetsKey(rdata)}`;
 const contentOf = (zone: Zone): string => JSON.stringify([...zone.recordSets()]);
 
-test("property: blocks of memory never overlap, and what is freed is used again", () => {
+test("property: arena blocks never overlap, and freed blocks are reused", () => {
   const step = fc.record({ words: fc.integer({ min: 1, max: 3_000 }), freed: fc.nat() });
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
@@ -52,7 +52,7 @@ test("property: blocks of memory never overlap, and what is freed is used again"
   assert.ok(arena.usedOctets <= used);
 });
 
-test("a name that changes a hundred thousand times takes no more memory than once", () => {
+test("changing a name 100,000 times does not grow the memory", () => {
   const zone = new Zone(options);
   const change = (round: number): void => {
     const data = Array.from({ length: 1 + (round % 7) }, (_, index) => `192.0.2.${(round + index) % 256}`);
@@ -65,7 +65,7 @@ test("a name that changes a hundred thousand times takes no more memory than onc
   assert.equal(zone.nameCount, 3);
 });
 
-test("names come back after thousands of others came and went, through every size of the table", () => {
+test("finds names after thousands of insertions and removals, across all table sizes", () => {
   const zone = new Zone(options);
   const names = Array.from({ length: 30_000 }, (_, index) => `n${index}.g${index % 7}.z`);
   zone.replace(new Map(names.map((name, index) => [name, [address(name, `192.0.2.${index % 256}`)]])));
@@ -103,7 +103,7 @@ function setsOf(
   ];
 }
 
-test("property: deltas lead from one content to the next, and snapshots stay as they were", () => {
+test("property: deltas transform each version into the next, and snapshots do not change", () => {
   fc.assert(
     fc.property(
       fc.array(batch, { minLength: 1, maxLength: 12 }),
@@ -163,7 +163,7 @@ test("property: deltas lead from one content to the next, and snapshots stay as 
   );
 });
 
-/** Notes what goes and what comes, by the first letter of its owner. */
+/** Records removals and additions by the first letter of the owner, and the type. */
 function listen(zone: Zone, told: string[]): Disposable {
   return zone.observe(({ removed, added }) => {
     for (const [sign, list] of [
@@ -174,7 +174,7 @@ function listen(zone: Zone, told: string[]): Disposable {
   });
 }
 
-test("everything is replaced at once, with the apex; owners that stay the same are not told of", () => {
+test("replaceAll replaces the zone and its apex, and omits unchanged owners from the delta", () => {
   const zone = new Zone(options);
   zone.replace(new Map(["a.z", "b.z"].map((name) => [name, [address(name, "192.0.2.1")]])));
   const told: string[] = [];
@@ -195,7 +195,7 @@ test("everything is replaced at once, with the apex; owners that stay the same a
   assert.equal(zone.serial, 77);
 });
 
-test("everything is taken over at once, with the apex; owners that stay the same are not told of", async () => {
+test("adopt takes over the zone and its apex, and omits unchanged owners from the delta", async () => {
   const zone = new Zone(options);
   zone.replace(new Map(["a.z", "b.z"].map((name) => [name, [address(name, "192.0.2.1")]])));
   zone.setApexExtra([{ name: "z", type: "TXT", ttl: 5, data: ['"key"'] }]);
@@ -217,7 +217,7 @@ test("everything is taken over at once, with the apex; owners that stay the same
   });
 });
 
-test("a change while content is being compared is in the difference, too", async () => {
+test("adopt accounts for changes made while it computes the difference", async () => {
   const zone = new Zone(options);
   const names = Array.from({ length: 1_000 }, (_, index) => `n${index}.z`);
   zone.replace(new Map(names.map((name) => [name, [address(name, "192.0.2.1")]])));
@@ -226,7 +226,7 @@ test("a change while content is being compared is in the difference, too", async
   let pauses = 0;
   const clock: Clock = {
     ...idleClock,
-    // Each look says that a slice is over.
+    // Every clock read ends the current slice.
     monotonicMs: () => ++pauses * 100,
     sleep: async () => {
       if (pauses < 20)
@@ -243,7 +243,7 @@ test("a change while content is being compared is in the difference, too", async
   assert.equal(zone.nameCount, other.nameCount);
 });
 
-test("data given to the apex beside its own stays over every step", () => {
+test("extra apex RRsets survive other changes", () => {
   const zone = new Zone(options);
   zone.replace(new Map([["z", [address("z", "192.0.2.1")]]]));
   zone.setApexExtra([{ name: "z", type: "TXT", ttl: 5, data: ['"key"'] }]);
@@ -265,7 +265,7 @@ test("data given to the apex beside its own stays over every step", () => {
   assert.equal(zone.typesAt(Uint8Array.of(1, 0x71, 1, 0x7a, 0)), undefined);
 });
 
-test("policies come back as they were given", () => {
+test("answer policies round-trip through the zone's memory", () => {
   const zone = new Zone(options);
   const groups = [
     { weight: 3, data: ["192.0.2.1"] },

@@ -24,7 +24,7 @@ export interface TreeServer {
 export interface ZoneChanges {
   readonly owners: readonly OwnerChange[];
   /** A content block with the SOA for negative responses. If omitted, only the current one's serial is updated. */
-  readonly negativeSoa?: Int32Array;
+  readonly negativeSoa?: Int32Array | undefined;
   readonly serial: number;
 }
 

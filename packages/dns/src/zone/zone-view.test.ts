@@ -6,7 +6,7 @@ import { Zone } from "./zone.ts";
 
 const soa = { mname: "ns.z", rname: "h.z", serial: 1, refresh: 1, retry: 1, expire: 1, minimum: 1, ttl: 1 };
 
-/** How many words of a zone's memory are read to find each of some names that are there, and of some that are not. */
+/** Counts the words of zone memory that each lookup reads, for a sample of existing and nonexistent names. */
 function wordsRead(count: number): readonly number[] {
   const zone = new Zone({ origin: "z", soa, nameServers: ["ns.z"], nameServerTtl: 1 });
   const names = Array.from({ length: count }, (_, index) => `app-${index}.team-${index % 100}.z`);
@@ -36,7 +36,7 @@ function wordsRead(count: number): readonly number[] {
   ];
 }
 
-test("C-01: a name is found as fast among 100,000 as among 100, in a few words of memory", () => {
+test("C-01: a lookup reads about as few words among 100,000 names as among 100", () => {
   const mean = (numbers: readonly number[]): number =>
     numbers.reduce((sum, each) => sum + each, 0) / numbers.length;
   const [few, many] = [wordsRead(100), wordsRead(100_000)];

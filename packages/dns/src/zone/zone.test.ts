@@ -46,7 +46,7 @@ function served(zone: Zone): (name: string, type: string) => string {
   return (name, type) => describe(exchange(authority, question(name, type)));
 }
 
-test("the apex has exactly the given name servers, without addresses that are not in the zone", () => {
+test("the apex has exactly the given name servers, with no out-of-zone addresses", () => {
   const ask = served(new Zone(options));
   assert.equal(
     ask("cloud.example.com", "NS"),
@@ -55,7 +55,7 @@ test("the apex has exactly the given name servers, without addresses that are no
   assert.equal(ask("cloud.example.com", "SOA"), `NOERROR aa an: ${soaText} 5 1 2 3 20`);
 });
 
-test("a negative answer's SOA has the lesser of its TTL and the minimum", () => {
+test("the SOA of a negative response has the lower of its TTL and its minimum", () => {
   const authority = new Authority({ random: steadyRandom });
   authority.setZone(new Zone(options));
   const reply = exchange(authority, question("x.cloud.example.com", "A"))!;
@@ -63,7 +63,7 @@ test("a negative answer's SOA has the lesser of its TTL and the minimum", () => 
   assert.equal(new DataView(reply.buffer, reply.byteOffset).getUint32(ttlAt), 20);
 });
 
-test("a batch is one serial step, one that changes nothing is none, and the serial never goes back", () => {
+test("the serial advances once per effective batch, and never decreases", () => {
   const zone = new Zone(options);
   assert.equal(put(zone, a("a.cloud.example.com", "192.0.2.1"), a("b.cloud.example.com", "192.0.2.2")), true);
   assert.equal(zone.serial, 6);
@@ -83,7 +83,7 @@ test("a batch is one serial step, one that changes nothing is none, and the seri
   assert.equal(zone.serial, 103);
 });
 
-test("serials are compared around the circle", () => {
+test("serial comparison wraps around (RFC 1982)", () => {
   assert.equal(isNewerSerial(1, 0xffff_ffff), true);
   assert.equal(isNewerSerial(0xffff_ffff, 1), false);
   assert.equal(isNewerSerial(0x8000_0000, 0), false);
@@ -91,7 +91,7 @@ test("serials are compared around the circle", () => {
   assert.equal(nextSerial(0xffff_ffff), 0);
 });
 
-test("an owner without data exists: NODATA, and no wildcard stands in", () => {
+test("an owner without data gets NODATA and is not matched by a wildcard", () => {
   const zone = new Zone(options);
   put(zone, a("*.cloud.example.com", "192.0.2.9"), a("app.cloud.example.com"));
   const ask = served(zone);
@@ -101,7 +101,7 @@ test("an owner without data exists: NODATA, and no wildcard stands in", () => {
   assert.equal(ask("app.cloud.example.com", "A"), "NOERROR aa an: app.cloud.example.com A 192.0.2.9");
 });
 
-test("names that start localtargets- are never made from a wildcard, but may be published, the asterisk's too", () => {
+test("wildcards never match localtargets- names, but a literal localtargets-* can be published", () => {
   const zone = new Zone(options);
   put(zone, a("*.cloud.example.com", "192.0.2.9"), a("localtargets-*.cloud.example.com", "192.0.2.8"));
   const ask = served(zone);
@@ -114,7 +114,7 @@ test("names that start localtargets- are never made from a wildcard, but may be 
   );
 });
 
-test("removing the last owner below a name removes what stood only for it", () => {
+test("removing the last owner below a name removes its empty non-terminals", () => {
   const zone = new Zone(options);
   put(zone, a("x.y.z.cloud.example.com", "192.0.2.1"));
   const ask = served(zone);
@@ -125,7 +125,7 @@ test("removing the last owner below a name removes what stood only for it", () =
   assert.equal(zone.nameCount, 1);
 });
 
-test("owners that differ in case are one, and so are their sets", () => {
+test("merges owners that differ only in case, and their RRsets", () => {
   const zone = new Zone(options);
   zone.replace(
     new Map([
@@ -141,9 +141,13 @@ test("owners that differ in case are one, and so are their sets", () => {
 });
 
 const refusals: readonly (readonly [string, RecordSet, RegExp])[] = [
-  ["a name elsewhere", a("app.example.com", "192.0.2.1"), /not in the zone/],
-  ["a name that only ends alike", a("app.mycloud.example.com", "192.0.2.1"), /not in the zone/],
-  ["an address that is none", a("app.cloud.example.com", "192.0.2.300"), /not an IPv4 address/],
+  ["an out-of-zone name", a("app.example.com", "192.0.2.1"), /not in the zone/],
+  [
+    "a name whose suffix matches in the middle of a label",
+    a("app.mycloud.example.com", "192.0.2.1"),
+    /not in the zone/,
+  ],
+  ["an invalid address", a("app.cloud.example.com", "192.0.2.300"), /not an IPv4 address/],
   ["an IPv6 address in an A set", a("app.cloud.example.com", "2001:db8::1"), /not an IPv4 address/],
   ["a TTL below 0", { ...a("app.cloud.example.com", "192.0.2.1"), ttl: -1 }, /TTL -1/],
   ["a label over 63", a(`${"x".repeat(64)}.cloud.example.com`, "192.0.2.1"), /longer than 63 bytes/],
@@ -152,8 +156,8 @@ const refusals: readonly (readonly [string, RecordSet, RegExp])[] = [
   ["two CNAMEs", { ...a("app.cloud.example.com", "x.", "y."), type: "CNAME" }, /only one CNAME/],
   ["NS at a wildcard", { ...a("*.cloud.example.com", "x."), type: "NS" }, /wildcard/],
   ["DNAME at a wildcard", { ...a("*.cloud.example.com", "x."), type: "DNAME" }, /wildcard/],
-  ["a type of questions", { ...a("app.cloud.example.com", "x"), type: "AXFR" }, /not allowed in a zone/],
-  ["a type that is none", { ...a("app.cloud.example.com", "x"), type: "FOO" }, /TYPEnnn/],
+  ["a meta-type", { ...a("app.cloud.example.com", "x"), type: "AXFR" }, /not allowed in a zone/],
+  ["an unknown type", { ...a("app.cloud.example.com", "x"), type: "FOO" }, /TYPEnnn/],
   [
     "a negative weight",
     {
@@ -164,7 +168,7 @@ const refusals: readonly (readonly [string, RecordSet, RegExp])[] = [
   ],
 ];
 for (const [name, set, message] of refusals) {
-  test(`a zone refuses ${name}, and nothing of the batch is in it`, () => {
+  test(`rejects a whole batch that contains ${name}`, () => {
     const zone = new Zone(options);
     const changes = new Map([
       ["good.cloud.example.com", [a("good.cloud.example.com", "192.0.2.1")]],
@@ -179,7 +183,7 @@ for (const [name, set, message] of refusals) {
   });
 }
 
-test("CNAME beside other data is refused", () => {
+test("rejects a CNAME that coexists with other records", () => {
   const name = "app.cloud.example.com";
   const problems = new Zone(options).check(
     new Map([[name, [a(name, "192.0.2.1"), { ...a(name, "x."), type: "CNAME" }]]]),
@@ -190,7 +194,7 @@ test("CNAME beside other data is refused", () => {
   );
 });
 
-test("rotation starts each answer one record further on", () => {
+test("rotation starts each response with the next record", () => {
   const name = "app.cloud.example.com";
   const zone = new Zone(options);
   put(zone, { ...a(name, "192.0.2.1", "192.0.2.2", "192.0.2.3"), policy: { kind: "rotate" } });
@@ -199,7 +203,7 @@ test("rotation starts each answer one record further on", () => {
   assert.deepEqual(firsts, ["1", "2", "3", "1"]);
 });
 
-test("weights choose which group is in the answer, in proportion; weight 0 only when all are 0", () => {
+test("selects groups in proportion to their weights, and weight 0 only if all are 0", () => {
   const name = "app.cloud.example.com";
   const groups = [
     { weight: 9, data: ["192.0.2.1", "192.0.2.2"] },
@@ -230,7 +234,7 @@ test("weights choose which group is in the answer, in proportion; weight 0 only 
   assert.equal(ask(name, "A"), `NOERROR aa an: ${name} A 192.0.2.4`);
 });
 
-test("W-02: answers are counted by the tag of the group that was drawn, up to 32 tags", () => {
+test("W-02: counts weighted responses by the tag of the selected group, for up to 32 tags", () => {
   const name = "app.cloud.example.com";
   const authority = new Authority({ random: steadyRandom });
   const zone = new Zone(options);
@@ -254,7 +258,11 @@ test("W-02: answers are counted by the tag of the group that was drawn, up to 32
     known.slice(32),
     Array.from({ length: 8 }, () => 0),
   );
-  assert.deepEqual(drawnOf(["", "elsewhere"]), [9, 0], "those beyond 32, the last one twice");
+  assert.deepEqual(
+    drawnOf(["", "elsewhere"]),
+    [9, 0],
+    "tags beyond the first 32, the last one queried twice",
+  );
   weighted(undefined);
   askFor("A");
   put(zone, a(name, "192.0.2.1"));
@@ -262,7 +270,7 @@ test("W-02: answers are counted by the tag of the group that was drawn, up to 32
   assert.deepEqual(drawnOf([""]), [10]);
 });
 
-test("recordSets gives everything back, in canonical order", () => {
+test("recordSets returns all RRsets in canonical order", () => {
   const zone = new Zone(options);
   put(
     zone,
@@ -293,7 +301,7 @@ test("a zone belongs to one authority", () => {
   new Authority({ random: steadyRandom }).setZone(zone);
 });
 
-test("the deepest zone answers; its parent answers for DS and refers where it is alone", () => {
+test("the closest zone answers, and its parent answers DS and refers once the child is removed", () => {
   const parent =
     "$ORIGIN example.com.\n$TTL 60\n@ SOA a b 1 2 3 4 5\n@ NS ns.x.\ncloud NS ns.y.\ncloud DS 1 13 2 aabb\nalias CNAME h.cloud\n";
   const child =
@@ -314,7 +322,7 @@ test("the deepest zone answers; its parent answers for DS and refers where it is
   assert.equal(ask("h.cloud.example.com", "A"), "NOERROR ns: cloud.example.com NS ns.y.");
 });
 
-test("DNAME: a synthesised CNAME in the case asked, the rest of the chain, and YXDOMAIN where it grows too long", () => {
+test("DNAME synthesizes a CNAME in the query's case, follows the chain, and gives YXDOMAIN on overflow", () => {
   const authority = authorityOf([caseZoneText]);
   const ask = (name: string, type: string): string => describe(exchange(authority, question(name, type)));
   assert.equal(
@@ -330,7 +338,7 @@ test("DNAME: a synthesised CNAME in the case asked, the rest of the chain, and Y
   assert.match(ask(`${"d".repeat(46)}.${long}.dnx.p.test`, "A"), /^YXDOMAIN aa an: dnx.p.test DNAME/);
 });
 
-test("addresses of names in MX and SRV data come along", () => {
+test("adds the addresses of an SRV target to the additional section", () => {
   const authority = authorityOf([caseZoneText]);
   assert.equal(
     describe(exchange(authority, question("srv.p.test", "SRV"))),
@@ -338,7 +346,7 @@ test("addresses of names in MX and SRV data come along", () => {
   );
 });
 
-test("an update that hands the apex back does not double what signing put there", () => {
+test("an update that passes back the apex RRsets does not duplicate the DNSKEY RRset", () => {
   const zone = new Zone(options);
   const key: RecordSet = { name: "cloud.example.com", type: "DNSKEY", ttl: 60, data: ["257 3 13 AAAA"] };
   zone.setApexExtra([key]);

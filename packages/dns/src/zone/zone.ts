@@ -361,7 +361,7 @@ export class Zone {
     const before = this.#deltas.isObserved ? changes.map(({ name }) => wireSetsOf(tree, name)) : undefined;
     const negative = isApexChanged ? buildNegativeSoa(this.#builder, soa) : undefined;
     const oldSoa = soaSet(this.#apex.soa);
-    tree.publish({ owners: changes, serial, ...(negative === undefined ? {} : { negativeSoa: negative }) });
+    tree.publish({ owners: changes, serial, negativeSoa: negative });
     this.#apex = { ...apex, soa };
     if (before === undefined) return true;
     this.#deltas.tell({
