@@ -32,28 +32,28 @@ export const hashedName: RdataField = {
 /** Encodes in base32hex, which preserves sort order (RFC 4648 §7). Lowercase, without padding. */
 export function octetsToBase32Hex(octets: Uint8Array): string {
   let text = "";
-  let held = 0;
+  let buffer = 0;
   let bits = 0;
   for (const octet of octets) {
-    held = ((held << 8) | octet) & 0xfff;
-    for (bits += 8; bits >= 5; bits -= 5) text += digits[(held >>> (bits - 5)) & 31]!;
+    buffer = ((buffer << 8) | octet) & 0xfff;
+    for (bits += 8; bits >= 5; bits -= 5) text += digits[(buffer >>> (bits - 5)) & 31]!;
   }
-  return bits === 0 ? text : text + digits[(held << (5 - bits)) & 31]!;
+  return bits === 0 ? text : text + digits[(buffer << (5 - bits)) & 31]!;
 }
 
 function octetsFromBase32Hex(text: string): Uint8Array {
   const octets = new Uint8Array((text.length * 5) >>> 3);
-  let held = 0;
+  let buffer = 0;
   let bits = 0;
   let at = 0;
   for (const character of text.toLowerCase()) {
     const value = digits.indexOf(character);
     if (value < 0) break;
-    held = ((held << 5) | value) & 0xfff;
+    buffer = ((buffer << 5) | value) & 0xfff;
     bits += 5;
     if (bits < 8) continue;
     bits -= 8;
-    octets[at++] = held >>> bits;
+    octets[at++] = buffer >>> bits;
   }
   if (at !== octets.length || at === 0 || at > 255 || octetsToBase32Hex(octets) !== text.toLowerCase())
     throw new DnsError("BadRecord", `${JSON.stringify(text.slice(0, 80))} is not a base32hex hash`);

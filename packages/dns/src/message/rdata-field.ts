@@ -141,7 +141,7 @@ export const typeField: RdataField = {
 };
 
 /** A 32-bit RRSIG timestamp, presented as YYYYMMDDHHmmSS or in seconds (RFC 4034 §3.2). */
-export const moment: RdataField = {
+export const timestamp: RdataField = {
   fromText(words, writer) {
     const { text } = words.next("a time");
     const parts = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)$/.exec(text);

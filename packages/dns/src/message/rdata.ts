@@ -14,7 +14,7 @@ import {
   ipv4,
   ipv6,
   longText,
-  moment,
+  timestamp,
   octetsFromHex,
   octetsToHex,
   plainName,
@@ -33,9 +33,9 @@ import { svcParams } from "./svc-params.ts";
 import { uncommonRdata } from "./uncommon-rdata.ts";
 import { readName } from "./wire-name.ts";
 
-const deviceKey = [uint16, uint8, algorithm, base64Rest];
-const digest = [uint16, algorithm, digestType, hexRest];
-const usage = [uint8, uint8, uint8, hexRest];
+const dnskeyFields = [uint16, uint8, algorithm, base64Rest];
+const dsFields = [uint16, algorithm, digestType, hexRest];
+const tlsaFields = [uint8, uint8, uint8, hexRest];
 
 /** RDATA fields by type. Other types are opaque and presented as `\# length hex` (RFC 3597 §5). */
 const fieldsByType: ReadonlyMap<number, readonly RdataField[]> = new Map(
@@ -62,18 +62,18 @@ const fieldsByType: ReadonlyMap<number, readonly RdataField[]> = new Map(
     KX: [uint16, plainName],
     CERT: [certificateType, uint16, algorithm, base64Rest],
     DNAME: [plainName],
-    DS: digest,
+    DS: dsFields,
     SSHFP: [uint8, uint8, hexRest],
-    RRSIG: [typeField, algorithm, uint8, uint32, moment, moment, uint16, plainName, base64Rest],
+    RRSIG: [typeField, algorithm, uint8, uint32, timestamp, timestamp, uint16, plainName, base64Rest],
     NSEC: [plainName, typeBitmap],
-    DNSKEY: deviceKey,
+    DNSKEY: dnskeyFields,
     DHCID: [base64Rest],
     NSEC3: [uint8, uint8, uint16, salt, hashedName, typeBitmap],
     NSEC3PARAM: [uint8, uint8, uint16, salt],
-    TLSA: usage,
-    SMIMEA: usage,
-    CDS: digest,
-    CDNSKEY: deviceKey,
+    TLSA: tlsaFields,
+    SMIMEA: tlsaFields,
+    CDS: dsFields,
+    CDNSKEY: dnskeyFields,
     OPENPGPKEY: [base64Rest],
     CSYNC: [uint32, uint16, typeBitmap],
     ZONEMD: [uint32, uint8, uint8, hexRest],

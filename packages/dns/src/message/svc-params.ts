@@ -37,7 +37,7 @@ export const svcParams: RdataField = {
       params.push(paramToText(key, reader.take(reader.uint16())));
     }
     const text = params.join(" ");
-    checkReadsAgain(text, reader.octets.subarray(start, reader.at));
+    checkRoundTrip(text, reader.octets.subarray(start, reader.at));
     return text;
   },
 };
@@ -67,7 +67,7 @@ function writeParams(tokens: readonly TextToken[], writer: OctetWriter): void {
  * Rejects wire data that does not round-trip through presentation format, such as empty lists, unexpected values and
  * missing mandatory keys (RFC 9460 §2.2).
  */
-function checkReadsAgain(text: string, octets: Uint8Array): void {
+function checkRoundTrip(text: string, octets: Uint8Array): void {
   const writer = new OctetWriter();
   try {
     writeParams(tokenizeRdata(text), writer);

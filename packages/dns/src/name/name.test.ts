@@ -124,10 +124,10 @@ test("property: each suffix of a lookup name has the same hash as that name alon
 test("property: reading a lookup name by words at any alignment equals reading it by bytes", () => {
   const label = fc.uint8Array({ minLength: 1, maxLength: 63 });
   fc.assert(
-    fc.property(fc.array(label, { maxLength: 4 }), fc.nat(7), fc.nat(4), (labels, before, behind) => {
+    fc.property(fc.array(label, { maxLength: 4 }), fc.nat(7), fc.nat(4), (labels, before, after) => {
       const wire = Uint8Array.from([...labels.flatMap((part) => [part.length, ...part]), 0]);
       fc.pre(wire.length <= 255);
-      const input = new Uint8Array(before + wire.length + behind).fill(0x5a);
+      const input = new Uint8Array(before + wire.length + after).fill(0x5a);
       input.set(wire, before);
       const [once, often] = [new LookupName(1), new LookupName(1)];
       once.set(wire);

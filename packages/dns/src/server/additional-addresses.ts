@@ -2,7 +2,7 @@ import { typeA, typeAaaa } from "../message/type-numbers.ts";
 import { LookupName } from "../name/lookup-name.ts";
 import { targetsAt } from "../zone/content-reader.ts";
 import { questionNameAt } from "../zone/owner-pointer.ts";
-import { topmostBreak } from "../zone/zone-break.ts";
+import { topmostCutOrDname } from "../zone/zone-break.ts";
 import { header, node as nodeWord } from "../zone/zone-layout.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
 import type { Response } from "./response.ts";
@@ -32,7 +32,7 @@ export class AdditionalAddresses {
       at = this.#readTarget(view, at);
       if (!isInZone(view, target)) continue;
       const node = view.find(target, 0);
-      if (node === 0 || (words[header.breaks]! > 0 && topmostBreak(words, node, 0) !== 0)) continue;
+      if (node === 0 || (words[header.breaks]! > 0 && topmostCutOrDname(words, node, 0) !== 0)) continue;
       if (!this.#write(view, nameAt)) return;
     }
   }
@@ -102,7 +102,7 @@ export class AdditionalAddresses {
     const isWritten =
       (first === 0 || response.write(view, first, "additional") >= 0) &&
       (second === 0 || response.write(view, second, "additional") >= 0) &&
-      (isPointable || response.spellOwners(at, owner));
+      (isPointable || response.expandOwners(at, owner));
     if (isWritten) return true;
     response.at = at;
     response.additional = additional;

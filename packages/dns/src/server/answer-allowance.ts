@@ -14,7 +14,7 @@ const tcpOctetsMax = 65_535;
  * Applies the size limit and the rate limit to the current response. Both are relaxed over TCP and with a valid cookie,
  * because the source address then cannot be spoofed.
  */
-export class AnswerAllowance {
+export class ResponseLimits {
   overTcp = false;
   cookieVerdict: CookieVerdict = "none";
   rateLimit: RateLimit | undefined;

@@ -92,39 +92,39 @@ test("returns the ZONEVERSION and EXPIRE options on request (RFC 9660, RFC 7314)
     { code: 19, octets: new Uint8Array() },
     { code: 9, octets: new Uint8Array() },
   ];
-  const told = (name: string, type: string): Record<number, Uint8Array> =>
+  const optionsOf = (name: string, type: string): Record<number, Uint8Array> =>
     Object.fromEntries(
       ask(authority, question(name, type, { edns: { ...plainEdns, options } })).edns!.options.map(
         ({ code, octets }) => [code, octets],
       ),
     );
-  assert.deepEqual(told("p.test", "SOA"), { 9: hex("00015180"), 19: hex("0200 00000007") });
-  assert.deepEqual(told("nx.p.test", "A"), { 19: hex("0200 00000007") });
-  assert.deepEqual(told("www.example.org", "A"), { 15: hex("0014") });
+  assert.deepEqual(optionsOf("p.test", "SOA"), { 9: hex("00015180"), 19: hex("0200 00000007") });
+  assert.deepEqual(optionsOf("nx.p.test", "A"), { 19: hex("0200 00000007") });
+  assert.deepEqual(optionsOf("www.example.org", "A"), { 15: hex("0014") });
 });
 
 test("rate limits similar responses, except with a valid cookie, over TCP or through answerExempt", () => {
   const rateLimit = RateLimit.create({ perSecond: 5, errorsPerSecond: 2, slip: 2, seed: 1 });
   const authority = authorityOf([caseZoneText], { rateLimit });
-  const fates = (message: Uint8Array, count: number): string =>
+  const outcomes = (message: Uint8Array, count: number): string =>
     Array.from({ length: count }, () => {
       const answer = exchange(authority, message);
       return answer === undefined ? "-" : parseMessage(answer).truncated ? "t" : "a";
     }).join("");
-  assert.equal(fates(question("www.p.test", "A"), 9), "aaaaa-t-t");
-  assert.equal(fates(question("nx1.p.test", "A"), 3) + fates(question("nx2.p.test", "A"), 4), "aaa" + "aa-t");
-  assert.equal(fates(question("www.p.test", "MX"), 6), "aaaaa-");
+  assert.equal(outcomes(question("www.p.test", "A"), 9), "aaaaa-t-t");
+  assert.equal(outcomes(question("nx1.p.test", "A"), 3) + outcomes(question("nx2.p.test", "A"), 4), "aaa" + "aa-t");
+  assert.equal(outcomes(question("www.p.test", "MX"), 6), "aaaaa-");
   assert.equal(
-    fates(question("x.sub.p.test", "A"), 3) + fates(question("y.sub.p.test", "A"), 3),
+    outcomes(question("x.sub.p.test", "A"), 3) + outcomes(question("y.sub.p.test", "A"), 3),
     "aaa" + "aa-",
   );
   assert.equal(
-    fates(question("q1.wild.p.test", "A"), 3) + fates(question("q2.wild.p.test", "A"), 3),
+    outcomes(question("q1.wild.p.test", "A"), 3) + outcomes(question("q2.wild.p.test", "A"), 3),
     "aaa" + "aa-",
   );
-  assert.equal(fates(question("www.example.org", "A"), 3), "aa-");
+  assert.equal(outcomes(question("www.example.org", "A"), 3), "aa-");
   const cookie = cookieOf(ask(authority, withOptions({ code: 10, octets: clientCookie }), "tcp"));
-  assert.equal(fates(withOptions({ code: 10, octets: cookie }), 9), "aaaaaaaaa");
+  assert.equal(outcomes(withOptions({ code: 10, octets: cookie }), 9), "aaaaaaaaa");
   assert.equal(ask(authority, question("www.p.test", "A"), "tcp").answers.length, 2);
   const output = new Uint8Array(512);
   const message = question("www.p.test", "A");

@@ -9,14 +9,14 @@ import type { GeoState } from "../geo/geo-state.ts";
 import { headerOctets, rcode } from "../message/header.ts";
 import type { ZoneSigner } from "../zone/zone-signer.ts";
 import { ZoneView } from "../zone/zone-view.ts";
-import { AnswerAllowance, isFromZone, udpOctetsMin } from "./answer-allowance.ts";
+import { ResponseLimits, isFromZone, udpOctetsMin } from "./answer-allowance.ts";
 import { counter, counterSlot, countTag, typeCounter } from "./answer-counters.ts";
 import { AnswerSigning } from "./answer-signing.ts";
 import { ChaosZone } from "./chaos-zone.ts";
 import { CookieSecrets } from "./cookie-secrets.ts";
 import { FastRandom } from "./fast-random.ts";
 import { Lookup } from "./lookup.ts";
-import { MessageDecision, notHere, type MainThread } from "./message-decision.ts";
+import { MessageDecision, notHandled, type MainThread } from "./message-decision.ts";
 import { extendedError, OptRecord, type OptContext } from "./opt-record.ts";
 import { PublicationLease } from "./publication-lease.ts";
 import { Query } from "./query.ts";
@@ -40,7 +40,7 @@ export interface AnswerCoreOptions {
   readonly main?: MainThread;
 }
 
-const nobody: DatagramClient = {
+const placeholderClient: DatagramClient = {
   address: "",
   port: 0,
   transport: "udp",
@@ -71,7 +71,7 @@ export class AnswerCore {
   readonly #lookup: Lookup;
   readonly #opt: OptRecord;
   readonly #optContext: OptContext;
-  readonly #allowance: AnswerAllowance;
+  readonly #limits: ResponseLimits;
   readonly #signing: AnswerSigning;
   readonly #decision: MessageDecision;
   /** The served generation of each zone, by origin. Buffers lose their identity when they are sent to a thread. */
@@ -80,13 +80,13 @@ export class AnswerCore {
   constructor(shared: SharedAuthority, options: AnswerCoreOptions) {
     const { seed, settings } = shared;
     const { clock, random } = options;
-    const draws = new FastRandom(random);
+    const fastRandom = new FastRandom(random);
     this.#main = options.main;
     this.#counters = counterSlot(shared.counters, options.slot);
     this.#zones = new ZoneIndex(seed);
     this.#query = new Query(seed, settings);
-    this.#order = new RecordOrder(draws);
-    this.#response = new Response(draws, this.#order);
+    this.#order = new RecordOrder(fastRandom);
+    this.#response = new Response(fastRandom, this.#order);
     const { cookies, lease } = shared;
     this.#lookup = new Lookup({
       zones: this.#zones,
@@ -112,15 +112,15 @@ export class AnswerCore {
       scope: 0,
       zone: undefined,
       overTcp: false,
-      client: nobody,
+      client: placeholderClient,
     };
-    this.#allowance = new AnswerAllowance(settings, { cookie, clock });
+    this.#limits = new ResponseLimits(settings, { cookie, clock });
     const parts = {
       query: this.#query,
       response: this.#response,
       lookup: this.#lookup,
       zones: this.#zones,
-      allowance: this.#allowance,
+      limits: this.#limits,
     };
     this.#signing = new AnswerSigning(parts, seed);
     this.#decision = new MessageDecision({
@@ -144,10 +144,10 @@ export class AnswerCore {
         this.#counters[counter.dropped]!++;
         return 0;
       }
-      this.#allowance.begin(client);
-      if (!this.#allowance.overTcp && this.#query.openPlain(input, offset, length)) {
+      this.#limits.begin(client);
+      if (!this.#limits.overTcp && this.#query.openPlain(input, offset, length)) {
         const code = this.#decidePlain(client, output);
-        if (code !== notHere) return this.#complete(client, code);
+        if (code !== notHandled) return this.#complete(client, code);
       }
       this.#query.open(input, offset, length);
       return this.#answer(client, output, this.#main === undefined || this.#main.defers);
@@ -156,13 +156,13 @@ export class AnswerCore {
     this.answerExempt = (input, offset, length, client, output) => {
       if (length < headerOctets || (input[offset + 2]! & 0x80) !== 0 || output.length < udpOctetsMin)
         return 0;
-      const allowance = this.#allowance;
-      allowance.begin(client);
+      const limits = this.#limits;
+      limits.begin(client);
       this.#query.open(input, offset, length);
-      const limit = allowance.rateLimit;
-      allowance.rateLimit = undefined;
+      const limit = limits.rateLimit;
+      limits.rateLimit = undefined;
       const answered = this.#answer(client, output, false);
-      allowance.rateLimit = limit;
+      limits.rateLimit = limit;
       return answered;
     };
   }
@@ -191,7 +191,7 @@ export class AnswerCore {
       this.setZone(view);
       this.#generations.set(origin, generation);
     }
-    this.#allowance.rateLimit = rateLimit === undefined ? undefined : new RateLimit(rateLimit);
+    this.#limits.rateLimit = rateLimit === undefined ? undefined : new RateLimit(rateLimit);
     this.#opt.tcpIdleMs = settings.tcpIdleMs;
     if (geo !== undefined) this.#order.setGeo(geo);
   }
@@ -219,15 +219,15 @@ export class AnswerCore {
 
   // oxlint-disable-next-line max-params -- allocates nothing
   #answer(client: DatagramClient, output: Uint8Array, defers: boolean): number {
-    const code = this.#decideOnce(client, output, defers);
-    return code === notHere ? deferred : this.#complete(client, code);
+    const code = this.#decideConsistently(client, output, defers);
+    return code === notHandled ? deferred : this.#complete(client, code);
   }
 
   /** Finishes a response with rcode `code`: truncation, rate limiting, OPT record, counters and header. */
   #complete(client: DatagramClient, code: number): number {
     const query = this.#query;
     const response = this.#response;
-    const { cookieVerdict, overTcp } = this.#allowance;
+    const { cookieVerdict, overTcp } = this.#limits;
     if (cookieVerdict !== "none")
       this.#counters[cookieVerdict === "valid" ? counter.cookiesValid : counter.cookiesBad]!++;
     response.rcode = code;
@@ -240,12 +240,12 @@ export class AnswerCore {
         response.rcode = rcode.servFail;
       }
     }
-    const verdict = this.#allowance.limit(client, code, this.#lookup);
+    const verdict = this.#limits.limit(client, code, this.#lookup);
     if (verdict === rateVerdict.drop) return 0;
     if (verdict === rateVerdict.slip) response.truncate();
     if (query.hasOpt) this.#writeOpt(client, code);
     if (code === rcode.notAuth && query.signatureAt >= 0) {
-      response.limit = this.#allowance.octetsMax(query, response.output.length);
+      response.limit = this.#limits.octetsMax(query, response.output.length);
       writeUnknownKey(query, response);
     }
     this.#counters[counter.queries]!++;
@@ -263,29 +263,29 @@ export class AnswerCore {
     const query = this.#query;
     const response = this.#response;
     const lookup = this.#lookup;
-    const allowance = this.#allowance;
-    const view = this.#zones.deepest(query.name, query.type);
-    if (view === undefined) return notHere;
+    const limits = this.#limits;
+    const view = this.#zones.closestZone(query.name, query.type);
+    if (view === undefined) return notHandled;
     lookup.begin();
     response.begin(output);
     response.writeQuestion(query);
     this.#opt.extendedError = extendedError.none;
-    allowance.verifyCookie(query, client);
-    if (allowance.isCookieRefused) return notHere;
-    response.limit = allowance.octetsMax(query, output.length) - this.#opt.sizeFor(query, false);
+    limits.verifyCookie(query, client);
+    if (limits.isCookieRefused) return notHandled;
+    response.limit = limits.octetsMax(query, output.length) - this.#opt.sizeFor(query, false);
     this.#order.begin(query, client);
     try {
-      if (!lookup.run(view, query, false)) return notHere;
+      if (!lookup.run(view, query, false)) return notHandled;
       if (query.dnssecOk) this.#signing.sign(client);
     } catch {
-      return notHere;
+      return notHandled;
     }
-    return lookup.read.isCurrent ? response.rcode : notHere;
+    return lookup.read.isCurrent ? response.rcode : notHandled;
   }
 
   /** Retries until the reads are consistent, so that no response mixes two versions of a zone. */
   // oxlint-disable-next-line max-params -- allocates nothing
-  #decideOnce(client: DatagramClient, output: Uint8Array, defers: boolean): number {
+  #decideConsistently(client: DatagramClient, output: Uint8Array, defers: boolean): number {
     const query = this.#query;
     const lookup = this.#lookup;
     for (let tries = 0; tries < triesMax; tries++) {
@@ -312,7 +312,7 @@ export class AnswerCore {
     const context = this.#optContext;
     context.extendedRcode = code >>> 4;
     context.isBadVersion = code === rcode.badVers;
-    context.overTcp = this.#allowance.overTcp;
+    context.overTcp = this.#limits.overTcp;
     context.client = client;
     context.scope = this.#order.scope;
     context.zone = isFromZone(code) ? this.#lookup.read.first : undefined;

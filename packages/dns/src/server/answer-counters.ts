@@ -54,8 +54,8 @@ const countedTypes: readonly (readonly [number, string])[] = [
   [255, "ANY"],
 ];
 /** The counter index of each type below 256. */
-const typePlaces = new Uint8Array(256).fill(counter.types);
-countedTypes.forEach(([type], index) => (typePlaces[type] = counter.types + 1 + index));
+const typeIndexes = new Uint8Array(256).fill(counter.types);
+countedTypes.forEach(([type], index) => (typeIndexes[type] = counter.types + 1 + index));
 const rcodeCount = 32;
 
 /** Memory for the counters of all threads. */
@@ -70,7 +70,7 @@ export function counterSlot(memory: SharedArrayBuffer, slot: number): Float64Arr
 
 /** Returns the counter index for a QTYPE. */
 export function typeCounter(type: number): number {
-  return type < 256 ? typePlaces[type]! : counter.types;
+  return type < 256 ? typeIndexes[type]! : counter.types;
 }
 
 /** Counts a weighted response under the `geoTagId` of the selected group. */

@@ -5,7 +5,7 @@ import { LookupName } from "../name/lookup-name.ts";
 import { foldNameText, type Name } from "../name/name.ts";
 import type { SigningContext, ZoneSigner } from "../zone/zone-signer.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
-import type { AnswerAllowance } from "./answer-allowance.ts";
+import type { ResponseLimits } from "./answer-allowance.ts";
 import type { Lookup } from "./lookup.ts";
 import type { Query } from "./query.ts";
 import { rateVerdict } from "./rate-limit.ts";
@@ -18,7 +18,7 @@ export interface AnswerSigningParts {
   readonly response: Response;
   readonly lookup: Lookup;
   readonly zones: ZoneIndex;
-  readonly allowance: AnswerAllowance;
+  readonly limits: ResponseLimits;
 }
 
 /** Holds this thread's zone signers, and runs the signing step of a response. */
@@ -64,10 +64,10 @@ export class AnswerSigning {
    * signing budget of other clients.
    */
   sign(client: DatagramClient): void {
-    const { query, response, lookup, allowance } = this.#parts;
+    const { query, response, lookup, limits } = this.#parts;
     const { read } = lookup;
     const { signer } = read;
-    if (signer === undefined || allowance.limit(client, response.rcode, lookup) !== rateVerdict.pass) return;
+    if (signer === undefined || limits.limit(client, response.rcode, lookup) !== rateVerdict.pass) return;
     response.signed = true;
     // A partial RRset cannot be signed.
     response.partial = false;
@@ -75,13 +75,13 @@ export class AnswerSigning {
     const context = this.#context;
     context.type = query.type;
     context.compactOk = query.compactOk;
-    context.overTcp = allowance.overTcp;
+    context.overTcp = limits.overTcp;
     signer.sign(response, context);
-    read.signerBeside(signer)?.sign(response, context);
+    read.signerOfOtherKind(signer)?.sign(response, context);
   }
 
   #signerOf(owner: Name, type: number): ZoneSigner | undefined {
     this.#ownerName.set(owner);
-    return this.#parts.zones.deepest(this.#ownerName, type)?.signer;
+    return this.#parts.zones.closestZone(this.#ownerName, type)?.signer;
   }
 }

@@ -147,7 +147,7 @@ export class Authority {
         get defers() {
           return isDeferring();
         },
-        notify: (query, client) => this.#takeNotify(query, client),
+        notify: (query, client) => this.#handleNotify(query, client),
       },
     });
     this.answer = this.#core.answer;
@@ -261,7 +261,7 @@ export class Authority {
     };
   }
 
-  #takeNotify(query: Query, client: DatagramClient): number {
+  #handleNotify(query: Query, client: DatagramClient): number {
     const message = query.input.subarray(query.start, query.end);
     const { zone, soa } = readNotifySoa(message, query.answerCount > 0 ? query.answersAt - query.start : -1);
     // Accept a NOTIFY for a zone's `_localtargets` view even if this cluster has no such view yet, as during startup.

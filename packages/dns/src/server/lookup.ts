@@ -12,7 +12,7 @@ import {
 import type { LookupName } from "../name/lookup-name.ts";
 import { targetsAt } from "../zone/content-reader.ts";
 import { questionNameAt } from "../zone/owner-pointer.ts";
-import { isHidden, topmostBreak } from "../zone/zone-break.ts";
+import { isHidden, topmostCutOrDname } from "../zone/zone-break.ts";
 import {
   content as contentWord,
   contentFlag,
@@ -32,7 +32,7 @@ import type { Query } from "./query.ts";
 import { responseClass } from "./rate-limit.ts";
 import type { Response, Section } from "./response.ts";
 import type { ZoneIndex } from "./zone-index.ts";
-import { ZonesRead } from "./zones-read.ts";
+import { ZoneReadSet } from "./zones-read.ts";
 
 /** Wildcards never match names with this prefix, because they report a cluster's own addresses. */
 const localTargets = Uint8Array.from("localtargets-", (character) => character.charCodeAt(0));
@@ -49,7 +49,7 @@ const viewLabel = Uint8Array.from(viewLabelText, (character) => character.charCo
  */
 export class Lookup {
   /** The zones that the current response was read from. */
-  readonly read: ZonesRead = new ZonesRead();
+  readonly read: ZoneReadSet = new ZoneReadSet();
   readonly #zones: ZoneIndex;
   readonly #response: Response;
   readonly #chain: AliasChain;
@@ -104,13 +104,13 @@ export class Lookup {
     this.limitHash = query.name.hashes[0]!;
     this.read.enter(view);
     if (!view.ready) return false;
-    if (isVouchedFor(query.name) && this.#lease?.isOver === true) return false;
+    if (needsLease(query.name) && this.#lease?.isOver === true) return false;
     response.authoritative = true;
     let current: ZoneView | undefined = view;
     while (this.#step(current)) {
       response.outcome = "elsewhere";
       response.nameAt = chain.nameAt;
-      current = this.#zones.deepest(chain.name, this.#type);
+      current = this.#zones.closestZone(chain.name, this.#type);
       if (current === undefined) break;
       this.read.enter(current);
       if (!current.ready) break;
@@ -135,7 +135,7 @@ export class Lookup {
         node = 0;
         encloser = words[encloser + nodeWord.parent]!;
       }
-      const top = topmostBreak(words, encloser, node);
+      const top = topmostCutOrDname(words, encloser, node);
       if (top !== 0) {
         if ((words[top + nodeWord.info]! & nodeFlag.cut) === 0) return this.#dnames.follow(view, top, type);
         // The parent is authoritative for the DS RRset at a cut (RFC 4035 §3.1.4.1). Anything else gets a referral.
@@ -167,7 +167,7 @@ export class Lookup {
    * Whether the resolver should query an alias target separately. If its RRset depends on the client subnet, the scope
    * of the response would also apply to the alias. RFC 7871 §7.2.1 advises leaving such chains to the resolver.
    */
-  #isForOthers(words: Int32Array, set: number): boolean {
+  #needsSeparateQuery(words: Int32Array, set: number): boolean {
     return this.#bySubnet && !this.#chain.isAtQuestion && (words[set]! & setFlag.geo) !== 0;
   }
 
@@ -177,13 +177,13 @@ export class Lookup {
   }
 
   #answer(view: ZoneView, set: number): false {
-    if (this.#isForOthers(view.words, set)) {
+    if (this.#needsSeparateQuery(view.words, set)) {
       this.#response.outcome = "elsewhere";
       return false;
     }
     const base = this.#write(view, set, "answer");
     if (base < 0) {
-      if (this.#isPartOfUse(view.words, set)) this.#response.writePart(view, set);
+      if (this.#allowsPartialAnswer(view.words, set)) this.#response.writePart(view, set);
       return false;
     }
     const { written } = this.#response;
@@ -196,7 +196,7 @@ export class Lookup {
    * Whether to send the part of an RRset that fits. k8gb queries `localtargets-` names without EDNS, never retries over
    * TCP, and treats a truncated answer as complete.
    */
-  #isPartOfUse(words: Int32Array, set: number): boolean {
+  #allowsPartialAnswer(words: Int32Array, set: number): boolean {
     const type = words[set]! & 0xffff;
     const isAddress = (type === typeA || type === typeAaaa) && (words[set]! & tailored) === 0;
     return isAddress && !this.#overTcp && this.#chain.isAtQuestion && isLocalTargets(this.#chain.name);
@@ -281,7 +281,7 @@ function isRedirected(type: number): boolean {
 /**
  * Whether a name is answered only while the publication lease is held: `localtargets-*` and the apex of a view zone.
  */
-function isVouchedFor(name: LookupName): boolean {
+function needsLease(name: LookupName): boolean {
   return isLocalTargets(name) || isViewApex(name);
 }
 

@@ -18,7 +18,7 @@ import type { Query } from "./query.ts";
 import type { RecordOrder } from "./record-order.ts";
 
 /** Returned instead of an rcode for a message that must be handled elsewhere. */
-export const notHere = -1;
+export const notHandled = -1;
 
 /** Hooks that only the main thread, which owns the zones, provides. */
 export interface MainThread {
@@ -56,31 +56,31 @@ export class MessageDecision {
 
   /** @param defers whether to return `notHandled` for UPDATE, transfers and TSIG-signed messages */
   decide(client: DatagramClient, defers: boolean): number {
-    const { query, response, opt, allowance } = this.#parts;
+    const { query, response, opt, limits } = this.#parts;
     opt.extendedError = extendedError.none;
     this.#parts.order.scope = 0;
-    const asked = (query.input[query.start + 2]! >>> 3) & 15;
+    const requestOpcode = (query.input[query.start + 2]! >>> 3) & 15;
     const questions = query.count(4);
     const readable = query.readQuestion() === "ok";
     if (query.hasQuestion) response.writeQuestion(query);
     // RFC 9619: a QUERY has one question.
     const parsed = readable && questions <= 1 && query.readSections() === "ok";
-    allowance.verifyCookie(query, client);
+    limits.verifyCookie(query, client);
     response.limit =
-      allowance.octetsMax(query, response.output.length) - opt.sizeFor(query, allowance.overTcp);
-    if (asked !== opcode.query && asked !== opcode.notify && asked !== opcode.update)
+      limits.octetsMax(query, response.output.length) - opt.sizeFor(query, limits.overTcp);
+    if (requestOpcode !== opcode.query && requestOpcode !== opcode.notify && requestOpcode !== opcode.update)
       return this.#notSupported();
     if (!parsed) return rcode.formErr;
-    if (defers && (asked === opcode.update || query.signatureAt >= 0)) return notHere;
+    if (defers && (requestOpcode === opcode.update || query.signatureAt >= 0)) return notHandled;
     if (query.version > 0) return rcode.badVers;
     if (query.signatureAt >= 0) return rcode.notAuth;
-    if (asked === opcode.update) return this.#prohibited();
+    if (requestOpcode === opcode.update) return this.#prohibited();
     if (questions === 0) {
       // RFC 7873 §5.4: a query without a question only requests a server cookie.
-      return asked === opcode.query && query.cookieAt >= 0 && opt.hasCookies ? rcode.noError : rcode.formErr;
+      return requestOpcode === opcode.query && query.cookieAt >= 0 && opt.hasCookies ? rcode.noError : rcode.formErr;
     }
-    if (asked === opcode.notify) return this.#takeNotify(client);
-    if (allowance.isCookieRefused) return rcode.badCookie;
+    if (requestOpcode === opcode.notify) return this.#handleNotify(client);
+    if (limits.isCookieRefused) return rcode.badCookie;
     if (query.class === classChaos)
       return this.#parts.chaos.answer(query, response) ? rcode.noError : rcode.refused;
     if (query.class !== classIn && query.class !== classAny) return rcode.refused;
@@ -88,16 +88,16 @@ export class MessageDecision {
   }
 
   #answerQuestion(client: DatagramClient, defers: boolean): number {
-    const { query, response, lookup, zones, order, opt, signing, allowance } = this.#parts;
+    const { query, response, lookup, zones, order, opt, signing, limits } = this.#parts;
     if (query.type >= typeMetaMin && query.type < typeAny) return this.#answerMetaType(defers);
     if (query.type === typeOpt) return this.#invalidType();
-    const view = zones.deepest(query.name, query.type);
+    const view = zones.closestZone(query.name, query.type);
     if (view === undefined) {
       opt.extendedError = extendedError.notAuthoritative;
       return rcode.refused;
     }
     order.begin(query, client);
-    if (!lookup.run(view, query, allowance.overTcp)) {
+    if (!lookup.run(view, query, limits.overTcp)) {
       opt.extendedError = extendedError.notReady;
       return rcode.servFail;
     }
@@ -110,16 +110,16 @@ export class MessageDecision {
   #answerMetaType(defers: boolean): number {
     const { type } = this.#parts.query;
     if (type === typeNxname || type === typeTsig) return this.#invalidType();
-    if (type === typeIxfr) return defers ? notHere : this.#prohibited();
-    if (type === typeAxfr && this.#parts.allowance.overTcp) return defers ? notHere : this.#prohibited();
+    if (type === typeIxfr) return defers ? notHandled : this.#prohibited();
+    if (type === typeAxfr && this.#parts.limits.overTcp) return defers ? notHandled : this.#prohibited();
     return this.#notSupported();
   }
 
-  #takeNotify(client: DatagramClient): number {
+  #handleNotify(client: DatagramClient): number {
     const { query, response, main, counters } = this.#parts;
     if (query.class !== classIn) return rcode.refused;
     if (query.type !== typeSoa) return rcode.notImp;
-    if (main === undefined) return notHere;
+    if (main === undefined) return notHandled;
     const code = main.notify(query, client);
     response.authoritative = code === rcode.noError;
     if (code === rcode.noError) counters[counter.notifies]!++;

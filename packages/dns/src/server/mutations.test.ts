@@ -57,23 +57,23 @@ test(`${packets} mutated packets (seed ${seed}): every response is well-formed, 
     const packet = mutate(corpus, integer);
     const transport = integer(4) === 0 ? "tcp" : "udp";
     const octets = exchange(authority, packet, { transport });
-    const told = (): string => `packet ${index}: ${Buffer.from(packet).toString("hex")}`;
+    const context = (): string => `packet ${index}: ${Buffer.from(packet).toString("hex")}`;
     if (octets === undefined) {
-      assert.ok(packet.length < 12 || (packet[2]! & 0x80) !== 0, `no response to ${told()}`);
+      assert.ok(packet.length < 12 || (packet[2]! & 0x80) !== 0, `no response to ${context()}`);
       continue;
     }
-    assert.ok(transport === "tcp" || octets.length <= 1232, told());
-    const reply = parse(octets, told);
-    assert.ok(reply.response && !reply.recursionAvailable && !reply.authenticData, told());
-    assert.equal(reply.id, (packet[0]! << 8) | packet[1]!, told());
+    assert.ok(transport === "tcp" || octets.length <= 1232, context());
+    const reply = parse(octets, context);
+    assert.ok(reply.response && !reply.recursionAvailable && !reply.authenticData, context());
+    assert.equal(reply.id, (packet[0]! << 8) | packet[1]!, context());
     if (reply.questions.length > 0) {
       const length = octets.indexOf(0, 12) + 5 - 12;
       assert.ok(
         octets.subarray(12, 12 + length).every((octet, at) => octet === packet[12 + at]),
-        told(),
+        context(),
       );
     }
-    assert.notEqual(reply.rcode, 2, told());
+    assert.notEqual(reply.rcode, 2, context());
   }
   assert.equal(authority.counters.faults, 0);
   assert.equal(describe(exchange(authority, question("www.p.test", "AAAA"))), before);
@@ -92,10 +92,10 @@ test("parseMessage returns a message or throws DnsError for mutated responses", 
   }
 });
 
-function parse(octets: Uint8Array, told: () => string): ReturnType<typeof parseMessage> {
+function parse(octets: Uint8Array, context: () => string): ReturnType<typeof parseMessage> {
   try {
     return parseMessage(octets);
   } catch (error) {
-    throw new Error(`malformed answer ${Buffer.from(octets).toString("hex")} to ${told()}`, { cause: error });
+    throw new Error(`malformed answer ${Buffer.from(octets).toString("hex")} to ${context()}`, { cause: error });
   }
 }

@@ -54,8 +54,8 @@ test(`the fast path and the general path give identical responses (seed ${seed})
       plain.answer(message, 0, message.length, client, outputs[0]),
       general.answerExempt(message, 0, message.length, client, outputs[1]),
     ];
-    const told = `question ${index}: ${Buffer.from(message).toString("hex")}`;
-    assert.deepEqual(outputs[0].subarray(0, length), outputs[1].subarray(0, expected), told);
+    const context = `question ${index}: ${Buffer.from(message).toString("hex")}`;
+    assert.deepEqual(outputs[0].subarray(0, length), outputs[1].subarray(0, expected), context);
     if (length > message.length) answered++;
   }
   assert.ok(answered > questions / 4);

@@ -29,11 +29,11 @@ test("localtargets names get SERVFAIL after the lease expires, and other names a
   assert.deepEqual(rcodes(), held);
   nowMs += 1;
   assert.deepEqual(rcodes(), [0, 2, 2, 2, 2, 3]);
-  const told = parseMessage(
+  const response = parseMessage(
     exchange(authority, question("localtargets-www.p.test", "A", { edns: plainEdns }))!,
   );
   assert.deepEqual(
-    told.edns?.options.filter(({ code }) => code === 15).map(({ octets }) => octets[1]),
+    response.edns?.options.filter(({ code }) => code === 15).map(({ octets }) => octets[1]),
     [14],
     "the extended error is Not Ready (RFC 8914)",
   );

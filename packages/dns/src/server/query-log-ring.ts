@@ -10,7 +10,7 @@ export interface SharedQueryLogRing {
 }
 
 /** A recorded query and its result. */
-export interface QueryNote {
+export interface QueryLogEntry {
   readonly timeMs: number;
   readonly transport: DatagramClient["transport"];
   readonly client: Uint8Array;
@@ -90,10 +90,10 @@ export class QueryLogRing {
       this.#octets[at + 16] = transports.indexOf(client.transport);
       this.#octets[at + 17] = client.octetCount;
       this.#octets.set(client.octets, at + 20);
-      const noted = questionEnd(input, offset, offset + length) - offset;
-      view.setUint16(at + 18, noted);
-      view.setUint16(at + 36, answered > 0 ? rcodeOf(output, noted) : 0);
-      for (let index = 0; index < noted; index++) {
+      const copiedLength = questionEnd(input, offset, offset + length) - offset;
+      view.setUint16(at + 18, copiedLength);
+      view.setUint16(at + 36, answered > 0 ? rcodeOf(output, copiedLength) : 0);
+      for (let index = 0; index < copiedLength; index++) {
         this.#octets[at + fixedOctets + index] = input[offset + index]!;
       }
       Atomics.add(this.#counters, 0, 1);
@@ -102,14 +102,14 @@ export class QueryLogRing {
   }
 
   /** Removes and returns the oldest entry. */
-  take(): QueryNote | undefined {
+  take(): QueryLogEntry | undefined {
     const counters = this.#counters;
     const read = Atomics.load(counters, 1);
     if (read === Atomics.load(counters, 0)) return undefined;
     const at = slotAt(read);
     const view = this.#view;
     const message = this.#octets.slice(at + fixedOctets, at + fixedOctets + view.getUint16(at + 18));
-    const note: QueryNote = {
+    const entry: QueryLogEntry = {
       timeMs: view.getFloat64(at),
       answerOctets: view.getInt32(at + 8),
       port: view.getUint16(at + 12),
@@ -121,7 +121,7 @@ export class QueryLogRing {
       question: message.subarray(headerOctets),
     };
     Atomics.add(counters, 1, 1);
-    return note;
+    return entry;
   }
 
   /** Returns the offset of the next free slot, or -1 if the ring is full. */

@@ -39,19 +39,19 @@ test("logs the client, question and result of a query", async () => {
   ask(question("nx.p.test", "TYPE65280"));
   ask(question("www.p.test", "A", { response: true }));
   await sim.run({ untilMs: 500 });
-  const told = lines.map((line) => JSON.parse(line) as Record<string, unknown>);
+  const entries = lines.map((line) => JSON.parse(line) as Record<string, unknown>);
   assert.deepEqual(
-    told.map(({ name, type, rcode, flags }) => [name, type, rcode, (flags as string[]).includes("aa")]),
+    entries.map(({ name, type, rcode, flags }) => [name, type, rcode, (flags as string[]).includes("aa")]),
     [
       ["www.p.test.", "A", "NOERROR", true],
       ["nx.p.test.", "TYPE65280", "NXDOMAIN", true],
       ["www.p.test.", "A", "SILENCE", false],
     ],
   );
-  assert.equal(told[0]!["client"], "192.0.2.7");
-  assert.equal(told[0]!["port"], 4321);
-  assert.equal(told[0]!["transport"], "udp");
-  assert.match(String(told[0]!["time"]), /^\d{4}-\d\d-\d\dT/);
+  assert.equal(entries[0]!["client"], "192.0.2.7");
+  assert.equal(entries[0]!["port"], 4321);
+  assert.equal(entries[0]!["transport"], "udp");
+  assert.match(String(entries[0]!["time"]), /^\d{4}-\d\d-\d\dT/);
 });
 
 test("logs the extended rcode", async () => {
@@ -150,9 +150,9 @@ test("another thread can write to a ring through its shared memory", () => {
   const client = new ReusedClient("tls", { address: "2001:db8::1", port: 9 });
   const message = question("www.p.test", "A");
   answer(message, 0, message.length, client, new Uint8Array(512));
-  const note = ring.take();
+  const entry = ring.take();
   assert.deepEqual(
-    [note?.timeMs, note?.transport, note?.client.length, note?.port, note?.answerOctets],
+    [entry?.timeMs, entry?.transport, entry?.client.length, entry?.port, entry?.answerOctets],
     [1_000, "tls", 16, 9, -1],
   );
   assert.equal(ring.take(), undefined);

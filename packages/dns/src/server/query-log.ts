@@ -1,7 +1,7 @@
 import { ipv4ToText, ipv6ToText, type AnswerDatagram, type Runtime } from "@meridian/runtime";
 import { rcodeToText, typeToText } from "../message/codes.ts";
 import { nameToAbsoluteText } from "../name/name.ts";
-import { QueryLogRing, type QueryNote } from "./query-log-ring.ts";
+import { QueryLogRing, type QueryLogEntry } from "./query-log-ring.ts";
 
 /** The destination, format and sampling rate of a `QueryLog`. */
 export interface QueryLogOptions {
@@ -93,9 +93,9 @@ export class QueryLog implements AsyncDisposable {
     const lines: string[] = [];
     for (const ring of this.#rings) {
       while (lines.length < linesMax) {
-        const note = ring.take();
-        if (note === undefined) break;
-        lines.push(this.#options.format === "text" ? noteToText(note) : noteToJson(note));
+        const entry = ring.take();
+        if (entry === undefined) break;
+        lines.push(this.#options.format === "text" ? entryToText(entry) : entryToJson(entry));
       }
     }
     if (lines.length === 0) return false;
@@ -111,7 +111,7 @@ export class QueryLog implements AsyncDisposable {
   }
 }
 
-interface NoteFields {
+interface EntryFields {
   readonly time: string;
   readonly client: string;
   readonly name: string;
@@ -130,47 +130,47 @@ const classNames = new Map([
 ]);
 const opcodeNames = ["QUERY", "IQUERY", "STATUS", "OPCODE3", "NOTIFY", "UPDATE"];
 
-function noteToJson(note: QueryNote): string {
-  const { time, client, name, type, class: className, outcome, flags } = fieldsOf(note);
+function entryToJson(entry: QueryLogEntry): string {
+  const { time, client, name, type, class: className, outcome, flags } = fieldsOf(entry);
   return JSON.stringify({
     time,
-    transport: note.transport,
+    transport: entry.transport,
     client,
-    port: note.port,
-    opcode: opcodeOf(note),
+    port: entry.port,
+    opcode: opcodeOf(entry),
     name,
     type,
     class: className,
     rcode: outcome,
     flags,
-    octets: Math.max(0, note.answerOctets),
+    octets: Math.max(0, entry.answerOctets),
   });
 }
 
-function noteToText(note: QueryNote): string {
-  const fields = fieldsOf(note);
-  const who = `${note.transport} ${fields.client}#${note.port} ${opcodeOf(note)}`;
+function entryToText(entry: QueryLogEntry): string {
+  const fields = fieldsOf(entry);
+  const who = `${entry.transport} ${fields.client}#${entry.port} ${opcodeOf(entry)}`;
   const what = `${fields.name} ${fields.class} ${fields.type}`;
-  return `${fields.time} ${who} ${what} ${fields.outcome} ${fields.flags.join(",") || "-"} ${Math.max(0, note.answerOctets)}`;
+  return `${fields.time} ${who} ${what} ${fields.outcome} ${fields.flags.join(",") || "-"} ${Math.max(0, entry.answerOctets)}`;
 }
 
-function opcodeOf({ asked }: QueryNote): string {
+function opcodeOf({ asked }: QueryLogEntry): string {
   const opcode = (asked[2]! >>> 3) & 15;
   return opcodeNames[opcode] ?? `OPCODE${opcode}`;
 }
 
-function fieldsOf(note: QueryNote): NoteFields {
-  const { flags, rcode, answerOctets, client } = note;
-  const asked = questionOf(note.question);
+function fieldsOf(entry: QueryLogEntry): EntryFields {
+  const { flags, rcode, answerOctets, client } = entry;
+  const asked = questionOf(entry.question);
   return {
-    time: new Date(note.timeMs).toISOString(),
+    time: new Date(entry.timeMs).toISOString(),
     client: client.length === 4 ? ipv4ToText(client) : ipv6ToText(client),
     ...asked,
     outcome: answerOctets > 0 ? rcodeToText(rcode) : answerOctets === 0 ? "SILENCE" : "DEFERRED",
     flags: [
       ...((flags & 0x0400) === 0 ? [] : ["aa"]),
       ...((flags & 0x0200) === 0 ? [] : ["tc"]),
-      ...((note.asked[2]! & 1) === 0 ? [] : ["rd"]),
+      ...((entry.asked[2]! & 1) === 0 ? [] : ["rd"]),
     ],
   };
 }

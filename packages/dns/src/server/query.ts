@@ -115,18 +115,18 @@ export class Query {
       return false;
     this.open(input, start, length);
     const at = start + headerOctets;
-    const behind = this.name.read(input, at, end, this.view);
-    if (behind < 0 || behind + 4 > end || input[behind + 2] !== 0 || input[behind + 3] !== 1) return false;
-    const type = (input[behind]! << 8) | input[behind + 1]!;
+    const nameEnd = this.name.read(input, at, end, this.view);
+    if (nameEnd < 0 || nameEnd + 4 > end || input[nameEnd + 2] !== 0 || input[nameEnd + 3] !== 1) return false;
+    const type = (input[nameEnd]! << 8) | input[nameEnd + 1]!;
     if ((type >= typeMetaMin && type <= typeAny) || type === typeOpt) return false;
     this.type = type;
     this.class = 1;
-    this.questionLength = behind + 4 - at;
-    this.answersAt = behind + 4;
+    this.questionLength = nameEnd + 4 - at;
+    this.answersAt = nameEnd + 4;
     this.answerCount = 0;
     this.hasQuestion = true;
     if (input[start + 11] === 0) return true;
-    return this.#readPlainOpt(behind + 4) && this.version === 0;
+    return this.#readPlainOpt(nameEnd + 4) && this.version === 0;
   }
 
   #change(input: Uint8Array): void {
@@ -168,12 +168,12 @@ export class Query {
     const at = this.start + headerOctets;
     this.answersAt = at;
     if (this.count(4) === 0) return "ok";
-    const behind = this.name.read(input, at, end, this.view);
-    if (behind < 0 || behind + 4 > end) return "malformed";
-    this.type = (input[behind]! << 8) | input[behind + 1]!;
-    this.class = (input[behind + 2]! << 8) | input[behind + 3]!;
-    this.questionLength = behind + 4 - at;
-    this.answersAt = behind + 4;
+    const nameEnd = this.name.read(input, at, end, this.view);
+    if (nameEnd < 0 || nameEnd + 4 > end) return "malformed";
+    this.type = (input[nameEnd]! << 8) | input[nameEnd + 1]!;
+    this.class = (input[nameEnd + 2]! << 8) | input[nameEnd + 3]!;
+    this.questionLength = nameEnd + 4 - at;
+    this.answersAt = nameEnd + 4;
     this.hasQuestion = true;
     return "ok";
   }

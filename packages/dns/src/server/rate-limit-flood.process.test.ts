@@ -198,7 +198,7 @@ for (const [name, exemptLoopback] of [
       });
       // Few enough that all responses fit in the client's receive buffer.
       const count = 150;
-      const tally = await askInTurn(server.local[0]!, count);
+      const tally = await sendBurst(server.local[0]!, count);
       const { slipped, dropped } = rateLimit.counters;
       const limited = [...slipped, ...dropped].reduce((sum, count) => sum + count, 0);
       assert.equal(tally.full + limited, count);
@@ -209,7 +209,7 @@ for (const [name, exemptLoopback] of [
   }
 
 /** Sends `count` queries, then repeats a sentinel query until it is answered, which marks the end of the responses. */
-async function askInTurn(to: Endpoint, count: number): Promise<Tally> {
+async function sendBurst(to: Endpoint, count: number): Promise<Tally> {
   const socket = createSocket("udp4");
   const tally: Tally = { full: 0, truncated: 0, silent: count };
   const ended = new Promise<void>((resolve) => {

@@ -89,7 +89,7 @@ export class RateLimit {
   readonly #options: Required<RateLimitOptions>;
   readonly #intervalMs: number;
   readonly #errorIntervalMs: number;
-  readonly #paidUntilMs: Float64Array;
+  readonly #nextArrivalMs: Float64Array;
   readonly #tags: Int32Array;
   readonly #limited: Int32Array;
   readonly #counters: Int32Array;
@@ -103,7 +103,7 @@ export class RateLimit {
     this.#options = options;
     this.#intervalMs = burstMs / options.perSecond;
     this.#errorIntervalMs = burstMs / options.errorsPerSecond;
-    this.#paidUntilMs = new Float64Array(memory, 0, accounts);
+    this.#nextArrivalMs = new Float64Array(memory, 0, accounts);
     this.#tags = new Int32Array(memory, 8 * accounts, accounts);
     this.#limited = new Int32Array(memory, 12 * accounts, accounts);
     this.#counters = new Int32Array(memory, 16 * accounts, counterWords);
@@ -134,12 +134,12 @@ export class RateLimit {
     const tag = mix(second, nameHash) | 1; // 0 marks an empty slot
     const at = this.#find(first, second, tag);
     const interval = kind === responseClass.error ? this.#errorIntervalMs : this.#intervalMs;
-    const paid = this.#paidUntilMs;
+    const nextArrival = this.#nextArrivalMs;
     // A timestamp far beyond the burst allowance was written before the clock was set back.
-    const from = paid[at]! > nowMs && paid[at]! <= nowMs + 2 * burstMs ? paid[at]! : nowMs;
+    const from = nextArrival[at]! > nowMs && nextArrival[at]! <= nowMs + 2 * burstMs ? nextArrival[at]! : nowMs;
     // Allow half an interval of slack, so that accumulated rounding errors do not limit a response.
     if (from - nowMs < burstMs - interval / 2) {
-      paid[at] = from + interval;
+      nextArrival[at] = from + interval;
       return 0;
     }
     const count = ++this.#limited[at]!;
@@ -166,9 +166,9 @@ export class RateLimit {
     const spread = second & this.#mask;
     const b = spread === a ? a ^ 1 : spread;
     if (tags[b] === tag) return b;
-    const at = this.#paidUntilMs[a]! <= this.#paidUntilMs[b]! ? a : b;
+    const at = this.#nextArrivalMs[a]! <= this.#nextArrivalMs[b]! ? a : b;
     tags[at] = tag;
-    this.#paidUntilMs[at] = 0;
+    this.#nextArrivalMs[at] = 0;
     this.#limited[at] = 0;
     return at;
   }

@@ -56,11 +56,11 @@ export class RecordOrder {
 
   /** Fills `indexes` for a set. */
   arrange(view: ZoneView, set: number): void {
-    if ((view.words[set]! & setFlag.geo) !== 0) this.#choosePlace(view, set);
+    if ((view.words[set]! & setFlag.geo) !== 0) this.#selectByLocation(view, set);
     else this.#drawOrder(view.words, set);
   }
 
-  #choosePlace(view: ZoneView, set: number): void {
+  #selectByLocation(view: ZoneView, set: number): void {
     const { words, octets } = view;
     const type = words[set]! & 0xffff;
     const tail = choiceAt(words, set);

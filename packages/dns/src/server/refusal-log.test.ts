@@ -24,7 +24,7 @@ const updateOf = (name: string): Uint8Array =>
   });
 
 /** A logger that records its warnings. */
-function keeping(): { readonly log: Logger; readonly lines: LogFields[] } {
+function recordingLogger(): { readonly log: Logger; readonly lines: LogFields[] } {
   const lines: LogFields[] = [];
   const warn = (message: string, fields: LogFields = {}): void => {
     assert.equal(message, "DNS request refused");
@@ -37,7 +37,7 @@ test("logs invalid signatures, refused transfers and refused updates with client
   const sim = new Simulation({ seed: 1 });
   const { runtime } = sim.node({ name: "server", addresses: ["10.0.0.1"] });
   const { clock } = runtime;
-  const { log, lines } = keeping();
+  const { log, lines } = recordingLogger();
   const zone = loadZone(caseZoneText);
   const authority = new Authority(runtime);
   authority.setZone(zone);
@@ -64,7 +64,7 @@ test("logs invalid signatures, refused transfers and refused updates with client
     new SignedRequest(message, { key: { ...key, name }, clock, offsetSeconds }).message;
   const forged = signed(question("p.test", "SOA"));
   forged[forged.length - 10]! ^= 1;
-  const cases: readonly (readonly [message: Uint8Array, rcode: number, told: LogFields | undefined])[] = [
+  const cases: readonly (readonly [message: Uint8Array, rcode: number, expected: LogFields | undefined])[] = [
     [forged, 9, { what: "signature", reason: "BADSIG", key: "k", zone: "p.test" }],
     [
       signed(question("P.test", "SOA"), "Strange"),
@@ -95,14 +95,14 @@ test("logs invalid signatures, refused transfers and refused updates with client
     [signed(updateOf("allowed.p.test")), 0, undefined],
     [signed(question("p.test", "SOA")), 0, undefined],
   ];
-  for (const [message, rcode, told] of cases) {
+  for (const [message, rcode, expected] of cases) {
     lines.length = 0;
     assert.equal(await sim.complete(send(message)), rcode);
-    assert.equal(lines.length, told === undefined ? 0 : 1, JSON.stringify(lines));
-    if (told === undefined) continue;
+    assert.equal(lines.length, expected === undefined ? 0 : 1, JSON.stringify(lines));
+    if (expected === undefined) continue;
     const [line = {}] = lines;
     assert.equal(line["client"], "192.0.2.200");
-    assert.deepEqual({ ...line, ...told }, line);
+    assert.deepEqual({ ...line, ...expected }, line);
     assert.ok(!JSON.stringify(line).includes(secret));
   }
 });
@@ -119,7 +119,7 @@ const refusal = (more: Partial<Refusal> = {}): Refusal => ({
 test("logs identical refusals once a minute, with a repeat count", async () => {
   const sim = new Simulation({ seed: 1 });
   const { clock } = sim.node({ name: "server", addresses: ["10.0.0.1"] }).runtime;
-  const { log, lines } = keeping();
+  const { log, lines } = recordingLogger();
   const refusals = new RefusalLog({ clock, log });
   const note = (times: number, of: Refusal, knownKey = true): void => {
     for (let time = 0; time < times; time++) refusals.note(of, knownKey);
@@ -142,7 +142,7 @@ test("logs identical refusals once a minute, with a repeat count", async () => {
 test("a flood from many clients logs 100 lines a minute, and the rest is counted", async () => {
   const sim = new Simulation({ seed: 1 });
   const { clock } = sim.node({ name: "server", addresses: ["10.0.0.1"] }).runtime;
-  const { log, lines } = keeping();
+  const { log, lines } = recordingLogger();
   const refusals = new RefusalLog({ clock, log });
   for (let index = 0; index < 100_000; index++)
     refusals.note(refusal({ client: `10.${index >>> 16}.${(index >>> 8) & 255}.${index & 255}` }), true);

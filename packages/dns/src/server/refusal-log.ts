@@ -14,16 +14,16 @@ export interface Refusal {
   readonly details?: LogFields | undefined;
 }
 
-interface Told {
+interface LoggedRefusal {
   readonly untilMs: number;
   /** Repeats suppressed since the last log line. */
   more: number;
 }
 
 /** Identical refusals are logged once per interval. */
-const quietMs = 60_000;
+const intervalMs = 60_000;
 /** Limit on log lines per interval, and on tracked entries. */
-const toldMax = 100;
+const linesMax = 100;
 
 /**
  * Logs refused requests with rate limiting: once a minute for each kind, reason, client and key, and at most 100 lines
@@ -34,7 +34,7 @@ export class RefusalLog {
   readonly #clock: Clock;
   readonly #log: Logger;
   /** By deduplication key, in the order they were logged. */
-  readonly #told = new Map<string, Told>();
+  readonly #logged = new Map<string, LoggedRefusal>();
   #others = 0;
 
   constructor({ clock, log }: { readonly clock: Clock; readonly log: Logger }) {
@@ -47,19 +47,19 @@ export class RefusalLog {
     const { details, ...fields } = refusal;
     const { what, reason, client, key } = fields;
     const nowMs = this.#clock.monotonicMs();
-    const same = [what, reason, client, knownKey ? key : ""].join(" ");
-    const told = this.#told.get(same);
-    if (told !== undefined && nowMs < told.untilMs) {
-      told.more++;
+    const dedupKey = [what, reason, client, knownKey ? key : ""].join(" ");
+    const logged = this.#logged.get(dedupKey);
+    if (logged !== undefined && nowMs < logged.untilMs) {
+      logged.more++;
       return;
     }
-    this.#told.delete(same);
+    this.#logged.delete(dedupKey);
     if (!this.#makeRoom(nowMs)) {
       this.#others++;
       return;
     }
-    this.#told.set(same, { untilMs: nowMs + quietMs, more: 0 });
-    const more = told?.more ?? 0;
+    this.#logged.set(dedupKey, { untilMs: nowMs + intervalMs, more: 0 });
+    const more = logged?.more ?? 0;
     const others = this.#others;
     this.#others = 0;
     this.#log.warn("DNS request refused", {
@@ -71,10 +71,10 @@ export class RefusalLog {
   }
 
   #makeRoom(nowMs: number): boolean {
-    for (const [same, { untilMs, more }] of this.#told) {
-      if (this.#told.size < toldMax) return true;
+    for (const [dedupKey, { untilMs, more }] of this.#logged) {
+      if (this.#logged.size < linesMax) return true;
       if (nowMs < untilMs) return false;
-      this.#told.delete(same);
+      this.#logged.delete(dedupKey);
       this.#others += more;
     }
     return true;

@@ -27,21 +27,21 @@ const key = parseTsigKey({
 });
 type Transport = "udp" | "tcp" | "tls" | "https";
 
-interface World {
+interface Fixture {
   readonly authority: Authority;
-  readonly hints: NotifyHint[];
+  readonly notifies: NotifyHint[];
   /** Sends a message unchanged and returns all responses. */
   readonly send: (message: Uint8Array, transport?: Transport) => Promise<Uint8Array[]>;
   /** Signs and sends a message, then verifies and parses its single response. */
   readonly sendSigned: (message: Uint8Array, transport?: Transport) => Promise<Message & { octets: number }>;
 }
 
-function world(options: Partial<RequestPipelineOptions> = {}): World {
-  const hints: NotifyHint[] = [];
+function createFixture(options: Partial<RequestPipelineOptions> = {}): Fixture {
+  const notifies: NotifyHint[] = [];
   const authority = new Authority({
     random: steadyRandom,
     clock: stillClock,
-    onNotify: (hint) => void hints.push(hint),
+    onNotify: (hint) => void notifies.push(hint),
   });
   authority.setZone(loadZone(caseZoneText));
   const pipeline = createRequestPipeline({
@@ -52,7 +52,7 @@ function world(options: Partial<RequestPipelineOptions> = {}): World {
     ...options,
   });
   authority.requests = pipeline;
-  const send: World["send"] = async (message, transport = "udp") => {
+  const send: Fixture["send"] = async (message, transport = "udp") => {
     const answers: Uint8Array[] = [];
     const client = new ReusedClient(transport, { address: "192.0.2.200", port: 4_000 });
     const { signal } = new AbortController();
@@ -61,7 +61,7 @@ function world(options: Partial<RequestPipelineOptions> = {}): World {
   };
   return {
     authority,
-    hints,
+    notifies,
     send,
     async sendSigned(message, transport) {
       const request = new SignedRequest(message, { key, clock: stillClock });
@@ -79,7 +79,7 @@ const prohibited = { code: 15, octets: Uint8Array.of(0, 18) };
 const rcodeOf = ([answer]: readonly Uint8Array[]): number => parseMessage(answer!).rcode;
 
 test("refuses updates and transfers without a handler, and answers other opcodes with NOTIMP", async () => {
-  const { send, sendSigned } = world();
+  const { send, sendSigned } = createFixture();
   assert.equal(rcodeOf(await send(update)), 5);
   assert.equal((await sendSigned(update)).rcode, 5);
   assert.equal(rcodeOf(await send(question("p.test", "AXFR"), "tcp")), 5);
@@ -91,7 +91,7 @@ test("refuses updates and transfers without a handler, and answers other opcodes
 
 for (const transport of ["udp", "tcp", "tls", "https"] as const) {
   test(`a signed query over ${transport} gets a signed answer from the zone`, async () => {
-    const { sendSigned } = world();
+    const { sendSigned } = createFixture();
     const { answers, authoritative, rcode } = await sendSigned(
       question("www.p.test", "AAAA", { edns: true }),
       transport,
@@ -105,7 +105,7 @@ for (const transport of ["udp", "tcp", "tls", "https"] as const) {
       seen.push(by);
       yield composeMessage({ id: parseMessage(message).id, opcode: 5, response: true, rcode: 5 });
     };
-    const { send, sendSigned } = world({ update: handler });
+    const { send, sendSigned } = createFixture({ update: handler });
     assert.equal(rcodeOf(await send(update, transport)), 5);
     assert.equal((await sendSigned(update, transport)).rcode, 5);
     assert.deepEqual(seen, [undefined, "k"]);
@@ -113,7 +113,7 @@ for (const transport of ["udp", "tcp", "tls", "https"] as const) {
 }
 
 test("a signed response that exceeds the client's limit is truncated and still signed", async () => {
-  const { sendSigned } = world();
+  const { sendSigned } = createFixture();
   // The response fits in 650 octets by itself, but not with its signature.
   const edns = { ...plainEdns, payloadSize: 650 };
   const whole = await sendSigned(
@@ -130,14 +130,14 @@ test("a signed response that exceeds the client's limit is truncated and still s
 });
 
 test("a signed NOTIFY reaches the authority", async () => {
-  const { sendSigned, hints } = world();
+  const { sendSigned, notifies } = createFixture();
   const answer = await sendSigned(question("p.test", "SOA", { opcode: 4 }));
   assert.deepEqual([answer.rcode, answer.opcode], [0, 4]);
-  assert.equal(hints[0]?.zone, "p.test");
+  assert.equal(notifies[0]?.zone, "p.test");
 });
 
 test("responses built by the pipeline carry the authority's cookie and echo the DO bit", async () => {
-  const { send, sendSigned, authority } = world();
+  const { send, sendSigned, authority } = createFixture();
   const cookie = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8);
   const edns = { payloadSize: 1232, version: 0, dnssecOk: true, options: [{ code: 10, octets: cookie }] };
   const asked = composeMessage({ ...parseMessage(update), edns });
@@ -159,7 +159,7 @@ test("responses built by the pipeline carry the authority's cookie and echo the 
 
 test("a handler receives the key name and size limit, and each of its messages is signed", async () => {
   const seen: VerifiedRequest[] = [];
-  const { send } = world({
+  const { send } = createFixture({
     async *transfer(request) {
       seen.push(request);
       for (let rcode = 0; rcode < 3; rcode++) yield composeMessage({ id: 0x4242, response: true, rcode });
@@ -189,7 +189,7 @@ test("a handler receives the key name and size limit, and each of its messages i
 
 test("a handler error is logged and answered with a signed SERVFAIL", async () => {
   const logged: string[] = [];
-  const { sendSigned } = world({
+  const { sendSigned } = createFixture({
     log: { ...silentLogger, error: (message) => void logged.push(message) },
     // oxlint-disable-next-line require-yield -- it fails before it has anything to yield
     async *update() {
@@ -201,7 +201,7 @@ test("a handler error is logged and answered with a signed SERVFAIL", async () =
 });
 
 test("a rejection carries an extended error and echoes the client subnet with scope 0", async () => {
-  const { send } = world();
+  const { send } = createFixture();
   const subnet = (scope: number): { code: number; octets: Uint8Array } => ({
     code: 8,
     octets: Uint8Array.of(0, 1, 24, scope, 192, 0, 2),
@@ -216,7 +216,7 @@ test("a rejection carries an extended error and echoes the client subnet with sc
 });
 
 test("an update without a zone gets FORMERR, signed or not", async () => {
-  const { send, sendSigned } = world({ update: async function* () {} });
+  const { send, sendSigned } = createFixture({ update: async function* () {} });
   const without = composeMessage({ id: 7, opcode: 5, questions: [] });
   assert.equal(rcodeOf(await send(without)), 1);
   assert.equal((await sendSigned(without)).rcode, 1);
@@ -238,7 +238,7 @@ test("a truncated response keeps its extended rcode", () => {
 });
 
 test("malformed requests get FORMERR, and unknown EDNS versions get BADVERS", async () => {
-  const { send, sendSigned } = world();
+  const { send, sendSigned } = createFixture();
   assert.equal(rcodeOf(await send(Uint8Array.of(...update, 0))), 1);
   assert.equal(rcodeOf(await send(update.slice(0, -2))), 1);
   const version = await sendSigned(question("p.test", "A", { edns: { ...plainEdns, version: 1 } }));
@@ -247,7 +247,7 @@ test("malformed requests get FORMERR, and unknown EDNS versions get BADVERS", as
 
 test("unauthenticated UDP requests are rate limited, and signed ones are not", async () => {
   const rateLimit = RateLimit.create({ seed: 1, errorsPerSecond: 2, slip: 2 });
-  const { send, sendSigned } = world({ rateLimit });
+  const { send, sendSigned } = createFixture({ rateLimit });
   const rcodes: (string | number)[] = [];
   for (let index = 0; index < 6; index++) {
     const [answer] = await send(update);
@@ -255,8 +255,8 @@ test("unauthenticated UDP requests are rate limited, and signed ones are not", a
     rcodes.push(message === undefined ? "dropped" : message.truncated ? "slipped" : message.rcode);
   }
   assert.deepEqual(rcodes, [5, 5, "dropped", "slipped", "dropped", "slipped"]);
-  const stranger = new SignedRequest(update, { key: { ...key, name: "other" }, clock: stillClock });
-  assert.equal((await send(stranger.message)).length, 0);
+  const unknownKey = new SignedRequest(update, { key: { ...key, name: "other" }, clock: stillClock });
+  assert.equal((await send(unknownKey.message)).length, 0);
   assert.equal((await send(update, "tcp")).length, 1);
   assert.equal((await sendSigned(update)).rcode, 5);
 });

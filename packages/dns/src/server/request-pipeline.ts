@@ -65,14 +65,14 @@ export function createRequestPipeline(options: RequestPipelineOptions): RequestP
   const secrets = options.authority.cookieSecrets;
   const cookies = secrets === undefined ? undefined : new ServerCookie({ secrets, clock });
   // Separate logs, so that unauthenticated clients cannot crowd out the refusals of authenticated ones.
-  const refusals = { ofStrangers: new RefusalLog(options), ofKeyHolders: new RefusalLog(options) };
+  const refusals = { unauthenticated: new RefusalLog(options), authenticated: new RefusalLog(options) };
   const parts = { ...options, cookies, refusals };
   return { handle: (request) => answerRequest(request, parts) };
 }
 
 interface PipelineParts extends RequestPipelineOptions {
   readonly cookies: ServerCookie | undefined;
-  readonly refusals: { readonly ofStrangers: RefusalLog; readonly ofKeyHolders: RefusalLog };
+  readonly refusals: { readonly unauthenticated: RefusalLog; readonly authenticated: RefusalLog };
 }
 
 async function* answerRequest(
@@ -85,27 +85,27 @@ async function* answerRequest(
   const verdict = head.malformed ? ({ kind: "malformed" } as const) : verifyRequest(message, options);
   switch (verdict.kind) {
     case "malformed":
-      yield* limited([composeEmptyAnswer(head, { rcode: rcode.formErr })], { request, head, options });
+      yield* rateLimited([composeEmptyAnswer(head, { rcode: rcode.formErr })], { request, head, options });
       return;
     case "failed": {
       const { error: reason, key } = verdict;
-      noteRefusal({ what: "signature", reason, key }, { request, head, options });
+      logRefusal({ what: "signature", reason, key }, { request, head, options });
       const answer = verdict.seal(composeEmptyAnswer(head, { rcode: rcode.notAuth }));
-      yield* limited([answer], { request, head, options });
+      yield* rateLimited([answer], { request, head, options });
       return;
     }
     case "unsigned": {
       const onRefused = (reason: string, details?: LogFields): void =>
-        noteRefusal({ what: kindOf(head), reason, key: undefined, details }, { request, head, options });
+        logRefusal({ what: kindOf(head), reason, key: undefined, details }, { request, head, options });
       const plain = { ...request, key: undefined, octetsMax: limit, onRefused };
-      yield* limited(dispatch(plain, { head, options }), { request, head, options });
+      yield* rateLimited(dispatch(plain, { head, options }), { request, head, options });
       return;
     }
     case "verified": {
       const { signer, key, signature, message: stripped } = verdict;
       const octetsMax = limit - signer.octets;
       const onRefused = (reason: string, details?: LogFields): void =>
-        noteRefusal({ what: kindOf(head), reason, key, details }, { request, head, options });
+        logRefusal({ what: kindOf(head), reason, key, details }, { request, head, options });
       const plain = { ...request, message: stripped, key, signature, octetsMax, onRefused };
       for await (const answer of dispatch(plain, { head, options })) {
         // With a 512-octet limit and a long key name, even the question may not fit.
@@ -123,18 +123,18 @@ interface Context {
 }
 
 /** Logs a refusal. A client counts as authenticated only if its MAC is valid. */
-function noteRefusal(
+function logRefusal(
   { what, reason, key, details }: Omit<Refusal, "client" | "zone">,
   { request, head, options }: Context & { readonly request: DnsRequest },
 ): void {
   const { refusals, keyring } = options;
-  const isKeyHolder = key !== undefined && reason !== "BADKEY" && reason !== "BADSIG";
+  const isAuthenticated = key !== undefined && reason !== "BADKEY" && reason !== "BADSIG";
   const { message, client } = request;
   const hasName = head.question.length > 0;
   const zone = hasName ? nameToText(foldName(readName(new OctetReader(message, headerOctets)))) : "";
   const refusal = { what, reason, client: client.address, key, zone, details };
   const knownKey = key !== undefined && keyring.get(key) !== undefined;
-  (isKeyHolder ? refusals.ofKeyHolders : refusals.ofStrangers).note(refusal, knownKey);
+  (isAuthenticated ? refusals.authenticated : refusals.unauthenticated).note(refusal, knownKey);
 }
 
 function kindOf(head: RequestHead): "transfer" | "update" {
@@ -156,7 +156,7 @@ function withCookie(
 }
 
 /** Rate limits the responses to an unauthenticated request over UDP, where the source address may be spoofed. */
-async function* limited(
+async function* rateLimited(
   answers: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   { request, head, options }: Context & { readonly request: DnsRequest },
 ): AsyncGenerator<Uint8Array, void, undefined> {

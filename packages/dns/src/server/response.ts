@@ -161,12 +161,12 @@ export class Response implements UnsignedAnswer {
    *
    * @returns false if the result does not fit, in which case nothing is changed
    */
-  spellOwners(start: number, ownerAt: number): boolean {
+  expandOwners(start: number, ownerAt: number): boolean {
     const { output } = this;
     const lengthAt = (at: number): number => 12 + ((output[at + 10]! << 8) | output[at + 11]!);
-    const spelled = skipName(output, ownerAt) - ownerAt;
+    const ownerLength = skipName(output, ownerAt) - ownerAt;
     let grown = 0;
-    for (let at = start; at < this.at; at += lengthAt(at)) grown += spelled - 2;
+    for (let at = start; at < this.at; at += lengthAt(at)) grown += ownerLength - 2;
     if (this.at + grown > this.limit) return false;
     // Move all records to the end first. Copying each back to its final offset then overwrites no unread data.
     output.copyWithin(start + grown, start, this.at);
@@ -174,9 +174,9 @@ export class Response implements UnsignedAnswer {
     let to = start;
     for (let from = start + grown; from < this.at;) {
       const length = lengthAt(from);
-      output.copyWithin(to, ownerAt, ownerAt + spelled);
-      output.copyWithin(to + spelled, from + 2, from + length);
-      to += spelled + length - 2;
+      output.copyWithin(to, ownerAt, ownerAt + ownerLength);
+      output.copyWithin(to + ownerLength, from + 2, from + length);
+      to += ownerLength + length - 2;
       from += length;
     }
     return true;

@@ -15,9 +15,9 @@ export const cookieOctets = 24;
 /**
  * Size of the cache of valid cookies. A client repeats its cookie in every query, and a lookup is faster than hashing.
  */
-const knownCookies = 256;
+const cacheEntries = 256;
 /** Size of a cache entry: cookie, client address and address length. A length of 0 marks an empty entry. */
-const knownOctets = cookieOctets + 16 + 1;
+const cacheEntryBytes = cookieOctets + 16 + 1;
 
 /** The result of validating a server cookie. `none` means that the query has no server cookie. */
 export type CookieVerdict = "none" | "valid" | "bad";
@@ -37,7 +37,7 @@ export class ServerCookie {
   readonly #clock: Clock;
   readonly #block: Uint8Array = new Uint8Array(32);
   /** Recently validated cookies of the active secret, each with its client's address. */
-  readonly #known: Uint8Array = new Uint8Array(knownCookies * knownOctets);
+  readonly #cache: Uint8Array = new Uint8Array(cacheEntries * cacheEntryBytes);
   /** One per secret. The first generates cookies, and all are used for validation. */
   #hashes: readonly SipHash[] = [];
   #version = -1;
@@ -65,22 +65,22 @@ export class ServerCookie {
     const age = (this.#seconds() - seconds) | 0;
     if (age > ageSecondsMax || age < -aheadSecondsMax) return "bad";
     this.#refresh();
-    const knownAt = placeOf(input, at + 16);
-    if (this.#isKnown(knownAt, { input, at, client })) {
+    const cacheAt = cacheOffsetOf(input, at + 16);
+    if (this.#isCached(cacheAt, { input, at, client })) {
       this.#isFresh = age <= renewSeconds;
       return "valid";
     }
-    const length16 = this.#fill({ input, at, client });
+    const hashLength = this.#fill({ input, at, client });
     for (let index = 8; index < 16; index++) this.#block[index] = input[at + index]!;
     const hashes = this.#hashes;
     // oxlint-disable-next-line typescript/prefer-for-of -- iterating costs a tenth of a hash
     for (let index = 0; index < hashes.length; index++) {
       const hash = hashes[index]!;
-      hash.hash(this.#block, length16);
+      hash.hash(this.#block, hashLength);
       const difference = (hash.low ^ readHalf(input, at + 16)) | (hash.high ^ readHalf(input, at + 20));
       if (difference !== 0) continue;
       this.#isFresh = age <= renewSeconds && index === 0;
-      if (index === 0) this.#know(knownAt, { input, at, client });
+      if (index === 0) this.#addToCache(cacheAt, { input, at, client });
       return "valid";
     }
     return "bad";
@@ -131,23 +131,23 @@ export class ServerCookie {
   }
 
   /** Whether the cache entry at `cacheAt` holds this cookie and client. Compares in constant time. */
-  #isKnown(knownAt: number, { input, at, client }: CookieSource): boolean {
-    const known = this.#known;
+  #isCached(cacheAt: number, { input, at, client }: CookieSource): boolean {
+    const cache = this.#cache;
     const { octets, octetCount } = client;
-    let difference = known[knownAt + knownOctets - 1]! ^ octetCount;
+    let difference = cache[cacheAt + cacheEntryBytes - 1]! ^ octetCount;
     for (let index = 0; index < cookieOctets; index++)
-      difference |= known[knownAt + index]! ^ input[at + index]!;
+      difference |= cache[cacheAt + index]! ^ input[at + index]!;
     for (let index = 0; index < octetCount; index++)
-      difference |= known[knownAt + cookieOctets + index]! ^ octets[index]!;
+      difference |= cache[cacheAt + cookieOctets + index]! ^ octets[index]!;
     return difference === 0;
   }
 
-  #know(knownAt: number, { input, at, client }: CookieSource): void {
-    const known = this.#known;
+  #addToCache(cacheAt: number, { input, at, client }: CookieSource): void {
+    const cache = this.#cache;
     const { octets, octetCount } = client;
-    for (let index = 0; index < cookieOctets; index++) known[knownAt + index] = input[at + index]!;
-    for (let index = 0; index < octetCount; index++) known[knownAt + cookieOctets + index] = octets[index]!;
-    known[knownAt + knownOctets - 1] = octetCount;
+    for (let index = 0; index < cookieOctets; index++) cache[cacheAt + index] = input[at + index]!;
+    for (let index = 0; index < octetCount; index++) cache[cacheAt + cookieOctets + index] = octets[index]!;
+    cache[cacheAt + cacheEntryBytes - 1] = octetCount;
   }
 
   #refresh(): void {
@@ -155,7 +155,7 @@ export class ServerCookie {
     if (secrets === undefined || secrets.version === this.#version) return;
     const { version, all } = secrets.read();
     this.#version = version;
-    this.#known.fill(0);
+    this.#cache.fill(0);
     this.#hashes = all.map((secret) => new SipHash(secret));
   }
 }
@@ -183,6 +183,6 @@ function writeHalf(octets: Uint8Array, at: number, value: number): void {
 }
 
 /** Returns the offset of a cookie's cache entry, selected by the last byte of its hash. */
-function placeOf(input: Uint8Array, hashAt: number): number {
-  return (input[hashAt + 7]! % knownCookies) * knownOctets;
+function cacheOffsetOf(input: Uint8Array, hashAt: number): number {
+  return (input[hashAt + 7]! % cacheEntries) * cacheEntryBytes;
 }

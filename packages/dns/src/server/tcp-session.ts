@@ -42,7 +42,7 @@ export interface TcpSessionOptions {
 export class TcpSession implements StreamSink {
   /** Monotonic time of the last complete query or finished request. Initially the time of the connection. */
   activeMs: number;
-  asked = 0;
+  queryCount = 0;
   /** Monotonic time at which the client stopped reading responses, or `undefined`. */
   congestedSinceMs: number | undefined;
   /** The remote end, to which connection limits apply. For a proxied connection, this is the proxy. */
@@ -63,7 +63,7 @@ export class TcpSession implements StreamSink {
   /** First octet of the length prefix if a read ended in the middle of it, otherwise -1. */
   #firstOctet = -1;
   /** Input that was received but not yet processed when reading paused. */
-  #held: Uint8Array | undefined;
+  #unprocessed: Uint8Array | undefined;
   #requests = 0;
   #abort: AbortController | undefined;
   #onDrain: (() => void)[] = [];
@@ -99,7 +99,7 @@ export class TcpSession implements StreamSink {
   onDrain(): void {
     this.congestedSinceMs = undefined;
     for (const resolve of this.#onDrain.splice(0)) resolve();
-    this.#readOn();
+    this.#resumeReading();
   }
 
   onEnd(): void {
@@ -110,7 +110,7 @@ export class TcpSession implements StreamSink {
   onClose(): void {
     this.end ??= this.#sentEnd ? "clean" : "reset";
     this.#abort?.abort();
-    this.#held = undefined;
+    this.#unprocessed = undefined;
     for (const resolve of this.#onDrain.splice(0)) resolve();
     this.#host.onClose(this);
   }
@@ -150,7 +150,7 @@ export class TcpSession implements StreamSink {
   /** Answers every query that this chunk completes. */
   #read(octets: Uint8Array): void {
     const { output } = this.#host;
-    const askedBefore = this.asked;
+    const countBefore = this.queryCount;
     const { length } = octets;
     let at = 0;
     while (at < length) {
@@ -171,17 +171,17 @@ export class TcpSession implements StreamSink {
       }
       if (output.full) this.#flush();
       if (this.#mustWait) {
-        if (at < length) this.#held = octets.slice(at);
+        if (at < length) this.#unprocessed = octets.slice(at);
         this.#connection.pause();
         break;
       }
     }
     this.#flush();
     if (this.congestedSinceMs !== undefined) this.#connection.pause();
-    if (this.asked === askedBefore) return;
+    if (this.queryCount === countBefore) return;
     this.activeMs = this.#host.monotonicMs();
-    this.#host.onActive(this, this.asked - askedBefore);
-    if (this.asked >= this.#host.questionsMax) this.drain();
+    this.#host.onActive(this, this.queryCount - countBefore);
+    if (this.queryCount >= this.#host.questionsMax) this.drain();
   }
 
   get #mustWait(): boolean {
@@ -228,7 +228,7 @@ export class TcpSession implements StreamSink {
     const answered = output.add(answer, octets, at, length, this.#client);
     // A message that UDP would drop is not a query, so the connection is reset.
     if (answered === 0) return false;
-    this.asked++;
+    this.queryCount++;
     if (answered !== deferred) return true;
     const requests = this.#host.requests();
     if (requests === undefined) return false;
@@ -244,7 +244,7 @@ export class TcpSession implements StreamSink {
       for await (const answer of requests.handle({ message, client: this.#client, signal })) {
         if (this.end !== undefined) break;
         this.#connection.send(toFrame(answer));
-        this.#noteCongestion();
+        this.#checkCongestion();
         if (this.congestedSinceMs !== undefined) {
           await new Promise<void>((resolve) => this.#onDrain.push(resolve));
         }
@@ -256,16 +256,16 @@ export class TcpSession implements StreamSink {
     }
     this.#requests--;
     this.activeMs = this.#host.monotonicMs();
-    this.#readOn();
+    this.#resumeReading();
     this.#endIfDone();
   }
 
   #flush(): void {
     this.#host.output.flush(this.#connection);
-    this.#noteCongestion();
+    this.#checkCongestion();
   }
 
-  #noteCongestion(): void {
+  #checkCongestion(): void {
     if (this.#connection.congested) this.congestedSinceMs ??= this.#host.monotonicMs();
   }
 
@@ -274,19 +274,19 @@ export class TcpSession implements StreamSink {
     this.reset("reset");
   }
 
-  #readOn(): void {
+  #resumeReading(): void {
     if (this.end !== undefined || this.#mustWait) return;
-    const held = this.#held;
-    this.#held = undefined;
+    const unprocessed = this.#unprocessed;
+    this.#unprocessed = undefined;
     this.#connection.resume();
-    if (held !== undefined) this.#read(held);
+    if (unprocessed !== undefined) this.#read(unprocessed);
     this.#endIfDone();
   }
 
   /** After a half-close or a drain, closes our side once all responses are sent. */
   #endIfDone(): void {
     if (this.#sentEnd || !(this.#peerEnded || this.#draining)) return;
-    if (this.#requests > 0 || this.#held !== undefined) return;
+    if (this.#requests > 0 || this.#unprocessed !== undefined) return;
     this.#sentEnd = true;
     this.#connection.end();
   }

@@ -5,7 +5,7 @@ import { TcpOutput } from "./tcp-output.ts";
 import { TcpSession, type TcpSessionHost } from "./tcp-session.ts";
 
 /** Timeout for the first query of a connection. */
-const firstQuestionMs = 8_000;
+const firstQueryTimeoutMs = 8_000;
 /** Timeout for a client that does not read its responses. */
 export const congestedMs = 10_000;
 /** Above this fraction of the connection limit, the idle timeout drops to `crowdedIdleMs`. */
@@ -95,7 +95,7 @@ export class TcpSessions {
       log: runtime.log,
       frameOctetsMax: limits.questionOctetsMax ?? 16 * 1024,
       questionsMax: limits.questionsMax ?? Infinity,
-      onActive: (session, questions) => this.#noteActive(session, questions),
+      onActive: (session, questions) => this.#recordActivity(session, questions),
       onClose: (session) => this.#remove(session),
     };
     options.onIdleMs(this.#idleMs);
@@ -114,12 +114,12 @@ export class TcpSessions {
     }
     if (this.#sessions.size >= this.#connectionsMax) this.#evict();
     const { network } = session;
-    const ofClient = this.#perClient.get(network) ?? 0;
-    if (ofClient >= this.#perClientMax && !session.proxied) this.#evict(network);
+    const clientConnections = this.#perClient.get(network) ?? 0;
+    if (clientConnections >= this.#perClientMax && !session.proxied) this.#evict(network);
     this.#perClient.set(network, (this.#perClient.get(network) ?? 0) + 1);
     this.counters.tcpConnections++;
     this.#sessions.add(session);
-    this.#noteSize();
+    this.#onSizeChanged();
     this.#stopSweep ??= this.#runtime.clock.after(sweepMs, () => this.#sweep());
     return session;
   }
@@ -142,7 +142,7 @@ export class TcpSessions {
     this.#stopSweep?.();
   }
 
-  #noteActive(session: TcpSession, questions: number): void {
+  #recordActivity(session: TcpSession, questions: number): void {
     if (session.transport === "tls") this.counters.tlsQuestions += questions;
     else this.counters.tcpQuestions += questions;
     if (!this.#sessions.delete(session)) return;
@@ -158,11 +158,11 @@ export class TcpSessions {
     if (session.end === "reset") this.counters.tcpReset++;
     else if (session.end === "evicted") this.counters.tcpEvicted++;
     else if (session.end === "expired") this.counters.tcpExpired++;
-    this.#noteSize();
+    this.#onSizeChanged();
     if (this.#sessions.size === 0) this.#onEmpty?.();
   }
 
-  #noteSize(): void {
+  #onSizeChanged(): void {
     const { size } = this.#sessions;
     this.counters.tcpOpen = size;
     const crowded = size > this.#connectionsMax * crowdedShare;
@@ -194,10 +194,10 @@ export class TcpSessions {
     const now = this.#runtime.clock.monotonicMs();
     const idleMs = this.#crowded ? Math.min(crowdedIdleMs, this.#idleMs) : this.#idleMs;
     for (const session of this.#sessions) {
-      const allowedMs = session.asked === 0 ? Math.min(firstQuestionMs, idleMs) : idleMs;
+      const allowedMs = session.queryCount === 0 ? Math.min(firstQueryTimeoutMs, idleMs) : idleMs;
       const { congestedSinceMs } = session;
-      const silent = !session.busy && now - session.activeMs >= allowedMs;
-      const expired = congestedSinceMs === undefined ? silent : now - congestedSinceMs >= congestedMs;
+      const isIdle = !session.busy && now - session.activeMs >= allowedMs;
+      const expired = congestedSinceMs === undefined ? isIdle : now - congestedSinceMs >= congestedMs;
       if (expired) this.#close(session, "expired");
     }
     this.#stopSweep =

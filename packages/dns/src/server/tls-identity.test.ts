@@ -22,7 +22,7 @@ test("serves a renewed certificate once it matches its key, despite partial or m
     },
   });
   const served: string[] = [];
-  const follower = new TlsIdentityFiles(runtime, {
+  const watcher = new TlsIdentityFiles(runtime, {
     certificate: file("cert"),
     privateKey: file("key"),
     served: { certificatePem: "one", privateKeyPem: "one" },
@@ -44,9 +44,9 @@ test("serves a renewed certificate once it matches its key, despite partial or m
   files.delete("key");
   await wait();
   files.set("key", "three").set("cert", "three");
-  await sim.complete(follower.look());
+  await sim.complete(watcher.look());
   assert.deepEqual(served, ["two", "three"], "look() reloads immediately");
-  await sim.complete(Promise.resolve(follower[Symbol.asyncDispose]()));
+  await sim.complete(Promise.resolve(watcher[Symbol.asyncDispose]()));
   files.set("key", "four").set("cert", "four");
   await wait();
   assert.equal(served.length, 2);

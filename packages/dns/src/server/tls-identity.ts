@@ -21,9 +21,9 @@ export class TlsIdentityFiles implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #options: TlsIdentityFilesOptions;
   #served: string;
-  #complained: string | undefined;
+  #lastError: string | undefined;
   #cancel: (() => void) | undefined;
-  #looking: Promise<void> | undefined;
+  #polling: Promise<void> | undefined;
   #closed = false;
 
   constructor(runtime: Runtime, options: TlsIdentityFilesOptions) {
@@ -35,13 +35,13 @@ export class TlsIdentityFiles implements AsyncDisposable {
 
   /** Checks the files immediately, for example on SIGHUP. */
   look(): Promise<void> {
-    return (this.#looking ??= this.#look().finally(() => (this.#looking = undefined)));
+    return (this.#polling ??= this.#look().finally(() => (this.#polling = undefined)));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed = true;
     this.#cancel?.();
-    await this.#looking;
+    await this.#polling;
   }
 
   #schedule(): void {
@@ -61,12 +61,12 @@ export class TlsIdentityFiles implements AsyncDisposable {
       if (this.#closed || textOf(identity) === this.#served) return;
       onIdentity(identity);
       this.#served = textOf(identity);
-      this.#complained = undefined;
+      this.#lastError = undefined;
       this.#runtime.log.info("TLS certificate reloaded", { path: certificate.path });
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      if (reason === this.#complained) return;
-      this.#complained = reason;
+      if (reason === this.#lastError) return;
+      this.#lastError = reason;
       this.#runtime.log.warn("failed to reload the TLS certificate; keeping the previous one", {
         path: certificate.path,
         error,

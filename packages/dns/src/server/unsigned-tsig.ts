@@ -25,21 +25,21 @@ export function writeUnknownKey(query: Query, response: Response): void {
     if (at + key.length + 10 + dataLength > response.limit) return;
     output.set(key, at);
     at += key.length;
-    for (const half of [250, 255, 0, 0, dataLength]) at = writeHalf(output, at, half);
+    for (const value of [250, 255, 0, 0, dataLength]) at = writeUint16(output, at, value);
     output.set(algorithm, at);
     at += algorithm.length;
     output.set(timeAndFudge, at);
-    at = writeHalf(output, at + 8, 0);
+    at = writeUint16(output, at + 8, 0);
     output.set(originalId, at);
-    at = writeHalf(output, at + 2, badKey);
-    response.at = writeHalf(output, at, 0);
+    at = writeUint16(output, at + 2, badKey);
+    response.at = writeUint16(output, at, 0);
     response.additional++;
   } catch {
     // A malformed TSIG has no key to name.
   }
 }
 
-function writeHalf(output: Uint8Array, at: number, value: number): number {
+function writeUint16(output: Uint8Array, at: number, value: number): number {
   output[at] = value >>> 8;
   output[at + 1] = value;
   return at + 2;

@@ -56,7 +56,7 @@ export class ZoneIndex {
    * Returns the closest enclosing zone of a name. A DS query for a zone's apex goes to the parent zone instead, if that
    * is also served (RFC 4035 §3.1.4.1).
    */
-  deepest(name: LookupName, type: number): ZoneView | undefined {
+  closestZone(name: LookupName, type: number): ZoneView | undefined {
     const { labels } = name;
     let child: ZoneView | undefined;
     for (let label = Math.max(0, labels - this.#labelsMax); label <= labels; label++) {

@@ -2,7 +2,7 @@ import type { ZoneSigner } from "../zone/zone-signer.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
 
 /** The zones that one response was read from, in the order in which its alias chain reached them. */
-export class ZonesRead {
+export class ZoneReadSet {
   /** The zone of the last lookup step. It is stale from the previous response until `enter` is called. */
   #last: ZoneView | undefined;
   /** Only the first `#count` entries are valid. */
@@ -44,7 +44,7 @@ export class ZonesRead {
   }
 
   /** Returns a signer of the other kind, if the response draws on both online-signed and presigned zones. */
-  signerBeside({ kind }: ZoneSigner): ZoneSigner | undefined {
+  signerOfOtherKind({ kind }: ZoneSigner): ZoneSigner | undefined {
     for (let index = 0; index < this.#count; index++) {
       const { signer } = this.#views[index]!;
       if (signer !== undefined && signer.kind !== kind) return signer;

@@ -1,18 +1,18 @@
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { MmsgBatch, type MmsgSocket } from "@meridian/runtime/node";
 import { UdpThread, type DeferredMessage } from "./udp-thread.ts";
-import { ending, sumCounters, type WorkerCounters } from "./worker-control.ts";
+import { stopMode, sumCounters, type WorkerCounters } from "./worker-control.ts";
 import type { ToWorker, WorkerStart } from "./worker-messages.ts";
 
 /** A thread that crashes after a shorter uptime counts toward the restart backoff. */
-const steadyMs = 60_000;
-const waitMsMax = 10_000;
-const waitMsFirst = 100;
+const stableUptimeMs = 60_000;
+const backoffMsMax = 10_000;
+const backoffMsInitial = 100;
 /** How long a thread may take to answer queued datagrams at shutdown. */
 const drainMs = 2_000;
 
 /** Distinguishes the two threads that a socket has during a restart. */
-export type ThreadPlace = 0 | 1;
+export type ThreadIndex = 0 | 1;
 
 export interface SocketWorkerOptions {
   readonly socket: MmsgSocket;
@@ -20,7 +20,7 @@ export interface SocketWorkerOptions {
    * Returns the current startup data for a thread. A thread briefly overlaps with its replacement, so each index has
    * its own single-writer resources.
    */
-  readonly start: (place: ThreadPlace) => Omit<WorkerStart, "control" | "socket" | "replaces">;
+  readonly start: (index: ThreadIndex) => Omit<WorkerStart, "control" | "socket" | "replaces">;
   /** Called when a deferred reply is dropped because the socket is closed. */
   readonly onReplyLost?: () => void;
   readonly onDeferred: (message: DeferredMessage, reply: (octets: Uint8Array) => void) => void;
@@ -37,23 +37,23 @@ export class SocketWorker {
   readonly #replies: MmsgBatch;
   #thread: UdpThread;
   /** The replacement thread, until it is ready. */
-  #coming: UdpThread | undefined;
+  #starting: UdpThread | undefined;
   /** The replaced thread, until it has exited. */
-  #leaving: UdpThread | undefined;
-  #past: WorkerCounters = sumCounters([]);
-  #place: ThreadPlace = 0;
+  #stopping: UdpThread | undefined;
+  #retiredCounters: WorkerCounters = sumCounters([]);
+  #index: ThreadIndex = 0;
   #closing = false;
   #isClosed = false;
   #restarting: Promise<void> | undefined;
   #cancelRestart: (() => void) | undefined;
-  #faults = 0;
+  #crashes = 0;
   #startedMs = 0;
 
   constructor(runtime: Runtime, options: SocketWorkerOptions) {
     this.#runtime = runtime;
     this.#options = options;
     this.#replies = new MmsgBatch(options.socket.descriptor, { width: 1 });
-    this.#thread = this.#startThread(this.#place, false);
+    this.#thread = this.#startThread(this.#index, false);
   }
 
   /** Resolves when the thread is ready to answer. */
@@ -66,13 +66,13 @@ export class SocketWorker {
   }
 
   get counters(): WorkerCounters {
-    const threads = this.#leaving === undefined ? [this.#thread] : [this.#thread, this.#leaving];
-    return sumCounters([this.#past, ...threads.map((thread) => thread.counters)]);
+    const threads = this.#stopping === undefined ? [this.#thread] : [this.#thread, this.#stopping];
+    return sumCounters([this.#retiredCounters, ...threads.map((thread) => thread.counters)]);
   }
 
   post(message: ToWorker): void {
     this.#thread.post(message);
-    this.#coming?.post(message);
+    this.#starting?.post(message);
   }
 
   /**
@@ -90,7 +90,7 @@ export class SocketWorker {
     this.#cancelRestart?.();
     await this.#restarting?.catch(() => {});
     const thread = this.#thread;
-    thread.end(ending.drained);
+    thread.end(stopMode.drained);
     const cancel = this.#runtime.clock.after(drainMs, () => void thread.terminate());
     await thread.ended;
     cancel();
@@ -100,10 +100,10 @@ export class SocketWorker {
     this.#replies[Symbol.dispose]();
   }
 
-  #startThread(place: ThreadPlace, replaces: boolean): UdpThread {
+  #startThread(index: ThreadIndex, replaces: boolean): UdpThread {
     const { socket, start, onDeferred, onReplyLost } = this.#options;
     this.#startedMs = this.#runtime.clock.monotonicMs();
-    const thread = new UdpThread({ ...start(place), socket: socket.descriptor, replaces }, (message) =>
+    const thread = new UdpThread({ ...start(index), socket: socket.descriptor, replaces }, (message) =>
       onDeferred(message, (octets) => {
         if (this.#isClosed) onReplyLost?.();
         else this.#replies.reply(message.peer, octets);
@@ -115,42 +115,42 @@ export class SocketWorker {
 
   async #restart(): Promise<void> {
     const before = this.#thread;
-    const place = this.#place === 0 ? 1 : 0;
-    const next = this.#startThread(place, true);
-    this.#coming = next;
+    const index = this.#index === 0 ? 1 : 0;
+    const next = this.#startThread(index, true);
+    this.#starting = next;
     try {
       await next.ready;
     } catch (error) {
       // If the old thread crashed meanwhile, `#onEnded` ignored it because a replacement was starting.
-      if (before.hasEnded) this.#startAnother(before, undefined);
+      if (before.hasEnded) this.#scheduleRestart(before, undefined);
       throw error;
     } finally {
-      this.#coming = undefined;
+      this.#starting = undefined;
     }
     this.#thread = next;
-    this.#place = place;
-    this.#leaving = before;
-    before.end(ending.now);
+    this.#index = index;
+    this.#stopping = before;
+    before.end(stopMode.now);
     await before.ended;
-    this.#leaving = undefined;
-    this.#past = sumCounters([this.#past, before.counters]);
+    this.#stopping = undefined;
+    this.#retiredCounters = sumCounters([this.#retiredCounters, before.counters]);
   }
 
   #onEnded(thread: UdpThread, error: Error | undefined): void {
     // Ignore expected exits: at shutdown, during a restart, or of a thread that is not the current one.
     if (this.#closing || thread !== this.#thread || this.#restarting !== undefined) return;
-    this.#startAnother(thread, error);
+    this.#scheduleRestart(thread, error);
   }
 
-  #startAnother(ended: UdpThread, error: Error | undefined): void {
+  #scheduleRestart(ended: UdpThread, error: Error | undefined): void {
     const { clock, log } = this.#runtime;
-    const isSteady = clock.monotonicMs() - this.#startedMs >= steadyMs;
-    this.#faults = isSteady ? 1 : this.#faults + 1;
-    const waitMs = this.#faults === 1 ? 0 : Math.min(waitMsMax, waitMsFirst * 2 ** (this.#faults - 2));
+    const wasStable = clock.monotonicMs() - this.#startedMs >= stableUptimeMs;
+    this.#crashes = wasStable ? 1 : this.#crashes + 1;
+    const waitMs = this.#crashes === 1 ? 0 : Math.min(backoffMsMax, backoffMsInitial * 2 ** (this.#crashes - 2));
     log.warn("DNS worker thread exited; restarting it", { ...this.local, error, waitMs });
     this.#cancelRestart = clock.after(waitMs, () => {
-      this.#past = sumCounters([this.#past, ended.counters]);
-      this.#thread = this.#startThread(this.#place, false);
+      this.#retiredCounters = sumCounters([this.#retiredCounters, ended.counters]);
+      this.#thread = this.#startThread(this.#index, false);
     });
   }
 }

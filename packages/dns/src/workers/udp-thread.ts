@@ -1,5 +1,5 @@
 import { Worker } from "node:worker_threads";
-import { WorkerControl, type ending, type WorkerCounters } from "./worker-control.ts";
+import { WorkerControl, type stopMode, type WorkerCounters } from "./worker-control.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./worker-messages.ts";
 
 /** A message that a worker passes to the main thread. */
@@ -52,12 +52,12 @@ export class UdpThread {
 
   post(message: ToWorker): void {
     this.#worker.postMessage(message);
-    this.#control.announceMail();
+    this.#control.announceMessage();
   }
 
   /** Asks the thread to exit, either after its current batch or after it has answered all queued datagrams. */
-  end(how: (typeof ending)["now" | "drained"]): void {
-    this.#control.end(how);
+  end(mode: (typeof stopMode)["now" | "drained"]): void {
+    this.#control.end(mode);
   }
 
   /** Terminates the thread forcibly. */

@@ -10,9 +10,9 @@ import { answerProxied } from "../server/proxy-datagrams.ts";
 import { ProxySources } from "../server/proxy-sources.ts";
 import { QueryLogRing } from "../server/query-log-ring.ts";
 import { WarmUp } from "./warm-up.ts";
-import { ending, WorkerControl } from "./worker-control.ts";
+import { stopMode, WorkerControl } from "./worker-control.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./worker-messages.ts";
-import { ZonePages } from "./zone-pages.ts";
+import { ZoneHugePages } from "./zone-pages.ts";
 
 /*
  * Entry point of a thread that answers the datagrams of one socket. It mostly blocks in a system call and does not
@@ -41,7 +41,7 @@ let warmUp: WarmUp | undefined;
 // A replacement can finish warming up first, because the old thread is still answering.
 while (start.replaces && !isWarm()) stepWarmUp();
 const core = new AnswerCore(start.shared, { random: runtime.random, clock, slot: start.slot });
-const pages = new ZonePages();
+const pages = new ZoneHugePages();
 pages.add(start.shared);
 const signer = new AnswerSigner(runtime);
 for (const signing of start.signings) sign(signing);
@@ -49,14 +49,14 @@ answerUntilEnd();
 
 function answerUntilEnd(): void {
   const { queryLog } = start;
-  const noted =
+  const logged =
     queryLog === undefined
       ? core.answer
       : new QueryLogRing(queryLog).noting(core.answer, {
           nowMs: () => runtime.clock.now(),
           passesOn: true,
         });
-  const answer = answerProxied(noted, new ProxySources(start.proxies));
+  const answer = answerProxied(logged, new ProxySources(start.proxies));
   using batch = new MmsgBatch(start.socket);
   let deferred = 0;
   let deferredLost = 0;
@@ -66,32 +66,32 @@ function answerUntilEnd(): void {
       return;
     }
     deferred++;
-    tell({ kind: "deferred", message, address, port: from, peer });
+    postToMain({ kind: "deferred", message, address, port: from, peer });
   };
   const onReceived = (): void => {
     receivedMs = runtime.clock.now();
-    readMail();
+    readMessages();
   };
   const options = { wait: true, onReceived, defer };
-  tell({ kind: "ready" });
+  postToMain({ kind: "ready" });
   if (start.paused !== undefined) waitWhilePaused(start.paused);
   for (;;) {
-    const how = control.ending;
-    if (how === ending.now) return;
-    options.wait = how === ending.none && isWarm() && pages.areGathered;
+    const mode = control.stopMode;
+    if (mode === stopMode.now) return;
+    options.wait = mode === stopMode.none && isWarm() && pages.areGathered;
     const count = batch.serve(answer, options);
     // Warm up only while idle. Real queries warm up the code too.
     if (count === 0 && !isWarm()) stepWarmUp();
     else if (count === 0) pages.step();
     control.setCounters(batch, deferred, deferredLost);
-    readMail();
-    if (how === ending.drained && count === 0) return;
+    readMessages();
+    if (mode === stopMode.drained && count === 0) return;
   }
 }
 
 function waitWhilePaused(paused: Int32Array): void {
   const endCheckMs = 50;
-  while (Atomics.load(paused, 0) !== 0 && control.ending === ending.none)
+  while (Atomics.load(paused, 0) !== 0 && control.stopMode === stopMode.none)
     Atomics.wait(paused, 0, 1, endCheckMs);
 }
 
@@ -104,22 +104,22 @@ function stepWarmUp(): void {
   warmUp.step();
 }
 
-function readMail(): void {
-  if (!control.takeMail()) return;
+function readMessages(): void {
+  if (!control.hasNewMessages()) return;
   for (;;) {
     const received = receiveMessageOnPort(port);
     if (received === undefined) return;
-    const mail = received.message as ToWorker;
-    switch (mail.kind) {
+    const message = received.message as ToWorker;
+    switch (message.kind) {
       case "share":
-        core.update(mail.shared);
-        pages.add(mail.shared);
+        core.update(message.shared);
+        pages.add(message.shared);
         break;
       case "sign":
-        sign(mail.signing);
+        sign(message.signing);
         break;
       case "unsign":
-        core.setSigner(nameToText(mail.origin), undefined);
+        core.setSigner(nameToText(message.origin), undefined);
     }
   }
 }
@@ -128,6 +128,6 @@ function sign(signing: ZoneSigning): void {
   core.setSigner(nameToText(signing.origin), new OnlineSigner(signing, signer));
 }
 
-function tell(message: FromWorker): void {
+function postToMain(message: FromWorker): void {
   port.postMessage(message);
 }

@@ -308,15 +308,15 @@ test(
     const authority = new Authority(runtime);
     const socket = openMmsgSocket({ address, port: 0 });
     const { local } = socket;
-    const places: number[] = [];
+    const indexes: number[] = [];
     let lost = 0;
     let onReply: (reply: (octets: Uint8Array) => void) => void;
     const deferral = new Promise<(octets: Uint8Array) => void>((resolve) => (onReply = resolve));
     const worker = new SocketWorker(runtime, {
       socket,
-      start: (place) => {
-        places.push(place);
-        return { shared: authority.share(), signings: [], slot: 1 + place, proxies: [] };
+      start: (index) => {
+        indexes.push(index);
+        return { shared: authority.share(), signings: [], slot: 1 + index, proxies: [] };
       },
       onReplyLost: () => lost++,
       onDeferred: (_message, reply) => onReply(reply),
@@ -324,7 +324,7 @@ test(
     await worker.ready;
     await worker.restart();
     await worker.restart();
-    assert.deepEqual(places, [0, 1, 0]);
+    assert.deepEqual(indexes, [0, 1, 0]);
     const update = question("p.test", { opcode: 5 });
     const answer = ask(local, update);
     const reply = await deferral;

@@ -16,7 +16,7 @@ import { nameToText, type Name } from "../name/name.ts";
 import type { QueryLogRing } from "../server/query-log-ring.ts";
 import type { QueryLog } from "../server/query-log.ts";
 import { counterSlots, type SharedAuthority } from "../server/shared-authority.ts";
-import { SocketWorker, type ThreadPlace } from "./socket-worker.ts";
+import { SocketWorker, type ThreadIndex } from "./socket-worker.ts";
 import type { DeferredMessage } from "./udp-thread.ts";
 import { sumCounters, type WorkerCounters } from "./worker-control.ts";
 import type { ToWorker } from "./worker-messages.ts";
@@ -41,7 +41,7 @@ export interface UdpWorkersOptions {
 }
 
 /** Resources that only one thread at a time may write to. */
-interface WrittenByThread {
+interface ThreadResources {
   readonly slot: number;
   readonly ring: QueryLogRing | undefined;
 }
@@ -66,7 +66,7 @@ export class UdpWorkers {
   readonly #signings = new Map<string, ZoneSigning>();
   readonly #slots = new Set<number>();
   readonly #paused = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
-  #past: WorkerCounters = sumCounters([]);
+  #retiredCounters: WorkerCounters = sumCounters([]);
 
   /** Installs an `onShareChanged` handler on the authority. A previously set handler is still called. */
   constructor(runtime: Runtime, options: UdpWorkersOptions) {
@@ -91,10 +91,10 @@ export class UdpWorkers {
     let closing: Promise<void> | undefined;
     const close = async (): Promise<void> => {
       await Promise.all(workers.map(({ worker }) => worker.close()));
-      for (const { worker, places } of workers) {
-        this.#past = sumCounters([this.#past, worker.counters]);
+      for (const { worker, resources } of workers) {
+        this.#retiredCounters = sumCounters([this.#retiredCounters, worker.counters]);
         this.#workers.delete(worker);
-        for (const { slot } of places.values()) this.#slots.delete(slot);
+        for (const { slot } of resources.values()) this.#slots.delete(slot);
       }
     };
     try {
@@ -117,7 +117,7 @@ export class UdpWorkers {
 
   /** Cumulative counters, summed over all threads. */
   get counters(): WorkerCounters {
-    return sumCounters([this.#past, ...[...this.#workers].map((worker) => worker.counters)]);
+    return sumCounters([this.#retiredCounters, ...[...this.#workers].map((worker) => worker.counters)]);
   }
 
   /** Starts to sign a zone's responses, or replaces its keys. */
@@ -169,19 +169,19 @@ export class UdpWorkers {
   #startWorker(
     socket: MmsgSocket,
     served: UdpServerOptions,
-  ): { readonly worker: SocketWorker; readonly places: ReadonlyMap<ThreadPlace, WrittenByThread> } {
+  ): { readonly worker: SocketWorker; readonly resources: ReadonlyMap<ThreadIndex, ThreadResources> } {
     const { authority, proxies = [], queryLog } = this.#options;
-    const places = new Map<ThreadPlace, WrittenByThread>();
-    const placeOf = (place: ThreadPlace): WrittenByThread => {
-      const known = places.get(place) ?? { slot: this.#freeSlot(), ring: queryLog?.addRing() };
-      places.set(place, known);
+    const resources = new Map<ThreadIndex, ThreadResources>();
+    const resourcesOf = (index: ThreadIndex): ThreadResources => {
+      const known = resources.get(index) ?? { slot: this.#freeSlot(), ring: queryLog?.addRing() };
+      resources.set(index, known);
       return known;
     };
     const output = new Uint8Array(answerOctetsMax);
     const worker = new SocketWorker(this.#runtime, {
       socket,
-      start: (place) => {
-        const { slot, ring } = placeOf(place);
+      start: (index) => {
+        const { slot, ring } = resourcesOf(index);
         return {
           shared: authority.share(),
           signings: [...this.#signings.values()],
@@ -200,7 +200,7 @@ export class UdpWorkers {
       },
     });
     this.#workers.add(worker);
-    return { worker, places };
+    return { worker, resources };
   }
 
   /** Slot 0 belongs to the main thread. If slots run out, threads share the last one, which may then undercount. */

@@ -1,18 +1,18 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { ending, sumCounters, WorkerControl } from "./worker-control.ts";
+import { stopMode, sumCounters, WorkerControl } from "./worker-control.ts";
 
 test("the main thread and a worker see the same control state", () => {
   const main = new WorkerControl();
   const worker = new WorkerControl(main.memory);
-  assert.equal(worker.ending, ending.none);
-  main.end(ending.drained);
-  assert.equal(worker.ending, ending.drained);
+  assert.equal(worker.stopMode, stopMode.none);
+  main.end(stopMode.drained);
+  assert.equal(worker.stopMode, stopMode.drained);
 
-  assert.equal(worker.takeMail(), false);
-  main.announceMail();
-  main.announceMail();
-  assert.deepEqual([worker.takeMail(), worker.takeMail()], [true, false]);
+  assert.equal(worker.hasNewMessages(), false);
+  main.announceMessage();
+  main.announceMessage();
+  assert.deepEqual([worker.hasNewMessages(), worker.hasNewMessages()], [true, false]);
 
   worker.setCounters({ received: 5, answered: 4, unsendable: 1, unanswerable: 0 }, 3, 2);
   const counted = { received: 5, answered: 4, unsendable: 1, unanswerable: 0, deferred: 3, deferredLost: 2 };

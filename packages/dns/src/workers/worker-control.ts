@@ -1,5 +1,5 @@
 /** Shutdown modes of a worker: keep running, exit now, or exit after answering all queued datagrams. */
-export const ending = { none: 0, now: 1, drained: 2 } as const;
+export const stopMode = { none: 0, now: 1, drained: 2 } as const;
 
 /** Cumulative datagram counters of worker threads. */
 export interface WorkerCounters {
@@ -27,8 +27,8 @@ const counterNames = [
   "deferredLost",
 ] as const satisfies readonly (keyof WorkerCounters)[];
 
-const word = { ending: 0, mail: 1, deferredPending: 2 } as const;
-const wordOctets = 64;
+const word = { stopMode: 0, messages: 1, deferredPending: 2 } as const;
+const controlBytes = 64;
 /** Limit on one worker's messages waiting for the main thread. Further ones are dropped. */
 const deferredPendingMax = 1_024;
 
@@ -40,32 +40,32 @@ export class WorkerControl {
   readonly memory: SharedArrayBuffer;
   readonly #words: Int32Array;
   readonly #counters: Float64Array;
-  #mailSeen = 0;
+  #messagesSeen = 0;
 
-  constructor(memory: SharedArrayBuffer = new SharedArrayBuffer(wordOctets + 8 * counterNames.length)) {
+  constructor(memory: SharedArrayBuffer = new SharedArrayBuffer(controlBytes + 8 * counterNames.length)) {
     this.memory = memory;
-    this.#words = new Int32Array(memory, 0, wordOctets >>> 2);
-    this.#counters = new Float64Array(memory, wordOctets);
+    this.#words = new Int32Array(memory, 0, controlBytes >>> 2);
+    this.#counters = new Float64Array(memory, controlBytes);
   }
 
-  get ending(): number {
-    return Atomics.load(this.#words, word.ending);
+  get stopMode(): number {
+    return Atomics.load(this.#words, word.stopMode);
   }
 
-  end(how: (typeof ending)["now" | "drained"]): void {
-    Atomics.store(this.#words, word.ending, how);
+  end(mode: (typeof stopMode)["now" | "drained"]): void {
+    Atomics.store(this.#words, word.stopMode, mode);
   }
 
   /** Signals that a message was posted to the worker. */
-  announceMail(): void {
-    Atomics.add(this.#words, word.mail, 1);
+  announceMessage(): void {
+    Atomics.add(this.#words, word.messages, 1);
   }
 
   /** Whether any message was posted since the last call. */
-  takeMail(): boolean {
-    const posted = Atomics.load(this.#words, word.mail);
-    if (posted === this.#mailSeen) return false;
-    this.#mailSeen = posted;
+  hasNewMessages(): boolean {
+    const posted = Atomics.load(this.#words, word.messages);
+    if (posted === this.#messagesSeen) return false;
+    this.#messagesSeen = posted;
     return true;
   }
 

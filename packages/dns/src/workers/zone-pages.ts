@@ -5,7 +5,7 @@ import type { SharedAuthority } from "../server/shared-authority.ts";
  * Moves the memory of large zones to huge pages, in steps of about a millisecond. Lookups in a zone with a million
  * names mostly wait for memory, and huge pages cut that by a fifth. Several threads may safely do this at once.
  */
-export class ZonePages {
+export class ZoneHugePages {
   #waiting: HugePages[] = [];
   /** The highest zone generation seen so far. */
   #newest = 0;

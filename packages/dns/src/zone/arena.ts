@@ -6,11 +6,11 @@ const unitWords = 4;
 const lineWords = 16;
 const unitsExactMax = 64;
 const classCount = 160;
-const initialOctets = 16_384;
-const stepOctetsMin = 65_536;
+const initialBytes = 16_384;
+const growthBytesMin = 65_536;
 /** Offsets are 32-bit integers. */
-const reserveOctetsMax = 2 ** 31 - 65_536;
-const reserveOctetsMin = 2 ** 26;
+const reserveBytesMax = 2 ** 31 - 65_536;
+const reserveBytesMin = 2 ** 26;
 
 /** An ECMAScript 2024 growable `SharedArrayBuffer`. It grows in place, so readers need no new buffer. */
 type Growable = SharedArrayBuffer & { grow(octets: number): void; readonly maxByteLength: number };
@@ -37,9 +37,9 @@ export class Arena {
   constructor(fixedWords: number) {
     this.#growable = reserve();
     this.memory = this.#growable;
-    this.octets = new Uint8Array(this.memory, 0, initialOctets);
-    this.words = new Int32Array(this.memory, 0, initialOctets / 4);
-    this.words[0] = initialOctets;
+    this.octets = new Uint8Array(this.memory, 0, initialBytes);
+    this.words = new Int32Array(this.memory, 0, initialBytes / 4);
+    this.words[0] = initialBytes;
     this.#top = roundUp(fixedWords);
   }
 
@@ -95,8 +95,8 @@ export class Arena {
         `the zone exceeds the memory limit of ${max} bytes; split it into several zones`,
       );
     }
-    const wanted = Math.max(needed, present + Math.max(stepOctetsMin, present >>> 1));
-    const octets = Math.min(max, Math.ceil(wanted / stepOctetsMin) * stepOctetsMin);
+    const wanted = Math.max(needed, present + Math.max(growthBytesMin, present >>> 1));
+    const octets = Math.min(max, Math.ceil(wanted / growthBytesMin) * growthBytesMin);
     this.#growable.grow(octets);
     this.octets = new Uint8Array(this.memory, 0, octets);
     this.words = new Int32Array(this.memory, 0, octets / 4);
@@ -107,12 +107,12 @@ export class Arena {
 
 /** Reserves address space without committing memory. Retries with half the size if the reservation fails. */
 function reserve(): Growable {
-  for (let octets = reserveOctetsMax; ; octets /= 2) {
+  for (let octets = reserveBytesMax; ; octets /= 2) {
     try {
-      const maxByteLength = Math.floor(octets / stepOctetsMin) * stepOctetsMin;
-      return Reflect.construct(SharedArrayBuffer, [initialOctets, { maxByteLength }]) as Growable;
+      const maxByteLength = Math.floor(octets / growthBytesMin) * growthBytesMin;
+      return Reflect.construct(SharedArrayBuffer, [initialBytes, { maxByteLength }]) as Growable;
     } catch (error) {
-      if (octets / 2 < reserveOctetsMin) throw error;
+      if (octets / 2 < reserveBytesMin) throw error;
     }
   }
 }

@@ -74,7 +74,7 @@ export class ContentBuilder {
   }
 
   /** Appends a weighted group as a nested set in another set's tail, and returns its word index. */
-  addChosen(set: WireSet): number {
+  addNestedSet(set: WireSet): number {
     const at = this.length;
     this.#addSet(set, this.#origin);
     return at;
@@ -113,8 +113,8 @@ export class ContentBuilder {
     const patches: number[] = [];
     const targets: Target[] = [];
     // Reordered records have no fixed offsets, so their names are neither compressed nor followed.
-    const isMoved = policy.kind === "geo" || policy.kind === "weightedOrder";
-    const hasNames = !isMoved && !nameless.has(type);
+    const isReordered = policy.kind === "geo" || policy.kind === "weightedOrder";
+    const hasNames = !isReordered && !typesWithoutNames.has(type);
     let end = bodyAt;
     for (const rdata of rdatas) {
       starts.push(end - bodyAt);
@@ -222,7 +222,7 @@ export class ContentBuilder {
 }
 
 /** Fast path: common types whose RDATA has no name to compress or follow. */
-const nameless: ReadonlySet<number> = new Set([typeA, typeAaaa, typeTxt, typeRrsig, typeNsec, typeNsec3]);
+const typesWithoutNames: ReadonlySet<number> = new Set([typeA, typeAaaa, typeTxt, typeRrsig, typeNsec, typeNsec3]);
 
 function flagOf(type: number): number {
   switch (type) {

@@ -5,7 +5,7 @@ import { node as nodeWord } from "./zone-layout.ts";
 import type { ZoneView } from "./zone-view.ts";
 
 /** Up to this many removed nodes are searched for individually. More are filtered out in one pass. */
-const soughtMax = 32;
+const individualRemovalsMax = 32;
 
 /**
  * The nodes that own NSEC (or NSEC3) records, in canonical order in the zone's memory, so that a binary search finds
@@ -58,7 +58,7 @@ export class DenialIndex {
     const { words } = this.#arena;
     const start = words[this.#word]!;
     let end = start + this.#count;
-    if (this.#removed.size <= soughtMax) {
+    if (this.#removed.size <= individualRemovalsMax) {
       for (const node of this.#removed) {
         const index = words.subarray(start, end).indexOf(node);
         if (index >= 0) words.copyWithin(start + index, start + index + 1, end--);

@@ -3,13 +3,13 @@ import { octetsKey } from "./wire-set.ts";
 import { readEntries, type ZoneEntry } from "./zone-text.ts";
 
 /** The fast path for simple lines of a master file. */
-export interface LineTaker {
+export interface LineParser {
   /**
    * Parses an entry that is a single line of plain words.
    *
    * @returns false if the line needs the full parser, in which case the splitter yields it as an entry
    */
-  takeLine(
+  parseSimpleLine(
     octets: Uint8Array,
     line: { readonly start: number; readonly end: number; readonly number: number },
   ): boolean;
@@ -26,7 +26,7 @@ const kinds: Uint8Array = Uint8Array.from({ length: 256 }, (_, octet) => {
     : kind.special;
 });
 /** Longer than any valid record. An entry of this size has an unclosed parenthesis. */
-const entryOctetsMax = 1 << 20;
+const entryBytesMax = 1 << 20;
 
 const tooLong = "the line is over 1 MiB long; check that this is a zone file";
 
@@ -35,16 +35,16 @@ const quote = 0x22;
 const backslash = 0x5c;
 
 /** Splits a master file into entries, regardless of chunk boundaries. */
-export class EntryCutter {
-  readonly #taker: LineTaker;
+export class EntrySplitter {
+  readonly #parser: LineParser;
   readonly #decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-  readonly #place = { start: 0, end: 0, number: 1 };
+  readonly #lineRange = { start: 0, end: 0, number: 1 };
   #rest = new Uint8Array();
   #line: number;
   #isStopped = false;
 
-  constructor(taker: LineTaker, firstLine: number) {
-    this.#taker = taker;
+  constructor(parser: LineParser, firstLine: number) {
+    this.#parser = parser;
     this.#line = firstLine;
   }
 
@@ -52,11 +52,11 @@ export class EntryCutter {
   *cut(piece: Uint8Array, isLast: boolean): Generator<ZoneEntry> {
     if (this.#isStopped) return;
     const octets = this.#rest.length === 0 ? piece : concatenate([this.#rest, piece]);
-    let at = this.#takeLines(octets, 0);
+    let at = this.#parseSimpleLines(octets, 0);
     while (at < octets.length) {
       let end = endOfEntry(octets, at);
       if (end < 0) {
-        if (!isLast && octets.length - at < entryOctetsMax) break;
+        if (!isLast && octets.length - at < entryBytesMax) break;
         end = octets.length;
         this.#isStopped = true;
       }
@@ -66,22 +66,22 @@ export class EntryCutter {
       if (this.#isStopped && !isLast)
         yield { line, continued: false, tokens: [], problem: { line, message: tooLong } };
       for (; at < end; at++) if (octets[at] === newline) this.#line++;
-      at = this.#takeLines(octets, end);
+      at = this.#parseSimpleLines(octets, end);
     }
     this.#rest = new Uint8Array(octets.subarray(at));
   }
 
   /** Returns the offset of the first line that the fast path does not handle. */
-  #takeLines(octets: Uint8Array, start: number): number {
-    const place = this.#place;
+  #parseSimpleLines(octets: Uint8Array, start: number): number {
+    const lineRange = this.#lineRange;
     for (let at = start; ;) {
       let end = at;
       while (end < octets.length && kinds[octets[end]!]! < kind.newline) end++;
       if (end === octets.length || octets[end] !== newline) return at;
-      place.start = at;
-      place.end = end;
-      place.number = this.#line;
-      if (!this.#taker.takeLine(octets, place)) return at;
+      lineRange.start = at;
+      lineRange.end = end;
+      lineRange.number = this.#line;
+      if (!this.#parser.parseSimpleLine(octets, lineRange)) return at;
       this.#line++;
       at = end + 1;
     }

@@ -13,7 +13,7 @@ import {
   typeWks,
 } from "../message/type-numbers.ts";
 import { equalNames, foldName, nameFromText, nameOctetsMax, nameToText, type Name } from "../name/name.ts";
-import type { LineTaker } from "./entry-cutter.ts";
+import type { LineParser } from "./entry-cutter.ts";
 import { explainEntryError, explainNonAscii, explainUnknownType, notZoneData } from "./entry-hints.ts";
 import type { ExpansionBudget } from "./expansion-budget.ts";
 import { GenerateDirective } from "./generate-directive.ts";
@@ -31,7 +31,7 @@ export interface FileRecord {
   rdata: Uint8Array;
 }
 
-export interface FileRecordTaker {
+export interface FileRecordSink {
   record(record: FileRecord): void;
 }
 
@@ -59,10 +59,10 @@ const windowsAgingTimestamp = /^\[AGE:\d+\]$/i;
 const secondsPerUnit: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400, w: 604_800 };
 
 /** Parses master file entries into records, filling in the owner and TTL where they are omitted. */
-export class FileRecordReader implements LineTaker {
+export class FileRecordReader implements LineParser {
   readonly #report: ZoneFileReport;
   readonly #budget: ExpansionBudget;
-  readonly #taker: FileRecordTaker;
+  readonly #sink: FileRecordSink;
   readonly #record: FileRecord = {
     line: 0,
     owner: new Uint8Array(),
@@ -92,17 +92,17 @@ export class FileRecordReader implements LineTaker {
     readonly origin: Name | undefined;
     readonly report: ZoneFileReport;
     readonly budget: ExpansionBudget;
-    readonly onRecord: FileRecordTaker;
+    readonly onRecord: FileRecordSink;
   }) {
     this.#report = options.report;
     this.#budget = options.budget;
-    this.#taker = options.onRecord;
+    this.#sink = options.onRecord;
     this.#expectedApex = options.origin;
     this.#setOrigin(options.origin);
   }
 
   /** Fast path for the most common line of large files: `name [ttl] [IN] A address`, without quotes or escapes. */
-  takeLine(
+  parseSimpleLine(
     octets: Uint8Array,
     line: { readonly start: number; readonly end: number; readonly number: number },
   ): boolean {
@@ -215,7 +215,7 @@ export class FileRecordReader implements LineTaker {
   #emit(ttl: number | undefined): void {
     const record = this.#record;
     record.ttl = ttl ?? this.#defaultTtl ?? this.#lastTtl;
-    this.#taker.record(record);
+    this.#sink.record(record);
     if (ttl !== undefined) this.#lastTtl = ttl;
     this.#isAtFileStart = false;
   }

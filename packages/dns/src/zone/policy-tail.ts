@@ -11,7 +11,7 @@ export interface TailWriter {
   push(word: number): void;
   pushOctets(octets: Uint8Array): void;
   /** Appends a set and returns its word index. */
-  addChosen(set: WireSet): number;
+  addNestedSet(set: WireSet): number;
   words: Int32Array;
   length: number;
 }
@@ -56,7 +56,7 @@ function buildChoice(
   drawn.forEach(({ weight, tag = "", data }, index) => {
     total += allZero ? 1 : weight;
     const rdatas = rdatasFromText(set.type, data);
-    const at = writer.addChosen({ type: set.type, ttl: set.ttl, rdatas, policy: rotatePolicy });
+    const at = writer.addNestedSet({ type: set.type, ttl: set.ttl, rdatas, policy: rotatePolicy });
     writer.words[tableAt + 3 * index] = total;
     writer.words[tableAt + 3 * index + 1] = at - setAt;
     writer.words[tableAt + 3 * index + 2] = geoTagId(tag);

@@ -74,7 +74,7 @@ export function buildChanges(
     const entry = byOwner.get(key) ?? { name, owner, sets: [] };
     byOwner.set(key, entry);
     for (const set of sets) {
-      const message = isNamed(set, { name, owner })
+      const message = hasOwnerName(set, { name, owner })
         ? addText(entry.sets, set)
         : `the record set is named ${set.name} but is listed under ${owner}; the names must match`;
       if (message !== undefined) report(message, set.type);
@@ -163,7 +163,7 @@ function readOwner(
   return undefined;
 }
 
-function isNamed(set: RecordSet, { name, owner }: { readonly name: Name; readonly owner: string }): boolean {
+function hasOwnerName(set: RecordSet, { name, owner }: { readonly name: Name; readonly owner: string }): boolean {
   if (set.name === owner) return true;
   try {
     return equalNames(nameFromText(set.name), name);
@@ -181,8 +181,8 @@ function conflictOf(
   if (isMetaType(type)) return metaTypeText(type);
   if (type === typeNsec3Param) return iterationsProblem(set);
   if (set.rdatas.length === 0) return undefined;
-  const isSole = type === typeCname || type === typeDname;
-  if (!isSole && type !== typeNs && type !== typeSoa) return undefined;
+  const isSingleton = type === typeCname || type === typeDname;
+  if (!isSingleton && type !== typeNs && type !== typeSoa) return undefined;
   const atApex = equalNames(name, origin);
   if (atApex && (type === typeSoa || type === typeNs))
     return "SOA and NS records at the apex must be set with setSoa and setNameServers";
@@ -193,11 +193,11 @@ function conflictOf(
     return "a wildcard cannot have a DNAME record (RFC 4592 §4.4); use an explicit name";
   if (type === typeCname && atApex)
     return "the apex cannot be a CNAME (RFC 1034 §3.6.2); use A and AAAA, or HTTPS";
-  if (isSole && set.rdatas.length > 1)
+  if (isSingleton && set.rdatas.length > 1)
     return `a name can have only one ${typeToText(type)} record; remove the others`;
-  const isBeside = (other: WireSet): boolean => other !== set && other.rdatas.length > 0;
+  const coexists = (other: WireSet): boolean => other !== set && other.rdatas.length > 0;
   // DNSSEC records may coexist with a CNAME (RFC 4035 §2.5). `signatureProblem` checks them.
-  if (type === typeCname && sets.some((other) => isBeside(other) && !signatureTypes.has(other.type)))
+  if (type === typeCname && sets.some((other) => coexists(other) && !signatureTypes.has(other.type)))
     return "a CNAME cannot coexist with other records (RFC 1034 §3.6.2); remove the CNAME or the other records";
   if (type === typeDname && !atApex && sets.some((other) => other.type === typeNs && other.rdatas.length > 0))
     return "a DNAME is not allowed at a delegation (RFC 6672 §2.3); remove the DNAME or the NS records";

@@ -3,7 +3,7 @@ import type { Clock } from "@meridian/runtime";
 /** How long a slice may block the event loop. */
 const sliceMs = 5;
 /** Reading the clock costs more than a typical step. */
-const stepsPerLook = 64;
+const stepsPerClockRead = 64;
 
 /** Splits long-running work into 5 ms slices, and yields to the event loop between them. */
 export class WorkSlices {
@@ -18,15 +18,15 @@ export class WorkSlices {
 
   /** Await this after an expensive step. It yields to the event loop if the current slice is used up. */
   pause(): Promise<void> | undefined {
-    return this.#clock.monotonicMs() - this.#startedMs < sliceMs ? undefined : this.#rest();
+    return this.#clock.monotonicMs() - this.#startedMs < sliceMs ? undefined : this.#yieldToEventLoop();
   }
 
   /** Like `pause`, for steps that take microseconds. Checks the clock only on every 64th call. */
   step(): Promise<void> | undefined {
-    return ++this.#steps % stepsPerLook === 0 ? this.pause() : undefined;
+    return ++this.#steps % stepsPerClockRead === 0 ? this.pause() : undefined;
   }
 
-  async #rest(): Promise<void> {
+  async #yieldToEventLoop(): Promise<void> {
     await this.#clock.sleep(0);
     this.#startedMs = this.#clock.monotonicMs();
   }

@@ -7,7 +7,7 @@ const ancestorsMax = 128;
  * Returns the topmost zone cut or DNAME at or above node `from`, or 0. A DNAME at node `exact` is skipped, because a
  * DNAME does not apply to its own owner.
  */
-export function topmostBreak(words: Int32Array, from: number, exact: number): number {
+export function topmostCutOrDname(words: Int32Array, from: number, exact: number): number {
   let top = 0;
   let node = from;
   for (let steps = 0; node !== 0 && steps < ancestorsMax; steps++) {

@@ -4,7 +4,7 @@ import type { WireRecord, ZoneDelta } from "./wire-record.ts";
 import { octetsKey, wireRecordsOf, type WireSet } from "./wire-set.ts";
 
 /** A committed change from one serial to the next. */
-interface MadeStep {
+interface CommittedChange {
   readonly origin: Name;
   readonly serials: readonly [from: number, to: number];
   readonly soas: readonly [from: WireSet, to: WireSet];
@@ -31,13 +31,13 @@ export class ZoneDeltas {
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  tell({ origin, serials, soas, owners }: MadeStep): void {
+  emit({ origin, serials, soas, owners }: CommittedChange): void {
     const removed = wireRecordsOf(origin, soas[0]);
     const added = wireRecordsOf(origin, soas[1]);
     for (const { name, before, after } of owners ?? []) {
-      const [went, came] = [recordsByKey(name, before), recordsByKey(name, after)];
-      for (const [key, record] of went) if (!came.has(key)) removed.push(record);
-      for (const [key, record] of came) if (!went.has(key)) added.push(record);
+      const [oldRecords, newRecords] = [recordsByKey(name, before), recordsByKey(name, after)];
+      for (const [key, record] of oldRecords) if (!newRecords.has(key)) removed.push(record);
+      for (const [key, record] of newRecords) if (!oldRecords.has(key)) added.push(record);
     }
     const delta: ZoneDelta = {
       fromSerial: serials[0],

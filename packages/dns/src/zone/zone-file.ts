@@ -1,6 +1,6 @@
 import { dnsErrorText } from "../dns-error.ts";
 import { foldName, nameFromText, type Name } from "../name/name.ts";
-import { EntryCutter } from "./entry-cutter.ts";
+import { EntrySplitter } from "./entry-cutter.ts";
 import { ExpansionBudget } from "./expansion-budget.ts";
 import { FileRecordReader, type Expansion, type Include } from "./file-record.ts";
 import type { WorkSlices } from "./work-slices.ts";
@@ -70,7 +70,7 @@ export class ZoneFileReader {
   readonly #report = new ZoneFileReport();
   readonly #budget = new ExpansionBudget();
   readonly #decoder = new ZoneFileDecoder();
-  readonly #cutter: EntryCutter;
+  readonly #splitter: EntrySplitter;
   readonly #records: FileRecordReader;
   readonly #loader: ZoneLoader;
 
@@ -89,7 +89,7 @@ export class ZoneFileReader {
       hashSeed: options.hashSeed,
     });
     this.#records = new FileRecordReader({ origin, report, budget: this.#budget, onRecord: this.#loader });
-    this.#cutter = new EntryCutter(this.#records, 1);
+    this.#splitter = new EntrySplitter(this.#records, 1);
   }
 
   /** Parses the next chunk of the file. The buffer may be reused once this returns. */
@@ -113,7 +113,7 @@ export class ZoneFileReader {
   }
 
   #parseNow(bytes: Uint8Array, isLast: boolean): void {
-    for (const step of this.#parse(this.#cutter, bytes, isLast)) {
+    for (const step of this.#parse(this.#splitter, bytes, isLast)) {
       if (step === undefined) continue;
       const message = "$INCLUDE needs access to files; use ZoneFileReader.read, or put the records here";
       this.#report.abort({ line: step.line, message });
@@ -121,9 +121,9 @@ export class ZoneFileReader {
   }
 
   /** Yields each `$INCLUDE`, and `undefined` after each generated record. */
-  *#parse(cutter: EntryCutter, bytes: Uint8Array, isLast: boolean): Expansion {
+  *#parse(splitter: EntrySplitter, bytes: Uint8Array, isLast: boolean): Expansion {
     if (this.#report.isAborted) return;
-    for (const entry of cutter.cut(bytes, isLast)) {
+    for (const entry of splitter.cut(bytes, isLast)) {
       const expansion = this.#records.take(entry);
       if (expansion !== undefined) yield* expansion;
       if (this.#report.isAborted) return;
@@ -136,9 +136,9 @@ export class ZoneFileReader {
     { firstLine, slices }: { readonly firstLine: number; readonly slices: WorkSlices },
   ): Promise<void> {
     const decoder = new ZoneFileDecoder();
-    const cutter = new EntryCutter(this.#records, firstLine);
+    const splitter = new EntrySplitter(this.#records, firstLine);
     const parse = async (bytes: Uint8Array, isLast: boolean): Promise<void> => {
-      for (const step of this.#parse(cutter, bytes, isLast))
+      for (const step of this.#parse(splitter, bytes, isLast))
         await (step === undefined ? slices.step() : this.#include(step, stack, slices));
     };
     for await (const chunk of stack.at(-1)!.chunks()) {

@@ -15,7 +15,7 @@ import {
 import { equalNames, isAtOrBelow, nameToText, type Name } from "../name/name.ts";
 import { ContentBuilder } from "./content-builder.ts";
 import { readContent } from "./content-reader.ts";
-import type { FileRecord, FileRecordTaker } from "./file-record.ts";
+import type { FileRecord, FileRecordSink } from "./file-record.ts";
 import { glueProblem, nameServerProblem } from "./name-server-check.ts";
 import { buildOwner, signatureTypes, tooManyTypes, typesPerNameMax } from "./record-check.ts";
 import {
@@ -64,17 +64,17 @@ const rebuiltWordsMax = 128;
  * Builds a zone from a stream of records. An owner's records are usually consecutive and are inserted together. If an
  * owner recurs, its existing RRsets are read back and merged.
  */
-export class ZoneLoader implements FileRecordTaker {
+export class ZoneLoader implements FileRecordSink {
   readonly #report: (problem: LoadProblem) => void;
   readonly #warn: Warn | undefined;
   readonly #seed: number;
   readonly #expected: Name | undefined;
   /** Records that precede the SOA. They wait for it, because it gives the origin and the default TTL. */
-  #early: FileRecord[] = [];
+  #beforeSoa: FileRecord[] = [];
   #soa:
     | { readonly line: number; readonly owner: Name; readonly values: ZoneSoa; readonly key: string }
     | undefined;
-  #isElsewhere = false;
+  #hasWrongOrigin = false;
   #tree: ZoneTree | undefined;
   #builder: ContentBuilder | undefined;
   #owner: Name | undefined;
@@ -85,7 +85,7 @@ export class ZoneLoader implements FileRecordTaker {
   /** NS records whose target may need an address in this zone. */
   readonly #nameServers: { readonly line: number; readonly server: Name; readonly isApex: boolean }[] = [];
   /** (node, line) pairs of CNAME and DNAME records, for the line numbers of conflicts that are found later. */
-  readonly #soleLines: number[] = [];
+  readonly #aliasLines: number[] = [];
   readonly #takesAnySignatures: boolean;
   /** Line of the first RRSIG, NSEC, NSEC3 or NSEC3PARAM record, or -1. */
   #signatureLine = -1;
@@ -108,9 +108,9 @@ export class ZoneLoader implements FileRecordTaker {
   }
 
   record(record: FileRecord): void {
-    if (this.#isElsewhere) return;
+    if (this.#hasWrongOrigin) return;
     if (record.type === typeSoa) this.#takeSoa(record);
-    else if (this.#soa === undefined) this.#early.push({ ...record });
+    else if (this.#soa === undefined) this.#beforeSoa.push({ ...record });
     else this.#add(record);
   }
 
@@ -121,7 +121,7 @@ export class ZoneLoader implements FileRecordTaker {
       this.#report({ line: 0, message: "the zone has no SOA record; add one at the apex" });
       return undefined;
     }
-    if (this.#isElsewhere) return undefined;
+    if (this.#hasWrongOrigin) return undefined;
     this.#flush();
     for (const { owner, sets } of this.#deferred.values()) this.#rebuild(owner, sets);
     const zone = this.#buildZone(soa);
@@ -146,8 +146,8 @@ export class ZoneLoader implements FileRecordTaker {
       return;
     }
     this.#soa = { line, owner, values: readSoa(record), key };
-    this.#isElsewhere = this.#expected !== undefined && !equalNames(this.#expected, owner);
-    if (this.#isElsewhere) {
+    this.#hasWrongOrigin = this.#expected !== undefined && !equalNames(this.#expected, owner);
+    if (this.#hasWrongOrigin) {
       const [found, wanted] = [nameToText(owner), nameToText(this.#expected!)];
       this.#report({
         line,
@@ -157,9 +157,9 @@ export class ZoneLoader implements FileRecordTaker {
     }
     this.#tree = new ZoneTree(owner, this.#seed);
     this.#builder = new ContentBuilder(owner);
-    const early = this.#early;
-    this.#early = [];
-    for (const each of early) this.#add(each);
+    const beforeSoa = this.#beforeSoa;
+    this.#beforeSoa = [];
+    for (const each of beforeSoa) this.#add(each);
   }
 
   #add(record: FileRecord): void {
@@ -269,8 +269,8 @@ export class ZoneLoader implements FileRecordTaker {
     } catch (error) {
       this.#report({ line: first.line, owner, message: dnsErrorText(error) });
     }
-    const sole = sets.find(({ type }) => type === typeCname || type === typeDname);
-    if (sole !== undefined) this.#soleLines.push(tree.find(owner), sole.line);
+    const alias = sets.find(({ type }) => type === typeCname || type === typeDname);
+    if (alias !== undefined) this.#aliasLines.push(tree.find(owner), alias.line);
   }
 
   /** Merges RRsets of the same type. */
@@ -296,8 +296,8 @@ export class ZoneLoader implements FileRecordTaker {
   #lineOf(type: number, sets: readonly FileSet[], node: number): number {
     const set = sets.find((other) => other.type === type);
     if (set !== undefined) return set.line;
-    for (let index = 0; node !== 0 && index < this.#soleLines.length; index += 2)
-      if (this.#soleLines[index] === node) return this.#soleLines[index + 1]!;
+    for (let index = 0; node !== 0 && index < this.#aliasLines.length; index += 2)
+      if (this.#aliasLines[index] === node) return this.#aliasLines[index + 1]!;
     return sets[0]!.line;
   }
 

@@ -164,28 +164,28 @@ test("property: deltas transform each version into the next, and snapshots do no
 });
 
 /** Records removals and additions by the first letter of the owner, and the type. */
-function listen(zone: Zone, told: string[]): Disposable {
+function listen(zone: Zone, events: string[]): Disposable {
   return zone.observe(({ removed, added }) => {
     for (const [sign, list] of [
       ["-", removed],
       ["+", added],
     ] as const)
-      for (const { owner: name, type } of list) told.push(`${sign}${octetsKey(name.subarray(1, 2))} ${type}`);
+      for (const { owner: name, type } of list) events.push(`${sign}${octetsKey(name.subarray(1, 2))} ${type}`);
   });
 }
 
 test("replaceAll replaces the zone and its apex, and omits unchanged owners from the delta", () => {
   const zone = new Zone(options);
   zone.replace(new Map(["a.z", "b.z"].map((name) => [name, [address(name, "192.0.2.1")]])));
-  const told: string[] = [];
-  using listening = listen(zone, told);
+  const events: string[] = [];
+  using listening = listen(zone, events);
   zone.replaceAll({ ...options.soa, serial: 77 }, [
     { name: "z", type: "NS", ttl: 9, data: ["other.example."] },
     address("a.z", "192.0.2.1"),
     address("c.z", "192.0.2.3"),
   ]);
   assert.ok(listening);
-  assert.deepEqual(told, ["-z 6", "-b 1", "-z 2", "+z 6", "+c 1", "+z 2"]);
+  assert.deepEqual(events, ["-z 6", "-b 1", "-z 2", "+z 6", "+c 1", "+z 2"]);
   assert.equal(zone.serial, 77);
   assert.deepEqual(
     [...zone.recordSets()].map(({ name, type }) => `${name} ${type}`),
@@ -199,14 +199,14 @@ test("adopt takes over the zone and its apex, and omits unchanged owners from th
   const zone = new Zone(options);
   zone.replace(new Map(["a.z", "b.z"].map((name) => [name, [address(name, "192.0.2.1")]])));
   zone.setApexExtra([{ name: "z", type: "TXT", ttl: 5, data: ['"key"'] }]);
-  const told: string[] = [];
-  using listening = listen(zone, told);
+  const events: string[] = [];
+  using listening = listen(zone, events);
   const other = new Zone({ ...options, nameServers: ["other.example"], nameServerTtl: 9 });
   const owners = ["a.z", "c.z"].map((name) => [name, [address(name, "192.0.2.1")]] as const);
   other.load(new Map(owners), 77);
   await zone.adopt(other, new WorkSlices(idleClock));
   assert.ok(listening);
-  assert.deepEqual(told, ["-z 6", "-b 1", "-z 2", "+z 6", "+c 1", "+z 2"]);
+  assert.deepEqual(events, ["-z 6", "-b 1", "-z 2", "+z 6", "+c 1", "+z 2"]);
   assert.equal(zone.serial, 77);
   assert.deepEqual(
     [...zone.recordSets()].map(({ name, type }) => `${name} ${type}`),

@@ -291,11 +291,11 @@ export class ZoneTree {
 
   /** Updates the NSEC and NSEC3 indexes, given a node's content flags before and after a change. */
   #index(node: number, before: number, after: number): void {
-    this.#keep(this.#nsec, node, { before, after, flag: contentFlag.nsec });
-    this.#keep(this.#nsec3, node, { before, after, flag: contentFlag.nsec3 });
+    this.#updateIndex(this.#nsec, node, { before, after, flag: contentFlag.nsec });
+    this.#updateIndex(this.#nsec3, node, { before, after, flag: contentFlag.nsec3 });
   }
 
-  #keep(
+  #updateIndex(
     index: DenialIndex,
     node: number,
     { before, after, flag }: { readonly before: number; readonly after: number; readonly flag: number },

@@ -7,7 +7,7 @@ import type { ZoneSigner } from "./zone-signer.ts";
 /** A segment is never full, so only a read that races with a write reaches this limit. */
 const probesMax = 2 ** segmentBits;
 /** Rotating sets are at least 2^rotationShift words apart, so each maps to its own counter. */
-const turnShift = 3;
+const rotationShift = 3;
 /** The target of memory fences. Each thread has its own, to avoid contention. */
 const barrier = new Int32Array(new SharedArrayBuffer(4));
 /** Timeout of each wait for the writer, which the kernel may have descheduled. */
@@ -33,7 +33,7 @@ export class ZoneView implements SetMemory {
   #lookup: LookupName | undefined;
   #lookupSeed = 0;
   /** The next start record of each rotating set. Per thread, to avoid contention. */
-  #turns: Uint16Array = new Uint16Array();
+  #rotations: Uint16Array = new Uint16Array();
   #sequence = 0;
 
   constructor(memory: SharedArrayBuffer) {
@@ -168,11 +168,11 @@ export class ZoneView implements SetMemory {
 
   /** Returns the index of the record that this response starts with, and advances the set's rotation. */
   takeTurn(set: number, count: number): number {
-    const index = set >>> turnShift;
-    if (index >= this.#turns.length) this.#growTurns();
-    const turn = this.#turns[index]!;
+    const index = set >>> rotationShift;
+    if (index >= this.#rotations.length) this.#growRotations();
+    const turn = this.#rotations[index]!;
     const taken = turn < count ? turn : 0;
-    this.#turns[index] = taken + 1;
+    this.#rotations[index] = taken + 1;
     return taken;
   }
 
@@ -198,10 +198,10 @@ export class ZoneView implements SetMemory {
     this.words = new Int32Array(this.memory, 0, octets / 4);
   }
 
-  #growTurns(): void {
-    const grown = new Uint16Array((this.words.length >>> turnShift) + 1);
-    grown.set(this.#turns);
-    this.#turns = grown;
+  #growRotations(): void {
+    const grown = new Uint16Array((this.words.length >>> rotationShift) + 1);
+    grown.set(this.#rotations);
+    this.#rotations = grown;
   }
 }
 

@@ -49,7 +49,7 @@ export interface PreparedChanges {
 }
 
 /** Readers wait about 1 µs per owner while a diff is applied. For larger diffs, the whole tree is swapped instead. */
-const madeOwnersMax = 4_000;
+const diffOwnersMax = 4_000;
 
 /** A change that is ready to be committed. */
 interface Step {
@@ -143,7 +143,7 @@ export class Zone {
    * @throws DnsError `BadZone` with the first problem that `check` would report
    */
   replace(changes: ReadonlyMap<string, readonly RecordSet[]>, options: ZoneStep = {}): boolean {
-    return this.#make(this.#build(changes, options.signedElsewhere ?? this.presigned), options);
+    return this.#apply(this.#build(changes, options.signedElsewhere ?? this.presigned), options);
   }
 
   /** Validates and builds changes without applying them, so that a later `replacePrepared` is fast. */
@@ -154,7 +154,7 @@ export class Zone {
 
   /** Like `replace`, for changes that this zone's `prepare` returned without problems. */
   replacePrepared({ contents }: PreparedChanges, options: ZoneStep = {}): boolean {
-    return this.#make(contents, options);
+    return this.#apply(contents, options);
   }
 
   /** Returns the problems for which `replace` would reject the changes, at most one per RRset. */
@@ -221,20 +221,20 @@ export class Zone {
         `zone ${this.origin} cannot adopt zone ${other.origin}; the origins must match, and the adopted zone must not be in use by an Authority`,
       );
     let contents: readonly OwnerChange[] | undefined;
-    for (let isOld = true; isOld;) {
+    for (let isStale = true; isStale;) {
       const { generation } = this.#tree;
       const trees = { from: this.#tree, to: other.#tree };
-      contents = await treeDifference(trees, { slices, ownersMax: madeOwnersMax });
-      isOld = this.#tree.generation !== generation;
+      contents = await treeDifference(trees, { slices, ownersMax: diffOwnersMax });
+      isStale = this.#tree.generation !== generation;
     }
     // Our DNSSEC keys do not belong in a zone that was signed elsewhere.
     const extra = other.presigned ? [] : this.#apex.extra;
     const apex = { ...other.#apex, extra };
     if (contents !== undefined) this.#commit({ contents, apex, exact: other.serial });
-    else this.#exchangeTree(other, apex);
+    else this.#swapTree(other, apex);
   }
 
-  #exchangeTree(other: Zone, apex: ZoneApex): void {
+  #swapTree(other: Zone, apex: ZoneApex): void {
     const { signing, ready, soa } = this;
     const server = this.#tree.servedBy;
     // The other zone has no readers yet.
@@ -247,7 +247,7 @@ export class Zone {
     this.signing = signing;
     server?.treeReplaced();
     if (!this.#deltas.isObserved) return;
-    this.#deltas.tell({
+    this.#deltas.emit({
       origin: this.#tree.origin,
       serials: [soa.serial, this.serial],
       soas: [soaSet(soa), soaSet(this.soa)],
@@ -317,7 +317,7 @@ export class Zone {
     });
   }
 
-  #make(contents: readonly OwnerContent[], options: ZoneStep): boolean {
+  #apply(contents: readonly OwnerContent[], options: ZoneStep): boolean {
     return this.#commit({ contents, apex: this.#apexAfter(options, contents), wanted: options.serial });
   }
 
@@ -364,7 +364,7 @@ export class Zone {
     tree.publish({ owners: changes, serial, negativeSoa: negative });
     this.#apex = { ...apex, soa };
     if (before === undefined) return true;
-    this.#deltas.tell({
+    this.#deltas.emit({
       origin,
       serials: [present, serial],
       soas: [oldSoa, soaSet(soa)],
