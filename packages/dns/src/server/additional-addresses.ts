@@ -2,7 +2,7 @@ import { typeA, typeAaaa } from "../message/type-numbers.ts";
 import { LookupName } from "../name/lookup-name.ts";
 import { targetsAt } from "../zone/content-reader.ts";
 import { questionNameAt } from "../zone/owner-pointer.ts";
-import { topmostCutOrDname } from "../zone/zone-break.ts";
+import { topmostCutOrDname } from "../zone/zone-cuts.ts";
 import { header, node as nodeWord } from "../zone/zone-layout.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
 import type { Response } from "./response.ts";

@@ -9,7 +9,7 @@ import type { GeoState } from "../geo/geo-state.ts";
 import { headerOctets, rcode } from "../message/header.ts";
 import type { ZoneSigner } from "../zone/zone-signer.ts";
 import { ZoneView } from "../zone/zone-view.ts";
-import { ResponseLimits, isFromZone, udpOctetsMin } from "./answer-allowance.ts";
+import { ResponseLimits, isFromZone, udpOctetsMin } from "./response-limits.ts";
 import { counter, counterSlot, countTag, typeCounter } from "./answer-counters.ts";
 import { AnswerSigning } from "./answer-signing.ts";
 import { ChaosZone } from "./chaos-zone.ts";

@@ -5,7 +5,7 @@ import { LookupName } from "../name/lookup-name.ts";
 import { foldNameText, type Name } from "../name/name.ts";
 import type { SigningContext, ZoneSigner } from "../zone/zone-signer.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
-import type { ResponseLimits } from "./answer-allowance.ts";
+import type { ResponseLimits } from "./response-limits.ts";
 import type { Lookup } from "./lookup.ts";
 import type { Query } from "./query.ts";
 import { rateVerdict } from "./rate-limit.ts";

@@ -12,7 +12,7 @@ import {
 import type { LookupName } from "../name/lookup-name.ts";
 import { targetsAt } from "../zone/content-reader.ts";
 import { questionNameAt } from "../zone/owner-pointer.ts";
-import { isHidden, topmostCutOrDname } from "../zone/zone-break.ts";
+import { isHidden, topmostCutOrDname } from "../zone/zone-cuts.ts";
 import {
   content as contentWord,
   contentFlag,
@@ -32,7 +32,7 @@ import type { Query } from "./query.ts";
 import { responseClass } from "./rate-limit.ts";
 import type { Response, Section } from "./response.ts";
 import type { ZoneIndex } from "./zone-index.ts";
-import { ZoneReadSet } from "./zones-read.ts";
+import { ZoneReadSet } from "./zone-read-set.ts";
 
 /** Wildcards never match names with this prefix, because they report a cluster's own addresses. */
 const localTargets = Uint8Array.from("localtargets-", (character) => character.charCodeAt(0));

@@ -12,7 +12,7 @@ import { QueryLogRing } from "../server/query-log-ring.ts";
 import { WarmUp } from "./warm-up.ts";
 import { stopMode, WorkerControl } from "./worker-control.ts";
 import type { FromWorker, ToWorker, WorkerStart } from "./worker-messages.ts";
-import { ZoneHugePages } from "./zone-pages.ts";
+import { ZoneHugePages } from "./zone-huge-pages.ts";
 
 /*
  * Entry point of a thread that answers the datagrams of one socket. It mostly blocks in a system call and does not

@@ -13,7 +13,7 @@ import {
   typeWks,
 } from "../message/type-numbers.ts";
 import { equalNames, foldName, nameFromText, nameOctetsMax, nameToText, type Name } from "../name/name.ts";
-import type { LineParser } from "./entry-cutter.ts";
+import type { LineParser } from "./entry-splitter.ts";
 import { explainEntryError, explainNonAscii, explainUnknownType, notZoneData } from "./entry-hints.ts";
 import type { ExpansionBudget } from "./expansion-budget.ts";
 import { GenerateDirective } from "./generate-directive.ts";

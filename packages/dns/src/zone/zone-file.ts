@@ -1,6 +1,6 @@
 import { dnsErrorText } from "../dns-error.ts";
 import { foldName, nameFromText, type Name } from "../name/name.ts";
-import { EntrySplitter } from "./entry-cutter.ts";
+import { EntrySplitter } from "./entry-splitter.ts";
 import { ExpansionBudget } from "./expansion-budget.ts";
 import { FileRecordReader, type Expansion, type Include } from "./file-record.ts";
 import type { WorkSlices } from "./work-slices.ts";
