@@ -112,7 +112,10 @@ test("rate limits similar responses, except with a valid cookie, over TCP or thr
       return answer === undefined ? "-" : parseMessage(answer).truncated ? "t" : "a";
     }).join("");
   assert.equal(outcomes(question("www.p.test", "A"), 9), "aaaaa-t-t");
-  assert.equal(outcomes(question("nx1.p.test", "A"), 3) + outcomes(question("nx2.p.test", "A"), 4), "aaa" + "aa-t");
+  assert.equal(
+    outcomes(question("nx1.p.test", "A"), 3) + outcomes(question("nx2.p.test", "A"), 4),
+    "aaa" + "aa-t",
+  );
   assert.equal(outcomes(question("www.p.test", "MX"), 6), "aaaaa-");
   assert.equal(
     outcomes(question("x.sub.p.test", "A"), 3) + outcomes(question("y.sub.p.test", "A"), 3),

@@ -66,8 +66,7 @@ export class MessageDecision {
     // RFC 9619: a QUERY has one question.
     const parsed = readable && questions <= 1 && query.readSections() === "ok";
     limits.verifyCookie(query, client);
-    response.limit =
-      limits.octetsMax(query, response.output.length) - opt.sizeFor(query, limits.overTcp);
+    response.limit = limits.octetsMax(query, response.output.length) - opt.sizeFor(query, limits.overTcp);
     if (requestOpcode !== opcode.query && requestOpcode !== opcode.notify && requestOpcode !== opcode.update)
       return this.#notSupported();
     if (!parsed) return rcode.formErr;
@@ -77,7 +76,9 @@ export class MessageDecision {
     if (requestOpcode === opcode.update) return this.#prohibited();
     if (questions === 0) {
       // RFC 7873 §5.4: a query without a question only requests a server cookie.
-      return requestOpcode === opcode.query && query.cookieAt >= 0 && opt.hasCookies ? rcode.noError : rcode.formErr;
+      return requestOpcode === opcode.query && query.cookieAt >= 0 && opt.hasCookies
+        ? rcode.noError
+        : rcode.formErr;
     }
     if (requestOpcode === opcode.notify) return this.#handleNotify(client);
     if (limits.isCookieRefused) return rcode.badCookie;

@@ -96,6 +96,8 @@ function parse(octets: Uint8Array, context: () => string): ReturnType<typeof par
   try {
     return parseMessage(octets);
   } catch (error) {
-    throw new Error(`malformed answer ${Buffer.from(octets).toString("hex")} to ${context()}`, { cause: error });
+    throw new Error(`malformed answer ${Buffer.from(octets).toString("hex")} to ${context()}`, {
+      cause: error,
+    });
   }
 }

@@ -116,7 +116,8 @@ export class Query {
     this.open(input, start, length);
     const at = start + headerOctets;
     const nameEnd = this.name.read(input, at, end, this.view);
-    if (nameEnd < 0 || nameEnd + 4 > end || input[nameEnd + 2] !== 0 || input[nameEnd + 3] !== 1) return false;
+    if (nameEnd < 0 || nameEnd + 4 > end || input[nameEnd + 2] !== 0 || input[nameEnd + 3] !== 1)
+      return false;
     const type = (input[nameEnd]! << 8) | input[nameEnd + 1]!;
     if ((type >= typeMetaMin && type <= typeAny) || type === typeOpt) return false;
     this.type = type;

@@ -136,7 +136,8 @@ export class RateLimit {
     const interval = kind === responseClass.error ? this.#errorIntervalMs : this.#intervalMs;
     const nextArrival = this.#nextArrivalMs;
     // A timestamp far beyond the burst allowance was written before the clock was set back.
-    const from = nextArrival[at]! > nowMs && nextArrival[at]! <= nowMs + 2 * burstMs ? nextArrival[at]! : nowMs;
+    const from =
+      nextArrival[at]! > nowMs && nextArrival[at]! <= nowMs + 2 * burstMs ? nextArrival[at]! : nowMs;
     // Allow half an interval of slack, so that accumulated rounding errors do not limit a response.
     if (from - nowMs < burstMs - interval / 2) {
       nextArrival[at] = from + interval;

@@ -146,7 +146,8 @@ export class SocketWorker {
     const { clock, log } = this.#runtime;
     const wasStable = clock.monotonicMs() - this.#startedMs >= stableUptimeMs;
     this.#crashes = wasStable ? 1 : this.#crashes + 1;
-    const waitMs = this.#crashes === 1 ? 0 : Math.min(backoffMsMax, backoffMsInitial * 2 ** (this.#crashes - 2));
+    const waitMs =
+      this.#crashes === 1 ? 0 : Math.min(backoffMsMax, backoffMsInitial * 2 ** (this.#crashes - 2));
     log.warn("DNS worker thread exited; restarting it", { ...this.local, error, waitMs });
     this.#cancelRestart = clock.after(waitMs, () => {
       this.#retiredCounters = sumCounters([this.#retiredCounters, ended.counters]);

@@ -222,7 +222,14 @@ export class ContentBuilder {
 }
 
 /** Fast path: common types whose RDATA has no name to compress or follow. */
-const typesWithoutNames: ReadonlySet<number> = new Set([typeA, typeAaaa, typeTxt, typeRrsig, typeNsec, typeNsec3]);
+const typesWithoutNames: ReadonlySet<number> = new Set([
+  typeA,
+  typeAaaa,
+  typeTxt,
+  typeRrsig,
+  typeNsec,
+  typeNsec3,
+]);
 
 function flagOf(type: number): number {
   switch (type) {

@@ -163,7 +163,10 @@ function readOwner(
   return undefined;
 }
 
-function hasOwnerName(set: RecordSet, { name, owner }: { readonly name: Name; readonly owner: string }): boolean {
+function hasOwnerName(
+  set: RecordSet,
+  { name, owner }: { readonly name: Name; readonly owner: string },
+): boolean {
   if (set.name === owner) return true;
   try {
     return equalNames(nameFromText(set.name), name);

@@ -170,7 +170,8 @@ function listen(zone: Zone, events: string[]): Disposable {
       ["-", removed],
       ["+", added],
     ] as const)
-      for (const { owner: name, type } of list) events.push(`${sign}${octetsKey(name.subarray(1, 2))} ${type}`);
+      for (const { owner: name, type } of list)
+        events.push(`${sign}${octetsKey(name.subarray(1, 2))} ${type}`);
   });
 }
 
