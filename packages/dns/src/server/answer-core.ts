@@ -30,7 +30,7 @@ import { ZoneIndex } from "./zone-index.ts";
 
 /** The per-thread options of an `AnswerCore`. */
 export interface AnswerCoreOptions {
-  /** The clock for cookies, rate limiting and the publication lease. Without it, cookies and the lease are disabled. */
+  /** Required if the authority has a rate limit. Without a clock, cookies and the publication lease are disabled. */
   readonly clock?: Clock | undefined;
   /** Seeds the selection of weighted answers. */
   readonly random: Random;

@@ -44,10 +44,6 @@ export class OptRecord {
     return this.#settings.cookie !== undefined;
   }
 
-  get cookie(): ServerCookie | undefined {
-    return this.#settings.cookie;
-  }
-
   /** Returns the space to reserve for `write`. Extended errors are not counted, as only empty responses have them. */
   sizeFor(query: Query, overTcp: boolean): number {
     if (!query.hasOpt) return 0;

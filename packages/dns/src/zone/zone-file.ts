@@ -106,7 +106,11 @@ export class ZoneFileReader {
     return { zone, warnings: this.#report.warnings() };
   }
 
-  /** Reads a whole file and the files it includes, yielding to the event loop in between. @throws what the source throws */
+  /**
+   * Reads a whole file and the files it includes, yielding to the event loop in between.
+   *
+   * @throws any error that the source throws
+   */
   async read(source: ZoneFileSource, slices: WorkSlices): Promise<ZoneFileResult> {
     await this.#readFile([source], { firstLine: 1, slices });
     return this.end();
