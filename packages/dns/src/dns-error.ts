@@ -19,7 +19,10 @@ export type DnsErrorCode =
   /** A message, record set or zone exceeds its size limit. Use fewer or shorter records. */
   | "TooLarge";
 
-/** The one error of this package. Answering never throws it: it is for parsing text, composing messages and changing zones. */
+/**
+ * The error class of this package. It is thrown when parsing text, composing messages and changing zones, but never
+ * when answering queries.
+ */
 export class DnsError extends Error {
   override readonly name = "DnsError";
   readonly code: DnsErrorCode;
@@ -29,7 +32,7 @@ export class DnsError extends Error {
   }
 }
 
-/** What a DnsError says, for problems that are told as values; throws everything else on. */
+/** Returns the message of a `DnsError`, for callers that report problems as values. Rethrows any other error. */
 export function dnsErrorText(error: unknown): string {
   if (error instanceof DnsError) return error.message;
   throw error;

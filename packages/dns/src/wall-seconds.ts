@@ -1,6 +1,6 @@
 import type { Clock } from "@meridian/runtime";
 
-/** Wall time as signatures, keys and cookies have it: whole seconds since the epoch. */
+/** Returns the wall-clock time in whole seconds since the epoch, as used by signatures, keys and cookies. */
 export function wallSeconds(clock: Pick<Clock, "now">): number {
   return Math.floor(clock.now() / 1000);
 }

@@ -3,7 +3,7 @@ import type { ServerMemory } from "./server-memory.ts";
 import type { StreamExchanges } from "./stream-exchanges.ts";
 import type { UdpExchanges } from "./udp-exchanges.ts";
 
-/** What all questions of one client share. */
+/** State shared by all queries of one client. */
 export interface ClientParts {
   readonly runtime: Runtime;
   readonly randomCase: boolean;

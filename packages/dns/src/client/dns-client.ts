@@ -12,31 +12,34 @@ import { StreamExchanges } from "./stream-exchanges.ts";
 import { UdpExchanges } from "./udp-exchanges.ts";
 import type { Answered, Verdict } from "./verdict.ts";
 
-/** How questions leave. */
+/** Options for {@link DnsClient}. */
 export interface DnsClientOptions {
-  /** The own address that questions leave from; any when absent. */
+  /** Source address of queries. Default: chosen by the operating system. */
   readonly from?: string;
-  /** How many UDP sockets (so ports) the questions are spread over. Default 4. */
+  /** Number of UDP sockets, and therefore source ports, that queries are spread over. Default 4. */
   readonly socketsMax?: number;
-  /** Randomises the case of the question and expects it back. Default false: not every old server keeps it. */
+  /**
+   * Randomizes the case of the query name (0x20 encoding) and requires the response to match. Default false, because
+   * some old servers do not preserve case.
+   */
   readonly randomCase?: boolean;
 }
 
-/** Which zone has changed, and whom to tell (RFC 1996). */
+/** The zone that changed and the servers to send NOTIFY to (RFC 1996). */
 export interface NotifyOptions {
   readonly zone: string;
-  /** Put into the answer section as a hint (RFC 1996 §3.7): whose view it is and which serial it has. */
+  /** The zone's current SOA record, sent in the answer section (RFC 1996 §3.7). */
   readonly soa?: ZoneSoa;
   readonly servers: readonly Endpoint[];
-  /** Signs it; then only a signed reply counts. */
+  /** TSIG key that signs the NOTIFY. If set, only signed responses are accepted. */
   readonly key?: TsigKey;
   readonly signal?: AbortSignal;
 }
 
-/** What became of telling one server. */
+/** The result of sending NOTIFY to one server. */
 export interface NotifyResult {
   readonly server: Endpoint;
-  /** Whether the server replied at all; `rcode` tells what. */
+  /** Whether the server responded, with any response code. See `rcode`. */
   readonly acknowledged: boolean;
   readonly rcode?: string;
 }
@@ -53,7 +56,7 @@ const notifyWaitsMs = [1_000, 2_000, 4_000, 8_000, 15_000, 1_000];
  * queried without EDNS for 15 minutes; a timeout does not have that effect.
  */
 export class DnsClient implements AsyncDisposable {
-  /** For what else this package sends. */
+  /** Shared with the update and zone transfer clients of this package. */
   readonly parts: ClientParts;
 
   constructor(runtime: Runtime, options: DnsClientOptions = {}) {
@@ -68,14 +71,14 @@ export class DnsClient implements AsyncDisposable {
   }
 
   /**
-   * Asks one question.
+   * Sends a query and returns the result.
    *
-   * A server that does not reply in time is asked again after the others, and a late reply still counts. One that will
-   * not answer is not asked again. CNAMEs that lead out of a reply are followed at the same servers.
+   * A server that times out is retried after the others, and its late response is still accepted. A server that returns
+   * an error is not retried. If a response ends in an unresolved CNAME, its target is queried at the same servers.
    *
-   * Never rejects but with `signal.reason`.
+   * Network failures and error responses are returned as results. Rejects with `signal.reason` when aborted.
    *
-   * @throws DnsError `BadName` or `BadRecord` for a question that cannot be written
+   * @throws DnsError `BadName` or `BadRecord` if the name or type is invalid
    */
   async query(question: DnsQuestion): Promise<Verdict> {
     const deadline = this.parts.runtime.clock.monotonicMs() + question.deadlineMs;
@@ -95,15 +98,15 @@ export class DnsClient implements AsyncDisposable {
   }
 
   /**
-   * Tells each server, all at once, that the zone has changed (RFC 1996), and again after 1, 2, 4, 8 and 15 s until it
-   * replies with whatever rcode. Rejects with `signal.reason` when aborted.
+   * Sends NOTIFY (RFC 1996) to all servers in parallel. Retries after 1, 2, 4, 8 and 15 s until a server responds with
+   * any response code. Rejects with `signal.reason` when aborted.
    */
   async notify(options: NotifyOptions): Promise<readonly NotifyResult[]> {
     options.signal?.throwIfAborted();
     return Promise.all(options.servers.map((server) => this.#notifyOne(server, options)));
   }
 
-  /** Closes the sockets. Questions on their way end as unreachable at their deadline. */
+  /** Closes the sockets. Queries in flight return `unreachable` at their deadline. */
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([this.parts.udp[Symbol.asyncDispose](), this.parts.streams[Symbol.asyncDispose]()]);
   }

@@ -4,33 +4,33 @@ import type { ClientParts } from "./client-parts.ts";
 import { Inbox } from "./inbox.ts";
 import { sealerFor, type SealedReply, type Sealer } from "./sealing.ts";
 
-/** A message that is no question, and how long to wait for its reply. */
+/** The destination and timeouts of a request other than a query, such as NOTIFY or UPDATE. */
 export interface ExchangeOptions {
   readonly server: Endpoint;
   readonly key: TsigKey | undefined;
-  /** Octets of the question section, which the reply must repeat. */
+  /** Length in bytes of the question section, which the response must echo. */
   readonly questionLength: number;
-  /** How long to wait after each datagram; empty sends none. */
+  /** Timeout of each UDP attempt. An empty list skips UDP. */
   readonly waitsMs: readonly number[];
-  /** How long to wait for a reply over TCP, asked after the datagrams or for a truncated one; 0 never asks. */
+  /** Timeout over TCP, which is used after the UDP attempts or a truncated response. 0 disables TCP. */
   readonly streamMs: number;
   readonly signal: AbortSignal | undefined;
 }
 
-/** What sending a message to one server came to. */
+/** The result of sending a request to one server. */
 export type ExchangeResult =
   | {
       readonly kind: "replied";
-      /** Verified, where it was signed. */
+      /** The response. Its TSIG has been verified if the request was signed. */
       readonly message: Uint8Array;
-      /** How often the message was sent; an earlier copy may have been acted on. */
+      /** Number of transmissions. If more than 1, the server may have processed an earlier one. */
       readonly sent: number;
     }
-  /** There were replies, but none to be believed. */
+  /** The server responded, but no response passed TSIG verification. */
   | { readonly kind: "unproved"; readonly reason: string; readonly error?: string }
   | { readonly kind: "silent" };
 
-/** Sends one message until it has a reply. Rejects with `signal.reason` only. */
+/** Sends a request, retrying until it gets a response or runs out of attempts. Rejects only with `signal.reason`. */
 export async function exchange(
   parts: ClientParts,
   message: Uint8Array,
@@ -102,7 +102,7 @@ class Exchange {
       seal: this.#sealer(),
       onReply: (reply) => this.#inbox.push(reply),
     });
-    // A socket that cannot be had now may be had at the next try.
+    // Ignore a failure to open a socket: the next attempt may succeed.
     this.#cancels.push(await sending.catch(() => () => {}));
   }
 
@@ -124,7 +124,7 @@ class Exchange {
     }
   }
 
-  /** `resync`: the server told its time, and that is worth one more try. */
+  /** Returns `resync` after the first BADTIME response: the caller retries with the server's clock offset. */
   #judge(reply: SealedReply): { kind: "replied"; message: Uint8Array } | "resync" | undefined {
     switch (reply.kind) {
       case "verified":

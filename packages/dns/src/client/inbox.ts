@@ -1,9 +1,9 @@
 import type { Clock } from "@meridian/runtime";
 
-/** Items that wait for their reader; beyond them, whoever repeats a reply for ever is not listened to. */
+/** Further items are dropped, so that a server that repeats its response cannot exhaust memory. */
 const itemsMax = 64;
 
-/** Items that arrive one by one, for one reader who waits for the next with a limit. */
+/** A bounded queue with a single consumer that waits with a timeout. */
 export class Inbox<Item> {
   readonly #clock: Clock;
   readonly #items: Item[] = [];
@@ -19,7 +19,7 @@ export class Inbox<Item> {
     this.#wake?.();
   }
 
-  /** The next item, or `undefined` when none has come within `ms`. Rejects with the signal's reason when it aborts. */
+  /** Returns the next item, or `undefined` if none arrives within `ms`. Rejects with `signal.reason` when aborted. */
   async next(ms: number, signal?: AbortSignal): Promise<Item | undefined> {
     signal?.throwIfAborted();
     if (this.#items.length === 0 && ms > 0) {

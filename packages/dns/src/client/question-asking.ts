@@ -13,29 +13,31 @@ import type { DnsTlsOptions } from "./stream-exchanges.ts";
 import { endpointKey } from "./udp-exchanges.ts";
 import type { Verdict } from "./verdict.ts";
 
-/** One question, whom to ask, and for how long. */
+/** A query, the servers to send it to, and its timeout. */
 export interface DnsQuestion {
   readonly name: string;
-  /** A mnemonic or `TYPE666`. */
+  /** A type mnemonic such as `A`, or the generic form `TYPE666`. */
   readonly type: string;
-  /** Asked in this order, starting again while time remains. */
+  /** Servers are tried in this order, repeatedly, until the timeout. */
   readonly servers: readonly Endpoint[];
-  /** For the whole question, retries and TCP included. */
+  /** Total timeout in milliseconds, including retries and TCP fallback. */
   readonly deadlineMs: number;
   /** Sets RD. Default false. */
   readonly recursionDesired?: boolean;
-  /** The address of whom it is asked for, told as a whole (RFC 7871): servers that go by places answer for there. */
+  /**
+   * Sent as an EDNS Client Subnet option (RFC 7871) with a full-length prefix, to get the geo answer for that client.
+   */
   readonly clientAddress?: string;
-  /** Signs the question (RFC 8945); then only signed replies are believed. */
+  /** TSIG key that signs the query (RFC 8945). If set, only signed responses are accepted. */
   readonly key?: TsigKey;
-  /** `udp` goes over to TCP for what does not fit; `tls` is DNS over TLS (RFC 7858). Default `udp`. */
+  /** `udp` falls back to TCP on truncation. `tls` is DNS over TLS (RFC 7858). Default `udp`. */
   readonly transport?: "udp" | "tcp" | "tls";
-  /** For `tls`: whom the server must prove to be. */
+  /** How to authenticate the server if `transport` is `tls`. */
   readonly tls?: DnsTlsOptions;
   readonly signal?: AbortSignal;
 }
 
-/** A verdict, and the name to ask for next where CNAMEs led out of the reply. */
+/** A query result. `next` is the CNAME target to query if the response did not resolve the chain. */
 export type AskedVerdict = Verdict & { readonly next?: string };
 
 interface Reply {
@@ -44,11 +46,11 @@ interface Reply {
   readonly sealed: SealedReply;
 }
 
-/** `ignored`: not for us, wait on. `resent`: asked anew, wait on. `unusable`: this server is of no use. */
+/** `ignored` (invalid response) and `resent` mean keep waiting. `unusable` means stop trying this server. */
 type Judged = AskedVerdict | "ignored" | "resent" | "unusable";
 
 const payloadSize = 1232;
-/** Encrypted questions have a multiple of this many octets, so that their length tells little (RFC 8467 §4.1). */
+/** Queries over TLS are padded to a multiple of this size to hide their length (RFC 8467 §4.1). */
 const paddingOctets = 128;
 const paddingOption = 12;
 const clientSubnetOption = 8;
@@ -56,14 +58,14 @@ const optionHeadOctets = 4;
 const firstTryMs = 400;
 const shortestTryMs = 20;
 
-/** One question on its way to its servers. */
+/** Runs one query against a list of servers, with retries and TCP fallback. */
 export class QuestionAsking {
   readonly #parts: ClientParts;
   readonly #question: DnsQuestion;
   readonly #deadline: number;
   readonly #inbox: Inbox<Reply>;
   readonly #cancels: (() => void)[] = [];
-  /** Servers whose time or cookie was taken and that were asked anew for it. */
+  /** Servers that were already retried after BADTIME or BADCOOKIE. */
   readonly #resynced = new Set<string>();
   #isUnproved = false;
   #reason: string;
@@ -76,7 +78,7 @@ export class QuestionAsking {
     this.#reason = question.servers.length === 0 ? "no servers configured" : "query timed out";
   }
 
-  /** Rejects only with the reason of the question's signal. */
+  /** Rejects only with `signal.reason`. */
   async run(): Promise<AskedVerdict> {
     const { servers, signal, deadlineMs } = this.#question;
     const left = new Map(servers.map((server) => [endpointKey(server), server]));
@@ -89,7 +91,7 @@ export class QuestionAsking {
           await this.#ask(server);
           const sentAtMs = this.#now();
           let tryEnd = this.#endOf(tryMs);
-          // Replies of servers asked earlier count, too; only this one's refusal ends its turn.
+          // Also accept late responses from servers tried earlier. Their errors do not end this attempt.
           while (left.has(endpointKey(server))) {
             const reply = await this.#inbox.next(tryEnd - this.#now(), signal);
             if (reply === undefined) {
@@ -125,7 +127,7 @@ export class QuestionAsking {
     if (reply !== undefined) this.#inbox.push(reply);
   }
 
-  /** Sends the question in a datagram; false when that cannot be. */
+  /** Sends the query over UDP. Returns false if sending fails. */
   async #send(server: Endpoint, withEdns: boolean): Promise<boolean> {
     const { message, questionLength } = this.#compose(server, withEdns);
     try {
@@ -153,7 +155,7 @@ export class QuestionAsking {
       tls: transport === "tls" ? tls : undefined,
       questionLength,
       seal: this.#sealer(server),
-      // Half of it where another server may still be asked.
+      // Leave half of the remaining time for the other servers, if any.
       timeoutMs: servers.length > 1 ? leftMs / 2 : leftMs,
       signal,
     });
@@ -165,31 +167,31 @@ export class QuestionAsking {
     if (typeof message === "string") return message === "clock" ? this.#resend(reply) : "ignored";
     const { server, withEdns } = reply;
     if (this.#lacksCookie(reply, message)) {
-      // TCP shows who is there; a server that has changed its ways for good is believed without from then on.
+      // Retry over TCP, which cannot be spoofed off-path. Forget the cookie in case the server has disabled cookies.
       this.#parts.memory.forgetCookie(server);
       return this.#fetchWhole(server, "the response had no server cookie");
     }
     const rcode = rcodeToText(message.rcode);
     if (rcode === "BADCOOKIE" && withEdns) {
-      // RFC 7873 §5.3: once more with the cookie that came along, and then over TCP.
+      // RFC 7873 §5.3: retry once with the new server cookie, then over TCP.
       return this.#resynced.has(endpointKey(server)) ? this.#fetchWhole(server) : this.#resend(reply);
     }
     if (withEdns && message.edns === undefined && (rcode === "FORMERR" || rcode === "NOTIMP")) {
-      // A server from before EDNS (RFC 6891 §7). Silence is no such sign.
+      // The server does not support EDNS (RFC 6891 §7). A timeout does not trigger this fallback.
       this.#parts.memory.rememberPlain(server);
       return (await this.#send(server, false)) ? "resent" : "unusable";
     }
     return message.truncated ? this.#fetchWhole(server) : this.#conclude(message, server);
   }
 
-  /** RFC 7873 §5.3: a reply over UDP is not believed without a cookie where the server gave one before. */
+  /** RFC 7873 §5.3: a UDP response without a cookie is not trusted if the server has sent one before. */
   #lacksCookie({ server, withEdns }: Reply, message: Message): boolean {
     if ((this.#question.transport ?? "udp") !== "udp" || !withEdns || this.#question.key !== undefined)
       return false;
     return cookieOf(message) === undefined && this.#parts.memory.givesCookies(server);
   }
 
-  /** What a reply says, or why it says nothing: `clock` when it told the server's time. */
+  /** Parses a response. Returns `clock` for an authenticated BADTIME error and `nothing` for an invalid response. */
   #read({ server, withEdns, sealed }: Reply): Message | "clock" | "nothing" {
     switch (sealed.kind) {
       case "unproved":
@@ -210,7 +212,7 @@ export class QuestionAsking {
     }
   }
 
-  /** Asks the same server anew, now that its time or its cookie is known; once. */
+  /** Retries with the server's clock offset or new cookie, at most once per server. */
   async #resend({ server, withEdns }: Reply): Promise<Judged> {
     if (this.#resynced.has(endpointKey(server))) return "unusable";
     this.#resynced.add(endpointKey(server));
@@ -218,7 +220,7 @@ export class QuestionAsking {
     return (await this.#send(server, withEdns)) ? "resent" : "unusable";
   }
 
-  /** Asks over TCP, where nothing is cut; what came in a cut reply is not used. */
+  /** Retries over TCP or TLS. The content of the previous response is discarded. */
   async #fetchWhole(server: Endpoint, why = "the response was truncated"): Promise<Judged> {
     const reply = await this.#askOverStream(server);
     const message = reply === undefined ? undefined : this.#read(reply);
@@ -257,12 +259,12 @@ export class QuestionAsking {
     return { message, questionLength: nameLength + 4 };
   }
 
-  /** Flips letters at random, so that a forger has to guess them, too. */
+  /** Randomizes the case of the name (0x20 encoding), which makes responses harder to spoof. */
   #mixCase(name: Uint8Array): void {
     const coins = this.#parts.runtime.random.bytes(name.length);
     for (let index = 0; index < name.length; index++) {
       const letter = name[index]! | 0x20;
-      // Length octets are below `A`; what looks like a letter is one.
+      // Label lengths are at most 63, below `A`, so they are never mistaken for letters.
       if (name[index]! >= 0x41 && letter >= 0x61 && letter <= 0x7a && (coins[index]! & 1) === 1)
         name[index]! ^= 0x20;
     }
@@ -289,7 +291,7 @@ export class QuestionAsking {
   }
 }
 
-/** The whole address as the option of RFC 7871 §6; none where it is no address. */
+/** Builds a Client Subnet option (RFC 7871 §6) with a full-length prefix. Returns no option for an invalid address. */
 function clientSubnet(address = ""): Edns["options"] {
   const octets = ipv4FromText(address) ?? ipv6FromText(address);
   if (octets === undefined) return [];

@@ -6,12 +6,12 @@ import type { Answered, Refused } from "./verdict.ts";
 
 const chainStepsMax = 16;
 
-/** What a reply means for its question; `follow` when its CNAMEs lead to a name that it says nothing about. */
+/** The interpretation of a response. `follow` means that its CNAME chain ends at a name that needs another query. */
 export type ReplyMeaning =
   | { readonly kind: "verdict"; readonly verdict: Answered | Refused }
   | { readonly kind: "follow"; readonly name: string; readonly verdict: Answered };
 
-/** Judges a whole reply (not truncated) to a question. Pure. */
+/** Classifies a complete (not truncated) response. */
 export function judgeReply(
   reply: Message,
   question: { readonly name: string; readonly type: string },
@@ -40,7 +40,7 @@ export function judgeReply(
   return { kind: "verdict", verdict: answered(refers ? "referral" : "nodata") };
 }
 
-/** Follows CNAMEs within an answer section; a name that comes again ends it. */
+/** Follows the CNAME chain in an answer section, stopping at a loop. */
 function followChain(
   records: readonly MessageRecord[],
   start: string,

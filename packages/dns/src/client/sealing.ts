@@ -2,29 +2,29 @@ import type { Clock } from "@meridian/runtime";
 import { SignedRequest, type SingleReplyVerdict } from "../tsig/signed-request.ts";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 
-/** What a reply that fits its question came to, before anybody reads it. */
+/** The result of TSIG verification for a response that matches its request. */
 export type SealedReply = SingleReplyVerdict;
 
-/** A message as it leaves, and what tells whether a reply to it may be believed. */
+/** A request ready to send, and the function that verifies its responses. */
 export interface SealedMessage {
   readonly octets: Uint8Array;
   readonly accept: (reply: Uint8Array) => SealedReply;
 }
 
-/** Makes a message ready to leave once its id is known. */
+/** Prepares a request for sending. Call it after setting the message ID, which TSIG covers. */
 export type Sealer = (message: Uint8Array) => SealedMessage;
 
-/** Leaves messages as they are and believes every reply. */
+/** Used without a TSIG key: sends requests unchanged and accepts every response. */
 const unsealed: Sealer = (message) => ({
   octets: message,
   accept: (reply) => ({ kind: "verified", message: reply }),
 });
 
-/** Signs messages, and believes only what is signed in return. */
+/** Returns a function that signs requests with `key`, if there is one, and then accepts only signed responses. */
 export function sealerFor(options: {
   readonly key: TsigKey | undefined;
   readonly clock: Clock;
-  /** What the server's clock is ahead of ours. */
+  /** How far the server's clock is ahead of the local clock. */
   readonly offsetSeconds: number;
 }): Sealer {
   const { key, clock, offsetSeconds } = options;
@@ -35,7 +35,7 @@ export function sealerFor(options: {
   };
 }
 
-/** Why a reply is not believed, for people. */
+/** Describes why a response failed TSIG verification. */
 export function unprovedText({ reason, error }: Extract<SealedReply, { readonly kind: "unproved" }>): string {
   return error === undefined || reason.includes(error) ? reason : `${reason} (unverified error: ${error})`;
 }

@@ -2,25 +2,24 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import { wallSeconds } from "../wall-seconds.ts";
 import { endpointKey } from "./udp-exchanges.ts";
 
-/** What is known of one server. */
 interface Remembered {
-  /** Until when it is asked without EDNS. */
+  /** EDNS is disabled for this server until this time, in monotonic milliseconds. */
   plainUntil: number;
-  /** Ours for this server (RFC 7873 §4.1): it tells the server's replies from those of others. */
+  /** Random per server (RFC 7873 §4.1). A response must echo it. */
   readonly clientCookie: Uint8Array;
   serverCookie: Uint8Array;
-  /** Seconds that its clock is ahead of ours, as it once proved. */
+  /** How far the server's clock is ahead of the local clock, learned from a signed BADTIME response. */
   offsetSeconds: number;
 }
 
-/** How long a server that does not know EDNS is asked without it. */
+/** How long EDNS stays disabled for a server that does not support it. */
 const plainServerMs = 15 * 60_000;
-/** Beyond this many, the server that was first asked longest ago is forgotten. */
+/** At this limit, the oldest entry is evicted. */
 const serversMax = 1_000;
 export const cookieOption = 10;
 const clientCookieOctets = 8;
 
-/** What earlier replies of servers told, so that the next question is asked right at once. */
+/** Caches each server's EDNS support, cookies and clock offset, so that later queries need no retry. */
 export class ServerMemory {
   readonly #runtime: Runtime;
   readonly #servers = new Map<string, Remembered>();
@@ -38,28 +37,31 @@ export class ServerMemory {
     this.#of(server).plainUntil = this.#runtime.clock.monotonicMs() + plainServerMs;
   }
 
-  /** The content of a COOKIE option: ours, and the server's once it has given one. */
+  /** Returns the COOKIE option data: the client cookie, followed by the server cookie if known. */
   cookie(server: Endpoint): Uint8Array {
     const { clientCookie, serverCookie } = this.#of(server);
     return Uint8Array.of(...clientCookie, ...serverCookie);
   }
 
-  /** Keeps the server's part of a COOKIE option. False when our part is not ours: then the reply is a forged one. */
+  /**
+   * Stores the server cookie of a response. Returns false if the client cookie does not match, which indicates
+   * spoofing.
+   */
   takeCookie(server: Endpoint, cookie: Uint8Array): boolean {
     const known = this.#of(server);
     if (!known.clientCookie.every((octet, index) => octet === cookie[index])) return false;
     const serverCookie = cookie.slice(clientCookieOctets);
-    // RFC 7873 §4: 8 to 32 octets; other lengths are no cookie.
+    // RFC 7873 §4: a server cookie is 8 to 32 bytes long.
     if (serverCookie.length >= 8 && serverCookie.length <= 32) known.serverCookie = serverCookie;
     return true;
   }
 
-  /** Whether the server gives cookies, so that a reply without one may be somebody else's (RFC 7873 §5.3). */
+  /** Whether the server has sent a cookie. If so, a response without one may be spoofed (RFC 7873 §5.3). */
   givesCookies(server: Endpoint): boolean {
     return (this.#servers.get(endpointKey(server))?.serverCookie.length ?? 0) > 0;
   }
 
-  /** The server has shown that it gives cookies no longer. */
+  /** Called when the server appears to have stopped sending cookies. */
   forgetCookie(server: Endpoint): void {
     this.#of(server).serverCookie = new Uint8Array();
   }
@@ -68,7 +70,7 @@ export class ServerMemory {
     return this.#servers.get(endpointKey(server))?.offsetSeconds ?? 0;
   }
 
-  /** Remembers a server's clock, which it has proved to be its own. */
+  /** Stores the server's clock offset. `serverSeconds` must come from an authenticated response. */
   takeTime(server: Endpoint, serverSeconds: number): void {
     this.#of(server).offsetSeconds = serverSeconds - wallSeconds(this.#runtime.clock);
   }

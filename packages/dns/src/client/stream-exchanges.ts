@@ -4,7 +4,10 @@ import { headerOctets } from "../message/header.ts";
 import type { Sealer, SealedReply } from "./sealing.ts";
 import { endpointKey, repeatsQuestion } from "./udp-exchanges.ts";
 
-/** Whom a DoT server must prove to be (RFC 8310 §5); `insecureSkipVerify` is the opportunistic profile (RFC 7858 §4.1). */
+/**
+ * How to authenticate a DNS over TLS server (RFC 8310 §5). `insecureSkipVerify` selects the opportunistic privacy
+ * profile (RFC 7858 §4.1).
+ */
 export type DnsTlsOptions = Omit<TlsClientOptions, "protocols">;
 
 interface Waiting {
@@ -17,16 +20,16 @@ interface Waiting {
 interface Stream {
   readonly connection: TcpConnection;
   readonly waiting: Map<number, Waiting>;
-  /** Frames received. */
+  /** Number of messages received on this connection. */
   replies: number;
   stopIdle: (() => void) | undefined;
   closed: boolean;
 }
 
-/** One message to ask over a stream. */
+/** Options for one request over TCP or TLS. */
 export interface StreamQuestion {
   readonly server: Endpoint;
-  /** DNS over TLS (RFC 7858) in place of TCP. */
+  /** If set, the request uses DNS over TLS (RFC 7858). */
   readonly tls?: DnsTlsOptions | undefined;
   readonly questionLength: number;
   readonly seal: Sealer;
@@ -35,14 +38,14 @@ export interface StreamQuestion {
 }
 
 const connectMs = 10_000;
-/** A connection without questions is kept this long for the next one: servers want theirs back. */
+/** Idle timeout of a connection. It is short because servers limit their open connections. */
 const idleMs = 2_000;
 const streamsMax = 100;
 const waitingMax = 1_000;
 
 /**
- * Asks over TCP and TLS, many questions at once over one connection to each server (RFC 7766 §6.2.1), which replies in
- * whichever order it likes.
+ * Sends requests over TCP and TLS. Requests are pipelined on one connection per server, and responses may arrive in any
+ * order (RFC 7766 §6.2.1).
  */
 export class StreamExchanges implements AsyncDisposable {
   readonly #runtime: Runtime;
@@ -56,8 +59,8 @@ export class StreamExchanges implements AsyncDisposable {
   }
 
   /**
-   * Asks one question, whose id is set here; `undefined` when no reply has come within `timeoutMs`. Rejects with
-   * `signal.reason` only.
+   * Assigns a message ID and sends the request. Returns `undefined` if no response arrives within `timeoutMs`. Rejects
+   * only with `signal.reason`.
    */
   async ask(message: Uint8Array, question: StreamQuestion): Promise<SealedReply | undefined> {
     const { server, tls, signal } = question;
@@ -72,14 +75,14 @@ export class StreamExchanges implements AsyncDisposable {
       );
       signal?.throwIfAborted();
       if (stream === undefined) {
-        // Whoever asks next should dial anew, and not wait for this one.
+        // Make the next request open a new connection instead of waiting for this attempt.
         if (this.#streams.get(key) === opening) this.#streams.delete(key);
         return undefined;
       }
       const reply = await this.#exchange(stream, message, { ...question, deadline });
       signal?.throwIfAborted();
       if (reply === "broken" && known !== undefined && tries === 0) {
-        // A server may close a silent connection in the moment in which we write: no reason to give it up.
+        // The server may have closed the idle connection just as the request was written. Retry once.
         if (stream.closed && this.#streams.get(key) === opening) this.#streams.delete(key);
         continue;
       }
@@ -87,7 +90,7 @@ export class StreamExchanges implements AsyncDisposable {
     }
   }
 
-  /** Breaks all connections; what is asked over them has no reply. */
+  /** Closes all connections. Pending requests get no response. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closing.abort(new Error("the DNS client is closed"));
     for (const opening of this.#streams.values()) {
@@ -125,7 +128,7 @@ export class StreamExchanges implements AsyncDisposable {
           stream.connection.write(toFrame(sealed.octets)).catch(() => settle("broken"));
         },
       );
-      // Silence since then, to everybody: this connection will bring no more.
+      // No response to any request arrived during the timeout, so assume that the connection is dead.
       if (reply === undefined && stream.replies === replies) this.#close(stream);
       return reply;
     } finally {
@@ -166,7 +169,7 @@ export class StreamExchanges implements AsyncDisposable {
         stopIdle: undefined,
         closed: false,
       };
-      // Whoever wanted it may be gone by now.
+      // The request that opened the connection may have timed out already.
       this.#closeWhenIdle(stream);
       return stream;
     } finally {
@@ -174,7 +177,7 @@ export class StreamExchanges implements AsyncDisposable {
     }
   }
 
-  /** Hands each reply to whom it is for, until the connection ends. */
+  /** Dispatches responses to pending requests until the connection closes. */
   async #read(stream: Stream): Promise<void> {
     const frames = new FrameReader({ octetsMin: headerOctets, octetsMax: 65_535 });
     try {
@@ -186,7 +189,7 @@ export class StreamExchanges implements AsyncDisposable {
         }
       }
     } catch {
-      // Whoever waits is told below.
+      // #close fails the pending requests.
     } finally {
       this.#close(stream);
     }
@@ -205,7 +208,7 @@ export class StreamExchanges implements AsyncDisposable {
     for (const { settle } of stream.waiting.values()) settle("broken");
   }
 
-  /** The connection that was opened first goes. */
+  /** Closes the oldest connection if the connection limit is reached. */
   #makeRoom(): void {
     if (this.#streams.size < streamsMax) return;
     const [key, opening] = this.#streams.entries().next().value!;
@@ -213,7 +216,7 @@ export class StreamExchanges implements AsyncDisposable {
     opening.then((stream) => this.#close(stream)).catch(() => {});
   }
 
-  /** What `start` settles with, or `undefined` at the deadline or when the signal aborts. */
+  /** Resolves with the value that `start` passes to `settle`, or with `undefined` on timeout or abort. */
   async #within<Result>(
     deadline: number,
     signal: AbortSignal | undefined,

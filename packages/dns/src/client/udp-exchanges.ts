@@ -3,7 +3,7 @@ import { headerOctets } from "../message/header.ts";
 import { ipv4FromText, ipv6FromText } from "../name/address.ts";
 import type { SealedReply, Sealer } from "./sealing.ts";
 
-/** A datagram sent, whose reply is waited for. */
+/** A request that is waiting for its response. */
 interface Exchange {
   readonly server: string;
   readonly question: Uint8Array;
@@ -25,16 +25,16 @@ interface PooledSocket {
 
 /** Limits how long a load balancer or NAT can pin this client to one backend by its source port. */
 const socketAgeMsMax = 5_000;
-/** After this many messages a socket is replaced, so that its port does not become known. */
+/** A socket is replaced after this many messages, so that an attacker cannot learn its port. */
 const messagesPerSocketMax = 1_000;
-/** Above this, ids would become guessable and rare. */
+/** Keeps most of the 16-bit ID space free, so that IDs stay hard to guess and quick to allocate. */
 const exchangesPerSocketMax = 8_192;
-/** Messages whose reply is waited for, over all sockets. */
+/** Limit on requests in flight across all sockets. */
 const exchangesMax = 32_768;
 
 /**
- * Sends messages over a few sockets and matches what comes back by source, id, opcode and question. All else, late
- * replies to earlier questions included, is ignored (RFC 5452 §9.1).
+ * Sends requests over a small pool of sockets. Matches responses by source address, ID, opcode and question, and
+ * ignores all other datagrams, including late responses to finished requests (RFC 5452 §9.1).
  */
 export class UdpExchanges implements AsyncDisposable {
   readonly #runtime: Runtime;
@@ -57,16 +57,17 @@ export class UdpExchanges implements AsyncDisposable {
   }
 
   /**
-   * Sends a message, whose id is set here, and hands over each matching reply until the returned function is called.
+   * Assigns a message ID and sends the request. Calls `onReply` for each matching response until the returned function
+   * is called.
    *
-   * @throws NetworkError when no socket can be bound, or too many messages are under way
+   * @throws NetworkError if no socket can be bound or too many requests are in flight
    */
   async send(
     message: Uint8Array,
     server: Endpoint,
     options: {
       readonly questionLength: number;
-      /** Whether the reply must repeat the question's case, too. */
+      /** Whether the response must preserve the case of the query name. */
       readonly exactCase?: boolean;
       readonly seal: Sealer;
       readonly onReply: (reply: SealedReply) => void;
@@ -192,13 +193,13 @@ function deliver(exchanges: ReadonlyMap<number, Exchange>, datagram: Uint8Array,
     !repeatsQuestion(datagram, exchange.question, exchange.exactCase)
   )
     return;
-  // A copy: the datagram is valid within this call only.
+  // Copy the datagram, because its buffer is only valid during this call.
   exchange.onReply(exchange.accept(datagram.slice()));
 }
 
 /**
- * Whether a reply has the question asked. Some servers leave it out of an error (QDCOUNT 0); the right source and id
- * must do then.
+ * Whether a response echoes the request's question. Some servers omit the question from error responses (QDCOUNT 0);
+ * those are matched by source address and ID alone.
  */
 export function repeatsQuestion(reply: Uint8Array, question: Uint8Array, exactCase = false): boolean {
   const count = (reply[4]! << 8) | reply[5]!;
@@ -215,7 +216,7 @@ function isLetter(octet: number): boolean {
   return folded >= 0x61 && folded <= 0x7a;
 }
 
-/** Equal for equal endpoints, however their addresses are written. */
+/** Returns a map key for an endpoint that does not depend on the notation of its address. */
 export function endpointKey({ address, port }: Endpoint): string {
   const octets = ipv4FromText(address) ?? ipv6FromText(address.split("%")[0]!);
   return `${octets?.join(".") ?? address} ${port}`;

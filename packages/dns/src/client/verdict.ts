@@ -1,13 +1,13 @@
 import type { Endpoint } from "@meridian/runtime";
 import type { ResourceRecord } from "../message/resource-record.ts";
 
-/** A server answered the question. */
+/** A server responded with NOERROR or NXDOMAIN. */
 export interface Answered {
   readonly state: "answered";
   /**
-   * `data`: records of the asked type, at the name or at the end of its CNAME chain. `nodata`: the name exists without
-   * them. `nxdomain`: there is no such name. `referral`: the server named other servers (in `authority`) and said nothing
-   * about the name: for a peer that should own it this is no answer, least of all an empty one.
+   * `data`: records of the queried type exist at the name or at the end of its CNAME chain. `nodata`: the name exists
+   * but has no such records. `nxdomain`: the name does not exist. `referral`: the server delegated to the name servers
+   * in `authority`. A referral says nothing about the name, so do not treat it as an empty answer.
    */
   readonly outcome: "data" | "nodata" | "nxdomain" | "referral";
   /** The AA flag. */
@@ -15,25 +15,28 @@ export interface Answered {
   /** The answer section, CNAMEs included, in the order sent. */
   readonly records: readonly ResourceRecord[];
   readonly authority: readonly ResourceRecord[];
-  /** Without the OPT record. */
+  /** The additional section, without the OPT record. */
   readonly additional: readonly ResourceRecord[];
   readonly server: Endpoint;
 }
 
-/** Servers replied, but none would answer: SERVFAIL, REFUSED, NOTIMP, FORMERR, NOTAUTH ... Names the last of them. */
+/**
+ * No server answered, and at least one returned an error such as SERVFAIL, REFUSED, NOTIMP, FORMERR or NOTAUTH.
+ * Describes the last error.
+ */
 export interface Refused {
   readonly state: "refused";
   readonly rcode: string;
   readonly server: Endpoint;
 }
 
-/** No server replied in time. */
+/** No valid response arrived before the timeout. */
 export interface Unreachable {
   readonly state: "unreachable";
   readonly reason: string;
-  /** To a signed question there were replies, and none of them proved who sent it: somebody is there. */
+  /** True if responses to a signed query arrived, but none passed TSIG verification. */
   readonly unproved?: boolean;
 }
 
-/** What asking came to. That nobody could be asked is never taken for an empty answer. */
+/** The result of a query. An unreachable server is never reported as an empty answer. */
 export type Verdict = Answered | Refused | Unreachable;

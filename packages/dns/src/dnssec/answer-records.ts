@@ -2,32 +2,32 @@ import { skipName } from "../message/wire-name.ts";
 import type { Name } from "../name/name.ts";
 import { writeFoldedName } from "./canonical-rdata.ts";
 
-/** A record set as it stands in a message: records of one owner and type that follow each other. */
+/** An RRset in a message: consecutive records with the same owner and type. */
 export interface SetInMessage {
   readonly ownerAt: number;
-  /** In lower case, expanded. */
+  /** Decompressed and in lower case. */
   readonly owner: Name;
   readonly type: number;
   readonly ttl: number;
   readonly records: readonly RecordInMessage[];
 }
 
-/** Where the parts of a record stand. */
+/** The offsets of a record's fields in a message. */
 export interface RecordInMessage {
   readonly at: number;
-  /** Where its type stands: behind its owner. */
+  /** Offset of the TYPE field, which follows the owner name. */
   readonly fieldsAt: number;
   readonly rdataAt: number;
   readonly end: number;
 }
 
-/** The record sets of one section, and where it ends. */
+/** The RRsets of one section and its end offset. */
 export interface SectionInMessage {
   readonly sets: readonly SetInMessage[];
   readonly end: number;
 }
 
-/** Reads a section of a message that was composed here, so without doubt of its form. */
+/** Reads a section without validating it. Use only for messages that this server composed. */
 export function readSection(message: Uint8Array, from: number, count: number): SectionInMessage {
   const sets: (SetInMessage & { readonly records: RecordInMessage[] })[] = [];
   let at = from;
@@ -54,13 +54,13 @@ export function readSection(message: Uint8Array, from: number, count: number): S
 
 const nameBuffer = new Uint8Array(512);
 
-/** The name at an offset of a message, expanded and in lower case. */
+/** Reads the name at an offset, decompressed and in lower case. */
 export function readFoldedName(message: Uint8Array, at: number): Name {
   return nameBuffer.slice(0, writeFoldedName(message, at, { target: nameBuffer, to: 0 }));
 }
 
 function isSameOwner(message: Uint8Array, at: number, { ownerAt, owner }: SetInMessage): boolean {
-  // Nearly always both are the same pointer.
+  // Fast path: both owners are usually the same compression pointer.
   if (message[at]! >= 0xc0 && message[at] === message[ownerAt] && message[at + 1] === message[ownerAt + 1])
     return true;
   const other = readFoldedName(message, at);

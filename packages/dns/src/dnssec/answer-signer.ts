@@ -24,22 +24,25 @@ import { SignedMessage } from "./signed-message.ts";
 import { OnlineSigner } from "./online-signer.ts";
 import { isKeySet, type RecordSigner } from "./record-signer.ts";
 
-/** Bounds of what signing costs, for each thread. */
+/** Per-thread limits on the memory and CPU used for online signing. */
 export interface AnswerSignerOptions {
   readonly clock: Clock;
-  /** Most octets of signatures kept. Default 16 MiB, a quarter of it for denials. */
+  /** Size limit of the signature cache in bytes. A quarter is reserved for denial of existence. Default 16 MiB. */
   readonly cacheOctetsMax?: number;
-  /** Most signatures made in each second for answers over UDP, and as many again over TCP. Default 4,000; denials half. */
+  /**
+   * Limit on new signatures per second, applied to UDP and TCP separately. Denial of existence has its own limit of
+   * half this rate. Default 4,000.
+   */
   readonly signaturesPerSecond?: number;
 }
 
-/** Numbers since the start; they only rise. */
+/** Cumulative counters of online signing. */
 export interface SigningCounters {
-  /** Signatures made. */
+  /** Signatures generated. */
   made: number;
-  /** Signatures taken from the cache. */
+  /** Signatures served from the cache. */
   reused: number;
-  /** Answers that were not given since making their signatures would have cost too much. */
+  /** Responses truncated because the signing rate limit was reached. */
   refused: number;
 }
 
@@ -88,14 +91,14 @@ export class AnswerSigner {
     this.#budgets = this.#udp;
   }
 
-  /** Octets that the caches hold. */
+  /** Approximate size of the signature caches in bytes. */
   get cacheOctets(): number {
     return this.#sets.octets + this.#denials.octets;
   }
 
   /**
-   * Signs an answer to a question with DO. What is of unsigned zones stays as it is. Where the signatures do not fit or may
-   * not be made, the answer becomes truncated: never is it sent without them.
+   * Signs the response to a query with the DO bit. Records of unsigned zones are left unchanged. If the signatures do
+   * not fit or the rate limit is reached, the response is truncated; it is never sent unsigned.
    */
   sign(answer: UnsignedAnswer, context: SigningContext): void {
     if (answer.truncated || answer.answers + answer.authority === 0) return;
@@ -120,7 +123,7 @@ export class AnswerSigner {
     if (isCompact) answer.rcode = rcode.noError;
   }
 
-  /** Writes the signed message; `undefined` where nothing was to be signed. */
+  /** Writes the signed message. Returns `undefined` if there was nothing to sign. */
   #write(answer: UnsignedAnswer, parts: Parts, context: SigningContext): Counts | undefined {
     const message = this.#message;
     const { output, limit } = answer;
@@ -128,7 +131,7 @@ export class AnswerSigner {
     const { sets } = parts.answer;
     let answers = 0;
     for (const set of sets) {
-      // RFC 6672 §5.3.1: the CNAME made from a DNAME is not signed; the DNAME is.
+      // RFC 6672 §5.3.1: the DNAME is signed, but the CNAME synthesized from it is not.
       if (set.type === typeCname && isSynthesised(set, sets)) continue;
       answers += this.#signSet(output, set, context);
     }
@@ -152,7 +155,7 @@ export class AnswerSigner {
     const without = message.at;
     message.copySets(parts.additional.sets);
     let additional = 0;
-    // Glue is not the zone's own, and stays unsigned.
+    // Glue is not authoritative data, so it is not signed.
     if (answer.outcome !== "referral")
       for (const set of parts.additional.sets) additional += this.#signSet(output, set, context);
     if (answers + authority + additional === 0) return undefined;
@@ -163,12 +166,12 @@ export class AnswerSigner {
     };
     if (message.at <= limit || answer.outcome === "referral")
       return { ...counts, additional: answer.additional + additional };
-    // What is only a help is left out where it does not fit; required glue is not (RFC 4035 §3.1.1, RFC 9471).
+    // Drop optional additional records that do not fit. Required glue is never dropped (RFC 4035 §3.1.1, RFC 9471).
     message.at = without;
     return { ...counts, additional: 0 };
   }
 
-  /** Adds the DS set of a zone cut, or the proof that there is none (RFC 4035 §3.1.4). */
+  /** Adds the DS RRset of a zone cut, or the NSEC record that proves its absence (RFC 4035 §3.1.4). */
   #signCut(cut: SetInMessage, context: SigningContext): number {
     const zone = signerOf(cut.owner, typeNs, context);
     if (zone === undefined) return 0;
@@ -183,7 +186,7 @@ export class AnswerSigner {
     return rdatas.length + this.#writeSignatures(cut.ownerAt, zone);
   }
 
-  /** Adds the NSEC record that denies the type or the name asked for, or only its signatures where those were asked for. */
+  /** Adds the NSEC record that denies the queried name or type. For an RRSIG query, adds only its signatures. */
   #writeDenial(
     { output, nameAt, outcome }: UnsignedAnswer,
     { denier, ttl }: { readonly denier: OnlineSigner; readonly ttl: number },
@@ -208,7 +211,7 @@ export class AnswerSigner {
     return (signatureOnly ? 0 : 1) + this.#writeSignatures(ownerAt, zone);
   }
 
-  /** Signs a set of the answer, if its zone is signed; how many records that added. */
+  /** Signs an RRset if its zone is signed. Returns the number of records added. */
   #signSet(
     output: Uint8Array,
     { ownerAt, owner, type, ttl, records }: SetInMessage,
@@ -222,7 +225,7 @@ export class AnswerSigner {
     return this.#writeSignatures(ownerAt, zone);
   }
 
-  /** Adds the signatures of the set in `#canonical`; how many. */
+  /** Adds the signatures of the RRset in `#canonical` and returns their number. */
   #writeSignatures(ownerAt: number, { records }: OnlineSigner): number {
     const { ttl } = this.#canonical;
     const signatures = this.#signatures(records);
@@ -230,7 +233,7 @@ export class AnswerSigner {
     return signatures.length;
   }
 
-  /** Signatures kept or made; none, and `#refused` set, where they may not be made. */
+  /** Returns cached or new signatures. If the rate limit prevents signing, returns none and sets `#refused`. */
   #signatures(signer: RecordSigner): readonly Uint8Array[] {
     const set = this.#canonical;
     set.finish();
@@ -243,7 +246,7 @@ export class AnswerSigner {
       this.counters.reused += kept.signatures.length;
       return kept.signatures;
     }
-    // Key sets are few, and without them nothing can be validated.
+    // Key RRsets are exempt from the rate limit: they are few, and all validation depends on them.
     if (!isKeySet(set.type) && !budget.take(this.#clock.monotonicMs())) {
       if (kept !== undefined && signer.isUsable(kept, now)) return kept.signatures;
       this.#refused = true;
@@ -256,12 +259,12 @@ export class AnswerSigner {
   }
 }
 
-/** How many records the sections of the signed answer have. */
+/** Record counts of the signed response, by section. */
 interface Counts {
   readonly answers: number;
   readonly authority: number;
   readonly additional: number;
-  /** Whether it says by NSEC what the rcode says. */
+  /** Whether the response contains an NSEC denial of existence. */
   readonly denied: boolean;
 }
 
@@ -289,7 +292,7 @@ function signerOf(owner: Name, type: number, context: SigningContext): OnlineSig
   return signer instanceof OnlineSigner ? signer : undefined;
 }
 
-/** The signed zone that a negative answer is from. */
+/** Returns the signer of the zone that a negative response comes from. */
 function denierOf(
   { outcome }: UnsignedAnswer,
   parts: Parts,
@@ -300,7 +303,7 @@ function denierOf(
   return soa === undefined ? undefined : signerOf(soa.owner, typeSoa, context);
 }
 
-/** RFC 9077: the lesser of the SOA's TTL and its minimum, the last field of its rdata. */
+/** RFC 9077: the lesser of the SOA record's TTL and its MINIMUM, which is the last RDATA field. */
 function negativeTtl({ origin, recordsAt }: OnlineSigner): number {
   const soa = recordsAt?.(origin, typeSoa);
   const rdata = soa?.rdatas[0];
@@ -309,12 +312,15 @@ function negativeTtl({ origin, recordsAt }: OnlineSigner): number {
   return Math.min(soa.ttl, minimum);
 }
 
-/** NSEC and RRSIG are no data of the zone, but every name has them: questions for them have an answer. */
+/** NSEC and RRSIG records are not stored but generated for every name, so queries for them have an answer. */
 function isAboutSignatures(type: number): boolean {
   return type === typeNsec || type === typeRrsig;
 }
 
-/** The types that a name has, or that a wildcard gives it (RFC 9824 §3.3); at a zone cut only what is the parent's. */
+/**
+ * Returns the types at a name, or at the wildcard that matches it (RFC 9824 §3.3). At a zone cut, returns only the
+ * parent side's types.
+ */
 function typesOf(zone: OnlineSigner, name: Name): readonly number[] {
   const types = zone.typesAt?.(name);
   if (types === undefined) return wildcardTypes(zone, name);
@@ -328,7 +334,7 @@ function wildcardTypes({ typesAt }: OnlineSigner, name: Name): readonly number[]
   return (encloser === undefined ? undefined : typesAt?.(Uint8Array.of(1, 0x2a, ...encloser))) ?? [];
 }
 
-/** Whether a CNAME was made from a DNAME: nothing else is below one. */
+/** Whether a CNAME was synthesized from a DNAME. No other record can exist below a DNAME. */
 function isSynthesised({ owner: name }: SetInMessage, sets: readonly SetInMessage[]): boolean {
   return sets.some(
     ({ type, owner }) => type === typeDname && name.length > owner.length && isAtOrBelow(name, owner),

@@ -5,25 +5,24 @@ import type { RecordSet } from "../zone/record-set.ts";
 import { chooseDataKeys, chooseSetKeys } from "./record-signer.ts";
 import { dnskeyOf, dsOf, isPublished, keyState, type SigningKeys } from "./signing-key.ts";
 
-/** What resolvers ask for at most over UDP, so that key sets come without TCP. */
+/** The usual EDNS buffer size of resolvers. A larger DNSKEY response needs TCP. */
 const answerOctetsMax = 1232;
 const recordHeadOctets = 12;
 const signatureOctets = 18 + 64;
-/** Header, the question's type and class, and OPT with a cookie. */
+/** Size of the header, QTYPE and QCLASS, and an OPT record with a cookie. */
 const otherOctets = 12 + 4 + 11 + 28;
 
-/** Where keys are published. */
 export interface KeySetOptions {
   readonly origin: Name;
   readonly keys: SigningKeys;
-  /** TTL of the sets, in seconds. */
+  /** TTL of the key RRsets in seconds. */
   readonly ttl: number;
 }
 
 /**
- * The DNSKEY, CDS and CDNSKEY sets of a zone at a second: our published keys and all foreign ones (RFC 8901 model 2), and
- * for the parent the DS records that we and the other clusters want (RFC 7344). Without a wanted key there is no CDS set:
- * the form that makes a parent drop all DS records (RFC 8078 §4) is never written.
+ * Builds the DNSKEY, CDS and CDNSKEY RRsets of a zone at time `now`. DNSKEY holds this cluster's published keys and all
+ * peer keys (RFC 8901 model 2). CDS and CDNSKEY hold the keys that any cluster wants a DS record for (RFC 7344), and
+ * are omitted if there are none. The delete signal (RFC 8078 §4) is never published.
  */
 export function apexKeySets({ origin, keys, ttl }: KeySetOptions, now: number): RecordSet[] {
   const published = new Set([
@@ -45,7 +44,7 @@ export function apexKeySets({ origin, keys, ttl }: KeySetOptions, now: number): 
   ];
 }
 
-/** What this cluster adds to the sets of all: for the others to fetch, without what we publish for them. */
+/** Builds DNSKEY and CDNSKEY RRsets with only this cluster's keys, for peers to fetch. */
 export function ownKeySets(
   { keys, name, ...options }: KeySetOptions & { readonly name: string },
   now: number,
@@ -54,7 +53,7 @@ export function ownKeySets(
   return sets.filter(({ type }) => type !== "CDS").map((set) => ({ ...set, name }));
 }
 
-/** What is wrong with the number of keys: an answer with the DNSKEY set that needs TCP; `undefined` when it fits. */
+/** Returns a warning if the DNSKEY response is too large for UDP. */
 export function keySetProblem({ origin, keys, ttl }: KeySetOptions, now: number): string | undefined {
   const count = apexKeySets({ origin, keys, ttl }, now)[0]!.data.length;
   const signatures = chooseSetKeys(keys.own, now).length;

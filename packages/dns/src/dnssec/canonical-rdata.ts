@@ -1,7 +1,7 @@
 import { skipName } from "../message/wire-name.ts";
 import { nameOctetsMax } from "../name/name.ts";
 
-/** Where names stand in rdata of one type: octets to skip, character strings to skip, then so many names. */
+/** Locates the names in RDATA: skip `octets` octets and `strings` character strings, then read `names` names. */
 export interface NameLayout {
   readonly octets: number;
   readonly strings: number;
@@ -13,8 +13,8 @@ const twoNames: NameLayout = { octets: 0, strings: 0, names: 2 };
 const nameAfterTwo: NameLayout = { octets: 2, strings: 0, names: 1 };
 
 /**
- * The types whose rdata names are in lower case in canonical form: the list of RFC 4034 §6.2 as RFC 6840 §5.1 corrects
- * it, without NSEC. A6 is left out; no zone has it. All younger types are opaque (RFC 3597 §7).
+ * The types whose RDATA names are lowercased in canonical form: the list in RFC 4034 §6.2, without NSEC (RFC 6840 §5.1)
+ * and the obsolete A6. All newer types are opaque (RFC 3597 §7).
  */
 const layouts: ReadonlyMap<number, NameLayout> = new Map([
   [2, oneName], // NS
@@ -41,12 +41,12 @@ const layouts: ReadonlyMap<number, NameLayout> = new Map([
   [46, { octets: 18, strings: 0, names: 1 }], // RRSIG
 ]);
 
-/** Where names stand in the rdata of a type that is not opaque; `undefined` for all others. */
+/** Returns the position of the names in a type's RDATA, or `undefined` if the RDATA is opaque. */
 export function nameLayoutOf(type: number): NameLayout | undefined {
   return layouts.get(type);
 }
 
-/** A span of octets of a message, in which names may be compressed. */
+/** A range of a message, which may contain compressed names. */
 export interface MessageSpan {
   readonly message: Uint8Array;
   readonly at: number;
@@ -54,10 +54,10 @@ export interface MessageSpan {
 }
 
 /**
- * Writes rdata with names in its canonical form (RFC 4034 §6.2): names expanded and in lower case. The target needs room
- * for the rdata and 255 octets for each name.
+ * Writes RDATA in canonical form (RFC 4034 §6.2), with names decompressed and in lower case. The target needs room for
+ * the RDATA plus 255 octets per name.
  *
- * @returns the offset behind it
+ * @returns the end offset in the target
  */
 export function writeCanonicalRdata(
   { message, at, end }: MessageSpan,
@@ -74,16 +74,16 @@ export function writeCanonicalRdata(
   return copy(message, { at: stop, end }, { target, to: written });
 }
 
-/** Where octets go. */
+/** An output buffer and the offset to write at. */
 export interface Target {
   readonly target: Uint8Array;
   readonly to: number;
 }
 
 /**
- * Writes the name at `at` of a message, expanded and in lower case; the offset behind it.
+ * Writes the name at offset `at`, decompressed and in lower case, and returns the end offset in the target.
  *
- * Only for messages that were composed here: a name that comes to no end stops at 255 octets and is wrong.
+ * Use only for messages that this server composed. An unterminated name is cut off at 255 octets without an error.
  */
 export function writeFoldedName(message: Uint8Array, at: number, { target, to }: Target): number {
   let from = at;

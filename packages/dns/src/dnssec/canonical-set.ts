@@ -5,13 +5,13 @@ const fixedOctets = 8;
 const classIn = 1;
 
 /**
- * A record set in canonical form (RFC 4034 §6): owner in lower case, rdata canonical, sorted, each once. One object is
- * used again and again; the content is the same for the same set in whatever order its records came.
+ * A reusable buffer that holds an RRset in canonical form (RFC 4034 §6): the owner in lower case, and the RDATA
+ * canonical, sorted and deduplicated. The content does not depend on the order in which records are added.
  *
- * The content is: owner, type, class, TTL, then for each record its rdata length and rdata.
+ * Layout: owner, type, class and TTL, then RDLENGTH and RDATA for each record.
  */
 export class CanonicalSet {
-  /** Octets of the owner within the content. */
+  /** Length of the owner name. */
   ownerOctets = 0;
   ttl = 0;
   type = 0;
@@ -23,12 +23,10 @@ export class CanonicalSet {
   readonly #starts: number[] = [];
   #layout: NameLayout | undefined;
 
-  /** A copy of the content. */
   copyContent(): Uint8Array {
     return this.#content.slice(0, this.#length);
   }
 
-  /** Whether the content is these octets. */
   hasContent(octets: Uint8Array): boolean {
     const content = this.#content;
     if (octets.length !== this.#length) return false;
@@ -36,7 +34,7 @@ export class CanonicalSet {
     return true;
   }
 
-  /** Starts a set. The owner must be in lower case. */
+  /** Starts a new RRset. The owner must be in lower case. */
   begin(owner: Name, { type, ttl }: { readonly type: number; readonly ttl: number }): void {
     this.ownerOctets = owner.length;
     this.type = type;
@@ -54,7 +52,7 @@ export class CanonicalSet {
     this.#length = owner.length + fixedOctets;
   }
 
-  /** Adds a record by its rdata in a message, from one offset to another. */
+  /** Adds the record whose RDATA spans `at` to `end` in a message. */
   add(message: Uint8Array, at: number, end: number): void {
     const from = this.#rdatasLength;
     this.#rdatas = grown(this.#rdatas, from + 2 + (end - at) + 2 * nameOctetsMax, from);
@@ -68,7 +66,7 @@ export class CanonicalSet {
     this.#rdatasLength = to;
   }
 
-  /** Sorts the records and drops doubles; then content and `hash` are right. */
+  /** Sorts and deduplicates the records. The content and `hash` are valid only after this call. */
   finish(): void {
     const rdatas = this.#rdatas;
     const starts = this.#starts;
@@ -87,7 +85,7 @@ export class CanonicalSet {
     this.hash = hash ^ (hash >>> 15);
   }
 
-  /** How many labels RRSIG is to say (RFC 4034 §3.1.3): neither the root's nor the asterisk of a wildcard. */
+  /** The RRSIG Labels field (RFC 4034 §3.1.3), which excludes the root and a leading wildcard label. */
   get labels(): number {
     const content = this.#content;
     let count = 0;
@@ -95,7 +93,7 @@ export class CanonicalSet {
     return content[0] === 1 && content[1] === 0x2a ? count - 1 : count;
   }
 
-  /** The records one by one as they are signed (RFC 4034 §3.1.8.1), behind `prefix`. */
+  /** Returns the data to sign (RFC 4034 §3.1.8.1): `prefix`, followed by each record in full. */
   toSigned(prefix: Uint8Array): Uint8Array {
     const content = this.#content;
     const headOctets = this.ownerOctets + fixedOctets;
@@ -115,7 +113,7 @@ export class CanonicalSet {
   }
 }
 
-/** RFC 4034 §6.3: as left-justified octets, where a shorter one comes first. */
+/** RFC 4034 §6.3: compares RDATA as left-justified octet sequences. A prefix sorts first. */
 function compareRdatas(rdatas: Uint8Array, left: number, right: number): number {
   const leftLength = readUint16(rdatas, left);
   const rightLength = readUint16(rdatas, right);

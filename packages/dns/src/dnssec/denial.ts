@@ -3,9 +3,9 @@ import { nameOctetsMax, type Name } from "../name/name.ts";
 const labelOctetsMax = 63;
 
 /**
- * The name that follows directly in canonical order (RFC 4034 §6.1), so that an NSEC record covers nothing but its owner:
- * `\000.name`, and where that is too long the successor of RFC 4471 §3.1.2 that RFC 4470 asks for. The name must be in
- * lower case and below an origin that is not itself too long.
+ * Returns the immediate successor of a name in canonical order (RFC 4034 §6.1), so that an NSEC record covers only its
+ * owner (RFC 4470). This is `\000.name`, or the successor from RFC 4471 §3.1.2 if that would be too long. The name must
+ * be in lower case and below an origin that leaves room for a successor.
  */
 export function successorName(name: Name): Name {
   if (name.length + 2 <= nameOctetsMax) return Uint8Array.of(1, 0, ...name);
@@ -21,7 +21,7 @@ export function successorName(name: Name): Name {
   return increased(name);
 }
 
-/** The name with its first label increased by one step; a label that cannot be increased goes. */
+/** Increments the first label. If it is already at its maximum, drops it and increments the next. */
 function increased(name: Name): Name {
   let length = name[0]!;
   while (length > 0 && name[length] === 0xff) length--;
@@ -29,17 +29,17 @@ function increased(name: Name): Name {
   if (length === 0) return increased(rest);
   const label = name.slice(0, length + 1);
   label[0] = length;
-  // Capital letters do not occur in canonical names, so what follows @ is [.
+  // Canonical names have no upper-case letters, so "[" follows "@".
   label[length] = label[length] === 0x40 ? 0x5b : label[length]! + 1;
   return Uint8Array.of(...label, ...rest);
 }
 
-/** NSEC rdata (RFC 4034 §4.1) that says which types a name has, and nothing of any other name. */
+/** Builds NSEC RDATA (RFC 4034 §4.1) that lists the types at `owner` and covers no other name. */
 export function composeNsec(owner: Name, types: Iterable<number>): Uint8Array {
   return Uint8Array.of(...successorName(owner), ...composeTypeBitmap(types));
 }
 
-/** The windows of RFC 4034 §4.1.2. */
+/** Encodes the Type Bit Maps field (RFC 4034 §4.1.2). */
 function composeTypeBitmap(types: Iterable<number>): number[] {
   const sorted = [...new Set(types)].sort((left, right) => left - right);
   const octets: number[] = [];

@@ -4,14 +4,14 @@ import { keyFromScalar, type SigningKey } from "./signing-key.ts";
 
 const triesMax = 4;
 
-/** Makes a new key pair. The random numbers must be cryptographic, as the real runtime's are. */
+/** Generates an ECDSA P-256 key pair. `random` must be cryptographically secure, as it is in the Node.js runtime. */
 export function generateKey(
   random: Random,
   fields: Pick<SigningKey, "secureEntryPoint" | "times">,
 ): SigningKey {
   for (let left = triesMax; ; left--) {
     try {
-      // 32 octets are a scalar but for one in 2^32, since the order of P-256 is that close to 2^256.
+      // 32 random bytes are an invalid P-256 scalar with a probability of about 2^-32.
       return keyFromScalar(random.bytes(32), fields);
     } catch (error) {
       if (left === 1 || !(error instanceof DnsError) || error.cause === undefined) throw error;

@@ -13,33 +13,34 @@ import {
 } from "./signing-key.ts";
 import type { ZoneKeys } from "./zone-keys.ts";
 
-/** Whose keys are exchanged, with whom, and how patiently. */
+/** Options for {@link KeyExchange}. */
 export interface KeyExchangeOptions {
   readonly clock: Clock;
   readonly client: Pick<DnsClient, "query">;
-  /** The keys of this cluster. It must publish them under `ownKeysLabel`, as the others must. */
+  /** This cluster's keys. Every cluster must publish its own keys under `ownKeysLabel`. */
   readonly zoneKeys: ZoneKeys;
   readonly ownKeysLabel: string;
   /**
-   * How to ask each of the other clusters that answer the zone, by any name; without servers where nobody knows how. Read
-   * in every round. The keys of a cluster that is named no more are not published any more.
+   * Returns the query options for each other cluster that serves the zone, keyed by any unique name. Give an empty
+   * server list for a cluster whose address is unknown. Called in every round. The keys of a cluster that is no longer
+   * listed are withdrawn.
    */
   readonly peers: () => ReadonlyMap<string, KeyQuestion>;
-  /** How to ask the parent's servers for the zone's DS set. Read in every round. */
+  /** Returns the options for querying the parent zone's servers for the DS RRset. Called in every round. */
   readonly parent: () => KeyQuestion;
   readonly delays: RolloverDelays;
   /**
-   * Stores keys before they are used. Those of others belong to it, since a cluster that starts without them would
-   * publish a set that lacks them; so do times that were decided on, since a takeover must not be taken back.
+   * Persists keys before they are used. Store the peers' keys too, or a restarted cluster would publish an incomplete
+   * DNSKEY RRset. Store the key times as well, because a scheduled rollover must not be undone.
    */
   readonly persist: (keys: SigningKeys) => Promise<void>;
 }
 
-/** What a round found. */
+/** The result of one key exchange round. */
 export interface KeyExchangeRound {
-  /** The clusters that did not tell their keys, and why. What was known of them stays in force. */
+  /** The clusters whose keys could not be fetched, with the reason. Their last known keys stay published. */
   readonly unknown: ReadonlyMap<string, string>;
-  /** Whether this cluster's keys are due to sign, all kinds of them: only then may the delegation name this cluster. */
+  /** Whether this cluster has an active key for each role. Do not add it to the delegation before then. */
   readonly active: boolean;
 }
 
@@ -60,7 +61,7 @@ export class KeyExchange {
   readonly #options: KeyExchangeOptions;
   readonly #known = new Map<string, readonly ForeignKey[]>();
   readonly #sightings = new Map<number, Sighting>();
-  /** Keys from before the first round, kept until every cluster has told its own. */
+  /** Peer keys from before the first round. They stay published until every peer's keys have been fetched. */
   readonly #initial: readonly ForeignKey[];
 
   constructor(options: KeyExchangeOptions) {
@@ -69,8 +70,8 @@ export class KeyExchange {
   }
 
   /**
-   * Asks everybody once. Rejects only with what `persist` rejects with; nothing is changed then. Where the zone was given
-   * other keys meanwhile, or is signed no more, those stay, and the next round goes by them.
+   * Queries all peers once and updates the zone's keys. Rejects only if `persist` rejects, and then changes nothing. If
+   * the zone's keys are replaced or removed during the round, that change wins and the next round starts from it.
    */
   async round(): Promise<KeyExchangeRound> {
     const unknown = await this.#askPeers();
@@ -112,17 +113,17 @@ export class KeyExchange {
     return unknown;
   }
 
-  /** The keys of the others, each once; those that they share with us are own ones. */
+  /** Returns the peers' keys, without duplicates and without keys that this cluster also holds. */
   #foreign(own: readonly SigningKey[], unknown: ReadonlyMap<string, string>): readonly ForeignKey[] {
     const neverTold = [...unknown.keys()].some((peer) => !this.#known.has(peer));
     const told = [...this.#known.values()].flat();
-    const all = [...(neverTold ? this.#initial : []), ...told]; // of two words about one key the later one counts
+    const all = [...(neverTold ? this.#initial : []), ...told]; // for duplicate keys, the last entry wins
     const foreign = new Map(all.map((key) => [key.dnskey.join(), key]));
     for (const key of own) foreign.delete(dnskeyOf(key).join());
     return [...foreign.values()].sort((left, right) => Buffer.compare(left.dnskey, right.dnskey));
   }
 
-  /** What is seen of a key that waits; a cluster that turns out not to publish it starts the time anew. */
+  /** Checks where a pending key is published. If any peer does not publish it, the waiting period restarts. */
   async #look(key: SigningKey): Promise<Sighting> {
     const { client, zoneKeys, peers, parent } = this.#options;
     const tag = keyTagOf(dnskeyOf(key));
@@ -149,13 +150,13 @@ export class KeyExchange {
   }
 }
 
-/** The last keys of a zone stay: it is signed on by them, however late. */
+/** Drops removed keys, unless no key is active: the zone then still needs an expired key to stay signed. */
 function withoutRemoved(own: readonly SigningKey[], now: number): readonly SigningKey[] {
   const isActive = own.some((key) => keyState(key, now) === "active");
   return isActive ? own.filter((key) => keyState(key, now) !== "removed") : own;
 }
 
-/** Whether an active SEP key is there, and an active ZSK unless there is none at all. */
+/** Whether there is an active SEP key and, if the zone has ZSKs, an active ZSK. */
 function isComplete(own: readonly SigningKey[], now: number): boolean {
   const active = own.filter((key) => keyState(key, now) === "active");
   const hasZoneKeys = own.some((key) => !key.secureEntryPoint);

@@ -14,13 +14,13 @@ import {
   type SigningKey,
 } from "./signing-key.ts";
 
-/** The two texts of a key pair as BIND keeps them: `Kname.+013+12345.key` and `.private`. */
+/** The contents of a BIND key pair: `Kname.+013+12345.key` and `Kname.+013+12345.private`. */
 export interface KeyFiles {
   readonly publicText: string;
   readonly privateText: string;
 }
 
-/** Key files, and what both are called before `.key` and `.private`. */
+/** The contents of a BIND key pair and its file name without the `.key` or `.private` extension. */
 export interface NamedKeyFiles extends KeyFiles {
   readonly baseName: string;
 }
@@ -33,10 +33,11 @@ const timeFields: ReadonlyMap<string, keyof KeyTimes> = new Map([
 ]);
 
 /**
- * Reads a key pair from BIND's files (Private-key-format v1.2 and v1.3) with its times. Without any time it is published
- * and active. BIND's SyncPublish and SyncDelete are left aside: a SEP key's DS is wanted from publish to retire.
+ * Parses a BIND key pair (Private-key-format v1.2 or v1.3) and its timing metadata. A key without timing metadata is
+ * published and active. SyncPublish and SyncDelete are ignored: a SEP key is in the CDS RRset from publication to
+ * retirement.
  *
- * @throws DnsError `BadKey`, never with anything of the private text
+ * @throws DnsError `BadKey`. The error never contains private key material.
  */
 export function keyFromFiles(zone: string, { publicText, privateText }: KeyFiles): SigningKey {
   const fields = new Map<string, string>();
@@ -69,7 +70,7 @@ export function keyFromFiles(zone: string, { publicText, privateText }: KeyFiles
   return key;
 }
 
-/** Writes a key pair as BIND's tools read it. The private text is secret. */
+/** Formats a key pair as BIND key files. `privateText` is secret. */
 export function keyToFiles(zone: string, key: SigningKey): NamedKeyFiles {
   const owner = nameToAbsoluteText(nameFromText(zone));
   const dnskey = dnskeyOf(key);
@@ -92,16 +93,17 @@ export function keyToFiles(zone: string, key: SigningKey): NamedKeyFiles {
 }
 
 /**
- * Reads a private key in PEM (PKCS8, or SEC1 as OpenSSL writes it), which tells neither its part nor its times.
+ * Parses a PEM private key (PKCS #8, or SEC 1 as written by OpenSSL). PEM has no SEP flag or timing metadata, so
+ * `fields` supplies them.
  *
- * @throws DnsError `BadKey`, never with anything of the text
+ * @throws DnsError `BadKey`. The error never contains private key material.
  */
 export function keyFromPem(pem: string, fields: Pick<SigningKey, "secureEntryPoint" | "times">): SigningKey {
   let jwk: { readonly crv?: string; readonly d?: string };
   try {
     jwk = createPrivateKey(pem).export({ format: "jwk" });
   } catch {
-    // The cause is left out: it may quote the text.
+    // Omit the cause, because it may quote the key.
     throw new DnsError(
       "BadKey",
       "invalid private key: expected unencrypted PEM; generate one with openssl genpkey",

@@ -1,31 +1,31 @@
 import { DnsError } from "../dns-error.ts";
 import { dnskeyOf, keyState, keyTagOf, type SigningKey, type SigningKeys } from "./signing-key.ts";
 
-/** How long things stay in caches, in seconds. */
+/** The TTLs and delays that determine the timing of a key rollover, in seconds. */
 export interface RolloverDelays {
-  /** TTL of the DNSKEY set. */
+  /** TTL of the DNSKEY RRset. */
   readonly dnskeyTtl: number;
-  /** The largest TTL of any record in the zone: signatures live in caches as long. */
+  /** The largest TTL in the zone, which is how long resolvers may cache a signature. */
   readonly recordTtlMax: number;
-  /** TTL of the DS set in the parent. */
+  /** TTL of the DS RRset in the parent zone. */
   readonly dsTtl: number;
-  /** How long a change takes to reach every server that answers the zone. */
+  /** How long a change takes to reach all of the zone's authoritative servers. */
   readonly propagation: number;
 }
 
-/** What has been seen of a new key from outside, in seconds since the epoch. */
+/** When a new key was observed on other servers, in seconds since the epoch. */
 export interface KeySightings {
-  /** When every cluster that answers the zone was first seen to publish it in its DNSKEY set. */
+  /** When the key was first observed in the DNSKEY RRset of every cluster that serves the zone. */
   readonly publishedEverywhereAt: number;
-  /** When the parent's servers were first seen to have its DS; needed for SEP keys only. */
+  /** When the key's DS record was first observed in the parent zone. Required only for SEP keys. */
   readonly dsAt?: number;
 }
 
 /**
- * First step of a roll-over: a new key that is published, its DS asked for by CDS if it is a SEP key, and that waits. Both
- * kinds start so: a ZSK is pre-published, a KSK or CSK gets its DS before it is needed (double DS; RFC 7583 §3.2.1, §3.3.2).
+ * Starts a rollover by publishing a new key without activating it. A SEP key is also added to the CDS RRset. This is
+ * the Pre-Publication method for a ZSK and the Double-DS method for a KSK or CSK (RFC 7583 §3.2.1, §3.3.2).
  *
- * @throws DnsError `BadKey` when a key of the same tag is there: a validator would have to try both
+ * @throws DnsError `BadKey` if a key with the same tag exists, because validators would have to try both
  */
 export function introduceKey(keys: SigningKeys, key: SigningKey, now: number): SigningKeys {
   const tag = keyTagOf(dnskeyOf(key));
@@ -35,7 +35,7 @@ export function introduceKey(keys: SigningKeys, key: SigningKey, now: number): S
   return { ...keys, own: [...keys.own, { ...key, times: { publish: now } }] };
 }
 
-/** The earliest moment at which a waiting key may sign: every cache that knows the key set at all knows it by then. */
+/** Returns the earliest safe activation time: when all cached DNSKEY and DS RRsets include the key. */
 function earliestActivation(
   { secureEntryPoint }: Pick<SigningKey, "secureEntryPoint">,
   { publishedEverywhereAt, dsAt }: KeySightings,
@@ -47,10 +47,10 @@ function earliestActivation(
 }
 
 /**
- * Second step: sets the time at which the waiting key takes over from those of its kind, when they retire, and when they
- * are gone. All later steps follow from these times. Nothing changes while the parent has no DS for a SEP key.
+ * Schedules the rest of a rollover: when the published key becomes active, and when the keys with the same role retire
+ * and are removed. Returns the keys unchanged while the parent has no DS record for a SEP key.
  *
- * @throws DnsError `BadKey` when no such key waits
+ * @throws DnsError `BadKey` if no key with this tag is waiting for activation
  */
 export function scheduleTakeover(
   keys: SigningKeys,
@@ -81,7 +81,7 @@ export function scheduleTakeover(
   return { ...keys, own };
 }
 
-/** The next moment after `now` at which any of our keys changes its state, or `undefined`. */
+/** Returns the next time after `now` at which a local key changes state, if any. */
 export function nextKeyChange({ own }: SigningKeys, now: number): number | undefined {
   const later = own
     .flatMap(({ times }) => [times.publish, times.activate, times.retire, times.remove])

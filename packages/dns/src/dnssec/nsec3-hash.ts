@@ -2,22 +2,24 @@ import { hash } from "node:crypto";
 import { octetsToBase32Hex } from "../message/nsec3-fields.ts";
 import type { Name } from "../name/name.ts";
 
-/** How the names of one NSEC3 chain are hashed. */
+/** The hash parameters of an NSEC3 chain. */
 export interface Nsec3Parameters {
-  /** How often again, after the first time. */
+  /** Number of additional hash iterations. */
   readonly iterations: number;
   readonly salt: Uint8Array;
 }
 
 const algorithmSha1 = 1;
 
-/** Reads NSEC3PARAM, or the start of NSEC3, which is the same; `undefined` for a hash that nobody defined. */
+/**
+ * Parses NSEC3PARAM RDATA, or the identical start of NSEC3 RDATA. Returns `undefined` for an unknown hash algorithm.
+ */
 export function readNsec3Parameters(rdata: Uint8Array): Nsec3Parameters | undefined {
   if (rdata[0] !== algorithmSha1) return undefined;
   return { iterations: (rdata[2]! << 8) | rdata[3]!, salt: rdata.subarray(5, 5 + rdata[4]!) };
 }
 
-/** Whether NSEC3 rdata is of the chain with these parameters. */
+/** Whether NSEC3 RDATA belongs to the chain with these parameters. */
 export function isOfChain(rdata: Uint8Array, { iterations, salt }: Nsec3Parameters): boolean {
   const found = readNsec3Parameters(rdata);
   return (
@@ -27,7 +29,7 @@ export function isOfChain(rdata: Uint8Array, { iterations, salt }: Nsec3Paramete
   );
 }
 
-/** The name that owns the NSEC3 of a name, in lower case as that must be (RFC 5155 §5). */
+/** Returns the hashed owner name for `name`, which must be in lower case (RFC 5155 §5). */
 export function nsec3Owner(name: Name, origin: Name, { iterations, salt }: Nsec3Parameters): Name {
   const input = new Uint8Array(name.length + salt.length);
   input.set(name);

@@ -4,7 +4,7 @@ import type { AnswerSigner } from "./answer-signer.ts";
 import { RecordSigner, type SignatureLifetime } from "./record-signer.ts";
 import type { SigningKeys } from "./signing-key.ts";
 
-/** What a zone is signed with. Structured-cloneable, so that threads build their own signers. */
+/** The keys and settings that a zone is signed with. Structured-cloneable, so that worker threads can build signers. */
 export interface ZoneSigning extends SignatureLifetime {
   /** The zone's origin, in lower case. */
   readonly origin: Name;
@@ -12,8 +12,8 @@ export interface ZoneSigning extends SignatureLifetime {
 }
 
 /**
- * Signs the answers of one zone in one thread. Which keys sign follows from their times and the clock; new keys need a
- * new signer.
+ * Signs one zone's responses in one thread. Keys become active and retire according to their times. Adding a key
+ * requires a new signer.
  */
 export class OnlineSigner implements ZoneSigner {
   readonly kind = "online";
@@ -23,7 +23,7 @@ export class OnlineSigner implements ZoneSigner {
   recordsAt: ZoneSigner["recordsAt"];
   readonly #answers: AnswerSigner;
 
-  /** `answers` is the one of this thread: its caches and budgets are for all zones. */
+  /** `answers` is this thread's signer, whose caches and rate limits are shared by all zones. */
   constructor({ origin, keys, ...lifetime }: ZoneSigning, answers: AnswerSigner) {
     this.records = new RecordSigner(origin, keys, lifetime);
     this.origin = this.records.origin;

@@ -12,22 +12,22 @@ import {
   type SigningKey,
 } from "./signing-key.ts";
 
-/** Whom to ask, how, and until when; the name and the type are the function's. */
+/** Options for a key query. The function that receives them sets the name and type. */
 export type KeyQuestion = Omit<DnsQuestion, "name" | "type">;
 
-/** The keys of one peer. Unknown is not "none": what was known of it stays in force. */
+/** The keys of one peer. `unknown` does not mean that it has none: keep publishing its last known keys. */
 export type PeerKeys =
   | { readonly state: "known"; readonly keys: readonly ForeignKey[] }
   | { readonly state: "unknown"; readonly reason: string };
 
-/** More keys than a cluster in a roll-over of both kinds has; a larger set is not believed. */
+/** Larger key sets are rejected. Simultaneous KSK and ZSK rollovers need fewer keys than this. */
 const peerKeysMax = 6;
 
 /**
- * Asks a peer which keys it has for a zone that both answer, and for which of them it wants a DS (RFC 8901 model 2), at
- * the name below the apex where `ZoneKeys` publishes them.
+ * Fetches a peer's keys for a shared zone, and which of them need a DS record (RFC 8901 model 2). `ZoneKeys` publishes
+ * them at `ownKeysLabel` below the apex.
  *
- * Whoever can forge the reply can forge the zone: ask with a TSIG `key` or by `tls`, or on a way that nobody else is on.
+ * An attacker who can forge the response can forge the zone. Use a TSIG `key`, `tls` or a trusted network.
  */
 export async function fetchPeerKeys(
   client: Pick<DnsClient, "query">,
@@ -54,8 +54,8 @@ export async function fetchPeerKeys(
 }
 
 /**
- * Whether a server publishes a key of ours in the zone's DNSKEY set: what must be so of every cluster, for the time that
- * caches hold the set, before the key signs. `undefined` when it could not be asked.
+ * Whether a server's DNSKEY RRset contains a local key. Every cluster must publish a key for one DNSKEY TTL before it
+ * signs. Returns `undefined` if the query fails.
  */
 export async function isKeyPublished(
   client: Pick<DnsClient, "query">,
@@ -66,7 +66,7 @@ export async function isKeyPublished(
   return typeof found === "string" ? undefined : includes(found, dnskeyOf(key));
 }
 
-/** Whether a server of the parent zone has the DS of a key of ours. `undefined` when it could not be asked. */
+/** Whether the parent zone has a DS record for a local key. Returns `undefined` if the query fails. */
 export async function hasDs(
   client: Pick<DnsClient, "query">,
   { zone, key }: { readonly zone: string; readonly key: SigningKey },
@@ -76,7 +76,7 @@ export async function hasDs(
   return typeof found === "string" ? undefined : includes(found, dsOf(nameFromText(zone), dnskeyOf(key)));
 }
 
-/** The rdata of a set, empty where there is none; a text that says why where it is not known. */
+/** Returns the RDATA of an RRset (empty if it does not exist), or an error message if the query fails. */
 async function fetchRdatas(
   client: Pick<DnsClient, "query">,
   question: DnsQuestion,
@@ -96,7 +96,7 @@ function problemOf(dnskey: Uint8Array): string | undefined {
   const flags = (dnskey[0]! << 8) | dnskey[1]!;
   const isZoneKey = (flags & ~dnskeyFlags.secureEntryPoint) === dnskeyFlags.zone && dnskey[2] === 3;
   if (!isZoneKey) return `has a key with flags ${flags}; only zone keys are published`;
-  // RFC 8901 §6: all signers of a zone use the same algorithms, or validators would miss signatures.
+  // RFC 8901 §6: all signers of a zone must use the same algorithms, or validators would miss signatures.
   if (dnskey[3] !== algorithmEcdsaP256)
     return `has a key with algorithm ${dnskey[3]}; all clusters must use algorithm 13`;
   return dnskey.length === 68 ? undefined : "has a key of invalid length";

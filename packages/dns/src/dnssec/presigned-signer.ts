@@ -4,7 +4,7 @@ import type { ZoneView } from "../zone/zone-view.ts";
 import { StoredDenial } from "./stored-denial.ts";
 import type { StoredSigner } from "./stored-signer.ts";
 
-/** Gives answers the signatures and denials that a zone came with, since somebody else has signed it. */
+/** Adds the stored RRSIG, NSEC and NSEC3 records of one presigned zone to its responses. */
 export class PresignedSigner implements ZoneSigner {
   readonly kind = "stored";
   readonly origin: Name;
@@ -14,7 +14,7 @@ export class PresignedSigner implements ZoneSigner {
   recordsAt: ZoneSigner["recordsAt"];
   readonly #answers: StoredSigner;
 
-  /** `answers` is the one of this thread. */
+  /** `answers` is this thread's signer, which is shared by all presigned zones. */
   constructor(view: ZoneView, answers: StoredSigner) {
     this.origin = view.origin;
     this.view = view;

@@ -18,9 +18,9 @@ const backdateSeconds = 3_600;
 const hourSeconds = 3_600;
 const signatureOctets = 64;
 
-/** How long signatures hold. */
+/** The validity period of signatures. */
 export interface SignatureLifetime {
-  /** Seconds from signing to expiration, shortened by up to a tenth so that not all expire at once. Default 5 days. */
+  /** Seconds from signing to expiration, shortened by up to 10% to spread out expirations. Default 5 days. */
   readonly lifetimeSeconds?: number;
 }
 
@@ -30,11 +30,11 @@ interface LoadedKey {
 }
 
 /**
- * Signs record sets of one zone with the keys that are due (RFC 4035 §2.2): zone data by the active ZSKs, or by the active
- * SEP keys where there is no ZSK; the key sets by every SEP key of ours that is published, so that a resolver is content
- * with whichever of their DS records it knows.
+ * Signs the RRsets of one zone (RFC 4035 §2.2). Zone data is signed by the active ZSKs, or by the active SEP keys if
+ * there is no ZSK. Key RRsets are signed by every published local SEP key, so that they validate with whichever DS
+ * record a resolver has cached.
  *
- * Which keys are due follows from the clock alone, so that threads change over by themselves. Holds no other state.
+ * Key selection depends only on the time, so threads switch keys without coordination.
  */
 export class RecordSigner {
   readonly origin: Name;
@@ -53,25 +53,25 @@ export class RecordSigner {
     this.#lifetimeSeconds = lifetimeSeconds;
   }
 
-  /** Whether signatures can still be sent, and need not be made again, at this second. */
+  /** Whether cached signatures are valid at `now` and not yet due for renewal. */
   isFresh(signed: SignedSet, now: number): boolean {
     this.#choose(now);
     return signed.epoch === this.#epoch && now >= signed.inception && now < signed.renewAt;
   }
 
-  /** Whether signatures that should be made again can be sent once more. */
+  /** Whether cached signatures may still be served, even if they are due for renewal. */
   isUsable(signed: SignedSet, now: number): boolean {
     this.#choose(now);
     return signed.epoch === this.#epoch && now >= signed.inception && now < signed.uselessAt;
   }
 
-  /** Signs a set at a second. About 30 microseconds for each key. */
+  /** Signs an RRset at time `now`, in seconds. Takes about 30 microseconds per key. */
   sign(set: CanonicalSet, now: number): SignedSet {
     this.#choose(now);
     const keys = isKeySet(set.type) ? this.#setKeys : this.#dataKeys;
     const lifetime = Math.max(this.#lifetimeSeconds, 2 * set.ttl + hourSeconds);
     const inception = now - backdateSeconds;
-    // Taken from the content, so that the sets of a zone expire over a span of time and those of all threads alike.
+    // Derive the jitter from the content, so that expirations are spread out but equal across threads.
     const jitter = (((set.hash >>> 0) % 1024) / 1024) * (lifetime / 10);
     const expiration = Math.floor(now + lifetime - jitter);
     return {
@@ -84,7 +84,7 @@ export class RecordSigner {
     };
   }
 
-  /** RRSIG rdata (RFC 4034 §3.1). */
+  /** Builds RRSIG RDATA (RFC 4034 §3.1). */
   #signature(
     set: CanonicalSet,
     { tag, key }: LoadedKey,
@@ -130,14 +130,14 @@ export class RecordSigner {
   }
 }
 
-/** Whether a set is signed by SEP keys: DNSKEY, and what speaks to the parent (RFC 7344 §4.1). */
+/** Whether RRsets of this type are signed by SEP keys: DNSKEY, CDS and CDNSKEY (RFC 7344 §4.1). */
 export function isKeySet(type: number): boolean {
   return type === typeDnskey || type === typeCds || type === typeCdnskey;
 }
 
 /**
- * The keys that sign zone data. A zone that is meant to be signed is never left without: where no key is active, that
- * which retired last signs on, or the first that is published.
+ * Returns the keys that sign zone data. To keep the zone signed when no key is active, falls back to the most recently
+ * retired key, then to the first published key.
  */
 export function chooseDataKeys(own: readonly SigningKey[], now: number): readonly SigningKey[] {
   const active = own.filter((key) => keyState(key, now) === "active");
@@ -147,7 +147,7 @@ export function chooseDataKeys(own: readonly SigningKey[], now: number): readonl
   return lastResort(own, now);
 }
 
-/** The keys that sign the key sets. */
+/** Returns the keys that sign the DNSKEY, CDS and CDNSKEY RRsets. */
 export function chooseSetKeys(own: readonly SigningKey[], now: number): readonly SigningKey[] {
   const published = own.filter((key) => isPublished(key, now));
   const entryPoints = published.filter((key) => key.secureEntryPoint);

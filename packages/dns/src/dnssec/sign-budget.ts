@@ -1,6 +1,6 @@
 /**
- * How many signatures may be made in each second: a bucket that holds one second's worth. What is over it is not signed,
- * so a flood of names costs a bounded share of a core.
+ * A token bucket that limits signatures per second, with a burst of one second. It caps the CPU time that a random
+ * subdomain attack can consume.
  */
 export class SignBudget {
   readonly #perSecond: number;
@@ -12,7 +12,7 @@ export class SignBudget {
     this.#left = perSecond;
   }
 
-  /** Whether one more may be made at this time of a monotonic clock, in milliseconds. */
+  /** Takes a token if one is available. `nowMs` is monotonic time. */
   take(nowMs: number): boolean {
     if (nowMs > this.#filledAt) {
       const filled = this.#left + ((nowMs - this.#filledAt) / 1000) * this.#perSecond;

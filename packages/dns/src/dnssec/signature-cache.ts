@@ -1,15 +1,15 @@
 import type { CanonicalSet } from "./canonical-set.ts";
 
-/** The signatures of one record set. */
+/** The signatures of one RRset. */
 export interface SignedSet {
-  /** RRSIG rdata, one for each key that signs. */
+  /** RRSIG RDATA, one per signing key. */
   readonly signatures: readonly Uint8Array[];
-  /** To be made again from here on, in seconds since the epoch, while they still hold for half their life. */
+  /** When to re-sign, in seconds since the epoch: halfway to expiration. */
   readonly renewAt: number;
   readonly inception: number;
-  /** From here on not to be sent, since a cache may keep them for the set's TTL. */
+  /** When to stop serving the signatures: one TTL before expiration, because resolvers cache them for that long. */
   readonly uselessAt: number;
-  /** Who signed, and with which keys. */
+  /** The signer that made the signatures. `epoch` identifies the keys that it used. */
   readonly signer: object;
   readonly epoch: number;
 }
@@ -19,13 +19,13 @@ interface Entry {
   readonly signed: SignedSet;
 }
 
-/** What an entry takes beside its octets, by rough measure. */
+/** Estimated memory overhead per entry. */
 const overheadOctets = 400;
 
 /**
- * Signatures by the content of what they sign, bounded by octets. Two generations: what is asked for moves to the young
- * one; when that holds half of the octets allowed, the old one is dropped and it takes that place. So a flood of names
- * that are asked for once does not push out what is asked for all the time.
+ * A size-limited cache of signatures, keyed by RRset content. It has two generations, and a hit moves an entry to the
+ * young one. When the young generation reaches half of the limit, it replaces the old one. A flood of one-off names
+ * therefore does not evict frequently used entries.
  */
 export class SignatureCache {
   readonly #octetsMax: number;
@@ -38,7 +38,7 @@ export class SignatureCache {
     this.#octetsMax = octetsMax;
   }
 
-  /** Octets held, by rough measure; never above the limit by more than one entry. */
+  /** Estimated size. Exceeds the limit by at most one entry. */
   get octets(): number {
     return this.#youngOctets + this.#oldOctets;
   }
@@ -55,7 +55,7 @@ export class SignatureCache {
     return old.signed;
   }
 
-  /** Keeps signatures, in place of those of the same set or of one with the same hash. */
+  /** Stores signatures, replacing any entry with the same hash. */
   keep(set: CanonicalSet, signed: SignedSet): void {
     const before = this.#young.get(set.hash);
     if (before !== undefined) this.#youngOctets -= octetsOf(before);

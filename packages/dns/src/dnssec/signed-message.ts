@@ -4,7 +4,7 @@ import { equalNames, isAtOrBelow, type Name } from "../name/name.ts";
 import { skipName } from "../message/wire-name.ts";
 import { writeFoldedName } from "./canonical-rdata.ts";
 
-/** Types whose rdata may hold compressed names, with the octets before and the count of those (RFC 3597 §4). */
+/** Types whose RDATA may contain compressed names (RFC 3597 §4), with the offset and number of those names. */
 const compressed: ReadonlyMap<number, { readonly octets: number; readonly names: number }> = new Map([
   ...[2, 3, 4, 5, 7, 8, 9, 12].map((type) => [type, { octets: 0, names: 1 }] as const),
   [6, { octets: 0, names: 2 }],
@@ -12,28 +12,36 @@ const compressed: ReadonlyMap<number, { readonly octets: number; readonly names:
   [15, { octets: 2, names: 1 }],
 ]);
 
-/** Up to here a loop is quicker than a call of `set`. */
+/** Up to this length, a loop is faster than `TypedArray.set`. */
 const loopOctetsMax = 128;
 
 /**
- * The message that an answer becomes as signatures are put between its sections. What stood before the first of them
- * stays where it is; what follows moves on, and pointers to it move along.
+ * Inserts signatures into a composed response. Everything before the first signature stays in place. Later records
+ * move, and compression pointers to them are adjusted.
  *
- * An answer `question | A | (authority) SOA` becomes `question | A RRSIG | SOA RRSIG NSEC RRSIG`: a pointer below the end
- * of A is kept, one to the SOA grows by the octets of the first RRSIG.
+ * For example, `question
+ *
+ * A
+ *
+ * (authority) SOA` becomes `question
+ *
+ * A RRSIG
+ *
+ * SOA RRSIG NSEC RRSIG`. Pointers to anything before the end of A are unchanged, and pointers into the SOA grow by the
+ * size of the first RRSIG.
  */
 export class SignedMessage {
-  /** Twice the largest message: what is written beyond a limit is dropped later, not looked at here. */
+  /** Twice the maximum message size, so that writes need no bounds checks. The caller discards any excess. */
   readonly #octets: Uint8Array = new Uint8Array(2 * 65_536);
   at = 0;
   #source: Uint8Array = new Uint8Array();
   #start = 0;
-  /** From each of these offsets of the source on, pointers grow by so many octets more. */
+  /** Pointers to source offsets at or after `from` grow by `by`. The entries are cumulative. */
   readonly #moves: { from: number; by: number }[] = [];
-  /** Owners that were written out, and where. */
+  /** Owner names written by `writeOwned`, with their offsets, for compression. */
   #owners: { readonly name: Name; readonly at: number }[] = [];
 
-  /** Starts behind the first octets of an answer, which stay as they are. */
+  /** Starts a message. The first `kept` octets of the source stay unchanged. */
   begin(source: Uint8Array, kept: number): void {
     this.#source = source;
     this.#moves.length = 0;
@@ -42,7 +50,7 @@ export class SignedMessage {
     this.at = kept;
   }
 
-  /** Puts what was written in place of what stands behind the first octets of the answer. */
+  /** Copies the written records back into the source, after its unchanged prefix. */
   finish(): void {
     const octets = this.#octets;
     const source = this.#source;
@@ -53,13 +61,13 @@ export class SignedMessage {
     for (let index = this.#start; index < this.at; index++) source[index] = octets[index]!;
   }
 
-  /** Says that what stands from this offset of the source on comes next, behind what was added. */
+  /** Records that the source from `sourceAt` onward moves to the current write position. */
   moveOn(sourceAt: number): void {
     const before = this.#moves.reduce((sum, { by }) => sum + by, 0);
     this.#moves.push({ from: sourceAt, by: this.at - sourceAt - before });
   }
 
-  /** Copies the records of a section of the source with their pointers set right. */
+  /** Copies RRsets from the source and adjusts their compression pointers. */
   copySets(sets: readonly SetInMessage[]): void {
     for (const { records } of sets) for (const record of records) this.#copyRecord(record);
   }
@@ -83,7 +91,7 @@ export class SignedMessage {
     octets[start + 9] = length;
   }
 
-  /** Writes a record whose owner is the name that stands at an offset of the source. */
+  /** Writes a record whose owner is the name at `ownerAt` in the source. */
   writeRecord(
     ownerAt: number,
     { type, ttl, rdata }: { readonly type: number; readonly ttl: number; readonly rdata: Uint8Array },
@@ -92,7 +100,7 @@ export class SignedMessage {
     this.#writeFields({ type, ttl, rdata });
   }
 
-  /** Writes a record whose owner need not stand in the source. The name is kept until the next `begin`. */
+  /** Writes a record whose owner may not occur in the source. Retains `owner` until the next `begin`. */
   writeOwned(
     owner: Name,
     record: { readonly type: number; readonly ttl: number; readonly rdata: Uint8Array },
@@ -108,7 +116,7 @@ export class SignedMessage {
     this.#writeFields(record);
   }
 
-  /** Writes a name with a pointer to what it has in common with the question, which stays where it is. */
+  /** Writes a name, compressed against the question name, which never moves. */
   #spellOwner(owner: Name): void {
     const octets = this.#octets;
     const source = this.#source;
@@ -157,7 +165,7 @@ export class SignedMessage {
   #writeOwner(ownerAt: number): void {
     const source = this.#source;
     const first = source[ownerAt]!;
-    // A pointer to a pointer would be a chain.
+    // Avoid a pointer to a pointer.
     const target = this.#moved(first >= 0xc0 ? ((first & 0x3f) << 8) | source[ownerAt + 1]! : ownerAt);
     if (target >= 0x4000) {
       this.at = writeFoldedName(source, ownerAt, { target: this.#octets, to: this.at });
@@ -167,7 +175,7 @@ export class SignedMessage {
     this.#octets[this.at++] = target;
   }
 
-  /** Copies a name of the source; the offset behind it there. */
+  /** Copies a name from the source and returns its end offset there. */
   #copyName(from: number): number {
     const octets = this.#octets;
     const source = this.#source;

@@ -4,58 +4,62 @@ import { rdataToText } from "../message/rdata.ts";
 import { typeDs } from "../message/type-numbers.ts";
 import { foldName, nameFromText, type Name } from "../name/name.ts";
 
-/** ECDSA P-256 with SHA-256, the only algorithm that is signed with here (RFC 6605). */
+/** ECDSA P-256 with SHA-256 (RFC 6605), the only supported signing algorithm. */
 export const algorithmEcdsaP256 = 13;
-/** Flags of a DNSKEY: a zone key, and one that a DS record in the parent may point to (RFC 4034 §2.1.1). */
+/** The Zone Key and Secure Entry Point (SEP) flags of a DNSKEY record (RFC 4034 §2.1.1). */
 export const dnskeyFlags = { zone: 0x0100, secureEntryPoint: 0x0001 } as const;
 const digestSha256 = 2;
 const publicOctets = 64;
 const privateOctets = 32;
 
-/** When a key is what, in seconds since the epoch. Absent: not yet known. They follow each other. */
+/** A key's timing metadata in seconds since the epoch, in ascending order. An absent time is not scheduled yet. */
 export interface KeyTimes {
-  /** In the DNSKEY set from here on, and with the SEP flag in the CDS set. */
+  /** When the key enters the DNSKEY RRset and, if it has the SEP flag, the CDS RRset. */
   readonly publish: number;
-  /** Signs from here on. Absent: it waits, until caches, peers and the parent know it. */
+  /** When the key starts signing. Absent while it propagates to peers, the parent zone and resolver caches. */
   readonly activate?: number;
-  /** Signs zone data no more, and is no more in the CDS set; still published, since caches hold its signatures. */
+  /** When the key stops signing zone data and leaves the CDS RRset. It stays published for cached signatures. */
   readonly retire?: number;
-  /** Gone. */
+  /** When the key leaves the DNSKEY RRset. */
   readonly remove?: number;
 }
 
 /**
- * One of our key pairs. Plain data, so that threads can be sent it; secret, so never to be logged.
+ * A local DNSSEC key pair. It is plain data that can be sent to worker threads. It contains the private key, so never
+ * log it.
  *
- * With the SEP flag it signs the key sets (KSK); without it the zone's data (ZSK). Where a zone has no ZSK at all, its SEP
- * keys sign everything (CSK).
+ * A key with the SEP flag signs the key RRsets (KSK), and a key without it signs zone data (ZSK). If a zone has no ZSK,
+ * its SEP keys sign everything (CSK).
  */
 export interface SigningKey {
   readonly secureEntryPoint: boolean;
-  /** x and y of the public point, 64 octets (RFC 6605 §4). */
+  /** The x and y coordinates of the public point, 64 bytes (RFC 6605 §4). */
   readonly publicKey: Uint8Array;
-  /** The private scalar, 32 octets. */
+  /** The private scalar, 32 bytes. */
   readonly privateKey: Uint8Array;
   readonly times: KeyTimes;
 }
 
-/** A key of another cluster that answers the same zone (RFC 8901 model 2): published here, never signed with. */
+/**
+ * The public key of another cluster that serves the same zone (RFC 8901 model 2). It is published but does not sign.
+ */
 export interface ForeignKey {
-  /** The rdata of its DNSKEY record. */
+  /** The RDATA of its DNSKEY record. */
   readonly dnskey: Uint8Array;
-  /** Whether its owner wants a DS record for it now. */
+  /** Whether its cluster currently requests a DS record for it. */
   readonly wantsDs: boolean;
 }
 
-/** Everything that a zone is signed with. Structured-cloneable. */
+/** A zone's local key pairs and its peers' public keys. Structured-cloneable. */
 export interface SigningKeys {
   readonly own: readonly SigningKey[];
   readonly foreign: readonly ForeignKey[];
 }
 
-/** What a key is at a moment. */
+/** A stage in a key's life cycle. See {@link KeyTimes}. */
 export type KeyState = "hidden" | "published" | "active" | "retired" | "removed";
 
+/** Returns the state of a key at time `now`, in seconds since the epoch. */
 export function keyState({ times }: SigningKey, now: number): KeyState {
   if (times.remove !== undefined && now >= times.remove) return "removed";
   if (times.retire !== undefined && now >= times.retire) return "retired";
@@ -63,19 +67,19 @@ export function keyState({ times }: SigningKey, now: number): KeyState {
   return now >= times.publish ? "published" : "hidden";
 }
 
-/** Whether a key is in the DNSKEY set. */
+/** Whether a key is in the DNSKEY RRset. */
 export function isPublished(key: SigningKey, now: number): boolean {
   const state = keyState(key, now);
   return state === "published" || state === "active" || state === "retired";
 }
 
-/** The DNSKEY rdata of a key of ours (RFC 4034 §2.1, RFC 6605 §4). */
+/** Returns the DNSKEY RDATA of a key (RFC 4034 §2.1, RFC 6605 §4). */
 export function dnskeyOf({ secureEntryPoint, publicKey }: SigningKey): Uint8Array {
   const flags = dnskeyFlags.zone | (secureEntryPoint ? dnskeyFlags.secureEntryPoint : 0);
   return Uint8Array.of(flags >>> 8, flags & 0xff, 3, algorithmEcdsaP256, ...publicKey);
 }
 
-/** The key tag of DNSKEY rdata (RFC 4034 appendix B). */
+/** Computes the key tag of DNSKEY RDATA (RFC 4034 Appendix B). */
 export function keyTagOf(dnskey: Uint8Array): number {
   let sum = 0;
   for (let index = 0; index < dnskey.length; index++)
@@ -83,12 +87,12 @@ export function keyTagOf(dnskey: Uint8Array): number {
   return (sum + ((sum >>> 16) & 0xffff)) & 0xffff;
 }
 
-/** The DS record of a key in presentation form, for a parent that does not look for CDS. */
+/** Returns a key's DS RDATA in presentation format, for a parent zone that does not poll CDS records. */
 export function dsToText(zone: string, key: SigningKey): string {
   return rdataToText(typeDs, dsOf(nameFromText(zone), dnskeyOf(key)));
 }
 
-/** The DS rdata, digest SHA-256, of a key of the zone (RFC 4034 §5.1.4, RFC 4509). */
+/** Returns the DS RDATA for a key, with a SHA-256 digest (RFC 4034 §5.1.4, RFC 4509). */
 export function dsOf(zone: Name, dnskey: Uint8Array): Uint8Array {
   const tag = keyTagOf(dnskey);
   const digest = createHash("sha256").update(foldName(zone)).update(dnskey).digest();
@@ -96,9 +100,9 @@ export function dsOf(zone: Name, dnskey: Uint8Array): Uint8Array {
 }
 
 /**
- * A key from its private scalar.
+ * Derives a key pair from its private scalar.
  *
- * @throws DnsError `BadKey` when it is none
+ * @throws DnsError `BadKey` if the scalar or the times are invalid
  */
 export function keyFromScalar(
   privateKey: Uint8Array,

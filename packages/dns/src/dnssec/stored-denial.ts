@@ -5,10 +5,10 @@ import { header, node as nodeWord, nodeFlag } from "../zone/zone-layout.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
 import { isOfChain, nsec3Owner, readNsec3Parameters, type Nsec3Parameters } from "./nsec3-hash.ts";
 
-/** While a chain is replaced, the nodes of the former stand between those of the present one. */
+/** Limit on the records of another NSEC3 chain to skip. Two chains are interleaved while one replaces the other. */
 const foreignNodesMax = 1_000;
 
-/** Finds in a zone that was signed elsewhere which of its NSEC or NSEC3 prove what is not there. Names are in lower case. */
+/** Finds the NSEC or NSEC3 records that prove nonexistence in a presigned zone. Names must be in lower case. */
 export class StoredDenial {
   readonly #view: ZoneView;
 
@@ -16,7 +16,9 @@ export class StoredDenial {
     this.#view = view;
   }
 
-  /** The node of a name as those see it who ask, or 0: what owns NSEC3 only is no name of the zone. */
+  /**
+   * Returns the node of a name, or 0 if it does not exist. A name that only owns NSEC3 records counts as nonexistent.
+   */
   nodeOf(name: Name): number {
     const node = this.#view.findName(name);
     const { words } = this.#view;
@@ -25,7 +27,7 @@ export class StoredDenial {
     return isHidden ? 0 : node;
   }
 
-  /** What stands above a name that is not there: the closest encloser, and the name below it that leads to ours. */
+  /** Returns the closest encloser and the next closer name of a nonexistent name. */
   enclosureOf(name: Name): Enclosure | undefined {
     let closer = name;
     for (let at = parentName(name); at !== undefined; at = parentName(at)) {
@@ -35,7 +37,7 @@ export class StoredDenial {
     return undefined;
   }
 
-  /** The owners of what proves that a name has no such type (RFC 4035 §3.1.3.1 and 4, RFC 5155 §7.2.3 to 5, 7). */
+  /** Returns the nodes that prove NODATA (RFC 4035 §3.1.3.1 and §3.1.3.4, RFC 5155 §7.2.3 to §7.2.5 and §7.2.7). */
   noData(name: Name): readonly number[] {
     const chain = this.#hashed();
     const exists = this.nodeOf(name) !== 0;
@@ -56,7 +58,7 @@ export class StoredDenial {
     );
   }
 
-  /** The owners of what proves that neither a name nor a wildcard for it is there (RFC 4035 §3.1.3.2, RFC 5155 §7.2.2). */
+  /** Returns the nodes that prove that neither the name nor a wildcard exists (RFC 4035 §3.1.3.2, RFC 5155 §7.2.2). */
   noName(name: Name): readonly number[] {
     const chain = this.#hashed();
     if (chain === undefined) {
@@ -73,7 +75,7 @@ export class StoredDenial {
     );
   }
 
-  /** The owners of what proves that a wildcard may stand in for a name (RFC 4035 §3.1.3.3, RFC 5155 §7.2.6). */
+  /** Returns the nodes that prove that a wildcard answer has no closer match (RFC 4035 §3.1.3.3, RFC 5155 §7.2.6). */
   noCloser(name: Name): readonly number[] {
     const chain = this.#hashed();
     if (chain === undefined) return this.#owners(this.#covering(name));
@@ -81,7 +83,9 @@ export class StoredDenial {
     return enclosure === undefined ? [] : this.#owners(this.#hashCovering(enclosure.closer, chain));
   }
 
-  /** The zone's chain of NSEC3, once it is complete: then the apex says so. Else the zone has NSEC. */
+  /**
+   * Returns the parameters of the complete NSEC3 chain that NSEC3PARAM announces, or `undefined` if the zone uses NSEC.
+   */
   #hashed(): Nsec3Parameters | undefined {
     const view = this.#view;
     const published = view.recordsOf(view.words[header.apex]!, typeNsec3Param);
@@ -92,7 +96,7 @@ export class StoredDenial {
     return undefined;
   }
 
-  /** A name without NSEC3 of its own lies in a span without: the proof is that of the nearest name above that has one. */
+  /** A name without an NSEC3 record is in an Opt-Out span, so it gets the closest provable encloser proof. */
   #optedOut(name: Name, chain: Nsec3Parameters): readonly number[] {
     const enclosure = this.#provable(name, chain);
     if (enclosure === undefined) return [];
@@ -102,7 +106,7 @@ export class StoredDenial {
     );
   }
 
-  /** As `enclosureOf`, of the nearest name above that has an NSEC3 (RFC 5155 §1.3). */
+  /** Like `enclosureOf`, but for the closest provable encloser, which has an NSEC3 record (RFC 5155 §1.3). */
   #provable(name: Name, chain: Nsec3Parameters): Enclosure | undefined {
     let closer = name;
     for (let at = parentName(name); at !== undefined; at = parentName(at)) {
@@ -112,7 +116,7 @@ export class StoredDenial {
     return undefined;
   }
 
-  /** The owner of the NSEC that names a name, or that it lies behind. */
+  /** Returns the node whose NSEC record matches or covers a name. */
   #covering(name: Name): number {
     return this.#nodeAt(header.nsec, precedingPlace(this.#view, header.nsec, name));
   }
@@ -147,7 +151,7 @@ export class StoredDenial {
     return nodes.filter((node, index) => node !== 0 && nodes.indexOf(node) === index);
   }
 
-  /** The type of what proves. */
+  /** The record type of the proofs: NSEC or NSEC3. */
   get type(): number {
     return this.#hashed() === undefined ? typeNsec : typeNsec3;
   }
@@ -155,7 +159,7 @@ export class StoredDenial {
 
 interface Enclosure {
   readonly encloser: Name;
-  /** One label longer than the encloser, and at or above the name. */
+  /** The next closer name: one label longer than the encloser, and at or above the queried name. */
   readonly closer: Name;
 }
 

@@ -17,17 +17,17 @@ import { PresignedSigner } from "./presigned-signer.ts";
 import { SignedMessage } from "./signed-message.ts";
 
 /**
- * Completes answers from zones that were signed elsewhere (RFC 4035 §3.1, RFC 5155 §7.2): with the stored signatures of each
- * set, DS or the proof that there is none, and the proofs of what is not there. Synchronous; one for each thread.
+ * Adds stored DNSSEC records to responses from presigned zones (RFC 4035 §3.1, RFC 5155 §7.2): the signatures of each
+ * RRset, DS records or proof of their absence, and denial of existence. Synchronous; use one per thread.
  */
 export class StoredSigner {
   readonly #message = new SignedMessage();
-  /** What proves something about the present answer, each once. */
+  /** The distinct proofs that the current response needs. */
   #proofs: Proof[] = [];
 
   /**
-   * Signs an answer to a question with DO. What is of other zones stays as it is. Where the signatures do not fit, the
-   * answer becomes truncated.
+   * Signs the response to a query with the DO bit. Records of other zones are left unchanged. If the signatures do not
+   * fit, the response is truncated.
    */
   sign(answer: UnsignedAnswer, context: SigningContext): void {
     if (answer.truncated || answer.answers + answer.authority === 0) return;
@@ -54,14 +54,14 @@ export class StoredSigner {
     const without = message.at;
     message.copySets(additional.sets);
     let addedAdditional = 0;
-    // Glue is not the zone's own, and has no signatures.
+    // Glue is not authoritative data, so it has no signatures.
     if (answer.outcome !== "referral")
       for (const set of additional.sets) addedAdditional += this.#signSet(set, context);
     if (addedAnswers + addedAuthority + addedAdditional === 0) return;
 
     let additionalCount = answer.additional + addedAdditional;
     if (message.at > limit) {
-      // What is only a help is left out where it does not fit; required glue is not (RFC 4035 §3.1.1, RFC 9471).
+      // Drop optional additional records that do not fit. Required glue is never dropped (RFC 4035 §3.1.1, RFC 9471).
       message.at = without;
       const required = requiredGlue(answer, { authority, additional });
       message.copySets(required);
@@ -81,9 +81,9 @@ export class StoredSigner {
   #signAnswers({ sets }: SectionInMessage, context: SigningContext): number {
     let added = 0;
     for (const set of sets) {
-      // RFC 6672 §5.3.1: the CNAME made from a DNAME is not signed; the DNAME is.
+      // RFC 6672 §5.3.1: the DNAME is signed, but the CNAME synthesized from it is not.
       if (set.type === typeCname && isSynthesised(set, sets)) continue;
-      // Signatures that were asked for are there already.
+      // If the query asked for signatures, the answer already contains them.
       const hasOwn = sets.some(({ type, owner }) => type === typeRrsig && equalNames(owner, set.owner));
       if (hasOwn) this.#proveWildcard(set, context);
       else added += this.#signSet(set, context);
@@ -91,7 +91,7 @@ export class StoredSigner {
     return added;
   }
 
-  /** Adds the signatures of a set, if its zone is a presigned one; how many. */
+  /** Adds the signatures of an RRset if its zone is presigned. Returns the number of records added. */
   #signSet(set: SetInMessage, context: SigningContext): number {
     const zone = zoneOf(set.owner, set.type, context);
     if (zone === undefined || set.type === typeOpt || set.type === typeRrsig) return 0;
@@ -102,7 +102,7 @@ export class StoredSigner {
     return signatures.length;
   }
 
-  /** The node that a set of an answer is from. Where that is a wildcard, no closer match may be there, which is to be proved. */
+  /** Returns the node that an RRset comes from. For a wildcard, also queues the proof that no closer match exists. */
   #proveWildcard({ owner, type }: SetInMessage, context: SigningContext): number {
     const zone = zoneOf(owner, type, context);
     if (zone === undefined) return 0;
@@ -115,7 +115,7 @@ export class StoredSigner {
     return view.words[view.findName(enclosure.encloser) + nodeWord.wildcard]!;
   }
 
-  /** Adds the DS set of a zone cut, or the proof that there is none (RFC 4035 §3.1.4, RFC 5155 §7.2.7). */
+  /** Adds the DS RRset of a zone cut, or the proof of its absence (RFC 4035 §3.1.4, RFC 5155 §7.2.7). */
   #signCut({ owner, ownerAt }: SetInMessage, context: SigningContext): number {
     const zone = zoneOf(owner, typeDs, context);
     if (zone === undefined) return 0;
@@ -151,7 +151,7 @@ export class StoredSigner {
     }
   }
 
-  /** Adds a denial with its signatures; how many records. */
+  /** Adds an NSEC or NSEC3 RRset and its signatures. Returns the number of records added. */
   #writeProof({ zone, node }: Proof): number {
     const { denial, view } = zone;
     const { type } = denial;
@@ -166,13 +166,13 @@ export class StoredSigner {
   }
 }
 
-/** The NSEC or NSEC3 of one node. */
+/** The NSEC or NSEC3 RRset of one node. */
 interface Proof {
   readonly zone: PresignedSigner;
   readonly node: number;
 }
 
-/** The addresses of a referral that nobody else could tell: those of servers at or below the cut. */
+/** Returns a referral's in-domain glue: the addresses of name servers at or below the zone cut. */
 function requiredGlue(
   { outcome }: UnsignedAnswer,
   sections: { readonly authority: SectionInMessage; readonly additional: SectionInMessage },
@@ -187,13 +187,13 @@ function zoneOf(owner: Name, type: number, context: SigningContext): PresignedSi
   return signer instanceof PresignedSigner ? signer : undefined;
 }
 
-/** The stored signatures over a set of a node; several while keys roll over. */
+/** Returns the stored signatures of an RRset. There may be several during a key rollover. */
 function signaturesOf({ view }: PresignedSigner, node: number, type: number): readonly Uint8Array[] {
   const found = node === 0 ? undefined : view.recordsOf(node, typeRrsig);
   return found?.rdatas.filter((rdata) => ((rdata[0]! << 8) | rdata[1]!) === type) ?? [];
 }
 
-/** Whether a CNAME was made from a DNAME: nothing else is below one. */
+/** Whether a CNAME was synthesized from a DNAME. No other record can exist below a DNAME. */
 function isSynthesised({ owner: name }: SetInMessage, sets: readonly SetInMessage[]): boolean {
   return sets.some(
     ({ type, owner }) => type === typeDname && name.length > owner.length && isAtOrBelow(name, owner),

@@ -10,29 +10,29 @@ import { OnlineSigner, type ZoneSigning } from "./online-signer.ts";
 import type { SignatureLifetime } from "./record-signer.ts";
 import type { SigningKeys } from "./signing-key.ts";
 
-/** How a zone is signed, beside its keys. */
+/** Signing options for {@link ZoneKeys}. */
 export interface ZoneKeysOptions extends SignatureLifetime {
   /** TTL of DNSKEY, CDS and CDNSKEY, in seconds. Default 3,600. */
   readonly keyTtl?: number;
   /**
-   * The first label of the name, below the origin, at which other clusters find the keys of this one alone. Needed where
-   * several clusters with own keys answer the zone (RFC 8901 model 2): the apex has the keys of all, and nobody could tell
-   * whose are to go. Default: none.
+   * The label below the origin at which this cluster publishes only its own keys. Required if several clusters sign the
+   * zone with different keys (RFC 8901 model 2): the apex holds the keys of all clusters, so it does not show which
+   * ones a cluster has withdrawn. Default: none.
    */
   readonly ownKeysLabel?: string;
 }
 
-/** What signed zones need of the thread that changes them. */
+/** The dependencies of {@link ZoneKeys}, from the thread that modifies the zone. */
 export interface ZoneKeysContext {
   readonly clock: Clock;
   readonly log: Logger;
-  /** Signs the answers of this thread. */
+  /** Signs this thread's responses. */
   readonly answers: AnswerSigner;
-  /** Called with what other threads build their signers from, at once and when keys are set. */
+  /** Called with the configuration for other threads' signers, on construction and whenever keys are set. */
   readonly onSigning?: (signing: ZoneSigning) => void;
 }
 
-/** Longest wait for a change of keys at once, so that a wall clock that jumps is seen. */
+/** Maximum timer duration while waiting for a key change, so that a jump of the wall clock is noticed. */
 const waitMsMax = 60_000;
 
 /**
@@ -72,7 +72,7 @@ export class ZoneKeys implements Disposable {
     return this.#keys;
   }
 
-  /** What other threads build their signers from. */
+  /** The configuration from which other threads build their signers. */
   get signing(): ZoneSigning {
     const { lifetimeSeconds } = this.#options;
     return {
@@ -83,10 +83,10 @@ export class ZoneKeys implements Disposable {
   }
 
   /**
-   * Signs with other keys from now on.
+   * Replaces the zone's keys.
    *
-   * @throws DnsError `BadKey` where none of them is ours: the zone would be answered unsigned; `BadZone` where it has the
-   * signatures of somebody else
+   * @throws DnsError `BadKey` if there is no local key, which would leave the zone unsigned, or `BadZone` if the zone
+   * is presigned
    */
   set(keys: SigningKeys): void {
     const { answers, onSigning, log } = this.#context;
@@ -100,7 +100,7 @@ export class ZoneKeys implements Disposable {
     this.#keys = keys;
     const problem = keySetProblem(this.#keySets, this.#now);
     if (problem !== undefined) log.warn("DNSKEY response is large", { zone: this.#zone.origin, problem });
-    // The keys are published first: no answer may be signed with one that is not.
+    // Publish the keys first, so that no response is signed with an unpublished key.
     this.#publish();
     this.#zone.signing = new OnlineSigner(this.signing, answers);
     onSigning?.(this.signing);
@@ -108,7 +108,7 @@ export class ZoneKeys implements Disposable {
 
   [Symbol.dispose](): void {
     this.#cancel();
-    this.#keys = { own: [], foreign: [] }; // whoever wants to change the keys sees that there are none
+    this.#keys = { own: [], foreign: [] }; // lets a concurrent key exchange detect the disposal
     this.#zone.signing = undefined;
     this.#zone.setApexExtra([]);
     const { ownKeysLabel } = this.#options;

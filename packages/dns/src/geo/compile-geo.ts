@@ -6,31 +6,31 @@ import { importMmdb } from "./import-mmdb.ts";
 import type { MmdbFile } from "./mmdb-file.ts";
 import { TrieBuilder, type TrieReference } from "./trie-builder.ts";
 
-/** What is known of where addresses are. */
+/** The sources of location data for {@link compileGeo}. */
 export interface GeoInputs {
   /**
-   * Dotted paths of a database's records that targets and clients are compared by, in order: `country.iso_code`,
-   * `subdivisions.0.iso_code`. k8gb's default is `datacenter`.
+   * The database fields by which targets and clients are compared, as dotted paths in order of priority, such as
+   * `country.iso_code` or `subdivisions.0.iso_code`. k8gb's default is `datacenter`.
    */
   readonly fields: readonly string[];
   readonly database?: MmdbFile | undefined;
-  /** Its networks win over the database, field by field. */
+  /** The map's networks override the database, field by field. */
   readonly map?: GeoMap | undefined;
-  /** Where resolvers are whose client subnets are believed. Absent: everywhere. */
+  /** Networks of the resolvers whose EDNS Client Subnet option is trusted. Default: all resolvers. */
   readonly trusted?: readonly GeoNetwork[] | undefined;
 }
 
-/** What one place is known by, before it is known which of it matters. */
+/** The raw field values and tags of a network, before they are reduced to a location. */
 interface Place {
   readonly values: readonly (string | undefined)[];
-  /** Of a network of the map. */
+  /** Set only for networks from the map. */
   readonly tags: readonly string[];
 }
 
 const countryField = "country.iso_code";
 const continentField = "continent.code";
 const subdivisionField = "subdivisions.0.iso_code";
-/** Short names that a map may use for them. */
+/** Field aliases that a map may use. */
 const shortNames: Readonly<Record<string, string>> = {
   [countryField]: "country",
   [continentField]: "continent",
@@ -38,8 +38,8 @@ const shortNames: Readonly<Record<string, string>> = {
 };
 
 /**
- * IPv6 prefixes behind which there is an IPv4 address (RFC 4291 §2.5.5.2, RFC 6052 §2.1, RFC 3056): clients there are
- * where that address is.
+ * IPv6 prefixes that embed an IPv4 address (RFC 4291 §2.5.5.2, RFC 6052 §2.1, RFC 3056). Such clients are located by
+ * the IPv4 address.
  */
 const embeddings: readonly { readonly head: readonly number[]; readonly prefix: number }[] = [
   { head: [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff], prefix: 96 },
@@ -48,10 +48,10 @@ const embeddings: readonly { readonly head: readonly number[]; readonly prefix: 
 ];
 
 /**
- * Merges everything known into one trie for each family, whose leaves are the places that can be told apart by `fields` and
- * tags. `pause` is awaited every few milliseconds of work on a database.
+ * Merges the database and the map into one trie per address family. Each leaf is a location that differs by `fields` or
+ * tags. `pause` is awaited every few milliseconds while a database is processed.
  *
- * @throws DnsError `BadGeoData` where the database is damaged
+ * @throws DnsError `BadGeoData` if the database is corrupt
  */
 export async function compileGeo(
   { fields, database, map, trusted }: GeoInputs,
@@ -110,7 +110,7 @@ async function trustTries(
   return { trie, v4: roots[0]!, v6: roots[1]! };
 }
 
-/** The fields that a map's places are found by. */
+/** Returns the database fields needed to match the map's countries and continents. */
 function placeFields(map: GeoMap | undefined): readonly string[] {
   if (map === undefined) return [];
   const codes = [...map.countries.keys()];
@@ -132,7 +132,7 @@ function networkTrie(
 ): TrieReference {
   const networks = (given.map?.networks ?? []).filter(({ octetCount }) => octetCount === given.octetCount);
   let root: TrieReference = ~0;
-  // The longest last, so that it stays.
+  // Insert longer prefixes last, so that they override shorter ones.
   for (const network of networks.toSorted((a, b) => a.prefix - b.prefix)) {
     const values = given.wanted.map(
       (path) => network.values.get(path) ?? network.values.get(shortNames[path] ?? path),
@@ -142,7 +142,7 @@ function networkTrie(
   return root;
 }
 
-/** Places by number, equal ones once; 0 is the one of which nothing is known. */
+/** Interns places as integer IDs. ID 0 is the unknown place. */
 class PlaceTable {
   readonly #places: Place[] = [];
   readonly #numbers = new Map<string, number>();
@@ -164,7 +164,7 @@ class PlaceTable {
     return this.#places[number]!;
   }
 
-  /** The upper place, with what only the lower one tells. */
+  /** Merges two places. `upper` wins, and `lower` fills in its missing values. */
   readonly join = (lower: number, upper: number): number => {
     const key = `${lower} ${upper}`;
     const known = this.#joined.get(key);
@@ -177,7 +177,7 @@ class PlaceTable {
   };
 }
 
-/** Places as far as answers can tell them apart. */
+/** Interns locations. Places with the same compared fields and tags share one location. */
 class LocationTable {
   readonly #numbers = new Map<string, number>();
   readonly #ofPlace = new Map<Place, number>();
@@ -228,7 +228,10 @@ class LocationTable {
     return this.#tags.push(tags) - 1;
   }
 
-  /** A network's own, else the subdivision's, the country's, the continent's; those for the unknown where nothing is known. */
+  /**
+   * Returns the tags of the network, subdivision, country or continent, in that order of precedence. A place without
+   * any data gets the map's `unknown` tags.
+   */
   #tagsOf({ values, tags }: Place, value: (path: string) => string | undefined): readonly string[] {
     const map = this.#map;
     if (map === undefined || tags.length > 0) return tags;

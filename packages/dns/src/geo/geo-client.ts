@@ -1,33 +1,33 @@
 import type { GeoState } from "./geo-state.ts";
 
-/** What of a question says where its client is. */
+/** The part of a query that holds its EDNS Client Subnet option. */
 export interface SubnetQuestion {
   readonly input: Uint8Array;
-  /** Where the CLIENT-SUBNET option's data (RFC 7871 §6, already checked) starts in `input`, or -1. */
+  /** Offset in `input` of the validated option data (RFC 7871 §6), or -1 if there is none. */
   readonly subnetAt: number;
   readonly subnetLength: number;
 }
 
 /**
- * The address that answers are chosen by: the client subnet where the question has one with a prefix, else the address that
- * the question came from. One object is used again for every answer.
+ * The address used for geo selection: the client subnet if the query has one with a nonzero prefix length, otherwise
+ * the source address. One instance is reused for all queries.
  */
 export class GeoClient {
   readonly octets: Uint8Array = new Uint8Array(16);
   readonly at = 0;
   octetCount: 4 | 16 = 4;
-  /** The choice was made by the subnet: only then is its scope said; else it is 0 (RFC 7871 §7.2.1). */
+  /** Whether the client subnet was used. If not, the response's scope prefix length is 0 (RFC 7871 §7.2.1). */
   bySubnet = false;
   #trusted: Int32Array | undefined;
   #roots: { readonly v4: number; readonly v6: number } = { v4: ~1, v6: ~1 };
 
-  /** Believes subnets from other resolvers from the next answer on. */
+  /** Replaces the set of resolvers whose client subnets are trusted. */
   update({ trusted }: GeoState): void {
     this.#trusted = trusted && new Int32Array(trusted.trie);
     if (trusted !== undefined) this.#roots = trusted;
   }
 
-  /** Takes the subnet unless it is absent, has no prefix (the client wants no part in this), or is not to be believed. */
+  /** Uses the client subnet unless it is absent, has prefix length 0 (the client opted out), or is not trusted. */
   read(question: SubnetQuestion, from: { readonly octets: Uint8Array; readonly octetCount: 4 | 16 }): void {
     const { input, subnetAt, subnetLength } = question;
     this.bySubnet = subnetAt >= 0 && input[subnetAt + 2] !== 0 && this.#isTrusted(from);

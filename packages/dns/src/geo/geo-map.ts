@@ -2,34 +2,34 @@ import { splitList } from "@meridian/runtime";
 import { isYamlNull, readYaml, YamlError, type YamlEntry, type YamlNode } from "@meridian/runtime/yaml";
 import { networkFromText, type GeoNetwork } from "./geo-network.ts";
 
-/** Where addresses are, as people write it: what a database does not know, or what must win over it. */
+/** Manually configured locations that supplement or override a geo database. */
 export interface GeoMap {
   readonly networks: readonly MappedNetwork[];
   /** Geo tags, nearest first, by ISO 3166-1 code (`DE`) or ISO 3166-2 code (`US-CA`). */
   readonly countries: ReadonlyMap<string, readonly string[]>;
   /** Geo tags, nearest first, by MaxMind's continent code (`EU`). */
   readonly continents: ReadonlyMap<string, readonly string[]>;
-  /** Geo tags of addresses of which nothing is known. */
+  /** Geo tags for addresses with no known location. */
   readonly unknown: readonly string[];
 }
 
-/** What is known of one network. */
+/** The location of one network in a geo map. */
 export interface MappedNetwork extends GeoNetwork {
-  /** By field, as a database has it: `datacenter`, `country.iso_code`. */
+  /** Values by database field, such as `datacenter` or `country.iso_code`. */
   readonly values: ReadonlyMap<string, string>;
   /** Geo tags, nearest first. */
   readonly tags: readonly string[];
 }
 
-/** One thing wrong with a map. */
+/** A validation error in a geo map. */
 export interface GeoMapProblem {
-  /** From 1; 0 is the text as a whole. */
+  /** Line number, starting at 1. 0 refers to the whole file. */
   readonly line: number;
-  /** One line: the field, what is wrong with it and what to do. */
+  /** A single line that names the field, the problem and the fix. */
   readonly message: string;
 }
 
-/** A map, or everything that is wrong with its text. */
+/** A parsed map, or its validation errors. */
 export type GeoMapResult =
   | { readonly map: GeoMap; readonly problems?: undefined }
   | { readonly map?: undefined; readonly problems: readonly GeoMapProblem[] };
@@ -42,7 +42,7 @@ const continentCodes: readonly string[] = ["AF", "AN", "AS", "EU", "NA", "OC", "
  *
  *     networks:
  *       10.2.0.0/16: us                                    # a geo tag, or several in order
- *       10.2.3.0/24: { datacenter: eu-1, tags: [eu, us] }  # or fields, as a database has them; the longest network wins
+ *       10.2.3.0/24: { datacenter: eu-1, tags: [eu, us] }  # or database fields; the longest prefix wins
  *     countries: { DE: [eu, us], US-CA: us }
  *     continents: { EU: eu }
  *     unknown: [eu, us]
@@ -58,7 +58,7 @@ export function parseGeoMap(text: string | Uint8Array): GeoMapResult {
   }
 }
 
-/** Every geo tag that a map assigns, once. */
+/** Returns the distinct geo tags that a map assigns. */
 export function geoMapTags({ networks, countries, continents, unknown }: GeoMap): readonly string[] {
   const lists = [...networks.map(({ tags }) => tags), ...countries.values(), ...continents.values(), unknown];
   return [...new Set(lists.flat())];

@@ -1,14 +1,14 @@
 import { ipv4FromText, ipv6FromText } from "../name/address.ts";
 
-/** An address prefix: of clients, of proxies, of whoever may do something. */
+/** An IPv4 or IPv6 network prefix, used for geo maps and access control. */
 export interface GeoNetwork {
-  /** In network order, zero beyond the prefix. */
+  /** The address in network byte order, with the host bits zero. */
   readonly octets: Uint8Array;
   readonly octetCount: 4 | 16;
   readonly prefix: number;
 }
 
-/** Reads `192.0.2.0/24`, `2001:db8::/32`, or an address alone; what is wrong with it, where it is none. */
+/** Parses `192.0.2.0/24`, `2001:db8::/32` or a single address. Returns an error message if the text is invalid. */
 export function networkFromText(text: string): GeoNetwork | string {
   const [address = "", length, ...more] = text.split("/");
   const octets = address.includes(":") ? ipv6FromText(address) : ipv4FromText(address);
@@ -24,7 +24,7 @@ export function networkFromText(text: string): GeoNetwork | string {
   return { octets, octetCount, prefix };
 }
 
-/** Whether an address, whose octets may be followed by others, is in the network. */
+/** Whether an address is in the network. `address.octets` may be longer than the address. */
 export function isInNetwork(
   { octets, octetCount, prefix }: GeoNetwork,
   address: Pick<GeoNetwork, "octets" | "octetCount">,

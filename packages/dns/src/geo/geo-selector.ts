@@ -1,54 +1,53 @@
 import { GeoClient } from "./geo-client.ts";
 import type { GeoState } from "./geo-state.ts";
 
-/**
- * The records of one set as the selector reads them. One object may be filled again for every answer.
- */
+/** The selector's view of an RRset. One instance can be reused for all queries. */
 export interface GeoSet {
   count: number;
-  /** Whether `tags` decide, as with `groups`; else the records' own addresses. */
+  /** If true, records are selected by `tags`, as for `groups`. Otherwise they are selected by their addresses. */
   byTag: boolean;
-  /** `geoTagId` of each record's group, from `tagsAt` on; 0 where it is in none. */
+  /** The `geoTagId` of each record's group, starting at `tagsAt`. 0 means no group. */
   tags: Int32Array;
   tagsAt: number;
-  /** Addresses: the first at `addressAt`, each `stride` octets behind the one before. `octetCount` 0: no addresses. */
+  /** The records' addresses, starting at `addressAt` and `stride` bytes apart. `octetCount` is 0 if there are none. */
   octets: Uint8Array;
   addressAt: number;
   stride: number;
   octetCount: 0 | 4 | 16;
 }
 
-/** An address in network order. */
+/** An IP address in network byte order. */
 export interface GeoAddress {
   readonly octets: Uint8Array;
-  /** Where it starts. */
+  /** Offset of the address in `octets`. */
   readonly at: number;
   readonly octetCount: 4 | 16;
 }
 
-/** What was chosen. One object is used for all choices: valid until the next. */
+/** The result of a selection. The object is reused, so it is valid only until the next selection. */
 export interface GeoChoice {
-  /** The first `count` are indexes of records, rising. */
+  /** The first `count` entries are the indexes of the selected records, in ascending order. */
   readonly indexes: Uint16Array;
   count: number;
-  /** Prefix length around the client's address for which the choice holds (RFC 7871 §7.2.1); may be longer than SOURCE. */
+  /** The prefix length for which the selection is valid (RFC 7871 §7.2.1). It may exceed the source prefix length. */
   scope: number;
 }
 
-/** More records than a message holds. */
+/** More records than fit in a message. */
 const recordsMax = 8192;
 const rememberedCount = 1024;
-/** What leaves a number below `rememberedCount` of 32 bits. */
+/** Reduces a 32-bit hash to a cache slot. */
 const rememberedShift = 22;
 
 /**
- * Chooses records by where a client is. Allocates nothing; has no state but what `GeoState` gives, so threads choose alike.
+ * Selects records by the client's location. It does not allocate, and the result depends only on `GeoState`, so all
+ * threads select the same records.
  *
- * Scopes of one set never overlap with different choices: a choice depends on nothing but the trie's leaf, and leaves are
- * disjoint prefixes.
+ * Different selections from one RRset never have overlapping scopes: a selection depends only on the trie leaf, and
+ * leaves are disjoint prefixes.
  */
 export class GeoSelector {
-  /** The client to choose for: read it from a question, then `select`. Follows `update`. */
+  /** The default client of `select`. Call its `read` with the query first. `update` also updates it. */
   readonly client: GeoClient = new GeoClient();
   readonly #choice: GeoChoice = { indexes: new Uint16Array(recordsMax), count: 0, scope: 0 };
   #trie: Int32Array = new Int32Array();
@@ -58,18 +57,18 @@ export class GeoSelector {
   #v6 = -1;
   #fieldCount = 0;
   #depth = 0;
-  /** Locations of the set's records. */
+  /** The location of each record in the current RRset. */
   readonly #targets: Int32Array = new Int32Array(recordsMax);
   readonly #rememberedAddresses: Int32Array = new Int32Array(rememberedCount);
-  /** -1: none yet. */
+  /** -1 marks an empty slot. */
   readonly #rememberedLocations: Int32Array = new Int32Array(rememberedCount).fill(-1);
 
-  /** @param state absent: nothing is known of any address, and all records are chosen, with scope 0 */
+  /** @param state the location data. Without it, all records are selected, with scope 0. */
   constructor(state?: GeoState) {
     if (state !== undefined) this.update(state);
   }
 
-  /** Goes by another state from the next choice on. */
+  /** Replaces the location data. */
   update(state: GeoState): void {
     this.#trie = new Int32Array(state.trie);
     this.#values = new Int32Array(state.values);
@@ -81,7 +80,7 @@ export class GeoSelector {
     this.client.update(state);
   }
 
-  /** Chooses at least one record of a set that has any. */
+  /** Selects the records that match the client's location, or all records if none match. */
   select(set: GeoSet, client: GeoAddress = this.client): GeoChoice {
     const choice = this.#choice;
     const location = this.#locate(client.octets, client.at, client.octetCount);
@@ -106,7 +105,7 @@ export class GeoSelector {
     return this.#tags[location]! < this.#tags[location + 1]! || values.some((value) => value !== 0);
   }
 
-  /** By the tags that a map gives the location, then by its values: a value `eu` means the group `eu`. */
+  /** Matches groups by the location's tags, then by its field values: the value `eu` selects the group `eu`. */
   #chooseByTag(set: GeoSet, location: number): void {
     const choice = this.#choice;
     const tags = this.#tags;
@@ -124,7 +123,9 @@ export class GeoSelector {
       if (tags[tagsAt + index] === wanted) choice.indexes[choice.count++] = index;
   }
 
-  /** By tags, where a target has the first tag of its own location; then by each field, as k8gb does. */
+  /**
+   * Matches the client's tags against the first tag of each target's location, then compares each field as k8gb does.
+   */
   #chooseByAddress(set: GeoSet, location: number, octetCount: 4 | 16): void {
     const choice = this.#choice;
     const { count } = set;
@@ -150,7 +151,9 @@ export class GeoSelector {
     }
   }
 
-  /** The location of a target. There are few, and they are asked for again and again: those of IPv4 are remembered. */
+  /**
+   * Returns the location of a target. IPv4 results are cached, because the same few targets are looked up repeatedly.
+   */
   #targetLocation(octets: Uint8Array, at: number, octetCount: 4 | 16): number {
     if (octetCount === 16) return this.#locate(octets, at, 16);
     const address = (octets[at]! << 24) | (octets[at + 1]! << 16) | (octets[at + 2]! << 8) | octets[at + 3]!;
@@ -162,7 +165,7 @@ export class GeoSelector {
     return this.#rememberedLocations[slot]!;
   }
 
-  /** The location of an address; `#depth` is then that of its leaf. */
+  /** Returns the location of an address and sets `#depth` to the prefix length of its leaf. */
   #locate(octets: Uint8Array, at: number, octetCount: 4 | 16): number {
     const trie = this.#trie;
     let reference = octetCount === 4 ? this.#v4 : this.#v6;

@@ -1,26 +1,26 @@
 import { networkFromText, type GeoNetwork } from "./geo-network.ts";
 import type { GeoSourceOptions, WatchedFile } from "./geo-source.ts";
 
-/** Geography as a configuration file has it. */
+/** The `geo` section of a configuration file. */
 export interface GeoSettings {
   /** Path of a MaxMind DB. */
   readonly database?: string;
-  /** What of its records is compared, dotted paths in order. Default `datacenter`. */
+  /** The database fields to compare, as dotted paths in order of priority. Default `datacenter`. */
   readonly fields?: readonly string[];
   /** Path of a map of networks, countries and continents. */
   readonly map?: string;
-  /** Networks of resolvers whose client subnets are used. Absent: all. */
+  /** Networks of the resolvers whose EDNS Client Subnet option is trusted. Default: all resolvers. */
   readonly resolvers?: readonly string[];
-  /** How often the files are looked at. Default 10. */
+  /** Interval between checks for file changes. Default 10. */
   readonly pollSeconds?: number;
 }
 
-/** What a source is opened with, or everything that is wrong with the settings. */
+/** Options for a `GeoSource`, or the validation errors of the settings. */
 export type ReadGeoSettings =
   | { readonly options: Omit<GeoSourceOptions, "onState" | "onProblems">; readonly problems?: undefined }
   | { readonly options?: undefined; readonly problems: readonly string[] };
 
-/** Reads settings whose types were checked before. `open` gives the files that they name. */
+/** Validates settings that have already been type-checked. `open` returns the file for a path. */
 export function readGeoSettings(settings: GeoSettings, open: (path: string) => WatchedFile): ReadGeoSettings {
   const problems: string[] = [];
   const { database, map, fields = ["datacenter"], resolvers, pollSeconds } = settings;

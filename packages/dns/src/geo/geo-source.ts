@@ -6,54 +6,60 @@ import type { GeoNetwork } from "./geo-network.ts";
 import type { GeoState } from "./geo-state.ts";
 import { MmdbFile } from "./mmdb-file.ts";
 
-/** A file that may change, come and go at any time. */
+/** A file that may be created, changed or deleted at any time. */
 export interface WatchedFile {
   readonly path: string;
-  /** Another text whenever the content may be another; `undefined` where there is no such file. Rejects where it cannot be known. */
+  /**
+   * Returns a token that changes whenever the content may have changed, or `undefined` if the file does not exist.
+   * Rejects if the file cannot be checked.
+   */
   stamp(): Promise<string | undefined>;
   read(): Promise<Uint8Array>;
 }
 
-/** Where a `GeoSource` gets to know where addresses are. */
+/** The input files and callbacks of a {@link GeoSource}. */
 export interface GeoSourceOptions {
   /** See `GeoInputs.fields`. */
   readonly fields: readonly string[];
   /** A MaxMind DB. */
   readonly database?: WatchedFile;
-  /** A `GeoMap` as text. */
+  /** A file that `parseGeoMap` can read. */
   readonly map?: WatchedFile;
   /** See `GeoInputs.trusted`. */
   readonly trusted?: readonly GeoNetwork[];
-  /** How often files are looked at. Default 10,000. */
+  /** Interval between checks for file changes. Default 10,000. */
   readonly pollMs?: number;
-  /** What an earlier source went by, as its `lastGood`: each part stands in until the file of its kind, if there is one, can be used. */
+  /**
+   * The `lastGood` of the source that this one replaces. Its database and map are used until the corresponding file, if
+   * configured, has loaded.
+   */
   readonly lastGood?: LastGoodGeo | undefined;
-  /** Called with each new state, whole and ready for `Authority`. */
+  /** Called with each new state, which can be passed to `Authority`. */
   readonly onState: (state: GeoState) => void;
-  /** Called whenever what is wrong changes; with none when all is well again. Tell a person: log, metric, condition, event. */
+  /** Called whenever the list of problems changes, including when it becomes empty. Use it to alert an operator. */
   readonly onProblems: (problems: readonly GeoProblem[]) => void;
 }
 
-/** The database and the map that a source has in use, for one that takes its place. */
+/** The database and map that a source is using, to hand over to its replacement. */
 export interface LastGoodGeo {
   readonly database: MmdbFile | undefined;
   readonly map: GeoMap | undefined;
 }
 
-/** What is wrong with a database or a map. Answers go by what was known before, and choose all where nothing was. */
+/** A problem with the database or map. The last valid version stays in use; without one, all targets are selected. */
 export interface GeoProblem {
   readonly reason: "DatabaseMissing" | "DatabaseUnusable" | "MapMissing" | "MapUnusable";
-  /** One line: the file, what is wrong with it and what answers go by meanwhile. */
+  /** A single line that names the file, the problem and the fallback in use. */
   readonly message: string;
 }
 
-/** What a source goes by. */
+/** The data that a source is using, and its current problems. */
 export interface GeoStatus {
   readonly problems: readonly GeoProblem[];
   readonly databaseType: string | undefined;
-  /** When the database in use was made, in seconds since the epoch: its age belongs on a dashboard. */
+  /** Build time of the database in use, in seconds since the epoch. Monitor it to detect a stale database. */
   readonly databaseBuildEpochSeconds: number | undefined;
-  /** Networks and places of the map in use. */
+  /** Number of networks, countries and continents in the map in use. */
   readonly mapEntries: number;
 }
 
@@ -78,7 +84,7 @@ export class GeoSource {
   #map: GeoMap | undefined;
   #unusableDatabase: string | undefined;
   #unusableMap: string | undefined;
-  /** A state is owed whatever becomes of the files: whom to believe counts from the start, and so do other options than before. */
+  /** Forces a state to be published even if no file loads, so that `trusted` and changed options take effect. */
   #isStateOwed: boolean;
   #rest = new AbortController();
   #told = "[]";
@@ -107,9 +113,9 @@ export class GeoSource {
     };
   }
 
-  /** Follows the files until the signal aborts. */
+  /** Polls the files until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    // Not `AbortSignal.any`, which leaves something behind on the signal in every round.
+    // Avoid `AbortSignal.any`, which would leak memory on `signal` in every iteration.
     signal.addEventListener("abort", () => this.wake(), { once: true });
     while (!signal.aborted) {
       this.#rest = new AbortController();
@@ -118,12 +124,12 @@ export class GeoSource {
     }
   }
 
-  /** Has `run` look at the files at once, or again where it is looking now. */
+  /** Makes `run` check the files immediately, or again after a check that is in progress. */
   wake(): void {
     this.#rest.abort();
   }
 
-  /** Looks at the files now. Rejects only with what a callback throws. */
+  /** Checks the files and reloads those that changed. Rejects only if a callback throws. */
   async refresh(): Promise<void> {
     const mapOctets = await this.#mapFile?.changed();
     const databaseOctets = await this.#databaseFile?.changed();
@@ -157,7 +163,7 @@ export class GeoSource {
     }
   }
 
-  /** A database that was taken over may be damaged where only these fields lead. */
+  /** An inherited database may be corrupt in fields that the previous source did not read. */
   async #compileWithLastGood(): Promise<void> {
     try {
       await this.#compile(this.#database);
@@ -167,7 +173,7 @@ export class GeoSource {
     }
   }
 
-  /** @throws DnsError `BadGeoData`; then the database in use stays */
+  /** @throws DnsError `BadGeoData`, in which case the current database stays in use */
   async #compile(database: MmdbFile | undefined): Promise<void> {
     const { fields, trusted, onState } = this.#options;
     const state = await compileGeo({ fields, database, map: this.#map, trusted }, () => this.#clock.sleep(0));
@@ -218,10 +224,10 @@ interface FileState {
   readonly hasValue: boolean;
 }
 
-/** Reads a file whenever it has changed and nobody is writing it. */
+/** Reads a file when it has changed, unless it is being written. */
 class ChangingFile {
   isMissing = false;
-  /** Why it is missing; reads on after the path. */
+  /** Why the file is missing, worded to follow its path in a message. */
   trouble = "";
   readonly #file: WatchedFile;
   #read: string | undefined;
@@ -234,7 +240,7 @@ class ChangingFile {
     return this.#file.path;
   }
 
-  /** The content, where it is another than at the last call. */
+  /** Returns the content if it has changed since the last call. */
   async changed(): Promise<Uint8Array | undefined> {
     try {
       const before = await this.#file.stamp();
@@ -242,7 +248,7 @@ class ChangingFile {
       this.trouble = "was not found";
       if (before === undefined || before === this.#read) return undefined;
       const octets = await this.#file.read();
-      // One that changed meanwhile may be half of each; the next round sees more.
+      // The file changed while it was read, so the content may be inconsistent. Retry at the next poll.
       if ((await this.#file.stamp()) !== before) return undefined;
       this.#read = before;
       return octets;

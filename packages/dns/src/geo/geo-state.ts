@@ -1,25 +1,29 @@
 /**
- * Where every address is, as shared memory: made by `compileGeo`, read by `GeoSelector` in any thread.
+ * The location of every address, in shared memory. `compileGeo` builds it, and `GeoSelector` reads it in any thread.
  *
- * One binary trie for each family, in which databases and networks are merged already, so that the depth of the leaf found
- * is the widest prefix for which the location holds. A reference is the number of a node, or `~location` for a leaf.
+ * There is one binary trie per address family, with the database and the map already merged. The depth of a leaf is
+ * therefore the shortest prefix length that has a single location. A reference is a node index, or `~location` for a
+ * leaf.
  */
 export interface GeoState {
-  /** Int32 pairs: what bit 0 and bit 1 lead to. */
+  /** One Int32 pair per node: the references for bit 0 and bit 1. */
   readonly trie: SharedArrayBuffer;
   /** References to the roots for IPv4 and IPv6. */
   readonly roots: GeoRoots;
-  /** Tries with leaf 1 where resolvers are whose client subnets are believed; absent: everywhere. */
+  /** Tries whose leaf is 1 for resolvers with a trusted client subnet. If absent, all resolvers are trusted. */
   readonly trusted?: GeoRoots & { readonly trie: SharedArrayBuffer };
-  /** Int32, `fieldCount` for each location: `geoTagId` of the values, 0 where it has none. Location 0 is the unknown one. */
+  /** `fieldCount` Int32 values per location: the `geoTagId` of each field, or 0 if unset. Location 0 means unknown. */
   readonly values: SharedArrayBuffer;
   readonly fieldCount: number;
-  /** Int32: for each location where its tags start; then the end of the last, then the tags (`geoTagId`), nearest first. */
+  /**
+   * Int32: the start index of each location's tags, the end index of the last, then the tags (`geoTagId`), nearest
+   * first.
+   */
   readonly tags: SharedArrayBuffer;
   readonly locationCount: number;
 }
 
-/** References to what a trie starts with, by family. */
+/** The root references of a trie, by address family. */
 export interface GeoRoots {
   readonly v4: number;
   readonly v6: number;

@@ -1,9 +1,9 @@
 /**
- * A geo tag as a number, so that answering compares numbers: the FNV-1a hash of its UTF-16 code units in
- * lower case, so `EU` and `eu` are the same tag. 0 is no tag.
+ * Maps a geo tag to a number for fast comparison: the FNV-1a hash of its lower-case UTF-16 code units, so `EU` and `eu`
+ * are the same tag. 0 means no tag.
  *
- * A hash and not an index into a table, since record sets, geo states and worker threads are then made independently. Two
- * of a hundred tags collide once in a million fleets.
+ * A hash needs no shared table, so record sets, geo states and worker threads can be built independently. The
+ * probability of a collision among 100 tags is about one in a million.
  */
 export function geoTagId(tag: string): number {
   if (tag === "") return 0;

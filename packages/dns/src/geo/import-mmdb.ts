@@ -7,10 +7,10 @@ const unvisited = 0x7fff_ffff;
 const entered = 0x7fff_fffe;
 
 /**
- * Builds a database's search tree anew with few and shallow leaves: records that are the same as far as anybody asks are
- * one leaf. Parts that the database shares (it has IPv4 behind several IPv6 prefixes) stay shared.
+ * Converts a database's search tree into a compact trie. Records that `leafOf` does not distinguish become one leaf.
+ * Shared subtrees, such as the IPv4 space under several IPv6 prefixes, stay shared.
  *
- * @throws DnsError `BadGeoData` where the tree or a record is damaged
+ * @throws DnsError `BadGeoData` if the tree or a record is corrupt
  */
 export async function importMmdb(
   builder: TrieBuilder,

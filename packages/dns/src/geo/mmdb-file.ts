@@ -1,6 +1,6 @@
 import { DnsError } from "../dns-error.ts";
 
-/** Kinds of values in a data section; the first is followed by an octet with the kind less 7. */
+/** Data section field types. `extended` is followed by a byte that holds the actual type minus 7. */
 const kind = {
   extended: 0,
   pointer: 1,
@@ -15,19 +15,19 @@ const kind = {
 const metadataMarker = Uint8Array.from("\xab\xcd\xefMaxMind.com", (character) => character.charCodeAt(0));
 const metadataOctetsMax = 128 * 1024;
 const separatorOctets = 16;
-/** What a pointer's value starts at, by its size. */
+/** The bias added to a pointer's value, by pointer size. */
 const pointerBases = [0, 2048, 526_336, 0] as const;
 
 /**
- * A MaxMind DB (file format 2.0) read in place: the search tree node by node, and of a record only the fields asked for.
+ * Reads a MaxMind DB (format 2.0) in place, decoding only the requested nodes and fields.
  *
- * Every offset is checked and nothing recurses, so that a damaged file ends in an error, never in a crash or a loop.
+ * It checks every offset and does not recurse, so a corrupt file causes an error and never a crash or an infinite loop.
  */
 export class MmdbFile {
   readonly nodeCount: number;
   readonly ipVersion: 4 | 6;
   readonly databaseType: string;
-  /** When the database was made, in seconds since the epoch. */
+  /** Build time of the database, in seconds since the epoch. */
   readonly buildEpochSeconds: number;
   readonly #view: DataView;
   readonly #octets: Uint8Array;
@@ -35,7 +35,7 @@ export class MmdbFile {
   readonly #dataAt: number;
   readonly #dataEnd: number;
 
-  /** @throws DnsError `BadGeoData` where the octets are no MaxMind DB, or only part of one */
+  /** @throws DnsError `BadGeoData` if the data is not a complete MaxMind DB */
   constructor(octets: Uint8Array) {
     this.#octets = octets;
     this.#view = new DataView(octets.buffer, octets.byteOffset, octets.byteLength);
@@ -43,7 +43,7 @@ export class MmdbFile {
     if (metadataAt < 0) throw damaged("MaxMind DB metadata not found; the file may be incomplete");
     this.#dataAt = metadataAt;
     this.#dataEnd = octets.length;
-    // To its end, so that a file cut off within the metadata is not taken for whole.
+    // Walk all of the metadata to detect a truncated file.
     this.#skip(metadataAt);
     const read = (key: string): string | undefined => this.field(metadataAt, [key]);
     this.nodeCount = readNumber(read, "node_count");
@@ -62,7 +62,8 @@ export class MmdbFile {
   }
 
   /**
-   * What a bit leads to from a node: below `nodeCount` a node, `nodeCount` nothing, above it a record, see `recordAt`.
+   * Returns a node's child for one address bit. A value below `nodeCount` is a node, `nodeCount` means no data, and a
+   * larger value is a record (see `recordAt`).
    */
   child(node: number, bit: 0 | 1): number {
     const view = this.#view;
@@ -82,7 +83,11 @@ export class MmdbFile {
     }
   }
 
-  /** Where the record is that `child` leads to. @throws DnsError `BadGeoData` outside the data */
+  /**
+   * Returns the offset of the record that a `child` value refers to.
+   *
+   * @throws DnsError `BadGeoData` if it is outside the data section
+   */
   recordAt(child: number): number {
     const at = child - this.nodeCount - separatorOctets + this.#dataAt;
     if (at < this.#dataAt || at >= this.#dataEnd)
@@ -91,9 +96,9 @@ export class MmdbFile {
   }
 
   /**
-   * The text or number at a path of keys and indexes, as text; `undefined` where there is none.
+   * Returns the string or unsigned integer at a path of keys and indexes as a string, or `undefined` if there is none.
    *
-   * @throws DnsError `BadGeoData` where the data is damaged on the way
+   * @throws DnsError `BadGeoData` if the data along the path is corrupt
    */
   field(recordAt: number, path: readonly string[]): string | undefined {
     let value = this.#head(this.#follow(recordAt));
@@ -150,7 +155,7 @@ export class MmdbFile {
     return decoder.decode(this.#octets.subarray(at, at + size));
   }
 
-  /** Where a value is that may be a pointer; a pointer never leads to another one. */
+  /** Returns the offset of a value, following a pointer if there is one. Pointers cannot be chained. */
   #follow(at: number): number {
     const octet = this.#octet(at);
     if (octet >>> 5 !== kind.pointer) return at;
@@ -162,7 +167,7 @@ export class MmdbFile {
     return target;
   }
 
-  /** Behind a value. Each step consumes an octet at least, so it ends with the data. */
+  /** Returns the end offset of a value. Each step consumes at least one byte, so the loop terminates. */
   #skip(from: number): number {
     let at = from;
     for (let left = 1; left > 0; left--) {
@@ -203,7 +208,7 @@ export class MmdbFile {
   }
 }
 
-/** A value's kind, its size (octets, or entries of a map or array), and where its content starts. */
+/** A value's type, its size (bytes, or entries of a map or array) and the offset of its payload. */
 interface Head {
   readonly kind: number;
   readonly size: number;
@@ -216,7 +221,7 @@ function damaged(message: string): DnsError {
   return new DnsError("BadGeoData", message);
 }
 
-/** Behind the last marker within the last 128 KiB, or -1. */
+/** Returns the offset after the last metadata marker in the final 128 KiB, or -1. */
 function findMetadata(octets: Uint8Array): number {
   const last = octets.length - metadataMarker.length;
   for (let at = last; at >= Math.max(0, last - metadataOctetsMax); at--)

@@ -1,18 +1,18 @@
-/** What takes a few milliseconds. */
+/** This many steps take a few milliseconds. */
 export const stepsBetweenPauses: number = 20_000;
 
-/** A node by its number, or `~leaf`. */
+/** A node index, or `~leaf`. */
 export type TrieReference = number;
 
 /**
- * Binary tries over addresses. Nodes are never changed, so tries share parts; two equal leaves side by side become one, so
- * that every leaf is as shallow as its meaning allows.
+ * Builds binary tries over addresses. Nodes are immutable, so tries can share subtrees. Equal sibling leaves are
+ * merged, which keeps every leaf as shallow as possible.
  */
 export class TrieBuilder {
   #nodes: Int32Array = new Int32Array(1024);
   #count = 0;
 
-  /** A node, or the leaf where both sides are the same one. */
+  /** Creates a node, or returns the leaf if both children are the same leaf. */
   node(zero: TrieReference, one: TrieReference): TrieReference {
     if (zero === one && zero < 0) return zero;
     if (2 * this.#count === this.#nodes.length) {
@@ -29,7 +29,7 @@ export class TrieBuilder {
     return node < 0 ? node : this.#nodes[2 * node + bit]!;
   }
 
-  /** The trie with another part below a prefix; what is left of the prefix stays. */
+  /** Returns a trie in which the subtree at `network` is replaced by `part`. */
   with(
     root: TrieReference,
     network: { octets: Uint8Array; prefix: number },
@@ -50,7 +50,7 @@ export class TrieBuilder {
     return made;
   }
 
-  /** One trie of two: `join` makes its leaves. Where the upper one has leaf 0, the lower one stays as it is. */
+  /** Merges two tries, combining their leaves with `join`. Where `upper` has leaf 0, `lower` is unchanged. */
   overlay(
     lower: TrieReference,
     upper: TrieReference,
@@ -64,7 +64,10 @@ export class TrieBuilder {
     );
   }
 
-  /** The same tries with other leaves, and nothing else in them, as Int32 pairs. `pause` is awaited every few milliseconds. */
+  /**
+   * Copies the reachable nodes into shared memory as Int32 pairs, mapping each leaf with `leafOf`. `pause` is awaited
+   * every few milliseconds.
+   */
   async freeze(
     roots: readonly TrieReference[],
     { leafOf, pause }: { readonly leafOf: (leaf: number) => number; readonly pause: () => Promise<void> },
@@ -97,7 +100,7 @@ export class TrieBuilder {
   }
 }
 
-/** No reference. */
+/** Marks a node that has not been copied yet. */
 const absent = 0x7fff_ffff;
 
 function bitAt(octets: Uint8Array, index: number): 0 | 1 {

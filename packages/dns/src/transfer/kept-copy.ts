@@ -3,10 +3,10 @@ import type { Zone } from "../zone/zone.ts";
 import type { TakeRecord } from "./transfer-reader.ts";
 import { ZoneCopy } from "./zone-copy.ts";
 
-/** Differences are stored at most this often; a crash loses those since, and they are fetched again. */
+/** Minimum interval between writes. Changes lost in a crash are transferred again. */
 const gapMs = 60_000;
 
-/** Decides when the copy of a zone on the disk is stored again. A copy that cannot be stored is tried again, and told. */
+/** Throttles writes of a secondary zone to disk. A failed write is logged and retried. */
 export class KeptCopy {
   readonly #clock: Runtime["clock"];
   readonly #log: Logger;
@@ -24,17 +24,17 @@ export class KeptCopy {
     this.#copy = new ZoneCopy({ disk, clock, folder, origin });
   }
 
-  /** As `ZoneCopy.read`. */
+  /** See `ZoneCopy.read`. */
   read(take: TakeRecord): Promise<number | undefined> {
     return this.#copy.read(take);
   }
 
-  /** The zone has other content, or was vouched for once more. */
+  /** Records that the zone's content or its last refresh time has changed. */
   mark(what: "time" | "content"): void {
     if (this.#dirty !== "content") this.#dirty = what;
   }
 
-  /** When it is to be stored, in monotonic ms; `undefined` where it is as the zone is. */
+  /** When the next write is due, in monotonic milliseconds, or `undefined` if the copy is up to date. */
   get dueMs(): number | undefined {
     return this.#dirty === "no" ? undefined : this.#storedMs + gapMs;
   }
@@ -44,7 +44,7 @@ export class KeptCopy {
       await this.store(zone, checkedAtMs);
   }
 
-  /** @param checkedAtMs when a primary last vouched for the zone, as wall time */
+  /** @param checkedAtMs wall-clock time of the last successful refresh */
   async store(zone: Zone, checkedAtMs: number): Promise<void> {
     const dirty = this.#dirty;
     if (dirty === "no") return;

@@ -1,11 +1,11 @@
 const chunkOctets = 64 * 1024;
 
-/** Keeps many short runs of octets in a few large buffers: a million arrays of their own would cost a hundred octets each. */
+/** Packs many short byte strings into a few large buffers. A separate array costs about 100 bytes of overhead. */
 export class OctetPool {
   #chunk = new Uint8Array(0);
   #used = 0;
 
-  /** A copy that stays, as a view of a buffer that others share. */
+  /** Copies the bytes into the pool and returns a view that stays valid. */
   keep(octets: Uint8Array): Uint8Array {
     if (this.#used + octets.length > this.#chunk.length) {
       this.#chunk = new Uint8Array(Math.max(chunkOctets, octets.length));

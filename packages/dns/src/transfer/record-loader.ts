@@ -6,17 +6,17 @@ import { ZoneLoader, type LoadProblem } from "../zone/zone-loader.ts";
 import type { Zone } from "../zone/zone.ts";
 import type { TakeRecord } from "./transfer-reader.ts";
 
-/** Fills a zone with the records of a transfer as they come, the SOA first: it takes no more memory than the zone. */
+/** Streams the records of a transfer into a new zone, SOA first, without buffering them. */
 export class RecordLoader {
   readonly take: TakeRecord;
   readonly #origin: Name;
   readonly #loader: ZoneLoader;
   #record: FileRecord | undefined;
-  /** As it was sent. */
+  /** The previous record's owner, in its original case. */
   #owner: Name | undefined;
   #problem: LoadProblem | undefined;
 
-  /** @param options `hashSeed` is that of whoever will serve the zone */
+  /** @param options `hashSeed` is the seed of the authority that will serve the zone */
   constructor(options: { readonly origin: Name; readonly hashSeed: number }) {
     const { origin, hashSeed } = options;
     this.#origin = foldName(origin);
@@ -29,7 +29,11 @@ export class RecordLoader {
     this.take = (record) => this.#take(record);
   }
 
-  /** The zone. @throws DnsError `BadTransfer` where a zone cannot hold what was taken */
+  /**
+   * Returns the zone.
+   *
+   * @throws DnsError `BadTransfer` if the records are not a valid zone
+   */
   end(): Zone {
     const zone = this.#loader.end();
     const problem = this.#problem;
@@ -42,10 +46,10 @@ export class RecordLoader {
   }
 
   #take({ owner, type, ttl, rdata }: WireRecord): void {
-    // What is wrong already is not loaded to its end.
+    // Skip the remaining records after the first error.
     if (this.#problem !== undefined) return;
     const record = (this.#record ??= { line: 0, owner: foldName(owner), type, ttl, rdata });
-    // Records of one owner stand together, and the loader knows them by the object.
+    // Records with the same owner are consecutive, and the loader compares owners by object identity.
     if (this.#owner !== owner && !equalNames(record.owner, owner)) record.owner = foldName(owner);
     this.#owner = owner;
     record.type = type;

@@ -9,7 +9,7 @@ import type { Name } from "../name/name.ts";
 import type { WireRecord } from "../zone/wire-record.ts";
 import type { OctetPool } from "./octet-pool.ts";
 
-/** What a transfer needs of one of its messages. */
+/** The parts of a message that a zone transfer uses. */
 export interface TransferMessage {
   readonly rcode: number;
   readonly truncated: boolean;
@@ -20,10 +20,10 @@ export interface TransferMessage {
 const classIn = 1;
 
 /**
- * Reads one message of a transfer: its answer section in wire form. The other sections are only checked for being
- * complete. What is kept of it comes from the pool, so the message may be reused.
+ * Parses one message of a transfer and returns its answer section in wire format. The other sections are only checked
+ * for completeness. The records are copied into `pool`, so the message buffer can be reused.
  *
- * @throws DnsError `BadMessage` also for records that no zone can have
+ * @throws DnsError `BadMessage` if the message is malformed or has a record that is not allowed in a zone
  */
 export function readTransferMessage(octets: Uint8Array, pool: OctetPool): TransferMessage {
   const reader = new OctetReader(octets);
@@ -50,7 +50,7 @@ export function readTransferMessage(octets: Uint8Array, pool: OctetPool): Transf
   return { rcode: flags & 15, truncated: (flags & 0x0200) !== 0, records };
 }
 
-/** Owners by the place that a pointer gave: the records of one owner then share one name. */
+/** Owner names by message offset, so that records with the same owner share one object. */
 interface KnownNames {
   readonly pool: OctetPool;
   readonly byPlace: Map<number, Name>;
@@ -60,7 +60,7 @@ function readOwner(reader: OctetReader, { pool, byPlace }: KnownNames): Name {
   const { octets, at } = reader;
   const isPointer = at + 1 < reader.end && octets[at]! >= 0xc0;
   const place = isPointer ? ((octets[at]! & 0x3f) << 8) | octets[at + 1]! : at;
-  // A known place was read before, so it is behind this one, as it must be.
+  // A cached offset was read earlier, so the pointer is known to point backward.
   const known = isPointer ? byPlace.get(place) : undefined;
   if (known !== undefined) {
     reader.at += 2;

@@ -1,6 +1,6 @@
 import type { ZoneSoa } from "../zone/zone-apex.ts";
 
-/** What a secondary makes of the times in an SOA, whatever the primary says. In seconds. */
+/** Limits that a secondary applies to the SOA refresh, retry and expire times, in seconds. */
 export interface RefreshBounds {
   /** Default 5. */
   readonly refreshMin?: number;
@@ -16,7 +16,7 @@ export interface RefreshBounds {
 
 const weekSeconds = 7 * 86_400;
 
-/** The times of an SOA within bounds, in milliseconds; a zone never expires before a check and a retry were due. Pure. */
+/** Clamps the SOA timers and converts them to milliseconds. The expire time is at least refresh plus retry. */
 export function refreshTimes(
   { refresh, retry, expire }: Pick<ZoneSoa, "refresh" | "retry" | "expire">,
   bounds: RefreshBounds = {},
@@ -34,7 +34,7 @@ export function refreshTimes(
   };
 }
 
-/** Between three quarters of a time and all of it, so that many zones do not come at once. */
+/** Returns 75% to 100% of `ms`, so that zones do not all refresh at once. */
 export function jittered(ms: number, random: { float(): number }): number {
   return ms * (0.75 + 0.25 * random.float());
 }

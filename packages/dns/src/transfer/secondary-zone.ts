@@ -17,36 +17,36 @@ import type { Primary } from "./transfer-exchange.ts";
 import { applyDeltas } from "./transferred-sets.ts";
 import type { ZoneTransferClient } from "./zone-transfer-client.ts";
 
-/** A zone that others are primary of, and how it is followed. */
+/** Options for {@link SecondaryZone}. */
 export interface SecondaryZoneOptions {
   readonly origin: string;
-  /** Asked in this order; at least one. */
+  /** The primaries, tried in this order. At least one is required. */
   readonly primaries: readonly Primary[];
-  /** Asks for serials. */
+  /** Sends the SOA queries. */
   readonly client: DnsClient;
   readonly transfers: ZoneTransferClient;
   readonly bounds?: RefreshBounds;
-  /** Folder of the disk for copies, so that a restart serves at once; absent: none is kept. */
+  /** Directory in which the zone is saved, so that it can be served right after a restart. Default: not saved. */
   readonly copyFolder?: string;
-  /** Of the authority that will serve the zone, so that a large copy is not hashed again then. */
+  /** The hash seed of the authority that will serve the zone. Passing it avoids rehashing a large zone. */
   readonly hashSeed?: number;
 }
 
-/** Who sent a NOTIFY. */
+/** The sender of a NOTIFY. */
 export interface NotifySender {
   readonly from: Pick<Endpoint, "address">;
-  /** Name of the TSIG key that signed it, folded. */
+  /** Lower-case name of the TSIG key that signed the NOTIFY. */
   readonly key?: string | undefined;
 }
 
-/** Where a secondary zone stands. */
+/** The status of a secondary zone. */
 export interface SecondaryState {
-  /** `empty`: never had; `current`: vouched for within the expire time; `expired`: answered SERVFAIL. */
+  /** `empty`: never loaded. `current`: refreshed within the SOA expire time. `expired`: queries get SERVFAIL. */
   readonly at: "empty" | "current" | "expired";
   readonly serial: number | undefined;
-  /** Of the last check that failed since one succeeded. */
+  /** Why the last refresh failed, or `undefined` if it succeeded. */
   readonly problem: string | undefined;
-  /** Checks and transfers since the start. */
+  /** Cumulative numbers of refresh attempts and completed transfers. */
   readonly checks: number;
   readonly transfers: number;
 }
@@ -54,9 +54,9 @@ export interface SecondaryState {
 type CheckResult = "newer" | "same" | { readonly problem: string };
 
 const serialDeadlineMs = 5_000;
-/** A NOTIFY is acted on at most this often for each primary. */
+/** Minimum interval between refreshes triggered by one primary's NOTIFY. */
 const notifyGapMs = 1_000;
-/** Pauses between tries of a zone that was never had, when nothing says how long to wait. */
+/** Retry backoff before the first transfer, while there is no SOA retry time. */
 const firstRetryMs = 1_000;
 const firstRetryMaxMs = 60_000;
 
@@ -81,15 +81,16 @@ export class SecondaryZone implements AsyncDisposable {
   readonly #log: Logger;
   readonly #copy: KeptCopy | undefined;
   readonly #stop = new AbortController();
-  /** Primaries that a NOTIFY came from and that were not asked since, and when each was last asked because of one. */
+  /** Primaries with a pending NOTIFY. */
   readonly #notified = new Set<Primary>();
+  /** When a NOTIFY from each primary last triggered a refresh, in monotonic milliseconds. */
   readonly #askedMs = new Map<Primary, number>();
   #at: SecondaryState["at"] = "empty";
   #problem: string | undefined;
   #checks = 0;
   #transfers = 0;
   #failures = 0;
-  /** Wall time of the last check that succeeded. */
+  /** Wall-clock time of the last successful refresh. */
   #checkedAtMs = 0;
   #dueMs: number;
   #wake: (() => void) | undefined;
@@ -110,7 +111,7 @@ export class SecondaryZone implements AsyncDisposable {
     this.zone = new Zone(
       {
         origin,
-        // Stands for the SOA that is not known yet; a zone that is not ready shows none of it.
+        // A placeholder. It is never served, because the zone is not ready.
         soa: {
           mname: ".",
           rname: ".",
@@ -130,10 +131,9 @@ export class SecondaryZone implements AsyncDisposable {
   }
 
   /**
-   * Starts following a zone, from its copy where there is one. Resolves once that is loaded, without waiting for a
-   * primary.
+   * Loads the saved zone, if any, and starts refreshing it. Does not wait for a primary.
    *
-   * @throws DnsError `BadName`, or `BadZone` without a primary
+   * @throws DnsError `BadName` for an invalid origin, or `BadZone` if there is no primary
    */
   static async open(runtime: Runtime, options: SecondaryZoneOptions): Promise<SecondaryZone> {
     if (options.primaries.length === 0)
@@ -155,13 +155,13 @@ export class SecondaryZone implements AsyncDisposable {
   }
 
   /**
-   * Takes a NOTIFY: false when it is from none of the primaries, by key or address. Any number of them leads to one check
-   * of that primary at a time, at most once in a second.
+   * Handles a NOTIFY. Returns false if its key or address matches no primary. NOTIFY messages are coalesced into at
+   * most one refresh per primary and second.
    */
   takeNotify({ from, key }: NotifySender): boolean {
     const { primaries } = this.#options;
     const senders = primaries.filter((primary) =>
-      // Who signs is known by the key: its address may be anybody's, behind a translation.
+      // Identify a primary with a key by that key, because NAT may change its address.
       primary.key === undefined ? sameAddress(primary.address, from.address) : primary.key.name === key,
     );
     for (const primary of senders) this.#notified.add(primary);
@@ -169,13 +169,13 @@ export class SecondaryZone implements AsyncDisposable {
     return senders.length > 0;
   }
 
-  /** Checks now, whatever the timers say. */
+  /** Triggers a refresh immediately, regardless of the SOA timers. */
   refresh(): void {
     this.#dueMs = this.#runtime.clock.monotonicMs();
     this.#wake?.();
   }
 
-  /** Stops following; stores what is not stored yet. */
+  /** Stops refreshing the zone and saves any unsaved changes. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort(new Error("the secondary zone is closed"));
     this.#wake?.();
@@ -197,7 +197,7 @@ export class SecondaryZone implements AsyncDisposable {
         await this.#check([...turn, ...this.#options.primaries.filter((primary) => !turn.includes(primary))]);
       } catch (error) {
         if (signal.aborted) return;
-        // Nothing above is meant to throw; whatever did must not end the following of the zone.
+        // #check should not throw, but a bug there must not stop future refreshes.
         this.#log.error("unexpected error while refreshing a secondary zone", { error });
         this.#fail(String(error));
       }
@@ -205,7 +205,7 @@ export class SecondaryZone implements AsyncDisposable {
     }
   }
 
-  /** Waits until the zone is due, or a NOTIFY may be acted on: then the primaries to ask first. */
+  /** Waits until a refresh is due. Returns the primaries that sent NOTIFY, which are tried first. */
   async #nextTurn(): Promise<readonly Primary[]> {
     const { clock } = this.#runtime;
     const { signal } = this.#stop;
@@ -228,7 +228,7 @@ export class SecondaryZone implements AsyncDisposable {
     }
   }
 
-  /** Asks the primaries in order until one has vouched for what we have, or given what is newer. */
+  /** Tries the primaries in order until one confirms the local serial or supplies a newer version. */
   async #check(primaries: readonly Primary[]): Promise<void> {
     this.#checks++;
     const problems: string[] = [];
@@ -243,7 +243,7 @@ export class SecondaryZone implements AsyncDisposable {
   }
 
   async #checkSerial(primary: Primary): Promise<CheckResult> {
-    // Content that nobody vouches for is fetched anew, whatever its serial.
+    // Transfer an empty or expired zone regardless of the serial.
     if (this.#at !== "current") return "newer";
     const verdict = await this.#options.client.query({
       name: this.zone.origin,
@@ -268,7 +268,7 @@ export class SecondaryZone implements AsyncDisposable {
       : { problem: `the primary's serial ${serial} is older than the local serial ${this.zone.serial}` };
   }
 
-  /** Fetches and applies; what went wrong, or `undefined`. */
+  /** Fetches and applies a transfer. Returns an error message on failure. */
   async #transfer(primary: Primary): Promise<string | undefined> {
     const { signal } = this.#stop;
     const origin = this.zone.origin;
@@ -299,7 +299,7 @@ export class SecondaryZone implements AsyncDisposable {
         else if (loader !== undefined) await this.#adopt(loader);
       } catch (error) {
         if (!(error instanceof DnsError)) throw error;
-        // Differences that do not fit ours: once more, and whole.
+        // The IXFR does not apply to the local zone. Fall back to AXFR.
         if (outcome.kind === "deltas") continue;
         return error.message;
       }
@@ -385,7 +385,7 @@ export class SecondaryZone implements AsyncDisposable {
       await this.#adopt(loader);
       this.#checkedAtMs = checkedAtMs;
       const { expireMs } = refreshTimes(this.zone.soa, this.#options.bounds);
-      // A clock that was set back makes the copy no younger than new.
+      // If the clock was set back, treat the copy as just refreshed.
       const leftMs = expireMs - Math.max(0, this.#runtime.clock.now() - checkedAtMs);
       this.#at = leftMs > 0 ? "current" : "expired";
       if (leftMs > 0) {

@@ -5,13 +5,13 @@ import { nameFromText, nameToText } from "../name/name.ts";
 import type { WireRecord } from "../zone/wire-record.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
 
-/** The serial of an SOA record: the first of the five numbers that its rdata ends with (RFC 1035 §3.3.13). */
+/** Returns the serial of an SOA record: the first of the five integers that end its RDATA (RFC 1035 §3.3.13). */
 export function soaSerial({ rdata }: WireRecord): number {
   const at = rdata.length - 20;
   return ((rdata[at]! << 24) | (rdata[at + 1]! << 16) | (rdata[at + 2]! << 8) | rdata[at + 3]!) >>> 0;
 }
 
-/** The fields of an SOA record. @throws DnsError `BadMessage` */
+/** Parses an SOA record. @throws DnsError `BadMessage` */
 export function soaFromRecord({ rdata, ttl }: WireRecord): ZoneSoa {
   const reader = new OctetReader(rdata);
   const mname = nameToText(readName(reader));
@@ -23,7 +23,7 @@ export function soaFromRecord({ rdata, ttl }: WireRecord): ZoneSoa {
   return { mname, rname, serial, refresh, retry, expire, minimum: reader.uint32(), ttl };
 }
 
-/** A zone's SOA record in wire form. @throws DnsError `BadName` */
+/** Encodes a zone's SOA record in wire format. @throws DnsError `BadName` */
 export function soaToRecord(origin: string, soa: ZoneSoa): WireRecord {
   const writer = new OctetWriter();
   writer.octets(nameFromText(soa.mname));

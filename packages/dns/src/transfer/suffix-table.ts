@@ -1,36 +1,35 @@
 import type { Name } from "../name/name.ts";
 
 const slots = 4096;
-/** Beyond this many, names are found but not added, so that a search always ends at a free slot. */
+/** No entries are added beyond this limit, so that probing always ends at a free slot. */
 const entriesMax = 3072;
-/** A pointer has 14 bits (RFC 1035 §4.1.4): what stands further back cannot be pointed to. */
+/** A compression pointer has 14 bits (RFC 1035 §4.1.4), so it cannot reach later offsets. */
 const pointableOctets = 0x4000;
 
 /**
- * Where the suffixes of names stand in one message, so that later names can point there. Unlike `NameCompressor` it
- * allocates nothing for a name: a transfer of a million names writes millions of them.
+ * A name compression table for one message. Unlike `NameCompressor`, it does not allocate per name, because a large
+ * transfer writes millions of names.
  *
- * For `www.example.` at 12 and then `ftp.example.`: the first leaves its two suffixes at 12 and 16; the second finds
- * none for itself, `example.` at 16, and becomes `3 ftp` and a pointer to 16. Only places of labels are kept, never
- * those of pointers, so no pointer leads to a pointer. Names count as equal only in the same case: each must come out
- * as it was put in.
+ * For example, `www.example.` at offset 12 adds suffixes at 12 and 16. `ftp.example.` then matches `example.` and is
+ * written as `3 ftp` plus a pointer to 16. Only offsets of labels are stored, so a pointer never points to a pointer.
+ * Matching is case-sensitive, which preserves the case of every name.
  */
 export class SuffixTable {
   readonly #places = new Uint16Array(slots);
   readonly #messages = new Uint32Array(slots);
-  /** Entries of earlier messages do not count, so that starting a new one costs nothing. */
+  /** Generation number. Slots from earlier messages count as free, so clearing takes constant time. */
   #message = 0;
   #entries = 0;
   readonly #labelAt = new Uint8Array(128);
   readonly #hashes = new Uint32Array(128);
 
-  /** Forgets everything, for the next message. */
+  /** Resets the table for the next message. */
   clear(): void {
     this.#message++;
     this.#entries = 0;
   }
 
-  /** Writes a name into the message `output` at `at`, as short as earlier ones allow; returns the place behind it. */
+  /** Writes a compressed name to `output` at offset `at` and returns the end offset. */
   write(name: Name, output: Uint8Array, at: number): number {
     const labels = this.#hashSuffixes(name);
     let written = at;
@@ -57,7 +56,7 @@ export class SuffixTable {
     return written + 1;
   }
 
-  /** Hashes each suffix, from the last label to the first, so that equal suffixes hash alike. */
+  /** Hashes each suffix from right to left, so that equal suffixes have equal hashes. Returns the label count. */
   #hashSuffixes(name: Name): number {
     let labels = 0;
     for (let at = 0; name[at] !== 0; at += name[at]! + 1) this.#labelAt[labels++] = at;
@@ -73,7 +72,7 @@ export class SuffixTable {
   }
 }
 
-/** Whether exactly this name, from the label at `start` on, stands at a place of a message. */
+/** Whether the name at offset `place` of the message equals the suffix of `name` that begins at `start`. */
 // oxlint-disable-next-line max-params -- called for each label of each record
 function standsAt(output: Uint8Array, place: number, name: Name, start: number): boolean {
   let at = place;

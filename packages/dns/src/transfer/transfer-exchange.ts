@@ -18,52 +18,56 @@ import {
   type TransferLimits,
 } from "./transfer-reader.ts";
 
-/** A server that a zone can be had from. */
+/** A server from which a zone can be transferred. */
 export interface Primary extends Endpoint {
-  /** Signs the requests; then nothing unsigned is believed. */
+  /** TSIG key that signs requests. If set, only signed responses are accepted. */
   readonly key?: TsigKey;
-  /** Asks and transfers over TLS (RFC 9103), and whom the server must prove to be. */
+  /** If set, queries and transfers use TLS (RFC 9103), and the server is authenticated with these options. */
   readonly tls?: DnsTlsOptions;
 }
 
-/** One transfer to ask for. */
+/** Options for one transfer from one primary. */
 export interface TransferAsked {
   readonly zone: string;
   readonly primary: Primary;
-  /** Asks for what is newer (IXFR); `undefined` asks for all (AXFR). */
+  /** The local serial for IXFR, or `undefined` for AXFR. */
   readonly haveSerial: number | undefined;
-  /** The own address to ask from. */
+  /** Source address of the connection. */
   readonly from: string | undefined;
   readonly limits: TransferLimits & {
-    /** Silence after which the primary is given up. */
+    /** Timeout without any data from the primary. */
     readonly idleMs: number;
-    /** The longest that the whole transfer may take. */
+    /** Timeout for the whole transfer. */
     readonly totalMs: number;
   };
   readonly signal: AbortSignal | undefined;
-  /** Who takes the records of a whole zone as they come; called anew for each try. Absent: the outcome has them. */
+  /**
+   * Returns a callback that receives the records of a full transfer as they arrive. Called again for each attempt. If
+   * absent, the records are returned in the outcome.
+   */
   readonly startWhole?: (() => TakeRecord) | undefined;
 }
 
-/** What asking for a transfer came to. */
+/** The result of a transfer from one primary. */
 export type TransferOutcome =
   | (TransferContent & { readonly foreignRecords: number })
-  /** The primary will not give it. */
+  /** The primary returned an error. */
   | { readonly kind: "refused"; readonly rcode: string }
-  /** No connection, or silence. */
+  /** The connection failed or timed out. */
   | { readonly kind: "unreachable"; readonly reason: string }
-  /** What came is no whole, proved transfer of the zone. Nothing of it is to be used. */
+  /** The transfer was incomplete, invalid or failed TSIG verification. Discard any records received. */
   | { readonly kind: "broken"; readonly reason: string };
 
 /**
- * Asks one primary for a zone over a TCP connection of its own. Rejects only with the signal's reason.
+ * Transfers a zone from one primary over a dedicated connection. Network failures are returned as outcomes. Rejects
+ * with `signal.reason` when aborted.
  *
- * @throws DnsError `BadName` for a zone that is no name
+ * @throws DnsError `BadName` if the zone name is invalid
  */
 export async function exchangeTransfer(runtime: Runtime, asked: TransferAsked): Promise<TransferOutcome> {
   const first = await exchangeOnce(runtime, asked, 0);
   if (first.kind !== "badTime") return first;
-  // The primary has proved its time: one more try with its clock (RFC 8945 §5.2.3).
+  // The primary sent a signed BADTIME error. Retry once with its clock offset (RFC 8945 §5.2.3).
   const offsetSeconds = first.serverSeconds - Math.floor(runtime.clock.now() / 1000);
   const second = await exchangeOnce(runtime, asked, offsetSeconds);
   return second.kind === "badTime"
@@ -174,7 +178,7 @@ function broken(reason: string): TransferOutcome {
 
 function composeRequest({ zone, haveSerial }: TransferAsked, id: number): Uint8Array {
   const isIncremental = haveSerial !== undefined;
-  // Only the serial counts of the SOA that we have (RFC 1995 §3).
+  // Only the serial of this SOA record matters (RFC 1995 §3).
   const soa = { name: zone, type: "SOA", class: 1, ttl: 0, data: `. . ${haveSerial ?? 0} 0 0 0 0` };
   return composeMessage({
     id,
@@ -183,7 +187,7 @@ function composeRequest({ zone, haveSerial }: TransferAsked, id: number): Uint8A
   });
 }
 
-/** Stops an exchange that is silent or lasts too long. */
+/** Aborts a transfer on its idle timeout or its total timeout. */
 class Watch {
   readonly #clock: Clock;
   readonly #stop = new AbortController();

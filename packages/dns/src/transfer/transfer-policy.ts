@@ -3,19 +3,19 @@ import { isInNetwork, networkFromText, type GeoNetwork } from "../geo/geo-networ
 import { ipv4FromText, ipv6FromText } from "../name/address.ts";
 import { countLabels, foldNameText, isAtOrBelow, nameFromText, type Name } from "../name/name.ts";
 
-/** Who may do something with a zone and those below it. A zone with a rule of its own does not heed those above. */
+/** Access control for a zone and the zones below it. Only the most specific rule applies to a zone. */
 export interface AccessRule {
-  /** `.` is every zone. */
+  /** `.` matches every zone. */
   readonly zone: string;
-  /** Any one that matches is enough; empty: nobody. */
+  /** A request is allowed if any grant matches. An empty list denies all requests. */
   readonly allow: readonly AccessGrant[];
 }
 
-/** One way to be allowed. What it names must all hold; a grant that names nothing allows everybody. */
+/** Matches a request if all of its fields match. An empty grant matches every request. */
 export interface AccessGrant {
-  /** Name of the TSIG key that signed. */
+  /** Name of the TSIG key that must sign the request. */
   readonly key?: string;
-  /** `192.0.2.0/24`, `2001:db8::/32`, or one address. */
+  /** The client's network, such as `192.0.2.0/24` or `2001:db8::/32`, or a single address. */
   readonly clients?: string;
 }
 
@@ -32,13 +32,13 @@ interface ParsedRule {
 export class TransferPolicy {
   readonly #rules: readonly ParsedRule[];
 
-  /** @throws DnsError `BadName` or `BadRecord` for a rule that cannot be read */
+  /** @throws DnsError `BadName` or `BadRecord` if a rule is invalid */
   constructor(rules: readonly AccessRule[]) {
     const parsed = rules.map(({ zone, allow }) => {
       const name = nameFromText(zone);
       return { zone: name, labels: countLabels(name), grants: allow.map(parseGrant) };
     });
-    // The rule with the most labels decides, alone: never the one that sorts first as text.
+    // Sort by label count, so that the most specific rule is found first.
     this.#rules = parsed.sort((left, right) => right.labels - left.labels);
   }
 
@@ -69,7 +69,7 @@ function parseNetwork(text: string): GeoNetwork {
   return network;
 }
 
-/** An IPv4 address is the same whether it came through an IPv6 socket or not. */
+/** Parses an address, converting an IPv4-mapped IPv6 address to IPv4. */
 function addressOctets(text: string): Uint8Array | undefined {
   const octets = ipv4FromText(text) ?? ipv6FromText(text.split("%")[0]!);
   if (octets?.length !== 16) return octets;
@@ -78,7 +78,7 @@ function addressOctets(text: string): Uint8Array | undefined {
   return mapped ? octets.subarray(12) : octets;
 }
 
-/** Whether two texts are of one address, however they are written. */
+/** Whether two strings denote the same address. */
 export function sameAddress(left: string, right: string): boolean {
   const octets = addressOctets(left);
   const other = addressOctets(right);

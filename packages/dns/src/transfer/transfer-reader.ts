@@ -5,44 +5,44 @@ import { isNewerSerial } from "../zone/serial.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
 import { soaSerial } from "./soa-record.ts";
 
-/** What a transfer turned out to be, once its last record is there. */
+/** The content of a completed transfer. */
 export type TransferContent =
-  /** The primary has nothing newer. */
+  /** The local serial is up to date. */
   | { readonly kind: "current"; readonly soa: WireRecord }
-  /** Every record of the zone once, the SOA first; none where they were taken as they came. */
+  /** The full zone, SOA first. `records` is empty if the records were streamed to a callback. */
   | { readonly kind: "whole"; readonly soa: WireRecord; readonly records: readonly WireRecord[] }
-  /** Steps from the serial that we have to that of `soa`, in order. */
+  /** The deltas from the local serial to the serial of `soa`, in order. */
   | { readonly kind: "deltas"; readonly soa: WireRecord; readonly deltas: readonly ZoneDelta[] };
 
-/** Takes the records of a whole zone as they come, the SOA first. They are not to be kept. */
+/** Receives the records of a full transfer as they arrive, SOA first. It must not retain them. */
 export type TakeRecord = (record: WireRecord) => void;
 
-/** What a transfer may come to; a primary that sends more is not listened to. */
+/** A transfer that exceeds one of these limits is aborted. */
 export interface TransferLimits {
   readonly recordsMax: number;
-  /** Octets of all messages together. */
+  /** Total size of all messages in bytes. */
   readonly octetsMax: number;
 }
 
 type State =
   | { readonly at: "start" }
-  /** After the first SOA: the next record tells which form this is. */
+  /** After the first SOA. The next record shows whether the transfer is full or incremental. */
   | { readonly at: "opened" }
   | { readonly at: "whole" }
   | { readonly at: "removing" | "adding" }
   | { readonly at: "end" };
 
 /**
- * Follows the records of a transfer, AXFR (RFC 5936 §2.2) or IXFR (RFC 1995 §4), as they arrive. Pure.
+ * A state machine that parses the records of an AXFR (RFC 5936 §2.2) or IXFR (RFC 1995 §4) as they arrive.
  *
- * Example, from serial 3 to 5 in two steps, each letter a record: `SOA5 SOA3 a SOA4 b SOA4 c SOA5 d SOA5`. The second
- * record is the SOA that we have, so it is incremental; each SOA then ends a list, and the one that is the newest and
- * stands where a step would begin ends it all.
+ * For example, `SOA5 SOA3 a SOA4 b SOA4 c SOA5 d SOA5` goes from serial 3 to 5 in two deltas, with each letter a
+ * record. The second record is the local SOA, so the transfer is incremental. Each later SOA ends a list of deletions
+ * or additions, and the newest SOA in place of another delta ends the transfer.
  *
- * Records outside the zone are left out and counted: old primaries send such glue, and nothing of it may be served.
+ * Out-of-zone records are counted and dropped. Old primaries send such glue, and it must not be served.
  */
 export class TransferReader {
-  /** How many records were of names outside the zone. */
+  /** Number of out-of-zone records dropped. */
   foreignRecords = 0;
   readonly #origin: Name;
   readonly #haveSerial: number | undefined;
@@ -58,12 +58,12 @@ export class TransferReader {
   #seen = 0;
   #octets = 0;
 
-  /** @param haveSerial the serial asked from; `undefined` for AXFR */
+  /** @param haveSerial the local serial for IXFR, or `undefined` for AXFR */
   constructor(options: {
     readonly origin: Name;
     readonly haveSerial: number | undefined;
     readonly limits: TransferLimits;
-    /** Called when it is known to be a whole zone: for who takes its records then. Absent: they are kept. */
+    /** Called when a full transfer begins, and returns the callback for its records. If absent, they are buffered. */
     readonly startWhole?: (() => TakeRecord) | undefined;
   }) {
     this.#startWhole = options.startWhole;
@@ -73,9 +73,9 @@ export class TransferReader {
   }
 
   /**
-   * Takes the records of the next message; what the transfer is, once they are its last.
+   * Processes the records of the next message. Returns the content once the transfer is complete.
    *
-   * @throws DnsError `BadTransfer` when it cannot be a transfer of this zone, or is over the limits
+   * @throws DnsError `BadTransfer` if the transfer is invalid for this zone or exceeds the limits
    */
   read(records: readonly WireRecord[], octets: number): TransferContent | undefined {
     this.#seen += records.length;
@@ -152,7 +152,7 @@ export class TransferReader {
   }
 
   #endWhole(record: WireRecord): void {
-    // An SOA in the middle, or a zone that changed meanwhile: what came so far is of no one moment.
+    // A stray SOA, or the zone changed during the transfer. Either way the records are not a consistent snapshot.
     if (soaSerial(record) !== this.#serial())
       throw bad(
         `it begins with serial ${this.#serial()} but has another SOA with serial ${soaSerial(record)}`,

@@ -5,29 +5,29 @@ import { typeOpt } from "../message/type-numbers.ts";
 import { readName } from "../message/wire-name.ts";
 import { foldName, nameToText, type Name } from "../name/name.ts";
 
-/** What a peer asks for: a whole zone, or what is newer than a serial. */
+/** A parsed AXFR or IXFR request. */
 export interface TransferQuestion {
   readonly id: number;
-  /** In the case that was sent. */
+  /** The zone name in its original case. */
   readonly zone: Name;
-  /** Folded, without the trailing dot. */
+  /** The zone name in lower case, without the trailing dot. */
   readonly origin: string;
-  /** The serial that the peer has (RFC 1995 §3); `undefined` for AXFR. */
+  /** The client's serial (RFC 1995 §3), or `undefined` for AXFR. */
   readonly haveSerial: number | undefined;
-  /** Name, type and class as sent. */
+  /** The question section as received. */
   readonly question: Uint8Array;
   readonly hasEdns: boolean;
-  /** What fits into a datagram to the peer. */
+  /** Maximum size of a UDP response to this client. */
   readonly payloadSize: number;
 }
 
-/** Why a transfer does not happen, as rcode and extended error (RFC 8914). */
+/** The response code and Extended DNS Error (RFC 8914) of a rejected transfer. */
 export interface TransferRefusal {
   readonly rcode: number;
   readonly extendedError?: number;
 }
 
-/** Reads an AXFR or IXFR request; a number is the rcode to refuse it with. */
+/** Parses an AXFR or IXFR request. Returns a response code if it is invalid. */
 export function readTransferRequest(octets: Uint8Array): TransferQuestion | number {
   let message: Message;
   try {
@@ -59,7 +59,7 @@ export function readTransferRequest(octets: Uint8Array): TransferQuestion | numb
   };
 }
 
-/** The answer that refuses: no records, the question, and the reason where the peer speaks EDNS. */
+/** Builds an error response. It includes the Extended DNS Error if the request used EDNS. */
 export function composeRefusal(
   request: Uint8Array,
   { rcode: code, extendedError }: TransferRefusal,
@@ -68,7 +68,7 @@ export function composeRefusal(
   try {
     asked = parseMessage(request);
   } catch {
-    // Then the header is all there is to reply to.
+    // The request is malformed, so respond with only a header.
   }
   const options =
     extendedError === undefined
@@ -85,5 +85,5 @@ export function composeRefusal(
   });
 }
 
-/** An OPT record that says only that EDNS is spoken (RFC 6891 §6.1.2). */
+/** An OPT record without options (RFC 6891 §6.1.2). */
 export const plainOpt: Uint8Array = Uint8Array.of(0, 0, typeOpt, 1232 >>> 8, 1232 & 0xff, 0, 0, 0, 0, 0, 0);

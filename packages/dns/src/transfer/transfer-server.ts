@@ -18,7 +18,7 @@ import { TransferSlots } from "./transfer-slots.ts";
 import { TransferWriter, type TransferHead } from "./transfer-writer.ts";
 import { condenseDeltas, ZoneJournal, type JournaledZone } from "./zone-journal.ts";
 
-/** A zone as transfers see it. */
+/** The parts of a zone that {@link TransferServer} uses. */
 export interface TransferableZone extends JournaledZone {
   readonly origin: string;
   readonly serial: number;
@@ -28,30 +28,30 @@ export interface TransferableZone extends JournaledZone {
   snapshot(): ZoneSnapshot;
 }
 
-/** Which zones may be had, by whom, and within which limits. */
+/** The zones, access policy and limits of a {@link TransferServer}. */
 export interface TransferServerOptions {
   readonly clock: Clock;
-  /** The zone with exactly this origin (folded, no trailing dot); an `Authority` is one. */
+  /** Looks up a zone by its exact origin (lower case, no trailing dot). `Authority` implements this. */
   readonly zones: { zone(origin: string): TransferableZone | undefined };
   readonly policy: Pick<TransferPolicy, "allows">;
-  /** What each zone's journal may hold; 0 answers every IXFR with the whole zone. Default 1 MiB. */
+  /** Size limit of each zone's IXFR journal in bytes. With 0, every IXFR gets the full zone. Default 1 MiB. */
   readonly journalOctetsMax?: number;
-  /** Transfers at a time, over all peers; more wait. Default 10. */
+  /** Maximum number of concurrent transfers. Further requests are queued. Default 10. */
   readonly transfersMax?: number;
-  /** A peer that takes no message for this long loses its transfer. Default 10,000, when its connection is closed, too. */
+  /** Aborts a transfer if the client reads no message for this long. Default 10,000, like the TCP write timeout. */
   readonly idleMs?: number;
-  /** The longest that one transfer may last. Default one hour. */
+  /** Maximum duration of a transfer. Default one hour. */
   readonly totalMs?: number;
 }
 
-/** Numbers since the start; they only rise. */
+/** Cumulative counters of outgoing transfers. */
 export interface TransferCounters {
-  /** Answered with a whole zone, with differences, with "you are up to date". */
+  /** Full transfers. `incremental` counts IXFR deltas, and `current` counts responses with only the SOA record. */
   whole: number;
   incremental: number;
   current: number;
   refused: number;
-  /** Begun and not finished: the peer left, was too slow, or a record was too long. */
+  /** Transfers aborted because the client disconnected or was too slow, or because a record was too large. */
   broken: number;
   octets: number;
 }
@@ -59,7 +59,7 @@ export interface TransferCounters {
 const prohibited = 18;
 const notReady = 14;
 const waitingMax = 1_000;
-/** How long packing may go on before other work has its turn. */
+/** How long to build messages before yielding to the event loop. */
 const sliceMs = 4;
 
 /**
@@ -80,7 +80,7 @@ export class TransferServer {
     broken: 0,
     octets: 0,
   };
-  /** Answers an AXFR or IXFR request. Throws when a transfer that has begun cannot go on: break the connection. */
+  /** Handles an AXFR or IXFR request. Throws if a transfer fails midway; the caller must then close the connection. */
   readonly answer: RequestHandler = (request) => this.#answer(request);
   readonly #clock: Clock;
   readonly #zones: TransferServerOptions["zones"];
@@ -101,7 +101,7 @@ export class TransferServer {
     this.#slots = new TransferSlots({ max: options.transfersMax ?? 10, waitingMax });
   }
 
-  /** Replaces who may have what; transfers that run go on. */
+  /** Replaces the access policy. Transfers in progress are not affected. */
   setPolicy(policy: Pick<TransferPolicy, "allows">): void {
     this.#policy = policy;
   }
@@ -133,7 +133,10 @@ export class TransferServer {
     yield* this.#stream(zone, asked, { request, release });
   }
 
-  /** The differences where they fit into one datagram, else the SOA: the peer then comes over TCP (RFC 1995 §2). */
+  /**
+   * Returns the IXFR if it fits in one datagram. Otherwise returns the SOA, and the client retries over TCP (RFC 1995
+   * §2).
+   */
   #answerDatagram(zone: TransferableZone, asked: TransferQuestion, request: VerifiedRequest): Uint8Array {
     const octetsMax = Math.min(asked.payloadSize, request.octetsMax);
     const differences = this.#differences(zone, asked);
@@ -145,7 +148,7 @@ export class TransferServer {
     return this.#count("current", soaOnly.message);
   }
 
-  /** The messages of a transfer over a stream, each packed when the one before it was taken. */
+  /** Yields the messages of a transfer over TCP. Each is built only after the previous one has been consumed. */
   async *#stream(
     zone: TransferableZone,
     asked: TransferQuestion,
@@ -162,8 +165,7 @@ export class TransferServer {
       snapshot?.[Symbol.dispose]();
       release();
     };
-    // While a message waits to be taken, the peer decides when this goes on, perhaps never: what is held is given up
-    // without it.
+    // A stalled client may never resume this generator, so a timer releases the snapshot and the slot.
     let stopWaiting: (() => void) | undefined;
     const wait = (): void => void (stopWaiting = clock.after(this.#idleMs, close));
     const goOn = (): void => {
@@ -201,17 +203,17 @@ export class TransferServer {
     }
   }
 
-  /** What an IXFR is answered with, SOA to SOA; `undefined`: the whole zone. */
+  /** Returns the records of an IXFR response, or `undefined` if the full zone must be sent. */
   #differences(zone: TransferableZone, { haveSerial }: TransferQuestion): Iterable<WireRecord> | undefined {
     const journal = this.#journal(zone);
     if (haveSerial === undefined) return undefined;
     const soa = soaToRecord(zone.origin, zone.soa);
-    // RFC 1995 §2: a peer whose serial is the same or newer is up to date.
+    // RFC 1995 §2: a client with the same or a newer serial is up to date.
     if (haveSerial === zone.serial || isNewerSerial(haveSerial, zone.serial)) return [soa];
     const deltas = journal.since(haveSerial);
     if (deltas === undefined) return undefined;
     const delta = condenseDeltas(deltas);
-    // Differences that are more than the zone itself help nobody.
+    // Send the full zone if the delta would be larger.
     if (delta.removed.length + delta.added.length > zone.nameCount + 4) return undefined;
     return incremental(soa, delta);
   }
@@ -237,7 +239,7 @@ export class TransferServer {
   }
 }
 
-/** The records of a whole transfer (RFC 5936 §2.2): the SOA is first and last, and nowhere between. */
+/** Yields the records of a full transfer, with the SOA only first and last (RFC 5936 §2.2). */
 export function* wholeZone(snapshot: ZoneSnapshot): IterableIterator<WireRecord> {
   let soa: WireRecord | undefined;
   for (const record of snapshot.records()) {
@@ -258,7 +260,7 @@ function head({ id, question, hasEdns }: TransferQuestion, octetsMax: number): T
   return { id, question, octetsMax, ...(hasEdns ? { opt: plainOpt } : {}) };
 }
 
-/** The one message that holds all the records, or `undefined` where they do not fit. */
+/** Packs all records into one message. Returns `undefined` if they do not fit. */
 function packOne(
   messageHead: TransferHead,
   list: Iterable<WireRecord>,
@@ -271,7 +273,7 @@ function packOne(
       records++;
     }
   } catch {
-    // A record that alone is too long.
+    // A single record is too large.
     return undefined;
   }
   return { message: writer.finish(), records };

@@ -1,4 +1,4 @@
-/** Lets one transfer run per peer and zone and a few in all; the others wait their turn, in order. */
+/** Limits concurrent transfers to one per key (client and zone) and `max` in total. The rest wait in FIFO order. */
 export class TransferSlots {
   readonly #max: number;
   readonly #waitingMax: number;
@@ -11,8 +11,8 @@ export class TransferSlots {
   }
 
   /**
-   * Waits for a turn; the function resolved with gives it up and may be called again. `undefined` when too many wait
-   * already. Rejects with the signal's reason.
+   * Waits for a slot and returns an idempotent function that releases it. Returns `undefined` if the queue is full.
+   * Rejects with `signal.reason` when aborted.
    */
   async acquire(key: string, signal: AbortSignal): Promise<(() => void) | undefined> {
     signal.throwIfAborted();
@@ -53,7 +53,7 @@ export class TransferSlots {
     const index = this.#waiting.findIndex(({ key }) => this.#mayStart(key));
     if (index < 0) return;
     const [next] = this.#waiting.splice(index, 1);
-    // Taken here and not by the waiter, who runs later.
+    // Reserve the slot now, because the waiter resumes asynchronously.
     this.#running.add(next!.key);
     next!.start();
   }

@@ -4,25 +4,22 @@ import { rdataNames } from "../message/rdata.ts";
 import type { WireRecord } from "../zone/wire-record.ts";
 import { SuffixTable } from "./suffix-table.ts";
 
-/** Where a pointer can still reach (RFC 1035 §4.1.4): beyond it, a message would only grow without compressing. */
+/** The range of a compression pointer (RFC 1035 §4.1.4). Larger messages would compress worse. */
 const messageOctetsAim = 0x4000;
 const flagsOfAnswer = 0x8400;
 
-/** What the messages of one transfer have in common. */
+/** Settings shared by all messages of one transfer. */
 export interface TransferHead {
   readonly id: number;
-  /** The question as it was sent: name, type and class. Only the first message repeats it (RFC 5936 §2.2.1). */
+  /** The request's question section. Only the first message includes it (RFC 5936 §2.2.1). */
   readonly question: Uint8Array;
-  /** OPT record for the first message, where the question had one. */
+  /** OPT record for the first message, if the request used EDNS. */
   readonly opt?: Uint8Array;
-  /** What fits into a message at most; those of a stream are about 16 KiB even so. */
+  /** Hard limit on the message size. Messages normally stop at about 16 KiB. */
   readonly octetsMax: number;
 }
 
-/**
- * Packs records into messages of a transfer: compressed, as many to a message as pointers reach. A record that is over
- * that alone gets a message of its own.
- */
+/** Packs records into compressed transfer messages of up to 16 KiB. A larger record gets a message of its own. */
 export class TransferWriter {
   readonly #head: TransferHead;
   readonly #octetsAim: number;
@@ -39,9 +36,9 @@ export class TransferWriter {
   }
 
   /**
-   * Adds a record. Where it does not fit any more, the message before it is returned and the record begins the next.
+   * Adds a record. If the current message is full, returns it and starts the next one with this record.
    *
-   * @throws DnsError `TooLarge` for a record that fits into no message
+   * @throws DnsError `TooLarge` if the record does not fit in any message
    */
   add(record: WireRecord): Uint8Array | undefined {
     const before = this.#at;
@@ -60,7 +57,7 @@ export class TransferWriter {
     return message;
   }
 
-  /** The message that was begun last. A copy. */
+  /** Returns a copy of the current message. */
   finish(): Uint8Array {
     const { opt } = this.#head;
     let at = this.#at;
@@ -87,7 +84,7 @@ export class TransferWriter {
     this.#count = 0;
     if (!this.#first) return;
     octets[5] = 1;
-    // Through the table, so that the records can point to the question's name.
+    // Write the name through the table, so that records can be compressed against it.
     const nameLength = question.length - 4;
     this.#at = this.#suffixes.write(question.subarray(0, nameLength), octets, this.#at);
     octets.set(question.subarray(nameLength), this.#at);
@@ -97,7 +94,7 @@ export class TransferWriter {
   #write({ owner, type, ttl, rdata }: WireRecord): void {
     const octets = this.#octets;
     if (this.#at + owner.length + 10 + rdata.length > octets.length) {
-      // Counts as too long for this message, without touching what is behind its end.
+      // Mark the message as overfull without writing past the buffer.
       this.#at = octets.length;
       this.#count++;
       return;

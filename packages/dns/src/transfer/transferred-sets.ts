@@ -6,27 +6,27 @@ import { foldName, nameToText } from "../name/name.ts";
 import type { RecordSet } from "../zone/record-set.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
 
-/** The sets of one owner by type. */
+/** The RRsets of one owner, by type. */
 type OwnerSets = Map<string, OpenSet>;
 
 interface OpenSet {
   readonly name: string;
   ttl: number;
-  /** Data by what it is compared by. */
+  /** RDATA in presentation format, keyed by `dataKey`. */
   readonly data: Map<string, string>;
 }
 
-/** What an owner has now, and what it is called with: the parts of a zone that deltas are applied to. */
+/** The view of a zone that `applyDeltas` needs. */
 export interface SetsByOwner {
-  /** Owners folded, without the trailing dot. Of the apex the SOA may be among them. */
+  /** `owner` is in lower case, without the trailing dot. At the apex, the result may include the SOA. */
   recordSetsOf(owner: string): readonly RecordSet[];
 }
 
 /**
- * Records as record sets, in the order in which their owners came; the SOA is left out. Several TTLs in one set become
- * the least (RFC 2181 §5.2). Pure.
+ * Groups records into RRsets, in order of first appearance and without the SOA. If TTLs differ within an RRset, the
+ * lowest is used (RFC 2181 §5.2).
  *
- * @throws DnsError `BadMessage` for rdata that is not of its type
+ * @throws DnsError `BadMessage` if RDATA is invalid for its type
  */
 export function toRecordSets(records: Iterable<WireRecord>): RecordSet[] {
   const owners = new Map<string, OwnerSets>();
@@ -37,11 +37,11 @@ export function toRecordSets(records: Iterable<WireRecord>): RecordSet[] {
 }
 
 /**
- * What the owners that differ have after all the steps, for `Zone.replace`; an owner that has nothing left is there with
- * no sets. The apex's is without its SOA. Pure.
+ * Computes the new RRsets of every owner that the deltas change, for `Zone.replace`. A deleted owner maps to an empty
+ * list. The SOA is omitted, and the zone is not modified.
  *
- * @throws DnsError `BadTransfer` when a step removes a record that is not there, or adds one that is: then these are not
- * the differences from what we have
+ * @throws DnsError `BadTransfer` if a delta removes a missing record or adds an existing one, which means that it does
+ * not apply to this zone
  */
 export function applyDeltas(
   zone: SetsByOwner,
@@ -78,7 +78,7 @@ export function applyDeltas(
   return new Map([...owners].map(([owner, sets]) => [owner, closeSets(sets)]));
 }
 
-/** Adds a record to the sets of its owner; false when it was there. */
+/** Adds a record to its owner's RRsets. Returns false for a duplicate. */
 function add(owners: Map<string, OwnerSets>, { owner, type, ttl, rdata }: WireRecord): boolean {
   const key = ownerKey(owner);
   let sets = owners.get(key);
@@ -115,12 +115,12 @@ function closeSets(sets: OwnerSets): RecordSet[] {
 
 const rotating: ReadonlySet<string> = new Set([typeToText(typeA), typeToText(typeAaaa)]);
 
-/** Addresses rotate, as those of a zone file do. */
+/** Address records rotate, as they do when loaded from a zone file. */
 function rotates(type: string): boolean {
   return rotating.has(type);
 }
 
-/** Types whose data is names: a primary that compresses without regard to case may send them in another case each time. */
+/** Types whose RDATA is compared case-insensitively, because a primary's name compression may change its case. */
 const namedTypes: ReadonlySet<string> = new Set(["NS", "CNAME", "DNAME", "PTR", "MX", "SRV"]);
 
 function dataKey(type: string, text: string): string {

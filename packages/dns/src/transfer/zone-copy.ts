@@ -15,8 +15,8 @@ const axfr = [0, 252, 0, 1];
 const unlimited = { recordsMax: Number.POSITIVE_INFINITY, octetsMax: Number.POSITIVE_INFINITY };
 
 /**
- * A secondary zone's copy on disk: the messages of an AXFR in one file, replaced as a whole, and in another the time of
- * the last check. A copy that is damaged is none: the zone is then fetched.
+ * A secondary zone's copy on disk. One file holds the zone as AXFR messages and is replaced atomically. Another holds
+ * the time of the last refresh. A corrupt copy is ignored, and the zone is transferred again.
  */
 export class ZoneCopy {
   readonly #disk: Disk;
@@ -37,10 +37,10 @@ export class ZoneCopy {
   }
 
   /**
-   * Reads the zone's records, the SOA first, in slices. What was taken is the zone only where there is a result: when a
-   * primary last vouched for it, as wall time in ms since the epoch.
+   * Streams the zone's records to `take`, SOA first, yielding to the event loop. Returns the time of the last refresh
+   * in milliseconds since the epoch. If it returns `undefined`, discard the records.
    *
-   * @throws whatever the disk throws
+   * @throws if the disk cannot be read
    */
   async read(take: TakeRecord): Promise<number | undefined> {
     const octets = await this.#disk.read(`${this.#path}.axfr`);
@@ -62,8 +62,7 @@ export class ZoneCopy {
         const pause = slices.pause();
         if (pause !== undefined) await pause;
         if (content?.kind !== "whole") continue;
-        // Without a time, it was checked long ago; with one from the future, the clock was set back since, and the copy
-        // counts from now on.
+        // A missing time counts as expired. A future time means that the clock was set back, and counts as now.
         return Number.isNaN(checkedAtMs) ? 0 : Math.min(checkedAtMs, this.#clock.now());
       }
     } catch {
@@ -72,7 +71,7 @@ export class ZoneCopy {
     return undefined;
   }
 
-  /** Stores a zone, and when it was checked (wall time in ms). Gives way to other work between messages. */
+  /** Saves a zone and the wall-clock time of its last refresh. Yields to the event loop between messages. */
   async write(snapshot: ZoneSnapshot, checkedAtMs: number): Promise<void> {
     const writer = new TransferWriter({
       id: 0,
@@ -99,13 +98,13 @@ export class ZoneCopy {
     await this.markChecked(checkedAtMs);
   }
 
-  /** Stores when a primary last vouched for the copy. */
+  /** Saves the time of the last successful refresh. */
   async markChecked(checkedAtMs: number): Promise<void> {
     await this.#disk.replace(`${this.#path}.checked`, new TextEncoder().encode(String(checkedAtMs)));
   }
 }
 
-/** A name that every file system takes: what is not a letter, digit, `-`, `_` or inner dot becomes `%hex`; a long one a hash. */
+/** Returns a portable file name. Special characters are percent-encoded, and long names are hashed. */
 function fileName(origin: string): string {
   if (origin === ".") return "%2e";
   if (origin.length > 80) return `sha256-${createHash("sha256").update(origin).digest("hex")}`;

@@ -2,14 +2,14 @@ import { typeSoa } from "../message/type-numbers.ts";
 import { foldName } from "../name/name.ts";
 import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
 
-/** What a journal follows: a zone. */
+/** The part of a zone that a journal observes. */
 export interface JournaledZone {
   observe(listener: (delta: ZoneDelta) => void): Disposable;
 }
 
 /**
- * The last serial steps of a zone, for incremental transfers (RFC 1995). Bounded in octets: the oldest steps go first,
- * and whoever asks from before them gets the whole zone.
+ * A zone's recent deltas, for IXFR (RFC 1995). The oldest deltas are dropped at the size limit, and a client with an
+ * older serial then gets the full zone.
  */
 export class ZoneJournal implements Disposable {
   readonly #octetsMax: number;
@@ -22,12 +22,12 @@ export class ZoneJournal implements Disposable {
     this.#observing = zone.observe((delta) => this.#append(delta));
   }
 
-  /** Octets of the records kept. */
+  /** Total size of the stored records. */
   get octets(): number {
     return this.#octets;
   }
 
-  /** The steps from a serial to the newest, oldest first; `undefined` where they are not all kept. */
+  /** Returns the deltas from `serial` to the newest, oldest first, or `undefined` if they are not all stored. */
   since(serial: number): readonly ZoneDelta[] | undefined {
     const first = this.#steps.findIndex(({ delta }) => delta.fromSerial === serial);
     return first < 0 ? undefined : this.#steps.slice(first).map(({ delta }) => delta);
@@ -43,7 +43,7 @@ export class ZoneJournal implements Disposable {
       this.#forget();
       return;
     }
-    // A step that does not follow on from the last: the content was set anew, and what is kept leads nowhere.
+    // A gap in the serials means that the zone was reloaded, so the stored deltas are useless.
     if (this.#steps.length > 0 && this.#steps.at(-1)!.delta.toSerial !== delta.fromSerial) this.#forget();
     const octets = recordOctets(delta.removed) + recordOctets(delta.added);
     this.#steps.push({ delta, octets });
@@ -59,10 +59,7 @@ export class ZoneJournal implements Disposable {
   }
 }
 
-/**
- * Several steps as the one that has the same effect (RFC 1995 §4 allows it): records that came and went again are in
- * neither list. Pure.
- */
+/** Condenses several deltas into one with the same effect, as RFC 1995 allows. Changes that cancel out are omitted. */
 export function condenseDeltas(deltas: readonly ZoneDelta[]): ZoneDelta {
   const first = deltas[0]!;
   const last = deltas.at(-1)!;
@@ -89,7 +86,7 @@ export function condenseDeltas(deltas: readonly ZoneDelta[]): ZoneDelta {
   };
 }
 
-/** Equal for records that are the same but for the case of their owner. */
+/** Returns a key that identifies a record, ignoring the case of its owner. */
 export function recordKey({ owner, type, ttl, rdata }: WireRecord): string {
   return `${octetText(foldName(owner))}${type} ${ttl} ${octetText(rdata)}`;
 }

@@ -4,13 +4,13 @@ import type { TsigKey } from "../tsig/tsig-key.ts";
 import type { ZoneDelta } from "../zone/wire-record.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
 
-/** A server that is told of changes. */
+/** A server that receives NOTIFY messages. */
 export interface NotifyTarget extends Endpoint {
-  /** Signs the NOTIFY. */
+  /** TSIG key that signs the NOTIFY. */
   readonly key?: TsigKey;
 }
 
-/** A zone whose changes are told. */
+/** The parts of a zone that {@link ZoneNotifier} uses. */
 export interface NotifiedZone {
   readonly origin: string;
   readonly soa: ZoneSoa;
@@ -18,14 +18,14 @@ export interface NotifiedZone {
   observe(listener: (delta: ZoneDelta) => void): Disposable;
 }
 
-/** Numbers since the start; they only rise. */
+/** Cumulative counters of outgoing NOTIFY messages. */
 export interface NotifierCounters {
-  /** Zones told to a server, repeats not counted. */
+  /** NOTIFY messages sent, excluding retries. */
   sent: number;
-  /** Of them, those that a server replied to with NOERROR, and with another rcode. */
+  /** Responses with NOERROR. `rejected` counts the other response codes. */
   acknowledged: number;
   rejected: number;
-  /** Given up after the last repeat. */
+  /** NOTIFY messages with no response after the last retry. */
   unanswered: number;
 }
 
@@ -34,16 +34,16 @@ interface Telling {
   readonly target: NotifyTarget;
   place: "idle" | "paused" | "queued" | "sending";
   sentMs: number;
-  /** Ends what is going on: the pause, or the repeats of a serial that is old now. */
+  /** Cancels the current delay, or the retries for an outdated serial. */
   cancel: () => void;
 }
 
-/** One zone is told to one server at most this often; what changes meanwhile is told with the next. */
+/** Minimum interval between NOTIFY messages per zone and target. Changes within it are coalesced. */
 const gapMs = 1_000;
 
 /**
- * Tells servers of each serial step of the zones that it follows (RFC 1996), at once and again after 1, 2, 4, 8 and 15 s
- * until there is any reply. However many zones change at once, the messages leave at a pace.
+ * Sends NOTIFY (RFC 1996) whenever the serial of a followed zone changes. Retries after 1, 2, 4, 8 and 15 s until the
+ * target responds. Messages are rate limited across all zones.
  */
 export class ZoneNotifier implements AsyncDisposable {
   readonly counters: NotifierCounters = { sent: 0, acknowledged: 0, rejected: 0, unanswered: 0 };
@@ -56,14 +56,14 @@ export class ZoneNotifier implements AsyncDisposable {
   #nextMs = 0;
   #cancelPump: (() => void) | undefined;
 
-  /** @param options.perSecondMax messages, repeats not counted. Default 100 */
+  /** @param options.perSecondMax limit on messages per second, excluding retries. Default 100. */
   constructor(runtime: Runtime, options: { readonly client: DnsClient; readonly perSecondMax?: number }) {
     this.#runtime = runtime;
     this.#client = options.client;
     this.#paceMs = 1_000 / (options.perSecondMax ?? 100);
   }
 
-  /** Tells the targets of the zone as it is, and from now on of each change, until the result is disposed of. */
+  /** Notifies the targets now and after each change to the zone, until the result is disposed. */
   follow(zone: NotifiedZone, targets: readonly NotifyTarget[]): Disposable {
     const tellings = targets.map((target): Telling => ({
       zone,
@@ -91,7 +91,7 @@ export class ZoneNotifier implements AsyncDisposable {
     return following;
   }
 
-  /** Follows nothing any more and ends the repeats. */
+  /** Stops following all zones and cancels pending retries. */
   async [Symbol.asyncDispose](): Promise<void> {
     for (const following of this.#followed) following[Symbol.dispose]();
     this.#cancelPump?.();
@@ -103,7 +103,7 @@ export class ZoneNotifier implements AsyncDisposable {
     if (telling.place === "sending") telling.cancel();
     const { clock } = this.#runtime;
     telling.place = "paused";
-    // A pause of none, too, so that a change of many zones is over before the first message.
+    // Use a timer even for no delay, so that a change to many zones completes before the first message.
     telling.cancel = clock.after(Math.max(0, telling.sentMs + gapMs - clock.monotonicMs()), () => {
       telling.place = "queued";
       this.#queue.add(telling);
@@ -161,7 +161,7 @@ export class ZoneNotifier implements AsyncDisposable {
     } catch (error) {
       if (!stop.signal.aborted) this.#runtime.log.warn("failed to send NOTIFY", { zone: zone.origin, error });
     }
-    // Otherwise the next telling has begun already.
+    // If `cancel` was replaced, a newer notification owns the state.
     if (telling.cancel === cancel) telling.place = "idle";
   }
 }

@@ -13,33 +13,33 @@ import type { TakeRecord } from "./transfer-reader.ts";
 import { toRecordSets } from "./transferred-sets.ts";
 import { condenseDeltas } from "./zone-journal.ts";
 
-/** How transfers are asked for, and how much of a primary is borne. */
+/** The source address and limits of a {@link ZoneTransferClient}. */
 export interface ZoneTransferClientOptions {
-  /** The own address that requests leave from; any when absent. */
+  /** Source address of requests. Default: chosen by the operating system. */
   readonly from?: string;
-  /** Default 10,000,000. */
+  /** Maximum number of records in one transfer. Default 10,000,000. */
   readonly recordsMax?: number;
-  /** Octets of all messages of one transfer. Default 1 GiB. */
+  /** Maximum size of one transfer in bytes. Default 1 GiB. */
   readonly octetsMax?: number;
-  /** Silence after which a primary is given up. Default 30,000. */
+  /** Timeout without any data from the primary. Default 30,000. */
   readonly idleMs?: number;
-  /** The longest that one transfer may take. Default one hour. */
+  /** Timeout for a whole transfer. Default one hour. */
   readonly totalMs?: number;
 }
 
-/** Which zone, from whom. */
+/** The zone to transfer and its primaries. */
 export interface ZoneTransferQuestion {
   readonly zone: string;
-  /** Asked in this order until one gives the zone or has nothing newer. */
+  /** Tried in this order until one transfers the zone or reports that it is up to date. */
   readonly primaries: readonly Primary[];
-  /** The serial of what is known already: then only what is newer is asked for. */
+  /** The local serial. If set, the client requests an IXFR. */
   readonly haveSerial?: number;
   readonly signal?: AbortSignal;
 }
 
-/** What a zone transfer came to, in plain record sets. The SOA is in none of them. */
+/** The result of a zone transfer, as record sets without the SOA. */
 export type ZoneTransfer =
-  /** Nothing is newer than the serial given. */
+  /** `haveSerial` is up to date. */
   | { readonly kind: "current"; readonly soa: ZoneSoa; readonly server: Endpoint }
   | {
       readonly kind: "whole";
@@ -47,7 +47,7 @@ export type ZoneTransfer =
       readonly sets: readonly RecordSet[];
       readonly server: Endpoint;
     }
-  /** From the serial given to that of `soa`: the records that went and those that came, grouped into sets. */
+  /** The records removed and added between `haveSerial` and the serial of `soa`. */
   | {
       readonly kind: "changes";
       readonly soa: ZoneSoa;
@@ -55,18 +55,18 @@ export type ZoneTransfer =
       readonly added: readonly RecordSet[];
       readonly server: Endpoint;
     }
-  /** All that were reached refused; names the last rcode. */
+  /** No primary transferred the zone, and the last one returned this response code. */
   | { readonly kind: "refused"; readonly rcode: string }
-  /** No whole, proved transfer could be had; never to be taken for an empty zone. */
+  /** No primary delivered a complete, valid transfer. Do not treat this as an empty zone. */
   | { readonly kind: "unreachable"; readonly reason: string };
 
-/** Numbers since the start; they only rise. */
+/** Cumulative counters of incoming transfers. */
 export interface ZoneTransferCounters {
-  /** Whole zones, differences, and "nothing newer" that were received. */
+  /** Full transfers. `incremental` counts IXFR deltas, and `current` counts up-to-date responses. */
   whole: number;
   incremental: number;
   current: number;
-  /** Refused, unreachable, or broken. */
+  /** Transfers that were refused, timed out or were invalid. */
   failed: number;
 }
 
@@ -92,11 +92,11 @@ export class ZoneTransferClient {
   }
 
   /**
-   * Fetches a zone, or what is newer than a serial, as record sets.
+   * Fetches a zone, or its changes since `haveSerial`, as record sets.
    *
-   * Rejects only with `signal.reason`.
+   * Transfer failures are returned as results. Rejects with `signal.reason` when aborted.
    *
-   * @throws DnsError `BadName` for a zone that is no name
+   * @throws DnsError `BadName` if the zone name is invalid
    */
   async fetchZone(question: ZoneTransferQuestion): Promise<ZoneTransfer> {
     const { zone, primaries, haveSerial, signal } = question;
@@ -142,9 +142,9 @@ export class ZoneTransferClient {
   }
 
   /**
-   * Fetches from one primary, as records in wire form. Where the differences cannot be had or used, the whole zone is
-   * asked for at once (RFC 1995 §4). Of a whole zone `startWhole` names who takes the records as they come, so that none
-   * are kept; where it is called again, what came before is void.
+   * Fetches a zone from one primary as wire-format records. Falls back to AXFR if the IXFR is unsupported or invalid
+   * (RFC 1995 §4). To stream a full transfer instead of buffering it, pass `startWhole`, which returns the callback for
+   * the records. If it is called again, discard the records received so far.
    */
   async fetchRecords(options: {
     readonly zone: string;

@@ -2,19 +2,19 @@ import { createSecretKey, type KeyObject } from "node:crypto";
 import { nameFromText, type Name } from "../name/name.ts";
 import type { TsigKey } from "./tsig-key.ts";
 
-/** A key as messages and HMACs need it. */
+/** A TSIG key converted for use in messages and HMACs. */
 export interface PreparedKey {
-  /** Of `node:crypto`. */
+  /** The hash name for `node:crypto`. */
   readonly hash: string;
   readonly secret: KeyObject;
-  /** Folded. */
+  /** In lower case. */
   readonly name: Name;
   readonly algorithm: Name;
 }
 
 const preparedKeys = new WeakMap<TsigKey, PreparedKey>();
 
-/** Made once for each key, and kept as long as the key: signing a small message would take twice as long otherwise. */
+/** Converts a key and caches the result for its lifetime, which halves the time to sign a small message. */
 export function preparedKey(key: TsigKey): PreparedKey {
   const known = preparedKeys.get(key);
   if (known !== undefined) return known;

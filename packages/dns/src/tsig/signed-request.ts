@@ -8,28 +8,30 @@ import { computeMac, isStartOfMac, withId } from "./tsig-mac.ts";
 import { appendTsig, findTsig, readUint48, stripTsig, type TsigRecord } from "./tsig-record.ts";
 import { tsigError, tsigErrorToText, tsigFudgeSeconds } from "./tsig-signer.ts";
 
-/** What the signature of a reply came to. */
+/** The result of verifying a response's TSIG. */
 export type SingleReplyVerdict =
-  /** The key's owner wrote it, and all unsigned messages before it. */
+  /** The MAC is valid. It also covers any preceding unsigned messages. */
   | { readonly kind: "verified"; readonly message: Uint8Array }
-  /** The server, proved by its MAC, says that our clock is off; `serverSeconds` is its own time since the epoch. */
+  /** An authenticated BADTIME error. `serverSeconds` is the server's time since the epoch. */
   | { readonly kind: "badTime"; readonly serverSeconds: number }
-  /** Not to be believed. `error` is what the reply itself claims: nobody proved it. */
+  /** Verification failed. `error` is the TSIG error in the response, which may be forged. */
   | { readonly kind: "unproved"; readonly reason: string; readonly error?: string };
 
-/** Within a transfer also `pending`: unsigned, to be believed only once a later message is verified. */
+/**
+ * Adds `pending` for an unsigned message within a transfer. It can be trusted only after a later message is verified.
+ */
 export type ReplyVerdict = SingleReplyVerdict | { readonly kind: "pending"; readonly message: Uint8Array };
 
-/** Unsigned messages that may stand between two signed ones of a transfer (RFC 8945 §5.3.1). */
+/** Limit on consecutive unsigned messages in a transfer (RFC 8945 §5.3.1). */
 const unsignedMax = 99;
 const noOctets = new Uint8Array();
 
 /**
- * A request signed with a key, and what verifies the answers to it: one, or with `verifyNext` the many of a transfer in
- * their order. Keep it until the last answer is there.
+ * Signs a request with TSIG and verifies its responses: a single one with `verify`, or the messages of a transfer in
+ * order with `verifyNext`.
  */
 export class SignedRequest {
-  /** What to send. */
+  /** The signed request. */
   readonly message: Uint8Array;
   readonly #key: TsigKey;
   readonly #clock: Clock;
@@ -39,7 +41,7 @@ export class SignedRequest {
   #first = true;
   #unsigned: Uint8Array[] = [];
 
-  /** @param options.offsetSeconds what the server's clock is ahead of ours, once it has told (BADTIME). Default 0 */
+  /** @param options.offsetSeconds how far the server's clock is ahead, learned from BADTIME. Default 0. */
   constructor(
     message: Uint8Array,
     options: { readonly key: TsigKey; readonly clock: Clock; readonly offsetSeconds?: number },
@@ -65,12 +67,12 @@ export class SignedRequest {
     });
   }
 
-  /** Whether everything passed to `verifyNext` so far is proved: ask it behind the last message. */
+  /** Whether all messages passed to `verifyNext` are authenticated. Check this after the last message. */
   get complete(): boolean {
     return !this.#first && this.#unsigned.length === 0;
   }
 
-  /** Verifies the one reply to this request. May be called again with another: a forged reply spoils nothing. */
+  /** Verifies a single response. It changes no state, so a forged response does not invalidate the real one. */
   verify(reply: Uint8Array): SingleReplyVerdict {
     const search = findTsig(reply);
     if (search.kind === "none") return { kind: "unproved", reason: "the response is unsigned" };
@@ -79,7 +81,7 @@ export class SignedRequest {
     return this.#check(reply, search.record, { priorMac: this.#mac, before: [], timersOnly: false });
   }
 
-  /** Verifies the next of several replies; the first must be signed, and after that each hundredth at least. */
+  /** Verifies the next message of a transfer. The first and at least every hundredth must be signed. */
   verifyNext(reply: Uint8Array): ReplyVerdict {
     const search = findTsig(reply);
     if (search.kind === "malformed")
@@ -129,7 +131,7 @@ export class SignedRequest {
       fields: record,
       timersOnly: context.timersOnly,
     });
-    // Servers never have a reason to cut their MAC where we did not ask for it.
+    // Reject a truncated MAC unless the key allows truncation.
     const isWhole = record.mac.length >= (key.macOctetsMin ?? macOctets(key.algorithm));
     if (!isWhole || !isStartOfMac(record.mac, whole))
       return { kind: "unproved", reason: "the response has an invalid TSIG MAC", ...claim };

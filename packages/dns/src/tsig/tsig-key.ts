@@ -1,23 +1,23 @@
 import { DnsError } from "../dns-error.ts";
 import { foldName, nameFromText, nameToText } from "../name/name.ts";
 
-/** The HMACs that are taken (RFC 8945 §6). MD5 and SHA-1 are refused. */
+/** The supported HMAC algorithms (RFC 8945 §6). MD5 and SHA-1 are rejected. */
 export type TsigAlgorithm = "hmac-sha224" | "hmac-sha256" | "hmac-sha384" | "hmac-sha512";
 
-/** A shared secret, and the one algorithm that it is used with. */
+/** A TSIG key: a named shared secret that is valid with one algorithm. */
 export interface TsigKey {
-  /** Folded to lower case, without the trailing dot. */
+  /** In lower case, without the trailing dot. */
   readonly name: string;
   readonly algorithm: TsigAlgorithm;
   readonly secret: Uint8Array;
-  /** Least octets of a MAC that are believed (RFC 8945 §5.2.4). Absent: all. */
+  /** Minimum accepted length of a truncated MAC in bytes (RFC 8945 §5.2.4). Default: the full length. */
   readonly macOctetsMin?: number;
 }
 
-/** A key as it stands in a Secret or a configuration. */
+/** A TSIG key as written in a Kubernetes Secret or a configuration file. */
 export interface TsigKeyText {
   readonly name: string;
-  /** Such as `hmac-sha256`; `hmac-sha256-128` also believes MACs cut to 128 bits. */
+  /** For example `hmac-sha256`. `hmac-sha256-128` also accepts MACs truncated to 128 bits. */
   readonly algorithm: string;
   /** Base64. */
   readonly secret: string;
@@ -35,13 +35,17 @@ const algorithmsByName: ReadonlyMap<string, TsigAlgorithm> = new Map(
 /** Shorter secrets can be guessed. */
 const secretOctetsMin = 8;
 
-/** Reads a key. The message of an error never has the secret. @throws DnsError `BadKey` */
+/**
+ * Parses and validates a TSIG key.
+ *
+ * @throws DnsError `BadKey`. The error never contains the secret.
+ */
 export function parseTsigKey({ name, algorithm, secret }: TsigKeyText): TsigKey {
   let folded: string;
   try {
     folded = nameToText(foldName(nameFromText(name.trim())));
   } catch {
-    // Not quoted: it may be a whole `algorithm:name:secret` in the wrong field.
+    // Do not quote the name: it may be a whole `algorithm:name:secret` in the wrong field.
     throw new DnsError("BadKey", "the TSIG key name is not a valid domain name");
   }
   const known = readAlgorithm(algorithm.trim(), folded);
@@ -58,7 +62,7 @@ export function parseTsigKey({ name, algorithm, secret }: TsigKeyText): TsigKey 
   return { name: folded, secret: octets, ...known };
 }
 
-/** Octets of a whole MAC. */
+/** Returns the length of an untruncated MAC. */
 export function macOctets(algorithm: TsigAlgorithm): number {
   return macOctetsByAlgorithm[algorithm];
 }
@@ -67,7 +71,7 @@ function readAlgorithm(text: string, key: string): Pick<TsigKey, "algorithm" | "
   const [, base = "", bits] = /^(.*?)(?:-(\d+))?\.?$/.exec(text.toLowerCase()) ?? [];
   const algorithm = algorithmsByName.get(base);
   if (algorithm === undefined) {
-    // Anything else may be a secret in the wrong field.
+    // Quote the text only if it looks like an algorithm name. It may be a secret in the wrong field.
     const shown = /^(hmac|gss|md5|sha)[\w.-]{0,24}$/i.test(text) ? `algorithm "${text}"` : "the algorithm";
     throw new DnsError(
       "BadKey",
@@ -76,7 +80,7 @@ function readAlgorithm(text: string, key: string): Pick<TsigKey, "algorithm" | "
   }
   if (bits === undefined) return { algorithm };
   const octets = Number(bits) / 8;
-  // RFC 8945 §5.2.2.1: not under 10 octets, nor under half of the hash.
+  // RFC 8945 §5.2.2.1: at least 10 octets and at least half of the hash length.
   if (
     !Number.isInteger(octets) ||
     octets < Math.max(10, macOctets(algorithm) / 2) ||

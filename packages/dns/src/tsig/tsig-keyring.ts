@@ -1,7 +1,7 @@
 import { nameToText, foldName, type Name } from "../name/name.ts";
 import type { TsigKey } from "./tsig-key.ts";
 
-/** The keys of a server, by name. Replaced as a whole while it serves: the next message is checked with the new ones. */
+/** A server's TSIG keys, by name. They can be replaced while the server runs, and apply from the next message. */
 export class TsigKeyring {
   #keys: ReadonlyMap<string, TsigKey> = new Map();
 
@@ -9,17 +9,17 @@ export class TsigKeyring {
     this.replace(keys);
   }
 
-  /** Of several keys with one name the last counts. */
+  /** Replaces all keys. If several have the same name, the last one wins. */
   replace(keys: Iterable<TsigKey>): void {
     this.#keys = new Map([...keys].map((key) => [key.name, key]));
   }
 
-  /** By name, folded as `TsigKey.name` is. */
+  /** Looks up a key by its name in lower case, without the trailing dot. */
   get(name: string): TsigKey | undefined {
     return this.#keys.get(name);
   }
 
-  /** By the name in a message. */
+  /** Looks up a key by its name in wire format, in any case. */
   find(name: Name): TsigKey | undefined {
     return this.#keys.get(nameToText(foldName(name)));
   }

@@ -4,18 +4,18 @@ import { preparedKey } from "./prepared-key.ts";
 import type { TsigKey } from "./tsig-key.ts";
 import { writeTimers, type TsigFields } from "./tsig-record.ts";
 
-/** What a MAC is made over (RFC 8945 §4.3 and §5.3). */
+/** The data that a MAC covers (RFC 8945 §4.3 and §5.3). */
 export interface MacInput {
-  /** The MAC that came before: the request's for an answer, the last message's within a transfer. */
+  /** The request's MAC or, within a transfer, the MAC of the previous signed message. */
   readonly priorMac?: Uint8Array | undefined;
-  /** Messages without TSIG, the ids original; several where some before this one went unsigned. */
+  /** The message and any unsigned ones before it, without TSIG records and with their original IDs. */
   readonly messages: readonly Uint8Array[];
   readonly fields: Pick<TsigFields, "timeSigned" | "fudge" | "error" | "otherData">;
   /** Only for the second and later messages of a transfer (RFC 8945 §5.3.1). */
   readonly timersOnly?: boolean;
 }
 
-/** The whole MAC. */
+/** Computes the untruncated MAC. */
 export function computeMac(key: TsigKey, { priorMac, messages, fields, timersOnly }: MacInput): Uint8Array {
   const { hash, secret, name, algorithm } = preparedKey(key);
   const hmac = createHmac(hash, secret);
@@ -41,13 +41,13 @@ export function computeMac(key: TsigKey, { priorMac, messages, fields, timersOnl
   return new Uint8Array(hmac.digest());
 }
 
-/** Whether a MAC that may be truncated is the start of the right one, in a time that does not tell how much of it. */
+/** Compares a possibly truncated MAC with the expected one in constant time. */
 export function isStartOfMac(received: Uint8Array, whole: Uint8Array): boolean {
   if (received.length === 0 || received.length > whole.length) return false;
   return timingSafeEqual(received, whole.subarray(0, received.length));
 }
 
-/** A copy of a message with another id, which the digest is made over (RFC 8945 §5.2.2: the original one). */
+/** Copies a message with another ID. The MAC covers the original ID (RFC 8945 §5.2.2). */
 export function withId(message: Uint8Array, id: number): Uint8Array {
   const copy = message.slice();
   copy[0] = id >>> 8;

@@ -18,13 +18,12 @@ export interface TsigFields {
   readonly otherData: Uint8Array;
 }
 
-/** A TSIG record that stands in a message. */
+/** A TSIG record found in a message. */
 export interface TsigRecord extends TsigFields {
-  /** Where it starts: the message without it ends here. */
+  /** Offset of the record, which is the length of the unsigned message. */
   readonly at: number;
 }
 
-/** What looking for the signature of a message came to. */
 export type TsigSearch =
   | { readonly kind: "none" }
   | { readonly kind: "malformed" }
@@ -32,7 +31,7 @@ export type TsigSearch =
 
 const classAny = 255;
 
-/** Finds the TSIG record, which must be the last thing in the message and the only one (RFC 8945 §5.1). Never throws. */
+/** Finds the TSIG record, which must be the only one and end the message (RFC 8945 §5.1). Never throws. */
 export function findTsig(message: Uint8Array): TsigSearch {
   try {
     const reader = new OctetReader(message);
@@ -60,14 +59,14 @@ export function findTsig(message: Uint8Array): TsigSearch {
   }
 }
 
-/** A copy of a message that ends in TSIG without it: as it was before it was signed, but for the id. */
+/** Copies a message without its TSIG record. Does not restore the original ID. */
 export function stripTsig(message: Uint8Array, { at }: TsigRecord): Uint8Array {
   const stripped = message.slice(0, at);
   addToAdditional(stripped, -1);
   return stripped;
 }
 
-/** A copy of a message with a TSIG record behind it. */
+/** Copies a message and appends a TSIG record. */
 export function appendTsig(message: Uint8Array, fields: TsigFields): Uint8Array {
   const writer = new OctetWriter();
   writer.octets(message);
@@ -91,7 +90,7 @@ export function appendTsig(message: Uint8Array, fields: TsigFields): Uint8Array 
   return signed;
 }
 
-/** Octets of a TSIG record with these names, MAC and other data. */
+/** Returns the size of a TSIG record. */
 export function tsigOctets(fields: {
   readonly keyName: Name;
   readonly algorithm: Name;
@@ -101,7 +100,7 @@ export function tsigOctets(fields: {
   return fields.keyName.length + 10 + fields.algorithm.length + 16 + fields.macOctets + fields.otherOctets;
 }
 
-/** Time signed in 48 bits, and fudge. */
+/** Writes the Time Signed (48 bits) and Fudge fields. */
 export function writeTimers(
   writer: OctetWriter,
   { timeSigned, fudge }: Pick<TsigFields, "timeSigned" | "fudge">,
@@ -141,7 +140,7 @@ function readTsig(message: Uint8Array, at: number): TsigSearch {
   };
 }
 
-/** Passes a name without following pointers, as none is needed to find the end. */
+/** Skips a name. A compression pointer ends it and is not followed. */
 function skipName(reader: OctetReader): void {
   for (;;) {
     const octet = reader.uint8();

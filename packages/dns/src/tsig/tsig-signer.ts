@@ -7,10 +7,10 @@ import { preparedKey } from "./prepared-key.ts";
 import { computeMac } from "./tsig-mac.ts";
 import { appendTsig, tsigOctets, writeUint48, type TsigFields } from "./tsig-record.ts";
 
-/** Seconds that the clocks of both sides may differ by (RFC 8945 §10). */
+/** The allowed clock skew (RFC 8945 §10). */
 export const tsigFudgeSeconds = 300;
 
-/** Codes of the error field (RFC 8945 §3). */
+/** Values of the TSIG Error field (RFC 8945 §3). */
 export const tsigError = { none: 0, badSig: 16, badKey: 17, badTime: 18, badTrunc: 22 } as const;
 
 const errorNames: ReadonlyMap<number, string> = new Map([
@@ -22,8 +22,8 @@ const errorNames: ReadonlyMap<number, string> = new Map([
 const noOctets = new Uint8Array();
 
 /**
- * Signs the answers to one verified request: each of them, the first in full and the rest of a transfer with timers only
- * (RFC 8945 §5.3.1), each over the MAC before it.
+ * Signs every response to one verified request. Each MAC covers the previous one. The first covers all TSIG variables,
+ * and later messages of a transfer cover only the timers (RFC 8945 §5.3.1).
  */
 export class TsigSigner {
   readonly key: TsigKey;
@@ -54,7 +54,7 @@ export class TsigSigner {
     });
   }
 
-  /** The message with its signature. @throws DnsError `TooLarge` when both together are over 65,535 octets */
+  /** Returns the signed message. @throws DnsError `TooLarge` if it would exceed 65,535 octets */
   sign(message: Uint8Array): Uint8Array {
     return this.#append(message, {
       timeSigned: wallSeconds(this.#clock),
@@ -63,7 +63,9 @@ export class TsigSigner {
     });
   }
 
-  /** Signs that the request's time was off: with the client's time in the signature and ours beside it (RFC 8945 §5.2.3). */
+  /**
+   * Signs a BADTIME response, with the client's time in Time Signed and the server's in Other Data (RFC 8945 §5.2.3).
+   */
   signBadTime(message: Uint8Array): Uint8Array {
     const writer = new OctetWriter();
     writeUint48(writer, wallSeconds(this.#clock));
@@ -74,7 +76,7 @@ export class TsigSigner {
     });
   }
 
-  /** Signs that the request's MAC was cut too short (RFC 8945 §5.2.4). */
+  /** Signs a BADTRUNC response to a request whose MAC was too short (RFC 8945 §5.2.4). */
   signBadTrunc(message: Uint8Array): Uint8Array {
     return this.#append(message, {
       timeSigned: wallSeconds(this.#clock),
@@ -107,7 +109,7 @@ export class TsigSigner {
   }
 }
 
-/** The name of an error field's code: 16 is BADSIG here, where as a response code it is BADVERS. */
+/** Returns the mnemonic of a TSIG error. 16 is BADSIG here, but BADVERS as a response code. */
 export function tsigErrorToText(error: number): string {
   return errorNames.get(error) ?? rcodeToText(error);
 }

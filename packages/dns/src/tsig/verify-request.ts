@@ -8,26 +8,26 @@ import { computeMac, isStartOfMac, withId } from "./tsig-mac.ts";
 import { appendTsig, findTsig, stripTsig, type TsigRecord } from "./tsig-record.ts";
 import { tsigError, TsigSigner } from "./tsig-signer.ts";
 
-/** What the signature of a request came to. */
+/** The result of verifying a request's TSIG. */
 export type RequestVerdict =
   | { readonly kind: "unsigned" }
-  /** To be answered FORMERR. */
+  /** Respond with FORMERR. */
   | { readonly kind: "malformed" }
   | {
       readonly kind: "verified";
-      /** Folded, without the trailing dot. */
+      /** The key name in lower case, without the trailing dot. */
       readonly key: string;
-      /** A copy without the signature. */
+      /** A copy of the request without its TSIG record. */
       readonly message: Uint8Array;
       readonly signer: TsigSigner;
-      /** All of the signature, and until when it is good, in seconds since the epoch. */
+      /** The untruncated MAC and its expiry in seconds since the epoch, for replay detection. */
       readonly signature: { readonly mac: Uint8Array; readonly validUntilSeconds: number };
     }
-  /** To be answered NOTAUTH; `seal` puts the TSIG record behind that answer which tells why (RFC 8945 §5.2). */
+  /** Respond with NOTAUTH. `seal` appends the TSIG record that carries the error (RFC 8945 §5.2). */
   | {
       readonly kind: "failed";
       readonly error: "BADKEY" | "BADSIG" | "BADTIME" | "BADTRUNC";
-      /** As the request says, folded: nobody proved it where the error is BADKEY or BADSIG. */
+      /** The key name from the request, in lower case. It is unauthenticated for BADKEY and BADSIG. */
       readonly key: string;
       readonly seal: (answer: Uint8Array) => Uint8Array;
     };
@@ -35,8 +35,8 @@ export type RequestVerdict =
 const noOctets = new Uint8Array();
 
 /**
- * Verifies the octets of a request as they were received, in the order of RFC 8945 §5.2: key, MAC, time, truncation.
- * A key counts only with its own algorithm. Never throws.
+ * Verifies a request as received, in the order of RFC 8945 §5.2: key, MAC, time, truncation. A key is valid only with
+ * its configured algorithm. Never throws.
  */
 export function verifyRequest(
   message: Uint8Array,
@@ -49,7 +49,7 @@ export function verifyRequest(
   if (key === undefined || !equalNames(record.algorithm, preparedKey(key).algorithm))
     return unsignedFailure(record, "BADKEY");
   const octetsMax = macOctets(key.algorithm);
-  // RFC 8945 §5.2.2.1: no longer than the hash, and not cut below half of it or 10 octets.
+  // RFC 8945 §5.2.2.1: at most the hash length, and at least half of it and 10 octets.
   if (record.mac.length > octetsMax) return { kind: "malformed" };
   if (record.mac.length < Math.max(10, octetsMax / 2))
     return record.mac.length === 0 ? unsignedFailure(record, "BADSIG") : { kind: "malformed" };
@@ -70,7 +70,7 @@ export function verifyRequest(
   return { kind: "verified", key: key.name, message: stripped, signer, signature };
 }
 
-/** Without a key there is nothing to sign with, and a wrong MAC proves nobody: the TSIG record then has no MAC. */
+/** BADKEY and BADSIG responses have no MAC, because the client is not authenticated. */
 function unsignedFailure(record: TsigRecord, error: "BADKEY" | "BADSIG"): RequestVerdict {
   return {
     kind: "failed",

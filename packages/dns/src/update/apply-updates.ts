@@ -7,8 +7,8 @@ import { updateClass, type UpdateRecord } from "./update-message.ts";
 import type { ZoneDraft } from "./zone-draft.ts";
 
 /**
- * Makes the updates in their order (RFC 2136 §3.4.2). Those that would break the zone's apex or put data beside a CNAME
- * are passed over in silence, as the standard has it.
+ * Applies the updates in order (RFC 2136 §3.4.2). As the RFC requires, silently ignores those that would break the apex
+ * or put other data next to a CNAME.
  */
 export function applyUpdates(updates: readonly UpdateRecord[], draft: ZoneDraft): void {
   for (const update of updates) {
@@ -27,7 +27,7 @@ function addRecord(update: UpdateRecord, draft: ZoneDraft): void {
     return;
   }
   if (type === typeCname ? types.some((other) => other !== typeCname) : types.includes(typeCname)) return;
-  // Of these a name has one at most: the new one takes the place of the old.
+  // A name has at most one CNAME or DNAME, so the new record replaces the old one.
   if (type === typeCname || type === typeDname) draft.removeSet(owner, type);
   draft.add(owner, update);
 }

@@ -1,14 +1,14 @@
 import { composeMessage, type MessageRecord } from "../message/message.ts";
 import { updateClass } from "./update-message.ts";
 
-/** What must be so for an update to be made (RFC 2136 §2.4). */
+/** A condition that must hold for an update to be applied (RFC 2136 §2.4). */
 export type UpdatePrerequisite =
-  /** The name has any record. */
+  /** The name has at least one record. */
   | { readonly kind: "nameInUse"; readonly name: string }
   | { readonly kind: "nameNotInUse"; readonly name: string }
   | { readonly kind: "setExists"; readonly name: string; readonly type: string }
   | { readonly kind: "setAbsent"; readonly name: string; readonly type: string }
-  /** The set has exactly these records; TTLs do not count. */
+  /** The RRset consists of exactly these records, ignoring TTLs. */
   | {
       readonly kind: "setEquals";
       readonly name: string;
@@ -16,7 +16,7 @@ export type UpdatePrerequisite =
       readonly data: readonly string[];
     };
 
-/** One change (RFC 2136 §2.5). Made twice, each is as if made once. */
+/** One change in an update (RFC 2136 §2.5). All changes are idempotent. */
 export type UpdateChange =
   | {
       readonly kind: "add";
@@ -25,12 +25,12 @@ export type UpdateChange =
       readonly ttl: number;
       readonly data: string;
     }
-  /** Deletes exactly this record: what others put into the set stays. */
+  /** Deletes only this record and leaves the rest of the RRset. */
   | { readonly kind: "deleteRecord"; readonly name: string; readonly type: string; readonly data: string }
   | { readonly kind: "deleteSet"; readonly name: string; readonly type: string }
   | { readonly kind: "deleteName"; readonly name: string };
 
-/** An UPDATE as one message, in the order given. @throws DnsError `BadName`, `BadRecord` or `TooLarge` */
+/** Builds an UPDATE message, preserving the order. @throws DnsError `BadName`, `BadRecord` or `TooLarge` */
 export function composeUpdate(options: {
   readonly zone: string;
   readonly prerequisites: readonly UpdatePrerequisite[];

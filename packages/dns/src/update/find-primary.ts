@@ -3,21 +3,21 @@ import type { DnsClient } from "../client/dns-client.ts";
 import type { ResourceRecord } from "../message/resource-record.ts";
 import { foldNameText } from "../name/name.ts";
 
-/** The addresses of a zone's primary, or why they are not known. */
+/** The addresses of a zone's primary, or the reason that the lookup failed. */
 export type PrimaryResult =
   | { readonly servers: readonly Endpoint[]; readonly reason?: undefined }
   | { readonly servers?: undefined; readonly reason: string };
 
 /**
- * Finds the primary of a zone: the addresses of the MNAME in its SOA (RFC 2136 §4.3), all asked of `servers`. With
- * recursion, so that these may be resolvers or servers of the zone.
+ * Finds a zone's primary by resolving the MNAME of its SOA record (RFC 2136 §4.3). All queries go to `servers` with
+ * recursion desired, so they can be resolvers or the zone's authoritative servers.
  */
 export async function findPrimary(
   client: DnsClient,
   options: {
     readonly zone: string;
     readonly servers: readonly Endpoint[];
-    /** Where the primary listens. */
+    /** The port of the primary. */
     readonly port: number;
     readonly deadlineMs: number;
     readonly signal?: AbortSignal | undefined;

@@ -3,26 +3,26 @@ import type { ZoneSoa } from "../zone/zone-apex.ts";
 import { composeJournalRecord } from "./journal-record.ts";
 import type { KnownOutcome } from "./seen-updates.ts";
 
-/** The first record of a journal: which content the others stand on. */
+/** The first record of a journal. It identifies the zone version that the entries apply to. */
 export interface JournalHead {
   readonly format: "meridian update journal 1";
   readonly origin: string;
-  /** The serial that the zone had before the first update. */
+  /** The zone's serial before the first update. */
   readonly baseSerial: number;
 }
 
-/** A change as it is written: what its owners have from then on. */
+/** A journaled change: the complete new RRsets of each affected owner. */
 export interface ChangeEntry {
   readonly serial: number;
   readonly owners: readonly (readonly [owner: string, sets: readonly RecordSet[]])[];
   readonly soa?: Partial<ZoneSoa>;
   readonly nameServers?: readonly string[];
   readonly nameServerTtl?: number;
-  /** The signed update that made it. */
+  /** The outcome of the signed update that caused the change, for replay detection. */
   readonly seen?: readonly KnownOutcome[];
 }
 
-/** What became of signed updates that changed nothing, so that they change nothing later. */
+/** The outcomes of signed updates that changed nothing, so that replaying them changes nothing either. */
 export interface SeenEntry {
   readonly seen: readonly KnownOutcome[];
 }
@@ -33,7 +33,7 @@ export function encodeEntry(value: JournalHead | JournalEntry): Uint8Array {
   return composeJournalRecord(new TextEncoder().encode(JSON.stringify(value)));
 }
 
-/** @throws SyntaxError for what this program did not write */
+/** @throws SyntaxError if the payload is not JSON */
 export function decodeEntry(payload: Uint8Array): unknown {
   return JSON.parse(new TextDecoder().decode(payload));
 }

@@ -1,13 +1,13 @@
 import { createHash } from "node:crypto";
 import { OctetReader, OctetWriter } from "../message/octets.ts";
 
-/** `MUJ1` in ASCII: where a record starts, so that whole ones can be found behind damage. */
+/** `MUJ1` in ASCII. It starts every record, so that intact records can be found after corruption. */
 const mark = Uint8Array.of(0x4d, 0x55, 0x4a, 0x31);
 const checksumOctets = 8;
 /** Mark, length, checksum. */
 const headOctets = mark.length + 4 + checksumOctets;
 
-/** A payload with mark, length and checksum before it. */
+/** Frames a payload with the mark, its length and its checksum. */
 export function composeJournalRecord(payload: Uint8Array): Uint8Array {
   const writer = new OctetWriter(headOctets + payload.length);
   writer.octets(mark);
@@ -17,7 +17,7 @@ export function composeJournalRecord(payload: Uint8Array): Uint8Array {
   return writer.take();
 }
 
-/** Reads the records of a journal one by one, until the end or to the first that is not whole. */
+/** Reads a journal's records in order, stopping at the first incomplete or corrupt one. */
 export class JournalRecords {
   readonly #octets: Uint8Array;
   #wholeOctets = 0;
@@ -26,12 +26,12 @@ export class JournalRecords {
     this.#octets = octets;
   }
 
-  /** Octets of the whole records so far: where the next one starts. */
+  /** Total size of the records read so far, which is the offset of the next one. */
   get wholeOctets(): number {
     return this.#wholeOctets;
   }
 
-  /** The payload of the next record, or `undefined` where no whole one follows. */
+  /** Returns the next payload, or `undefined` if no intact record follows. */
   next(): Uint8Array | undefined {
     const payload = readRecordAt(this.#octets, this.#wholeOctets);
     if (payload !== undefined) this.#wholeOctets += headOctets + payload.length;
@@ -39,8 +39,8 @@ export class JournalRecords {
   }
 
   /**
-   * Whether whole records follow behind what is no record: a crash tears only the end of the file off, so then something
-   * was overwritten. To be asked at the end.
+   * Whether an intact record follows an invalid one. A crash can only tear the end of the file, so this indicates
+   * corruption. Valid after `next` has returned `undefined`.
    */
   get isDamaged(): boolean {
     const octets = this.#octets;
@@ -50,7 +50,10 @@ export class JournalRecords {
     return false;
   }
 
-  /** Octets behind the last whole record that are more than zeros, which are room made ahead. To be asked at the end. */
+  /**
+   * Bytes after the last intact record, or 0 if they are all preallocated zeros. Valid after `next` has returned
+   * `undefined`.
+   */
   get tornOctets(): number {
     const torn = this.#octets.subarray(this.#wholeOctets);
     return torn.some((octet) => octet !== 0) ? torn.length : 0;

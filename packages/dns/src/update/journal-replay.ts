@@ -7,37 +7,37 @@ import { decodeEntry, type JournalEntry, type JournalHead } from "./journal-entr
 import { JournalRecords } from "./journal-record.ts";
 import type { KnownOutcome } from "./seen-updates.ts";
 
-/** What reading a journal needs. */
+/** The journal to replay and the zone to apply it to. */
 export interface JournalReading {
   readonly path: string;
-  /** Just read from its file, and served nowhere yet. */
+  /** The zone, freshly loaded from its file and not yet served. */
   readonly zone: Zone;
-  /** Ends the reading, with its reason. */
+  /** Aborts the replay. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What a journal had. */
+/** The result of replaying a journal. */
 export interface JournalContent {
-  /** Octets of whole records from its start. */
+  /** Total size of the intact records. */
   readonly wholeOctets: number;
-  /** Octets of an end that was torn off while it was written, and never acknowledged. */
+  /** Size of a torn final write, which was never acknowledged. */
   readonly tornOctets: number;
-  /** Whose content it has; without any, the journal may stand on any content of the zone's file. */
+  /** The owners that the journal changes. A journal without changes is valid for any version of the zone file. */
   readonly owners: ReadonlySet<string>;
   readonly hasChanges: boolean;
   readonly seen: readonly KnownOutcome[];
 }
 
-/** Owners put into the zone at once: less than a slice of work. */
+/** Owners applied per batch. A batch takes less than one work slice. */
 const ownersPerStep = 50;
-/** Work that takes longer says how far it is. */
+/** Interval between progress logs. */
 const progressMs = 1_000;
 
 /**
- * Reads the journal of a zone and puts what it holds into the zone, in slices, so that a large one leaves the thread time
- * for others. Writes nothing. A zone is of no use when it fails.
+ * Applies a journal to its zone, yielding to the event loop regularly. Writes nothing to disk. Discard the zone if this
+ * fails. Rejects with `signal.reason` when aborted.
  *
- * @throws DnsError `BadJournal` when it is damaged before its end, or is of another zone or another content; the signal's reason
+ * @throws DnsError `BadJournal` if the journal is corrupt before its end, or belongs to another zone or serial
  */
 export async function replayJournal(
   { disk, clock, log }: { readonly disk: Disk; readonly clock: Clock; readonly log: Logger },
@@ -84,7 +84,7 @@ export async function replayJournal(
   return { wholeOctets, tornOctets, owners: new Set(owners.keys()), hasChanges, seen };
 }
 
-/** The last content of each owner, as it is gathered from the entries, and put into the zone. */
+/** Collects the final RRsets of each owner from the journal entries, then applies them to the zone. */
 class Changes {
   readonly owners = new Map<string, readonly RecordSet[]>();
   readonly seen: KnownOutcome[] = [];
@@ -99,7 +99,7 @@ class Changes {
     this.#zone = zone;
   }
 
-  /** The first is the head. */
+  /** Adds a journal record. The first must be the header. */
   take(payload: Uint8Array, at: number): void {
     let value: unknown;
     try {
@@ -137,7 +137,7 @@ class Changes {
     );
   }
 
-  /** Changes the zone by and by, and yields how many owners were changed. Nobody sees it before the last. */
+  /** Applies the changes in batches and yields the size of each. The zone is not served until all are applied. */
   *steps(): Generator<number> {
     const zone = this.#zone;
     const owners = [...this.owners];

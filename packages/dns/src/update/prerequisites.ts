@@ -6,12 +6,12 @@ import { updateClass, type UpdateRecord } from "./update-message.ts";
 import { rdataKey } from "../zone/wire-set.ts";
 import type { ZoneDraft } from "./zone-draft.ts";
 
-/** Whether what the sender believes of the zone is so (RFC 2136 §3.2): 0, or the rcode that says what is not. */
+/** Checks an update's prerequisites (RFC 2136 §3.2). Returns NOERROR or the response code of the first failure. */
 export function checkPrerequisites(
   prerequisites: readonly UpdateRecord[],
   { draft, zone }: { readonly draft: ZoneDraft; readonly zone: Name },
 ): number {
-  /** Records that must be exactly a set, by owner and type. */
+  /** The value-dependent prerequisites, by owner and type. */
   const wanted = new Map<string, { owner: Name; type: number; keys: Set<string> }>();
   for (const { owner, type, class: meaning, ttl, rdata } of prerequisites) {
     if (ttl !== 0) return rcode.formErr;

@@ -3,7 +3,7 @@ import { typeAny, typeMetaMin, typeOpt } from "../message/type-numbers.ts";
 import { isAtOrBelow, type Name } from "../name/name.ts";
 import { updateClass, type UpdateRecord } from "./update-message.ts";
 
-/** Looks at all updates before any is made (RFC 2136 §3.4.1): 0, or the rcode that refuses them. */
+/** Validates all updates before any is applied (RFC 2136 §3.4.1). Returns the response code. */
 export function prescan(updates: readonly UpdateRecord[], zone: Name): number {
   for (const { owner, type, class: meaning, ttl, rdata } of updates) {
     if (!isAtOrBelow(owner, zone)) return rcode.notZone;
@@ -18,7 +18,7 @@ export function prescan(updates: readonly UpdateRecord[], zone: Name): number {
   return rcode.noError;
 }
 
-/** Types that no zone has data of (RFC 6895 §3.1). */
+/** Whether a type is reserved, a QTYPE or a meta-type, and so cannot be stored in a zone (RFC 6895 §3.1). */
 export function isMetaType(type: number): boolean {
   return type === 0 || type === typeOpt || (type >= typeMetaMin && type <= typeAny);
 }

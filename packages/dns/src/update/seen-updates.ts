@@ -2,13 +2,13 @@ import type { Clock } from "@meridian/runtime";
 import type { RequestSignature } from "../server/dns-request.ts";
 import { octetsKey } from "../zone/wire-set.ts";
 
-/** What became of one signed update: its MAC in base64, until when its signature is good, and the rcode. */
+/** The outcome of a signed update: its MAC in base64, the expiry of its signature, and the response code. */
 export type KnownOutcome = readonly [mac: string, validUntilSeconds: number, rcode: number];
 
 interface Seen {
   readonly validUntilSeconds: number;
   readonly outcome: Promise<number>;
-  /** Once it is known. */
+  /** Set when `outcome` resolves. */
   rcode: number | undefined;
 }
 
@@ -16,16 +16,15 @@ const seenMax = 16_384;
 const servFail = 2;
 
 /**
- * What became of the signed updates of a zone while their signatures are good, so that a captured one that is sent again
- * changes nothing: it gets the answer of the first. So does a client that sends the same octets again since the answer was
- * lost.
+ * A replay cache for one zone. It remembers the response code of each signed update until the signature expires. A
+ * duplicate gets the original response and changes nothing, whether it is a replay attack or a retransmission.
  */
 export class SeenUpdates {
   readonly #clock: Clock;
-  /** By MAC, oldest first. */
+  /** Keyed by MAC, oldest first. */
   readonly #seen = new Map<string, Seen>();
 
-  /** @param known what an earlier server knew, oldest first */
+  /** @param known outcomes restored from the journal, oldest first */
   constructor(clock: Clock, known: readonly KnownOutcome[] = []) {
     this.#clock = clock;
     for (const [mac, validUntilSeconds, rcode] of known) {
@@ -34,7 +33,7 @@ export class SeenUpdates {
     }
   }
 
-  /** The rcode of this very message, from its first time or, where it has none yet or failed by a fault, made now. */
+  /** Returns the cached response code for this signature, or calls `make`. SERVFAIL and exceptions are not cached. */
   once(signature: RequestSignature, make: () => Promise<number>): Promise<number> {
     const key = macText(signature);
     const known = this.#seen.get(key);
@@ -48,14 +47,14 @@ export class SeenUpdates {
     return outcome;
   }
 
-  /** What is known and still good, to be kept over a restart. */
+  /** Yields the unexpired outcomes, to be persisted across restarts. */
   *known(): Generator<KnownOutcome> {
     const nowSeconds = this.#clock.now() / 1000;
     for (const [mac, { validUntilSeconds, rcode }] of this.#seen)
       if (rcode !== undefined && validUntilSeconds >= nowSeconds) yield [mac, validUntilSeconds, rcode];
   }
 
-  /** Takes out what verification would refuse by its time, then the oldest. */
+  /** Evicts expired entries, then the oldest if the cache is full. */
   #makeRoom(): void {
     const nowSeconds = this.#clock.now() / 1000;
     for (const [key, { validUntilSeconds }] of this.#seen) {
@@ -65,7 +64,6 @@ export class SeenUpdates {
   }
 }
 
-/** What became of one signed update. */
 export function outcomeOf(signature: RequestSignature, rcode: number): KnownOutcome {
   return [macText(signature), signature.validUntilSeconds, rcode];
 }

@@ -11,22 +11,22 @@ import type { KnownOutcome } from "./seen-updates.ts";
 import type { ZoneChange } from "./zone-draft.ts";
 
 const compactOctetsMin = 1024 * 1024;
-/** Owners in one record of a compacted journal: a millisecond of work. */
+/** Owners per record of a compacted journal. Encoding one record takes about a millisecond. */
 const ownersPerRecord = 100;
 const durable = { durableAppends: true } as const;
 
-/** A journal that was just opened, and the signed updates that it knows. */
+/** An opened journal and the update outcomes restored from it. */
 export interface OpenedJournal {
   readonly journal: UpdateJournal;
   readonly seen: readonly KnownOutcome[];
 }
 
 /**
- * The updates of a zone that were acknowledged, in a file that only grows until it is compacted. The zone's own file stays
- * as it is: at a start the journal is put on top of it.
+ * An append-only log of a zone's acknowledged updates. The zone file is never modified; the journal is replayed over it
+ * at startup.
  *
- * An entry says what its owners have, not what was done to them. So only the last entry of an owner counts, and a journal
- * is compacted by writing each owner once.
+ * An entry holds the resulting RRsets of its owners rather than the operations. Only an owner's last entry matters, so
+ * compaction writes each owner once.
  */
 export class UpdateJournal implements AsyncDisposable {
   readonly #disk: Disk;
@@ -34,7 +34,7 @@ export class UpdateJournal implements AsyncDisposable {
   readonly #head: JournalHead;
   readonly #touched: Set<string>;
   #log: DiskLog;
-  /** Octets that are whole and durable. */
+  /** Total size of the intact, durable records. */
   #octets: number;
   #compactAt: number;
   #hasChanges: boolean;
@@ -60,9 +60,9 @@ export class UpdateJournal implements AsyncDisposable {
   }
 
   /**
-   * Opens the journal of a zone that was just read from its file, and puts what it holds into the zone.
+   * Opens a journal and replays it into a freshly loaded zone.
    *
-   * @throws as `replayJournal`
+   * @throws see `replayJournal`
    */
   static async open(
     runtime: { readonly disk: Disk; readonly clock: Clock; readonly log: Logger },
@@ -88,7 +88,7 @@ export class UpdateJournal implements AsyncDisposable {
       });
     }
     if (!hasChanges) {
-      // It begins anew, on the present content of the zone's file.
+      // Start a new journal based on the current zone file.
       await disk.replace(
         path,
         concatenate([head, ...(seen.length === 0 ? [] : [{ seen }])].map(encodeEntry)),
@@ -101,9 +101,9 @@ export class UpdateJournal implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the change is durable; only then may it be made. When it rejects, nothing of it stays.
+   * Resolves when the change is durable. Apply it to the zone only after that. On failure, the entry is discarded.
    *
-   * @param seen the signed update that makes it
+   * @param seen the outcome of the signed update that caused the change
    */
   async append(
     change: ZoneChange,
@@ -116,15 +116,15 @@ export class UpdateJournal implements AsyncDisposable {
     for (const owner of change.owners.keys()) this.#touched.add(owner);
   }
 
-  /** Keeps what became of a signed update that changed nothing. Resolves when it is durable. */
+  /** Records the outcome of a signed update that changed nothing. Resolves when it is durable. */
   async note(seen: KnownOutcome): Promise<void> {
     await this.#repair();
     await this.#write({ seen: [seen] });
   }
 
   /**
-   * Writes each owner once, when the journal has grown to twice what it was, in slices. The zone must have all that was
-   * appended, and stay as it is meanwhile.
+   * Rewrites the journal with one entry per owner once it has doubled in size, yielding to the event loop. The zone
+   * must contain all appended changes and must not change during the call.
    */
   async compactIfLarge(
     zone: Zone,
@@ -139,12 +139,12 @@ export class UpdateJournal implements AsyncDisposable {
     }
     const content = concatenate(records);
     await this.#log.close();
-    // Whatever happens from here, the next append opens the file again.
+    // The log is closed, so the next append must reopen it even if the rest fails.
     this.#broken = true;
     try {
       await this.#disk.replace(this.#path, content);
     } catch (error) {
-      // The old or the new file is there, and whole.
+      // The replacement is atomic, so either the old or the new file is intact.
       this.#octets = wholeOctetsOf((await this.#disk.read(this.#path)) ?? new Uint8Array());
       throw error;
     }
@@ -168,7 +168,7 @@ export class UpdateJournal implements AsyncDisposable {
     this.#octets += octets.length;
   }
 
-  /** After a failed write nobody knows what is in the file: opened again, it is cut to what is known to be whole. */
+  /** After a failed write the end of the file is undefined. Reopens it and truncates it to the last intact record. */
   async #repair(): Promise<void> {
     if (!this.#broken) return;
     await this.#log.close().catch(() => {});

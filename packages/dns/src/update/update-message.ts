@@ -6,13 +6,13 @@ import { typeSoa } from "../message/type-numbers.ts";
 import { readName } from "../message/wire-name.ts";
 import type { Name } from "../name/name.ts";
 
-/** A record of an UPDATE. Its class says what it means (RFC 2136 §2.4 and §2.5). */
+/** A record in an UPDATE. Its class encodes the operation (RFC 2136 §2.4 and §2.5). */
 export interface UpdateRecord {
   readonly owner: Name;
   readonly type: number;
   readonly class: number;
   readonly ttl: number;
-  /** Names in it written out. */
+  /** With names decompressed. */
   readonly rdata: Uint8Array;
 }
 
@@ -23,10 +23,12 @@ export interface UpdateMessage {
   readonly updates: readonly UpdateRecord[];
 }
 
-/** Classes that are meanings: IN is a value, ANY and NONE are about what there is (RFC 2136 §2.4). */
+/**
+ * The classes that encode operations: IN supplies a value, and ANY and NONE test or delete data (RFC 2136 §2.4, §2.5).
+ */
 export const updateClass = { in: 1, none: 254, any: 255 } as const;
 
-/** Reads an UPDATE; a number is the rcode to answer it with. */
+/** Parses an UPDATE. Returns a response code if it is invalid. */
 export function readUpdate(message: Uint8Array): UpdateMessage | number {
   try {
     const reader = new OctetReader(message);
@@ -35,7 +37,7 @@ export function readUpdate(message: Uint8Array): UpdateMessage | number {
     const prerequisiteCount = reader.uint16();
     const updateCount = reader.uint16();
     reader.take(2);
-    // RFC 2136 §3.1.1: one zone, asked as SOA.
+    // RFC 2136 §3.1.1: the zone section has exactly one entry, of type SOA.
     if (zones !== 1) return rcode.formErr;
     const zone = readName(reader);
     if (reader.uint16() !== typeSoa) return rcode.formErr;
@@ -43,7 +45,7 @@ export function readUpdate(message: Uint8Array): UpdateMessage | number {
     return {
       zone,
       prerequisites: readRecords(reader, prerequisiteCount, [updateClass.any, updateClass.none]),
-      // Here NONE deletes one record, so its data must be that of a record.
+      // In this section, NONE deletes a specific record and so needs valid RDATA.
       updates: readRecords(reader, updateCount, [updateClass.any]),
     };
   } catch {
@@ -51,7 +53,7 @@ export function readUpdate(message: Uint8Array): UpdateMessage | number {
   }
 }
 
-/** @param classesWithoutData whose records may have none, whatever their type */
+/** @param classesWithoutData classes whose records may have empty RDATA, regardless of type */
 function readRecords(
   reader: OctetReader,
   count: number,

@@ -5,17 +5,17 @@ import { equalNames, foldNameText, isAtOrBelow, nameFromText, type Name } from "
 import { updateClass, type UpdateRecord } from "./update-message.ts";
 import type { ZoneDraft } from "./zone-draft.ts";
 
-/** What one key may change in one zone. Nothing is allowed that no rule names. */
+/** Allows a key to change some names and types in a zone, like BIND's `update-policy`. Anything else is denied. */
 export interface UpdateRule {
   /** Name of the TSIG key. */
   readonly key: string;
   /**
-   * `self`: the name that is the key's own. `exact`: the name `name`. `subdomain`: `name` and everything below; without
-   * `name`, the whole zone.
+   * `self` matches the key's own name. `exact` matches `name`. `subdomain` matches `name` and all names below it, or
+   * the whole zone if `name` is absent.
    */
   readonly match: "self" | "exact" | "subdomain";
   readonly name?: string;
-  /** Mnemonics, or `ANY` for all. Absent: all but SOA, NS and what signing makes (RRSIG, NSEC, NSEC3). */
+  /** Type mnemonics, or `ANY` for all types. Default: all except SOA, NS, RRSIG, NSEC and NSEC3. */
   readonly types?: readonly string[];
 }
 
@@ -29,25 +29,25 @@ interface ParsedRule {
 const typeNsec3 = 50;
 const exceptByDefault: ReadonlySet<number> = new Set([typeSoa, typeNs, typeRrsig, typeNsec, typeNsec3]);
 
-/** Who may change what in one zone. */
+/** Authorizes the dynamic updates of one zone. */
 export class UpdatePolicy {
   readonly #rules: readonly ParsedRule[];
 
-  /** @throws DnsError `BadName` or `BadRecord` for a rule that cannot be read */
+  /** @throws DnsError `BadName` or `BadRecord` if a rule is invalid */
   constructor(zone: string, rules: readonly UpdateRule[]) {
     this.#rules = rules.map((rule) => parseRule(zone, rule));
   }
 
-  /** Whether any rule is about the key: a stranger is not even told which prerequisites hold. */
+  /** Whether any rule names the key. Other keys are refused before prerequisites can reveal zone content. */
   knows(key: string): boolean {
     return this.#rules.some((rule) => rule.key === key);
   }
 
-  /** Whether the key may make all the updates. To delete a whole name it must be allowed every type there. */
+  /** Whether the key may make all of the updates. Deleting a name requires permission for every type at that name. */
   allows(key: string, updates: readonly UpdateRecord[], draft: ZoneDraft): boolean {
     return updates.every(({ owner, type, class: meaning }) => {
       if (type !== typeAny || meaning !== updateClass.any) return this.#allowsOne(key, owner, type);
-      // At the apex these stay whatever is deleted, so they need no permission.
+      // Deleting the apex leaves its SOA and NS records, so they need no permission.
       const kept = draft.isApex(owner) ? [typeSoa, typeNs] : [];
       const types = draft.types(owner).filter((present) => !kept.includes(present));
       if (types.length === 0) return this.#rules.some((rule) => rule.key === key && isAbout(rule, owner));

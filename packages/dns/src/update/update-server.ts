@@ -17,29 +17,29 @@ import { readUpdate, type UpdateMessage } from "./update-message.ts";
 import { UpdatePolicy, type UpdateRule } from "./update-policy.ts";
 import { ZoneDraft, type ZoneChange } from "./zone-draft.ts";
 
-/** A zone that takes updates. From `open` on nobody else changes it. */
+/** A zone that accepts dynamic updates. Nothing else may modify it after it is added to the server. */
 export interface UpdatableZone {
-  /** As it was read from its file. */
+  /** The zone as loaded from its file. */
   readonly zone: Zone;
-  /** Where acknowledged updates are kept, a path on the runtime's disk; each zone has its own. */
+  /** Path of the zone's update journal on the runtime's disk. Each zone needs its own. */
   readonly journal: string;
   readonly rules: readonly UpdateRule[];
 }
 
-/** Which zones take updates. */
+/** Options for {@link UpdateServer}. */
 export interface UpdateServerOptions {
   readonly zones: readonly UpdatableZone[];
-  /** Tells served zones that take no updates (REFUSED) from strange ones (NOTAUTH); an `Authority` is one. */
+  /** Distinguishes served zones without updates (REFUSED) from unknown zones (NOTAUTH). `Authority` implements this. */
   readonly authority: { zone(origin: string): unknown };
 }
 
-/** Numbers since the start; they only rise. */
+/** Cumulative counters of dynamic updates. */
 export interface UpdateCounters {
-  /** Updates that changed something and are durable. */
+  /** Updates that changed a zone and were journaled. */
   applied: number;
-  /** Answered NOERROR, as there was nothing to change. */
+  /** Updates that got NOERROR without changing anything. */
   unchanged: number;
-  /** Answered with any other rcode. */
+  /** Updates that got any other response code. */
   refused: number;
 }
 
@@ -48,7 +48,7 @@ interface Target {
   readonly journal: UpdateJournal;
   readonly seen: SeenUpdates;
   policy: UpdatePolicy;
-  /** Updates of one zone are made one after the other. */
+  /** The tail of the queue that serializes this zone's updates. */
   last: Promise<unknown>;
   waiting: number;
 }
@@ -57,7 +57,6 @@ interface PreparedChange extends ZoneChange {
   readonly prepared: PreparedChanges;
 }
 
-/** An update that is to be made. */
 interface SignedUpdate {
   readonly update: UpdateMessage;
   readonly key: string;
@@ -66,9 +65,9 @@ interface SignedUpdate {
   readonly onRefused: NonNullable<VerifiedRequest["onRefused"]>;
 }
 
-/** Updates of one zone that may wait for those before them. */
+/** Limit on queued updates per zone. */
 const waitingMax = 1_000;
-/** More could be too large for any answer. */
+/** A larger NS RRset might not fit in a response. */
 const nameServersMax = 200;
 
 /**
@@ -82,7 +81,7 @@ const nameServersMax = 200;
  */
 export class UpdateServer implements AsyncDisposable {
   readonly counters: UpdateCounters = { applied: 0, unchanged: 0, refused: 0 };
-  /** For the request pipeline. */
+  /** The UPDATE handler to pass to `createRequestPipeline`. */
   readonly handle: RequestHandler;
   readonly #runtime: Runtime;
   readonly #authority: UpdateServerOptions["authority"];
@@ -95,9 +94,9 @@ export class UpdateServer implements AsyncDisposable {
   }
 
   /**
-   * Opens the journals and puts what they hold into the zones.
+   * Opens the journals and replays them into their zones.
    *
-   * @throws DnsError `BadJournal` for one that cannot be used, `BadName` or `BadRecord` for a rule
+   * @throws DnsError `BadJournal` if a journal is unusable, or `BadName` or `BadRecord` if a rule is invalid
    */
   static async open(runtime: Runtime, { zones, authority }: UpdateServerOptions): Promise<UpdateServer> {
     const server = new UpdateServer(runtime, authority);
@@ -111,10 +110,11 @@ export class UpdateServer implements AsyncDisposable {
   }
 
   /**
-   * Takes updates of one more zone, once its journal is put on top of it, which takes turns with other work.
+   * Replays a zone's journal, yielding to the event loop, and then accepts updates for the zone. Rejects with
+   * `signal.reason` when aborted.
    *
-   * @throws DnsError `BadJournal` for one that cannot be used, `BadName` or `BadRecord` for a rule, `BadZone` for a zone with
-   * the signatures of somebody else; the signal's reason
+   * @throws DnsError `BadJournal` if the journal is unusable, `BadName` or `BadRecord` if a rule is invalid, or
+   * `BadZone` if the zone is presigned
    */
   async add({ zone, journal: path, rules }: UpdatableZone, signal?: AbortSignal): Promise<void> {
     if (zone.presigned)
@@ -129,10 +129,11 @@ export class UpdateServer implements AsyncDisposable {
   }
 
   /**
-   * Puts a journal on top of its zone as `add` does, and writes nothing.
+   * Replays a journal into its zone like `add`, but writes nothing to disk. Rejects with `signal.reason` when aborted.
    *
-   * @returns octets of a torn end, which a start would cut off
-   * @throws DnsError `BadJournal`, or the signal's reason
+   * @returns the size of the intact records, and of a torn final write that `add` would truncate
+   *
+   * @throws DnsError `BadJournal`
    */
   static async checkJournal(
     runtime: Pick<Runtime, "disk" | "clock" | "log">,
@@ -141,15 +142,19 @@ export class UpdateServer implements AsyncDisposable {
     return replayJournal(runtime, reading);
   }
 
-  /** @throws DnsError `BadName` or `BadRecord` for a rule that cannot be read */
+  /**
+   * Validates update rules.
+   *
+   * @throws DnsError `BadName` or `BadRecord` if a rule is invalid
+   */
   static checkRules(origin: string, rules: readonly UpdateRule[]): void {
     void new UpdatePolicy(origin, rules);
   }
 
   /**
-   * Goes by other rules from the next update on; a zone that takes none stays so.
+   * Replaces a zone's rules, starting with the next update. Has no effect on a zone that was not added.
    *
-   * @throws DnsError `BadName` or `BadRecord` for a rule; then those before stay
+   * @throws DnsError `BadName` or `BadRecord` if a rule is invalid. The previous rules then stay in effect.
    */
   setRules(origin: string, rules: readonly UpdateRule[]): void {
     const policy = new UpdatePolicy(origin, rules);
@@ -157,7 +162,7 @@ export class UpdateServer implements AsyncDisposable {
     if (target !== undefined) target.policy = policy;
   }
 
-  /** Takes no more updates of a zone; resolves after those that are under way. The journal stays. */
+  /** Stops accepting updates for a zone and waits for those in progress. The journal file is kept. */
   async remove(origin: string): Promise<void> {
     const target = this.#targets.get(origin);
     this.#targets.delete(origin);
@@ -165,7 +170,7 @@ export class UpdateServer implements AsyncDisposable {
     await target?.journal[Symbol.asyncDispose]();
   }
 
-  /** Ends after the updates that are under way. */
+  /** Waits for updates in progress and closes the journals. */
   async [Symbol.asyncDispose](): Promise<void> {
     for (const origin of [...this.#targets.keys()]) await this.remove(origin);
   }
@@ -212,7 +217,7 @@ export class UpdateServer implements AsyncDisposable {
     };
     const { signature } = signed;
     const outcome = signature === undefined ? queue() : target.seen.once(signature, queue);
-    // Compacting is nothing that the sender should wait for. It comes once what was seen knows this outcome, too.
+    // Compact after responding, so that the client does not wait and the replay cache includes this outcome.
     if (isQueued) {
       target.last = outcome.then(
         () => this.#compact(target),
@@ -229,7 +234,7 @@ export class UpdateServer implements AsyncDisposable {
     if (!zone.ready) return rcode.servFail;
     const change = this.#draft(target, signed);
     if (typeof change === "number") {
-      // Sent again at another time, it could do what it did not do now.
+      // Journal outcomes that depend on the zone's state, because a later replay of the update could succeed.
       const isOfNow = change !== rcode.formErr && change !== rcode.notZone;
       if (signature !== undefined && isOfNow) await journal.note(outcomeOf(signature, change));
       return change;
@@ -240,14 +245,14 @@ export class UpdateServer implements AsyncDisposable {
     do {
       serial = wanted !== undefined && isNewerSerial(wanted, zone.serial) ? wanted : nextSerial(zone.serial);
       await journal.append(change, { serial, seen });
-      // Keys may have stepped the serial meanwhile: what is served is what the journal has, so it gets a newer one.
+      // A DNSSEC key change may have incremented the serial during the write. If so, journal a newer serial.
     } while (!isNewerSerial(serial, zone.serial));
     zone.replacePrepared(change.prepared, { ...change.step, serial });
     this.counters.applied++;
     return rcode.noError;
   }
 
-  /** What is to be changed, or the rcode of an update that changes nothing. */
+  /** Returns the change to apply, or the response code if the update changes nothing. */
   #draft({ zone, policy }: Target, { update, key, onRefused }: SignedUpdate): PreparedChange | number {
     const draft = new ZoneDraft(zone);
     const unmet =
@@ -274,7 +279,7 @@ export class UpdateServer implements AsyncDisposable {
     return rcode.refused;
   }
 
-  /** A journal that cannot be compacted is only large: the update is safe. */
+  /** A failed compaction is only logged, because the updates are already durable. */
   async #compact({ journal, zone, seen }: Target): Promise<void> {
     try {
       const slices = new WorkSlices(this.#runtime.clock);

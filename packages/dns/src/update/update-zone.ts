@@ -8,32 +8,33 @@ import { tsigOctets } from "../tsig/tsig-record.ts";
 import { composeUpdate, type UpdateChange, type UpdatePrerequisite } from "./compose-update.ts";
 import { findPrimary } from "./find-primary.ts";
 
-/** A change of somebody else's zone. */
+/** A dynamic update to send to a zone's primary. */
 export interface UpdateZoneOptions {
   readonly zone: string;
-  /** The primaries, asked in this order; or whom to ask for the zone's SOA, whose MNAME is the primary. */
+  /** The primaries to try in order, or the servers to query for the zone's SOA record, whose MNAME is the primary. */
   readonly primary:
     | { readonly servers: readonly Endpoint[] }
     | {
         readonly findAt: readonly Endpoint[];
-        /** Where the primary listens. Default 53. */ readonly port?: number;
+        /** The port of the primary. Default 53. */
+        readonly port?: number;
       };
-  /** Signs the update; then only signed replies are believed. Without it, whoever forges the source forges the reply. */
+  /** TSIG key that signs the update. If set, only signed responses are accepted; otherwise they can be spoofed. */
   readonly key?: TsigKey;
   readonly prerequisites?: readonly UpdatePrerequisite[];
-  /** All in one message, so made all or none, with no moment in between. */
+  /** The changes. They are sent in one message and applied atomically. */
   readonly changes: readonly UpdateChange[];
-  /** For everything, finding the primary included. */
+  /** Total timeout in milliseconds, including the lookup of the primary. */
   readonly deadlineMs: number;
   readonly signal?: AbortSignal;
 }
 
-/** What became of the update. */
+/** The result of a dynamic update. */
 export type UpdateVerdict =
   | { readonly state: "applied"; readonly server: Endpoint }
   /**
-   * A prerequisite does not hold. When `repeated`, an earlier copy of this update may have been made, its reply lost, and
-   * be the very reason: look at the zone before trying otherwise.
+   * A prerequisite failed. If `repeated` is true, the cause may be an earlier transmission of this update whose
+   * response was lost. Check the zone before trying a different update.
    */
   | {
       readonly state: "unmet";
@@ -41,11 +42,11 @@ export type UpdateVerdict =
       readonly server: Endpoint;
       readonly repeated: boolean;
     }
-  /** No server would do it: REFUSED, NOTAUTH, NOTZONE, SERVFAIL ... Names the last of them. */
+  /** No server applied the update, and the last one returned an error such as REFUSED, NOTAUTH, NOTZONE or SERVFAIL. */
   | { readonly state: "refused"; readonly rcode: string; readonly server: Endpoint }
   /**
-   * Replies came that cannot be believed, so the update may have been made or not. `error` is what the last of them claims:
-   * BADKEY, BADSIG and BADTIME are likely true and mean that nothing was changed.
+   * The responses failed TSIG verification, so the update may or may not have been applied. `error` is the unverified
+   * TSIG error of the last response. BADKEY, BADSIG and BADTIME are probably genuine and mean that nothing changed.
    */
   | {
       readonly state: "unproved";
@@ -53,19 +54,19 @@ export type UpdateVerdict =
       readonly error?: string;
       readonly server: Endpoint;
     }
-  /** No reply: the update may have been made or not. */
+  /** No response arrived, so the update may or may not have been applied. */
   | { readonly state: "unreachable"; readonly reason: string };
 
-/** What fits a datagram that every server takes (RFC 2136 §6.2). */
+/** The UDP message size that every server accepts (RFC 2136 §6.2). */
 const datagramOctetsMax = 512;
 const udpWaitsMs = [400, 800];
 const unmetRcodes = ["NXDOMAIN", "NXRRSET", "YXDOMAIN", "YXRRSET"] as const;
 /**
- * Changes a zone by dynamic update (RFC 2136), in one message. Resent over UDP, then over TCP, until it has a reply or the
- * time is over: the changes are such that making them twice is making them once. A server whose clock differs says so,
- * signed, and is asked again by its clock. Rejects with `signal.reason` only.
+ * Sends a dynamic update (RFC 2136) as one message. Retries over UDP and then TCP until a response arrives or the
+ * timeout expires, which is safe because the changes are idempotent. After a signed BADTIME error, retries with the
+ * server's clock offset. Rejects with `signal.reason` when aborted.
  *
- * @throws DnsError `BadName`, `BadRecord` or `TooLarge` for an update that cannot be written
+ * @throws DnsError `BadName`, `BadRecord` or `TooLarge` if the update cannot be encoded
  */
 export async function updateZone(client: DnsClient, options: UpdateZoneOptions): Promise<UpdateVerdict> {
   const { zone, primary, key, prerequisites = [], changes, deadlineMs, signal } = options;

@@ -11,12 +11,12 @@ import { UpdateServer } from "./update-server.ts";
 
 const origin = "warm.invalid";
 const zoneText = "@ 30 SOA ns host 1 7200 1800 86400 30\n@ 30 NS ns\nns 30 A 192.0.2.1\n";
-/** No secret: what it signs goes nowhere. */
+/** Not a secret: the messages that it signs never leave the process. */
 const key = parseTsigKey({ name: "warm", algorithm: "hmac-sha256", secret: "bWVyaWRpYW4gd2FybXMgdXA=" });
 const updatesMax = 800;
 const budgetMs = 400;
 
-/** A disk that is always well and keeps nothing. */
+/** A disk that accepts and discards all writes. */
 const nowhere: Disk = {
   read: async () => undefined,
   replace: async () => {},
@@ -32,10 +32,10 @@ const nowhere: Disk = {
 };
 
 /**
- * Makes signed updates of a zone of its own until V8 has compiled what makes them, in slices, so that the first of real
- * clients do not meet it interpreted, several times slower. No zone, counter, file or log of the server is touched.
+ * Warms up V8's JIT compiler by applying signed updates to a temporary zone, yielding to the event loop. Without this,
+ * the first real updates are several times slower. It does not affect the server's zones, counters, files or logs.
  *
- * @param signal ends it early
+ * @param signal stops the warm-up early
  */
 export async function warmUpUpdates(
   { random, clock, network }: Runtime,

@@ -8,18 +8,18 @@ import { rdataKey } from "../zone/wire-set.ts";
 import type { Zone, ZoneStep } from "../zone/zone.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
 
-/** What a draft needs of a zone. */
+/** The parts of a zone that a draft reads. */
 export type DraftedZone = Pick<Zone, "origin" | "soa" | "recordSetsOf" | "apexExtraTypes">;
 
-/** What a zone is to become. */
+/** The changes to apply to a zone. */
 export interface ZoneChange {
-  /** Everything that each touched owner is to have, SOA, NS and what signing made of the apex excepted. */
+  /** The complete new RRsets of each changed owner, excluding the apex's SOA, NS and DNSSEC key RRsets. */
   readonly owners: ReadonlyMap<string, readonly RecordSet[]>;
-  /** SOA fields and NS set of the apex, where they change, and the serial that a new SOA brought. */
+  /** The changed SOA fields and apex NS RRset, and the serial if the update supplied a new SOA. */
   readonly step: ZoneStep;
 }
 
-/** One set as it is being changed: records by what they are compared with. */
+/** An RRset being edited. `records` is keyed by `rdataKey`. */
 interface DraftSet {
   readonly type: number;
   readonly before: RecordSet | undefined;
@@ -34,8 +34,8 @@ interface DraftOwner {
 }
 
 /**
- * The names of a zone that an update touches, as they become step by step. Only those names are read, so a change costs
- * the same in a zone of ten and of a million names; nothing in the zone changes until `changes` is applied to it.
+ * A copy-on-write view of the names that an update touches. Only those names are read, so the cost does not depend on
+ * the size of the zone. The zone is unchanged until the caller applies the result of `changes`.
  */
 export class ZoneDraft {
   readonly #zone: DraftedZone;
@@ -52,19 +52,19 @@ export class ZoneDraft {
     return equalNames(owner, this.#origin);
   }
 
-  /** The types that a name has data of. */
+  /** Returns the types that have records at a name. */
   types(owner: Name): number[] {
     const { sets } = this.#owner(owner);
     return [...sets.values()].filter((set) => set.records.size > 0).map((set) => set.type);
   }
 
-  /** The records of a set, as keys that are equal where the records are; `undefined` where there are none. */
+  /** Returns the `rdataKey` of each record in an RRset, or `undefined` if it is empty. */
   keys(owner: Name, type: number): ReadonlySet<string> | undefined {
     const set = this.#owner(owner).sets.get(type);
     return set === undefined || set.records.size === 0 ? undefined : new Set(set.records.keys());
   }
 
-  /** Adds a record, or gives it and its set another TTL (RFC 2181 §5.2). */
+  /** Adds a record if it is new, and sets the TTL of its whole RRset (RFC 2181 §5.2). */
   add(
     owner: Name,
     record: { readonly type: number; readonly ttl: number; readonly rdata: Uint8Array },
@@ -86,7 +86,7 @@ export class ZoneDraft {
     set.changed = true;
   }
 
-  /** Takes one record out, whatever its TTL; false where there is none. */
+  /** Removes a record regardless of its TTL. Returns false if it does not exist. */
   remove(owner: Name, type: number, rdata: Uint8Array): boolean {
     const set = this.#owner(owner).sets.get(type);
     if (set?.records.delete(rdataKey(type, rdata)) !== true) return false;
@@ -94,7 +94,6 @@ export class ZoneDraft {
     return true;
   }
 
-  /** Takes a whole set out. */
   removeSet(owner: Name, type: number): void {
     const set = this.#owner(owner).sets.get(type);
     if (set === undefined) return;
@@ -107,7 +106,7 @@ export class ZoneDraft {
     if (isNewerSerial(soa.serial, (this.#soa ?? this.#zone.soa).serial)) this.#soa = soa;
   }
 
-  /** What differs from the zone, or `undefined`. */
+  /** Returns the differences from the zone, or `undefined` if there are none. */
   changes(): ZoneChange | undefined {
     const owners = new Map<string, readonly RecordSet[]>();
     const extra = this.#zone.apexExtraTypes;
@@ -178,7 +177,7 @@ function toRecordSet(owner: string, set: DraftSet): RecordSet[] {
   ];
 }
 
-/** A policy that names records cannot stay when they change; then, as in a zone file, addresses rotate. */
+/** Drops a policy that refers to specific records. Address records then rotate, as in a zone file. */
 function policyOf({ before, type }: DraftSet): AnswerPolicy | undefined {
   const policy = before?.policy;
   if (policy?.kind === "fixed" || policy?.kind === "rotate") return policy;
