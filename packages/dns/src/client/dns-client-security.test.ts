@@ -63,7 +63,7 @@ interface TcpCounts {
   ended: number;
 }
 
-/** Answers the questions of each connection. */
+/** Serves queries over TCP and counts the connections. */
 async function serveTcp(
   { network }: Runtime,
   reply: Reply,
@@ -101,7 +101,7 @@ const ednsWith = (cookie: Uint8Array): Message["edns"] => ({
 });
 const serverCookie = new Uint8Array(16).fill(9);
 
-test("each server is asked with a cookie from the first question on, and with its own part once it gave one", async () => {
+test("every query has a client cookie, and the server cookie once it is known", async () => {
   const { server, ask } = world();
   const seen: Uint8Array[] = [];
   await serveUdp(server.runtime, (question) => {
@@ -122,7 +122,7 @@ test("each server is asked with a cookie from the first question on, and with it
   assert.deepEqual(seen[1]!.slice(8), serverCookie);
 });
 
-test("a reply with somebody else's cookie is ignored while the right one is waited for", async () => {
+test("a response with the wrong client cookie is ignored", async () => {
   const { server, ask } = world();
   const socket = await server.runtime.network.bindUdp({
     ...at(2),
@@ -147,7 +147,7 @@ test("a reply with somebody else's cookie is ignored while the right one is wait
   assert.equal(verdict.records[0]?.data, "192.0.2.1");
 });
 
-test("a reply without the cookie that the server gave before is asked for again over TCP", async () => {
+test("a response that lacks the expected server cookie is retried over TCP", async () => {
   const { server, ask } = world();
   let forged = false;
   await serveUdp(server.runtime, (question) =>
@@ -166,7 +166,7 @@ test("a reply without the cookie that the server gave before is asked for again 
   assert.equal(await first(), "192.0.2.1");
   forged = true;
   assert.equal(await first(), "the response had no server cookie, and the retry over TCP failed");
-  // Nobody keeps asking a server in vain that gives cookies no longer.
+  // The cookie is now forgotten, in case the server has disabled cookies.
   assert.equal(await first(), "192.0.2.66");
   forged = false;
   assert.equal(await first(), "192.0.2.1");
@@ -178,7 +178,7 @@ test("a reply without the cookie that the server gave before is asked for again 
 
 const plain: Edns = { payloadSize: 1232, version: 0, dnssecOk: false, options: [] };
 
-test("BADCOOKIE is asked again with the cookie that came, and then over TCP", async () => {
+test("BADCOOKIE is retried with the new cookie, and then over TCP", async () => {
   for (const stubborn of [false, true]) {
     const { server, ask } = world();
     let asked = 0;
@@ -196,7 +196,7 @@ test("BADCOOKIE is asked again with the cookie that came, and then over TCP", as
   }
 });
 
-test("D21: all twelve bits of the rcode count", async () => {
+test("D21: the extended response code is read from the OPT record", async () => {
   const { server, ask } = world();
   await serveUdp(server.runtime, (question) =>
     replyTo(question, {
@@ -208,11 +208,11 @@ test("D21: all twelve bits of the rcode count", async () => {
   assert.deepEqual(await ask(), { state: "refused", rcode: "BADVERS", server: at(2) });
 });
 
-test("E23: a reply that is malformed inside is no reply", async () => {
+test("E23: a response with malformed RDATA is ignored", async () => {
   const { server, ask } = world();
   await serveUdp(server.runtime, (question) => {
     const reply = replyTo(question, { answers: [{ ...address, type: "TXT", data: '"ab"' }] });
-    // The text says that it has 255 octets, and its record has three.
+    // Claim a string of 255 octets in RDATA of only three.
     reply[reply.length - 3] = 255;
     return reply;
   });
@@ -222,7 +222,7 @@ test("E23: a reply that is malformed inside is no reply", async () => {
   });
 });
 
-test("a signed question believes signed replies only", async () => {
+test("a signed query accepts only signed responses", async () => {
   const { server, ask } = world();
   const keyring = new TsigKeyring([key]);
   let lie = false;
@@ -241,7 +241,7 @@ test("a signed question believes signed replies only", async () => {
   });
 });
 
-test("a client whose clock is off asks again by the server's", async () => {
+test("after BADTIME, the client retries with the server's clock offset", async () => {
   const { sim, server, ask } = world();
   server.skewMs = 3_600_000;
   const keyring = new TsigKeyring([key]);
@@ -279,7 +279,7 @@ test("NOTIFY is signed, and acknowledged only by a signed reply", async () => {
   assert.equal(seen, 3);
 });
 
-test("many questions over TCP share one connection, which is closed when it is silent", async () => {
+test("TCP queries share one connection, which closes when idle", async () => {
   const { sim, server, client } = world();
   const tcp = await serveTcp(server.runtime, (question) =>
     replyTo(question, { answers: [{ ...address, name: question.questions[0]!.name }] }),
@@ -303,7 +303,7 @@ test("many questions over TCP share one connection, which is closed when it is s
   assert.deepEqual(tcp, { opened: 1, ended: 1 });
 });
 
-test("a question over TLS is padded to 128 octets", async () => {
+test("a query over TLS is padded to 128 octets", async () => {
   const { server, ask } = world();
   const lengths: number[] = [];
   await serveTcp(server.runtime, (question, raw) => {
@@ -315,7 +315,7 @@ test("a question over TLS is padded to 128 octets", async () => {
   assert.deepEqual(new Set(lengths), new Set([128]));
 });
 
-test("replies over one connection may come in any order", async () => {
+test("pipelined responses may arrive in any order", async () => {
   const { sim, server, client } = world();
   const held: { connection: TcpConnection; octets: Uint8Array }[] = [];
   await server.runtime.network.listenTcp({
@@ -348,7 +348,7 @@ test("replies over one connection may come in any order", async () => {
   );
 });
 
-test("a connection that the server closed between two questions is opened again", async () => {
+test("the client reconnects after the server closes the connection", async () => {
   const { sim, server, ask } = world();
   const open: TcpConnection[] = [];
   const tcp = await serveTcp(
@@ -364,7 +364,7 @@ test("a connection that the server closed between two questions is opened again"
   assert.equal(tcp.opened, 3);
 });
 
-test("a connection that opens when nobody waits for it any more is closed, too", async () => {
+test("a connection that opens after its query timed out is closed", async () => {
   const { sim, server, ask } = world();
   const counts = await serveTcp(server.runtime, (question) => replyTo(question, { answers: [address] }));
   sim.setLink("client", "server", { delayMs: { min: 1_000, max: 1_000 } });
@@ -373,13 +373,13 @@ test("a connection that opens when nobody waits for it any more is closed, too",
   assert.deepEqual(counts, { opened: 1, ended: 1 });
 });
 
-test("a server without TCP is asked again at a pace until the deadline", async () => {
+test("a server without TCP is retried with backoff until the deadline", async () => {
   const { sim, ask } = world();
   assert.equal((await ask({ transport: "tcp", deadlineMs: 1_500 })).state, "unreachable");
   assert.ok(sim.nowMs >= 1_499 && sim.nowMs < 1_600, `${sim.nowMs}`);
 });
 
-test("a closed client breaks what is on its way", async () => {
+test("closing the client fails queries in flight", async () => {
   const { sim, server, client } = world();
   await serveTcp(server.runtime, () => undefined);
   const asked = client.query({

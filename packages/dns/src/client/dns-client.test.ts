@@ -16,7 +16,7 @@ const at = (address: string): { address: string; port: number } => ({ address, p
 interface World {
   readonly sim: Simulation;
   readonly client: DnsClient;
-  /** A node with this last octet whose UDP answers come from a function. */
+  /** Adds a server at 10.0.0.`octet` that answers UDP queries with a function. */
   readonly answering: (
     octet: number,
     answer: (question: Message) => Partial<Message> | undefined,
@@ -80,7 +80,7 @@ async function authority(sim: Simulation, octet: number): Promise<{ node: SimNod
   return { node, authority: served };
 }
 
-test("data, no data and no such name are told apart, with AA and the server that said so", async () => {
+test("results distinguish data, NODATA, NXDOMAIN and referrals, and include AA and the server", async () => {
   const { sim, ask } = world();
   await authority(sim, 2);
   const data = await ask([2]);
@@ -117,7 +117,7 @@ for (const [rcode, name] of [
   [5, "REFUSED"],
   [9, "NOTAUTH"],
 ] as const) {
-  test(`${name} is refused, at once`, async () => {
+  test(`${name} is reported as refused immediately`, async () => {
     const { sim, ask, answering } = world();
     await answering(2, (question) => ({
       rcode,
@@ -128,7 +128,7 @@ for (const [rcode, name] of [
   });
 }
 
-test("a server that refuses is passed over for the next", async () => {
+test("the next server is tried after an error response", async () => {
   const { ask, answering } = world();
   await answering(2, () => ({ rcode: 5 }));
   await answering(3, () => ({ answers: [address] }));
@@ -137,7 +137,7 @@ test("a server that refuses is passed over for the next", async () => {
   assert.equal(verdict.server.address, "10.0.0.3");
 });
 
-test("a silent server costs one try and not the deadline", async () => {
+test("an unresponsive server delays the query by only one attempt", async () => {
   const { sim, ask, answering } = world();
   await answering(2, () => undefined);
   await answering(3, () => ({ answers: [address] }));
@@ -145,7 +145,7 @@ test("a silent server costs one try and not the deadline", async () => {
   assert.ok(sim.nowMs < 500, `${sim.nowMs}`);
 });
 
-test("silence everywhere is unreachable, at the deadline", async () => {
+test("the result is unreachable at the deadline if no server responds", async () => {
   const { sim, ask } = world();
   assert.deepEqual(await ask([8, 9], { deadlineMs: 700 }), {
     state: "unreachable",
@@ -155,21 +155,21 @@ test("silence everywhere is unreachable, at the deadline", async () => {
   assert.equal((await ask([])).state, "unreachable");
 });
 
-test("a lost packet is repeated within the deadline", async () => {
+test("a lost query is retransmitted", async () => {
   const { ask, answering } = world();
   let seen = 0;
   await answering(2, () => (++seen < 3 ? undefined : { answers: [address] }));
   assert.equal((await ask([2])).state, "answered");
 });
 
-test("a reply slower than one try still counts", async () => {
+test("a response that arrives after its attempt timed out is accepted", async () => {
   const { sim, ask, answering } = world();
   await answering(2, () => ({ answers: [address] }));
   sim.setLink("client", "server2", { delayMs: { min: 450, max: 460 } });
   assert.equal((await ask([2])).state, "answered");
 });
 
-test("an old server that rejects EDNS is asked again without, and remembered", async () => {
+test("a server that rejects EDNS is queried without it from then on", async () => {
   const { ask, answering } = world();
   const withEdns: boolean[] = [];
   await answering(2, (question) => {
@@ -181,7 +181,7 @@ test("an old server that rejects EDNS is asked again without, and remembered", a
   assert.deepEqual(withEdns, [true, false, false]);
 });
 
-test("C11: a truncated answer is fetched over TCP; what came with TC is not used", async () => {
+test("C11: a truncated response is discarded and retried over TCP", async () => {
   const { sim, ask } = world();
   await authority(sim, 2);
   const verdict = await ask([2], { name: "many.p.test" });
@@ -189,7 +189,7 @@ test("C11: a truncated answer is fetched over TCP; what came with TC is not used
   assert.equal(verdict.records.length, 100);
 });
 
-test("F16: a truncated answer without TCP is unreachable", async () => {
+test("F16: the result is unreachable if the TCP retry after truncation fails", async () => {
   const { ask, answering } = world();
   await answering(2, () => ({ truncated: true, answers: [address] }));
   const verdict = await ask([2]);
@@ -199,7 +199,7 @@ test("F16: a truncated answer without TCP is unreachable", async () => {
   });
 });
 
-test("F14, F15: replies with another id, question, opcode or QR=0 are ignored while the right one is waited for", async () => {
+test("F14, F15: responses with the wrong ID, question, opcode or QR bit are ignored", async () => {
   const { sim, ask } = world();
   const node = sim.node({ name: "server2", addresses: ["10.0.0.2"] });
   const socket = await node.runtime.network.bindUdp({
@@ -247,7 +247,7 @@ test("a reply from another address is ignored", async () => {
   assert.equal((await ask([2], { deadlineMs: 500 })).state, "unreachable");
 });
 
-test("with random case, a reply in another case is ignored and one in the same is taken", async () => {
+test("with randomCase, only a response that preserves the case is accepted", async () => {
   const folding = world({ randomCase: true });
   await folding.answering(2, (question) => ({
     questions: question.questions.map((q) => ({ ...q, name: q.name.toLowerCase() })),
@@ -259,7 +259,7 @@ test("with random case, a reply in another case is ignored and one in the same i
   assert.equal((await keeping.ask([2])).state, "answered");
 });
 
-test("E22: a CNAME that leads out of the reply is followed at the same servers; a loop ends", async () => {
+test("E22: an unresolved CNAME is followed at the same servers, and a loop terminates", async () => {
   const { ask, answering } = world();
   const alias = (name: string, data: string): typeof address => ({ ...address, name, type: "CNAME", data });
   await answering(2, ({ questions }) => {
@@ -284,7 +284,7 @@ test("E22: a CNAME that leads out of the reply is followed at the same servers; 
   assert.ok(loop.state === "answered" && loop.outcome === "nodata");
 });
 
-test("an empty NOERROR counts as no data, SOA or not", async () => {
+test("an empty NOERROR response is NODATA, with or without an SOA record", async () => {
   const { ask, answering } = world();
   await answering(2, () => ({}));
   await answering(3, () => ({ authority: [soa] }));
@@ -294,7 +294,7 @@ test("an empty NOERROR counts as no data, SOA or not", async () => {
   }
 });
 
-test("a thousand questions at once share four sockets", async () => {
+test("1,000 concurrent queries are all answered", async () => {
   const { sim, client } = world();
   await authority(sim, 2);
   const questions = Array.from({ length: 1_000 }, () =>
@@ -304,7 +304,7 @@ test("a thousand questions at once share four sockets", async () => {
   assert.ok(verdicts.every((verdict) => verdict.state === "answered"));
 });
 
-test("an abort ends the question with its reason", async () => {
+test("an aborted query rejects with the signal's reason", async () => {
   const { sim, client } = world();
   const stop = new AbortController();
   const asked = client.query({
@@ -372,7 +372,7 @@ test("NOTIFY is acknowledged and reported with serial and MNAME, for zones that 
   );
 });
 
-test("NOTIFY is repeated when lost, and given up after half a minute", async () => {
+test("a lost NOTIFY is retried for about 30 seconds", async () => {
   const { sim, client, answering } = world();
   let seen = 0;
   await answering(2, () => (++seen < 5 ? undefined : {}));
@@ -391,7 +391,7 @@ for (const [address, octets] of [
   ["192.0.2.77", [0, 1, 32, 0, 192, 0, 2, 77]],
   ["2001:db8::7", [0, 2, 128, 0, 0x20, 1, 0xd, 0xb8, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7]],
 ] as const)
-  test(`O-03: a question can be asked for a client, ${address}`, async () => {
+  test(`O-03: clientAddress ${address} is sent as a client subnet`, async () => {
     const { answering, ask } = world();
     const seen: (readonly number[])[] = [];
     await answering(2, ({ edns }) => {

@@ -19,7 +19,7 @@ function signedAuthority(texts: readonly string[] = [zoneText]): Authority {
   return authority;
 }
 
-/** Records by section, signatures as `RRSIG(type)`, addresses and texts left out. */
+/** Summarizes a response by section. Signatures appear as `RRSIG(type)`, and only NSEC data is shown. */
 function outline(message: Message): string {
   const section = (title: string, records: Message["answers"]): string =>
     records.length === 0
@@ -49,7 +49,7 @@ const cases: readonly (readonly [title: string, asked: readonly [string, string]
     "NOERROR aa an: www.p.test A, www.p.test A, www.p.test RRSIG(A)",
   ],
   [
-    "a wildcard's answer, as the name that was asked for",
+    "a wildcard answer is signed as the queried name",
     ["a.b.wild.p.test", "A"],
     "NOERROR aa an: a.b.wild.p.test A, a.b.wild.p.test RRSIG(A)",
   ],
@@ -75,7 +75,7 @@ const cases: readonly (readonly [title: string, asked: readonly [string, string]
     `NOERROR aa ns: ${soa}, a.b.nx.p.test NSEC \\000.a.b.nx.p.test. RRSIG NSEC NXNAME, a.b.nx.p.test RRSIG(NSEC)`,
   ],
   [
-    "a name that no wildcard may stand in for",
+    "a name that is excluded from wildcard matching",
     ["localtargets-a.wild.p.test", "A"],
     `NOERROR aa ns: ${soa}, localtargets-a.wild.p.test NSEC \\000.localtargets-a.wild.p.test. RRSIG NSEC NXNAME, localtargets-a.wild.p.test RRSIG(NSEC)`,
   ],
@@ -95,7 +95,7 @@ const cases: readonly (readonly [title: string, asked: readonly [string, string]
     "NOERROR aa an: alias2.p.test CNAME, alias.p.test CNAME, www.p.test AAAA, alias2.p.test RRSIG(CNAME), alias.p.test RRSIG(CNAME), www.p.test RRSIG(AAAA)",
   ],
   [
-    "a chain to nothing",
+    "a chain to a nonexistent name",
     ["dangling.p.test", "A"],
     `NOERROR aa an: dangling.p.test CNAME, dangling.p.test RRSIG(CNAME) ns: ${soa}, nope.p.test NSEC \\000.nope.p.test. RRSIG NSEC NXNAME, nope.p.test RRSIG(NSEC)`,
   ],
@@ -105,12 +105,12 @@ const cases: readonly (readonly [title: string, asked: readonly [string, string]
     `NOERROR aa an: alias.p.test CNAME, alias.p.test RRSIG(CNAME) ns: ${soa}, www.p.test NSEC \\000.www.p.test. A AAAA RRSIG NSEC, www.p.test RRSIG(NSEC)`,
   ],
   [
-    "a chain that leads away",
+    "a chain that leaves the zone",
     ["ext.p.test", "A"],
     "NOERROR aa an: ext.p.test CNAME, ext.p.test RRSIG(CNAME)",
   ],
   [
-    "a DNAME, but not the CNAME made from it",
+    "a DNAME, but not its synthesized CNAME",
     ["a.dn.p.test", "A"],
     "NOERROR aa an: dn.p.test DNAME, a.dn.p.test CNAME, a.target.p.test A, dn.p.test RRSIG(DNAME), a.target.p.test RRSIG(A)",
   ],
@@ -120,12 +120,12 @@ const cases: readonly (readonly [title: string, asked: readonly [string, string]
     "NOERROR aa an: dnloop.p.test DNAME, a.dnloop.p.test CNAME, dnloop.p.test RRSIG(DNAME)",
   ],
   [
-    "a DNAME to nothing",
+    "a DNAME to a nonexistent name",
     ["b.dn.p.test", "A"],
     `NOERROR aa an: dn.p.test DNAME, b.dn.p.test CNAME, dn.p.test RRSIG(DNAME) ns: ${soa}, b.target.p.test NSEC \\000.b.target.p.test. RRSIG NSEC NXNAME, b.target.p.test RRSIG(NSEC)`,
   ],
   [
-    "addresses that come along",
+    "additional address records",
     ["mail.p.test", "MX"],
     "NOERROR aa an: mail.p.test MX, mail.p.test RRSIG(MX) ar: www.p.test A, www.p.test A, www.p.test AAAA, www.p.test RRSIG(A), www.p.test RRSIG(AAAA)",
   ],
@@ -163,7 +163,7 @@ const cases: readonly (readonly [title: string, asked: readonly [string, string]
   ["CDS", ["p.test", "CDS"], "NOERROR aa an: p.test CDS, p.test RRSIG(CDS)"],
   ["CDNSKEY", ["p.test", "CDNSKEY"], "NOERROR aa an: p.test CDNSKEY, p.test RRSIG(CDNSKEY)"],
   [
-    "NSEC3PARAM, which compact denial has not",
+    "NSEC3PARAM does not exist with compact denial",
     ["p.test", "NSEC3PARAM"],
     `NOERROR aa ns: ${soa}, p.test NSEC \\000.p.test. NS SOA RRSIG NSEC DNSKEY CDS CDNSKEY, p.test RRSIG(NSEC)`,
   ],
@@ -172,7 +172,7 @@ const cases: readonly (readonly [title: string, asked: readonly [string, string]
     ["www.p.test", "NSEC"],
     "NOERROR aa an: www.p.test NSEC \\000.www.p.test. A AAAA RRSIG NSEC, www.p.test RRSIG(NSEC)",
   ],
-  ["RRSIG: that of NSEC is enough", ["www.p.test", "RRSIG"], "NOERROR aa an: www.p.test RRSIG(NSEC)"],
+  ["an RRSIG query returns only the signature of NSEC", ["www.p.test", "RRSIG"], "NOERROR aa an: www.p.test RRSIG(NSEC)"],
   [
     "NSEC of a missing name",
     ["nx.p.test", "NSEC"],
@@ -192,7 +192,7 @@ for (const [title, asked, expected] of cases) {
   });
 }
 
-test("without DO answers are as if the zone were not signed, and NXDOMAIN is NXDOMAIN", () => {
+test("without DO, responses are unsigned and NXDOMAIN is preserved", () => {
   const authority = signedAuthority();
   assert.match(
     describe(exchange(authority, question("nx.p.test", "A", { edns: true }))),
@@ -204,7 +204,7 @@ test("without DO answers are as if the zone were not signed, and NXDOMAIN is NXD
   );
 });
 
-test("the CO flag keeps NXDOMAIN and comes back, but not from an unsigned zone", () => {
+test("the CO flag preserves NXDOMAIN and is echoed only by a signed zone", () => {
   const authority = signedAuthority([zoneText, zoneText.replaceAll("p.test", "u.test")]);
   const signed = askSigned(authority, ["nx.p.test", "A"], { compactOk: true });
   assert.match(outline(signed), /^NXDOMAIN aa ns: p\.test SOA, .* NXNAME, nx\.p\.test RRSIG\(NSEC\)$/);
@@ -214,7 +214,7 @@ test("the CO flag keeps NXDOMAIN and comes back, but not from an unsigned zone",
   assert.equal(unsigned.octets[unsigned.octets.length - 4]! & 0xc0, 0x80);
 });
 
-test("TTLs: a signature has its set's, and NSEC the lesser of the SOA's and its minimum", () => {
+test("an RRSIG has the TTL of its RRset, and NSEC has the negative TTL", () => {
   const authority = signedAuthority();
   const { answers } = askSigned(authority, ["www.p.test", "AAAA"]);
   assert.deepEqual(
@@ -234,7 +234,7 @@ test("TTLs: a signature has its set's, and NSEC the lesser of the SOA's and its 
   );
 });
 
-test("labels: all of an expanded name, and not the asterisk of a wildcard", () => {
+test("the RRSIG Labels field counts an expanded name in full and excludes a literal wildcard label", () => {
   const authority = signedAuthority();
   const labels = (name: string): string =>
     askSigned(authority, [name, "A"]).answers.at(-1)!.data.split(" ")[2]!;
@@ -242,7 +242,7 @@ test("labels: all of an expanded name, and not the asterisk of a wildcard", () =
   assert.equal(labels("*.wild.p.test"), "3");
 });
 
-test("each zone of a chain signs its own, and an unsigned one nothing", () => {
+test("each RRset in a CNAME chain is signed by its own zone, if that zone is signed", () => {
   const other =
     "$ORIGIN q.test.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.1\nto CNAME www.p.test.\nout CNAME nx.r.test.\n";
   const unsigned = "$ORIGIN r.test.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nto CNAME nx.q.test.\n";
@@ -263,7 +263,7 @@ test("each zone of a chain signs its own, and an unsigned one nothing", () => {
   );
 });
 
-test("a zone below a signed zone on the same server: DS comes from the parent", () => {
+test("the parent zone signs DS when the server also has the child zone", () => {
   const child = "$ORIGIN signed.p.test.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 192.0.2.55\n";
   const authority = authorityOf([zoneText, child]);
   signZones(authority, ["p.test", "signed.p.test"]);
@@ -275,7 +275,7 @@ test("a zone below a signed zone on the same server: DS comes from the parent", 
   assert.equal(signerOf("DNSKEY"), "signed.p.test.");
 });
 
-test("what does not fit with its signatures is truncated, and addresses that came along are left out", () => {
+test("an oversized signed response drops additional records or is truncated", () => {
   const authority = signedAuthority();
   assert.equal(
     outline(askSigned(authority, ["www.p.test", "A"], { payloadSize: 512 })),
@@ -295,18 +295,18 @@ test("what does not fit with its signatures is truncated, and addresses that cam
   assert.equal(outline(lean).replace(/ ar:.*/, ""), "NOERROR aa an: mail.p.test MX, mail.p.test RRSIG(MX)");
 });
 
-test("names of 253 to 255 octets are denied, too", () => {
+test("nonexistent names of up to 255 octets get an NSEC record", () => {
   const authority = signedAuthority();
   const label = (octets: number): string => "a".repeat(octets);
   for (const octets of [251, 252, 253, 254, 255]) {
-    // `p.test` and the root take 8 octets, three labels 64 each, and the first what is left.
+    // `p.test` and the root take 8 octets, and three labels take 64 each. The first label gets the rest.
     const name = `${label(octets - 8 - 192 - 1)}.${label(63)}.${label(63)}.${label(63)}.p.test`;
     const nsec = askSigned(authority, [name, "A"]).authority.find(({ type }) => type === "NSEC");
     assert.equal(nsec?.name, name);
   }
 });
 
-test("however a set is turned, it is one signature; a weighted set has one for each group", () => {
+test("all rotations of an RRset share one signature, and each weighted group has its own", () => {
   const authority = authorityOf([zoneText]);
   const zone = authority.zone("p.test")!;
   const weighted = {
@@ -350,7 +350,7 @@ test("however a set is turned, it is one signature; a weighted set has one for e
   assert.ok(answers.counters.made <= 3);
 });
 
-test("a set with another TTL or content is signed anew, and one in other case is not", () => {
+test("an RRset is re-signed when its TTL or data changes, but not for a query in another case", () => {
   const authority = authorityOf([zoneText]);
   const { answers } = signZones(authority, ["p.test"]);
   const put = (ttl: number, data: string): void =>
@@ -372,7 +372,7 @@ test("a set with another TTL or content is signed anew, and one in other case is
   assert.equal(answers.counters.made, 3);
 });
 
-test("signatures are backdated, hold for days, and are made again at half their life", () => {
+test("signatures are backdated, valid for days, and renewed halfway to expiration", () => {
   const clock = new SetClock();
   const authority = authorityOf([zoneText], { clock });
   const { answers } = signZones(authority, ["p.test"], { clock, lifetimeSeconds: 5 * 86_400 });
@@ -390,11 +390,11 @@ test("signatures are backdated, hold for days, and are made again at half their 
   clock.advance(86_400);
   assert.equal(times()[1], clock.now() / 1000 - 3_600);
   clock.advance(-3 * 86_400);
-  assert.equal(times()[1], start - 3_600, "a wall clock that went back gets signatures that hold then");
+  assert.equal(times()[1], start - 3_600, "signatures are renewed when the wall clock is set back");
   assert.equal(answers.counters.made, 3);
 });
 
-test("a flood of names costs a bounded number of signatures, and is told to come over TCP", () => {
+test("a random subdomain flood is rate limited with truncated responses", () => {
   const clock = new SetClock();
   const authority = authorityOf([zoneText], { clock });
   const { answers } = signZones(authority, ["p.test"], { clock, signaturesPerSecond: 20 });
@@ -408,9 +408,9 @@ test("a flood of names costs a bounded number of signatures, and is told to come
   assert.match(
     outline(askSigned(authority, ["www.p.test", "A"])),
     /RRSIG\(A\)$/,
-    "what exists has a budget of its own",
+    "existing names have a separate rate limit",
   );
-  assert.match(outline(askSigned(authority, ["f1.p.test", "A"])), /NXNAME/, "what was signed costs nothing");
+  assert.match(outline(askSigned(authority, ["f1.p.test", "A"])), /NXNAME/, "cached signatures are not rate limited");
   assert.match(
     outline(askSigned(authority, ["f40.p.test", "A"], { client: { transport: "tcp" } })),
     /NXNAME/,
@@ -420,7 +420,7 @@ test("a flood of names costs a bounded number of signatures, and is told to come
   assert.equal(flood(100).filter((text) => text.includes("NSEC")).length, 10);
 });
 
-test("over TCP, what may not be signed is SERVFAIL, never unsigned", () => {
+test("a rate-limited response over TCP is SERVFAIL, never unsigned", () => {
   const clock = new SetClock();
   const authority = authorityOf([zoneText], { clock });
   signZones(authority, ["p.test"], { clock, signaturesPerSecond: 4 });
@@ -433,7 +433,7 @@ test("over TCP, what may not be signed is SERVFAIL, never unsigned", () => {
   );
 });
 
-test("the octets of kept signatures are bounded under a flood", () => {
+test("the signature cache stays within its size limit under a flood", () => {
   const clock = new SetClock();
   const authority = authorityOf([zoneText], { clock });
   const { answers } = signZones(authority, ["p.test"], {
@@ -446,11 +446,11 @@ test("the octets of kept signatures are bounded under a flood", () => {
     askSigned(authority, ["www.p.test", "AAAA"]);
   }
   assert.ok(answers.cacheOctets <= 64_000 + 1_000, `${answers.cacheOctets}`);
-  // SOA and the address set are asked for all the time and stay.
+  // The SOA and AAAA RRsets are used constantly, so they are never evicted.
   assert.equal(answers.counters.made, 502);
 });
 
-test("AD and CD are never set, and RD comes back as asked (RFC 4035 §3.1.6)", () => {
+test("AD and CD are never set, and RD is echoed (RFC 4035 §3.1.6)", () => {
   const octets = exchange(
     signedAuthority(),
     question("www.p.test", "A", {

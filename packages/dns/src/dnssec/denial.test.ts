@@ -5,7 +5,7 @@ import { typeNsec } from "../message/type-numbers.ts";
 import { nameFromText, type Name } from "../name/name.ts";
 import { composeNsec, successorName } from "./denial.ts";
 
-/** A name of exactly so many octets, whose first label has `first` of them. */
+/** Builds a name of exactly `octets` octets whose first label is `first`. */
 function longName(octets: number, first: Uint8Array): Name {
   const rest: number[] = [];
   let left = octets - first.length - 2;
@@ -17,7 +17,7 @@ function longName(octets: number, first: Uint8Array): Name {
   return Uint8Array.of(first.length, ...first, ...rest, 0);
 }
 
-/** Labels from the right, compared as octets: RFC 4034 §6.1. */
+/** Compares names in canonical order (RFC 4034 §6.1). */
 function compareNames(left: Name, right: Name): number {
   const labels = (name: Name): Uint8Array[] => {
     const found: Uint8Array[] = [];
@@ -56,15 +56,15 @@ for (const [what, name, expected] of [
     longName(254, Uint8Array.of(0x62)),
     longName(255, Uint8Array.of(0x62, 0)),
   ],
-  ["255 octets have none", longName(255, Uint8Array.of(0x62)), longName(255, Uint8Array.of(0x63))],
+  ["255 octets increment the last octet", longName(255, Uint8Array.of(0x62)), longName(255, Uint8Array.of(0x63))],
   ["no capital letter follows @", longName(255, Uint8Array.of(0x40)), longName(255, Uint8Array.of(0x5b))],
   [
-    "an octet that cannot rise goes",
+    "a trailing 0xff is dropped",
     longName(255, Uint8Array.of(0x62, 0xff)),
     longName(254, Uint8Array.of(0x63)),
   ],
   [
-    "a full label of 254 octets rises",
+    "a full label in 254 octets is incremented",
     longName(254, new Uint8Array(63).fill(0x62)),
     longName(254, new Uint8Array(63).fill(0x62).fill(0x63, 62)),
   ],
@@ -76,7 +76,7 @@ for (const [what, name, expected] of [
   });
 }
 
-test("a label that cannot be increased goes, and the next one rises", () => {
+test("a label at its maximum is dropped, and the next label is incremented", () => {
   const name = longName(255, ff(63));
   const successor = successorName(name);
   assert.equal(successor.length, 255 - 64);

@@ -28,12 +28,12 @@ interface Cluster {
   readonly stored: SigningKeys[];
 }
 
-/** Clusters that answer one zone, a parent that follows their CDS, and a clock that all share. */
+/** Clusters that serve one zone, a parent that follows their CDS records, and a shared clock. */
 class World {
   readonly clock = new SetClock();
   readonly clusters: Cluster[] = [];
   readonly silent = new Set<string>();
-  /** Clusters that the delegation does not name, so that nobody asks them. */
+  /** Clusters that are not in the delegation, so resolvers do not query them. */
   readonly absent = new Set<Cluster>();
   /** The tags of the parent's DS records. */
   ds: readonly number[] = [];
@@ -107,7 +107,7 @@ class World {
       const { active } = await cluster.exchange.round();
       if (active) this.absent.delete(cluster);
     }
-    // A parent takes CDS only where all servers agree (RFC 7344 §6.2).
+    // A parent accepts CDS records only if all servers agree (RFC 7344 §6.2).
     const [first, ...others] = this.clusters.map((cluster) => this.cdsOf(cluster).join());
     if (others.every((one) => one === first))
       this.ds = this.cdsOf(this.clusters[0]!).map((text) => Number(text.split(" ")[0]));
@@ -123,7 +123,7 @@ const publishedBy = ({ authority }: Cluster): readonly number[] =>
     .answers.filter(({ type }) => type === "DNSKEY")
     .map(({ data }) => keyTagOf(rdataFromText(typeDnskey, data)));
 
-/** What caches may hold: all that was seen within its TTL. */
+/** Models resolver caches, which may hold any response that is still within its TTL. */
 class Caches {
   readonly #seen: {
     readonly at: number;
@@ -132,7 +132,7 @@ class Caches {
     readonly by: readonly number[];
   }[] = [];
 
-  /** Asserts that every mixture of what caches may hold now validates. */
+  /** Asserts that every combination of cached RRsets validates. */
   check(world: World): void {
     const now = world.clock.now() / 1000;
     for (const cluster of world.clusters) {
@@ -181,7 +181,7 @@ for (const [what, index, fresh] of [
   ["ZSK", 1, testKey(12, false)],
   ["KSK", 1, testKey(13, true)],
 ] as const) {
-  test(`while a ${what} rolls over, no cache can hold a mixture that does not validate`, async () => {
+  test(`every combination of cached RRsets validates during a ${what} rollover`, async () => {
     const world = worldOfThree();
     const caches = new Caches();
     const cluster = world.clusters[index]!;
@@ -208,7 +208,7 @@ for (const [what, index, fresh] of [
   });
 }
 
-test("a cluster that joins is asked only when everybody knows its keys, and then always validates", async () => {
+test("a joining cluster becomes active only after its keys have propagated", async () => {
   const world = worldOfThree();
   const caches = new Caches();
   let joined: Cluster | undefined;
@@ -235,7 +235,7 @@ test("a cluster that joins is asked only when everybody knows its keys, and then
   assert.deepEqual(signersOf(joined!, "A"), [tag(testKey(22, false))]);
 });
 
-test("these checks see a key that signs at once, and one that goes at once", async () => {
+test("the cache model detects a key that is replaced without a rollover", async () => {
   for (const own of [[testKey(1, true), testKey(11, true)], [testKey(11, true)]]) {
     const world = worldOfThree();
     const caches = new Caches();
@@ -249,7 +249,7 @@ test("these checks see a key that signs at once, and one that goes at once", asy
   }
 });
 
-test("a key waits as long as one cluster does not publish it, or cannot be asked", async () => {
+test("a key is not activated while a peer is unreachable or does not publish it", async () => {
   const world = worldOfThree();
   const { zoneKeys } = world.clusters[0]!;
   await world.round();
@@ -269,7 +269,7 @@ test("a key waits as long as one cluster does not publish it, or cannot be asked
   assert.equal(keyState(zoneKeys.keys.own.at(-1)!, world.clock.now() / 1000), "active");
 });
 
-test("what is known of a silent cluster stays, also over a restart, and goes with the cluster", async () => {
+test("an unreachable peer's keys are kept, even across a restart, until the peer is removed", async () => {
   const world = worldOfThree();
   await world.round();
   world.silent.add("192.0.2.3");
@@ -294,7 +294,7 @@ test("what is known of a silent cluster stays, also over a restart, and goes wit
   );
 });
 
-test("a zone is not left without its last key, and cannot be given none", async () => {
+test("a zone's last key is kept after it expires, and an empty key set is rejected", async () => {
   const world = worldOfThree();
   const { zoneKeys, exchange } = world.clusters[0]!;
   const lapsed = { ...testKey(1, true), times: { publish: 0, activate: 0, retire: 10, remove: 20 } };
@@ -304,7 +304,7 @@ test("a zone is not left without its last key, and cannot be given none", async 
   assert.throws(() => zoneKeys.set({ own: [], foreign: [] }), { code: "BadKey" });
 });
 
-test("keys that cannot be stored are not used", async () => {
+test("keys are not used if persisting them fails", async () => {
   const world = worldOfThree();
   const { zoneKeys, ...cluster } = world.clusters[0]!;
   const before = zoneKeys.keys;

@@ -14,16 +14,16 @@ const key = generateKey(steadyRandom, {
 });
 const files = keyToFiles("p.test", key);
 
-test("a key comes back from its files, with its times", () => {
+test("a key and its times round-trip through key files", () => {
   assert.deepEqual(keyFromFiles("P.test.", files), key);
 });
 
-test("a key passes through its states as its times say", () => {
+test("a key's state follows its timing metadata", () => {
   const states = [-1, 0, 60, 120, 180].map((seconds) => keyState(key, at + seconds));
   assert.deepEqual(states, ["hidden", "published", "active", "retired", "removed"]);
 });
 
-test("files without times are of a key that signs, and a Publish alone lets it wait", () => {
+test("a key without times is active, and a key with only Publish is not", () => {
   const timeless = files.privateText.replace(/^(Created|Publish|Activate|Inactive|Delete):.*\n/gm, "");
   assert.equal(keyState(keyFromFiles("p.test", { ...files, privateText: timeless }), 0), "active");
   const waiting = files.privateText.replace(/^(Activate|Inactive|Delete):.*\n/gm, "");
@@ -31,18 +31,18 @@ test("files without times are of a key that signs, and a Publish alone lets it w
 });
 
 for (const [what, change, problem] of [
-  ["another zone's", { publicText: files.publicText.replace("p.test", "q.test") }, /belongs to zone q\.test/],
+  ["another zone's key", { publicText: files.publicText.replace("p.test", "q.test") }, /belongs to zone q\.test/],
   [
-    "another pair's",
+    "mismatched public and private keys",
     { publicText: keyToFiles("p.test", { ...key, publicKey: new Uint8Array(64) }).publicText },
     /does not match the \.private file/,
   ],
   [
-    "another algorithm's",
+    "an unsupported algorithm",
     { privateText: files.privateText.replace("13 (ECDSAP256SHA256)", "8 (RSASHA256)") },
     /algorithm 8/,
   ],
-  ["a file that is none", { privateText: "-----BEGIN" }, /Private-key-format/],
+  ["an unknown format", { privateText: "-----BEGIN" }, /Private-key-format/],
   [
     "a scalar of zero",
     { privateText: files.privateText.replace(/PrivateKey: .*/, `PrivateKey: ${"A".repeat(43)}=`) },
@@ -54,7 +54,7 @@ for (const [what, change, problem] of [
     /32 bytes, got 3/,
   ],
   [
-    "a bad text",
+    "invalid base64",
     { privateText: files.privateText.replace(/PrivateKey: .*/, "PrivateKey: se(ret") },
     /not valid base64/,
   ],
@@ -64,7 +64,7 @@ for (const [what, change, problem] of [
     /must be in this order/,
   ],
 ] as const) {
-  test(`a key of ${what} is refused, without its secret in the message`, () => {
+  test(`key files with ${what} are rejected without leaking the secret`, () => {
     assert.throws(
       () => keyFromFiles("p.test", { ...files, ...change }),
       (error: Error & { code?: string }) => {
@@ -77,7 +77,7 @@ for (const [what, change, problem] of [
   });
 }
 
-test("a key is read from PEM, PKCS8 and SEC1, and nothing but P-256", () => {
+test("PEM keys are read from PKCS #8 and SEC 1, and must use P-256", () => {
   const fields = { secureEntryPoint: false, times: { publish: 0, activate: 0 } };
   const pair = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const [pkcs8, sec1] = (["pkcs8", "sec1"] as const).map((type) =>

@@ -31,7 +31,7 @@ function dnskeyFromText(text: string): Uint8Array {
   throw new Error(text);
 }
 
-test("a CSK waits for its DS and for caches, then takes over, and the old one goes when its signatures have", () => {
+test("a new CSK activates after its DS has propagated, and the old one is removed after its signatures expire", () => {
   const start = 1_000_000;
   let keys = introduceKey({ own: [oldCsk], foreign: [] }, newCsk, start);
   assert.deepEqual(tags(chooseDataKeys(keys.own, start)), sorted(oldCsk));
@@ -40,7 +40,7 @@ test("a CSK waits for its DS and for caches, then takes over, and the old one go
   assert.deepEqual(publishedTags(keys, start, "CDS"), sorted(oldCsk, newCsk));
 
   const noDs = { now: start + 10, sightings: { publishedEverywhereAt: start }, delays };
-  assert.equal(scheduleTakeover(keys, tag(newCsk), noDs), keys, "without a DS it goes on waiting");
+  assert.equal(scheduleTakeover(keys, tag(newCsk), noDs), keys, "the key stays pending without a DS record");
   assert.equal(nextKeyChange(keys, start + 1e9), undefined);
 
   const sightings = { publishedEverywhereAt: start + 100, dsAt: start + 500 };
@@ -58,7 +58,7 @@ test("a CSK waits for its DS and for caches, then takes over, and the old one go
   assert.deepEqual(tags(chooseSetKeys(keys.own, gone)), sorted(newCsk));
 });
 
-test("a ZSK waits until every cluster has published it for as long as caches hold the key set", () => {
+test("a new ZSK activates one DNSKEY TTL after every cluster publishes it", () => {
   const start = 1_000_000;
   let keys = introduceKey({ own: [oldCsk, oldZsk], foreign: [] }, newZsk, start);
   assert.deepEqual(tags(chooseDataKeys(keys.own, start)), sorted(oldZsk));
@@ -74,13 +74,13 @@ test("a ZSK waits until every cluster has published it for as long as caches hol
   assert.deepEqual(publishedTags(keys, takeover, "CDS"), sorted(oldCsk));
 });
 
-test("a late decision takes over at once, never in the past", () => {
+test("a rollover that is scheduled late activates the key now, not in the past", () => {
   let keys = introduceKey({ own: [oldCsk, oldZsk], foreign: [] }, newZsk, 0);
   keys = scheduleTakeover(keys, tag(newZsk), { now: 1e6, sightings: { publishedEverywhereAt: 10 }, delays });
   assert.equal(keys.own.at(-1)!.times.activate, 1e6);
 });
 
-test("a key that does not wait cannot take over, and one with the tag of another cannot be introduced", () => {
+test("scheduleTakeover rejects a key that is not pending, and introduceKey rejects a duplicate tag", () => {
   const keys = { own: [oldCsk], foreign: [] };
   const options = { now: 10, sightings: { publishedEverywhereAt: 0, dsAt: 0 }, delays };
   assert.throws(() => scheduleTakeover(keys, tag(oldCsk), options), { code: "BadKey" });
@@ -88,13 +88,13 @@ test("a key that does not wait cannot take over, and one with the tag of another
   assert.throws(() => introduceKey(keys, oldCsk, 10), { code: "BadKey" });
 });
 
-test("a zone whose keys have all run out is signed on by the last of them, which stays published", () => {
+test("the last key stays published and keeps signing when all keys have expired", () => {
   const lapsed = { ...oldCsk, times: { publish: 0, activate: 0, retire: 10, remove: 20 } };
   assert.deepEqual(tags(chooseDataKeys([lapsed], 1_000)), sorted(oldCsk));
   assert.deepEqual(publishedTags({ own: [lapsed], foreign: [] }, 1_000, "DNSKEY"), sorted(oldCsk));
 });
 
-test("the keys of other clusters are published, and their DS asked for when they want it", () => {
+test("peer keys are published, and are in the CDS RRset if they request a DS record", () => {
   const foreign = [
     { dnskey: dnskeyOf(newCsk), wantsDs: true },
     { dnskey: dnskeyOf(newZsk), wantsDs: false },
@@ -105,7 +105,7 @@ test("the keys of other clusters are published, and their DS asked for when they
   assert.deepEqual(publishedTags(keys, 1, "CDNSKEY"), sorted(oldCsk, newCsk));
 });
 
-test("without a key for a DS there is no CDS set: least of all one that ends the delegation's security", () => {
+test("no CDS RRset is published, not even a delete signal, if no key needs a DS record", () => {
   const sets = apexKeySets({ origin, keys: { own: [oldZsk], foreign: [] }, ttl: 60 }, 1);
   assert.deepEqual(
     sets.map(({ type }) => type),
@@ -113,7 +113,7 @@ test("without a key for a DS there is no CDS set: least of all one that ends the
   );
 });
 
-test("three clusters in a roll-over of both kinds fit a datagram, and a dozen keys do not", () => {
+test("a DNSKEY response with 8 keys fits in UDP, and one with 13 does not", () => {
   const foreign = (count: number): { dnskey: Uint8Array; wantsDs: boolean }[] =>
     Array.from({ length: count }, (_, index) => ({ dnskey: dnskeyOf(key(10 + index, true)), wantsDs: true }));
   const own = [oldCsk, newCsk, oldZsk, newZsk];

@@ -14,7 +14,7 @@ const subject = { zone: "p.test", ownKeysLabel: "_own-dnskey" };
 const [ksk, zsk] = [testKey(1, true), testKey(2, false)];
 const text = (key: typeof ksk): string => rdataToText(typeDnskey, dnskeyOf(key));
 
-/** A peer with these sets, by `name type`; what it does not have is NODATA. */
+/** A fake peer with RRsets keyed by `name type`. Other queries get `otherwise` or NODATA. */
 function peer(sets: Readonly<Record<string, readonly string[]>>, otherwise?: Verdict) {
   return {
     query: ({ name, type }: DnsQuestion): Promise<Verdict> => {
@@ -33,7 +33,7 @@ function peer(sets: Readonly<Record<string, readonly string[]>>, otherwise?: Ver
   };
 }
 
-test("a peer's keys are its own, with what it wants a DS for", async () => {
+test("fetchPeerKeys returns a peer's keys and which of them request a DS record", async () => {
   const found = await fetchPeerKeys(
     peer({ "_own-dnskey.p.test DNSKEY": [text(ksk), text(zsk)], "_own-dnskey.p.test CDNSKEY": [text(ksk)] }),
     subject,
@@ -50,18 +50,18 @@ test("a peer's keys are its own, with what it wants a DS for", async () => {
 
 const rsa = "257 3 8 AwEAAag=";
 for (const [what, sets, otherwise, reason] of [
-  ["that is silent", {}, { state: "unreachable", reason: "query timed out" }, /query timed out/],
+  ["that is unreachable", {}, { state: "unreachable", reason: "query timed out" }, /query timed out/],
   ["that refuses", {}, { state: "refused", rcode: "REFUSED", server }, /REFUSED/],
   ["that does not sign", {}, undefined, /does not sign/],
   [
-    "that tells half of it",
+    "that answers only one of the queries",
     { "_own-dnskey.p.test DNSKEY": [text(ksk)] },
     { state: "unreachable", reason: "gone" },
     /gone/,
   ],
   ["with another algorithm", { "_own-dnskey.p.test DNSKEY": [rsa] }, undefined, /algorithm 8/],
   [
-    "with a key of no zone",
+    "with a non-zone key",
     { "_own-dnskey.p.test DNSKEY": [text(zsk).replace("256", "0")] },
     undefined,
     /flags 0/,
@@ -74,14 +74,14 @@ for (const [what, sets, otherwise, reason] of [
     /more than 6/,
   ],
 ] as const) {
-  test(`the keys of a peer ${what} are unknown, which is not none`, async () => {
+  test(`the keys of a peer ${what} are reported as unknown`, async () => {
     const found = await fetchPeerKeys(peer(sets, otherwise), subject, question);
     assert.ok(found.state === "unknown");
     assert.match(found.reason, reason);
   });
 }
 
-test("whether a key is published, and has its DS, is yes, no or unknown", async () => {
+test("isKeyPublished and hasDs return true, false, or undefined on failure", async () => {
   const asked = { zone: "p.test", key: ksk };
   const silent = peer({}, { state: "unreachable", reason: "query timed out" });
   assert.equal(

@@ -44,7 +44,7 @@ const problemsOf = (text: string): string =>
 const shown = (records: Message["answers"]): string[] =>
   records.map(({ name, ttl, type, data }) => `${name} ${ttl} ${type} ${data.split(" ")[0]}`);
 
-test("every signature of a set comes along, with the set's TTL, to those who ask for it only", () => {
+test("all signatures of an RRset are returned with its TTL, only if DO is set", () => {
   const authority = serve(signedText);
   const { answers, authority: rest } = askSigned(authority, ["wWw.p.test", "A"]);
   assert.deepEqual(shown(answers), [
@@ -57,7 +57,7 @@ test("every signature of a set comes along, with the set's TTL, to those who ask
   assert.deepEqual(shown(plain.answers), ["www.p.test 60 A 192.0.2.1"]);
 });
 
-test("a denial is that of the zone, and leaves NXDOMAIN as it is", () => {
+test("a negative response uses the zone's stored NSEC records and preserves NXDOMAIN", () => {
   const denied = askSigned(serve(signedText), ["x.ns.p.test", "A"]);
   assert.equal(denied.rcode, 3);
   assert.deepEqual(shown(denied.authority), [
@@ -68,7 +68,7 @@ test("a denial is that of the zone, and leaves NXDOMAIN as it is", () => {
   ]);
 });
 
-test("signatures that are asked for have each the TTL of what it covers, and come once", () => {
+test("an RRSIG query returns each signature once, with the TTL of the RRset that it covers", () => {
   const served = serve(signedText);
   const { answers } = askSigned(served, ["www.p.test", "RRSIG"]);
   assert.deepEqual(shown(answers), [
@@ -81,7 +81,7 @@ test("signatures that are asked for have each the TTL of what it covers, and com
   assert.deepEqual(ttls.sort(), [30, 30, 30, 60, 60, 60, 60, 60]);
 });
 
-test("what does not fit with its signatures is truncated", () => {
+test("a response is truncated if its signatures do not fit", () => {
   const answer = askSigned(serve(signedText), ["www.p.test", "NS"], { payloadSize: 512 });
   assert.equal(answer.truncated, false);
   const many = Array.from(
@@ -93,7 +93,7 @@ test("what does not fit with its signatures is truncated", () => {
   assert.deepEqual(large.answers, []);
 });
 
-test("of a referral that is too long with its proof, glue stays that nobody else could tell", () => {
+test("an oversized signed referral keeps only its in-domain glue", () => {
   const servers = Array.from({ length: 12 }, (_, index) => `sub NS server-${index}.elsewhere.p.test.`);
   const addresses = servers.map((_, index) => `server-${index}.elsewhere A 192.0.2.${index}`);
   const glue = [
@@ -115,7 +115,7 @@ test("of a referral that is too long with its proof, glue stays that nobody else
   );
 });
 
-test("a chain from a zone that is signed as it is asked into one that came signed has the signatures of both", () => {
+test("a CNAME chain from an online-signed zone into a presigned zone has the signatures of both", () => {
   const authority = serve(signedText);
   const other = parseZoneFile(
     `${apex.replaceAll("p.test", "o.test")}alias CNAME www.p.test.\ngone CNAME nothing.p.test.\n`,
@@ -138,7 +138,7 @@ test("a chain from a zone that is signed as it is asked into one that came signe
   assert.equal(gone.rcode, 3);
 });
 
-test("the owner of an NSEC3 is no name of the zone, save where something is below it", () => {
+test("an NSEC3 owner name gets NXDOMAIN unless it has descendants", () => {
   const hash = "0p9mhaveqvm6t7vbl5lop2u3t2rp3tom";
   const nsec3 = `${apex}@ RRSIG ${signature("SOA", 2)}
 @ 0 NSEC3PARAM 1 0 0 -
@@ -157,7 +157,7 @@ ${hash} 30 RRSIG ${signature("NSEC3", 3, { ttl: 30 })}
   assert.equal(ask(nsec3, "a.w.p.test", "A"), "0 1");
 });
 
-test("a file with signatures but an unsigned SOA, or with costly NSEC3, is refused", () => {
+test("a zone file with an unsigned SOA or too many NSEC3 iterations is rejected", () => {
   assert.match(
     problemsOf(`${apex}www A 192.0.2.1\nwww RRSIG ${signature("A", 3)}\n`),
     /^7: .*SOA is not signed/,
@@ -167,7 +167,7 @@ test("a file with signatures but an unsigned SOA, or with costly NSEC3, is refus
   assert.match(problemsOf(iterations), /iteration count 151 exceeds the limit of 150/);
 });
 
-test("what would void the signatures is refused: keys of ours, updates, single signatures", async () => {
+test("a presigned zone rejects signing keys and updates, and an unsigned zone rejects RRSIG records", async () => {
   const authority = serve(signedText);
   const zone = authority.zone("p.test")!;
   const context = { clock: stillClock, log: silentLogger, answers: new AnswerSigner({ clock: stillClock }) };

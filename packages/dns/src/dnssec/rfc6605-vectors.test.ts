@@ -18,7 +18,7 @@ const dnskey =
   "257 3 13 GojIhhXUN/u4v54ZQqGSnyhWJwaubCvTmeexv7bR6edbkrSqQpF64cYbcB7wNcP+e+MAnLr+Wi9xMWyQLc8NAA==";
 const publicText = `; a comment\nexample.net. 3600 IN DNSKEY ${dnskey}\n`;
 
-test("the key of RFC 6605 has its DNSKEY record, tag and DS record", () => {
+test("the RFC 6605 example key has the expected DNSKEY record, key tag and DS record", () => {
   const key = keyFromFiles("example.net", { publicText, privateText });
   assert.equal(rdataToText(typeDnskey, dnskeyOf(key)), dnskey);
   assert.equal(keyTagOf(dnskeyOf(key)), 55648);
@@ -29,7 +29,7 @@ test("the key of RFC 6605 has its DNSKEY record, tag and DS record", () => {
   assert.equal(keyToFiles("example.net", key).baseName, "Kexample.net.+013+55648");
 });
 
-test("the signature of RFC 6605 is one over our canonical form", () => {
+test("the RFC 6605 example signature verifies against CanonicalSet", () => {
   const { publicKey } = keyFromFiles("example.net", { publicText, privateText });
   const signature = rdataFromText(
     typeRrsig,

@@ -11,8 +11,8 @@ import { askSigned, SetClock, signZones, testKeys } from "../testdata/signed-zon
 import { CanonicalSet } from "./canonical-set.ts";
 import { dnskeyOf, keyTagOf, type SigningKey } from "./signing-key.ts";
 
-// Random questions to a signed zone: whatever the answer, each set in it that the zone answers for has a signature that
-// holds, found by reading the message anew; so names, pointers, counts and limits are right.
+// Sends random queries to a signed zone, parses each response, and verifies the signature of every authoritative RRset.
+// This also checks names, compression pointers, counts and size limits.
 
 const seed = Number(process.env["FUZZ_SEED"] ?? 1);
 const count = Number(process.env["FUZZ_QUESTIONS"] ?? 1_000);
@@ -38,7 +38,7 @@ function publicKeyOf({ publicKey }: SigningKey): KeyObject {
 }
 const publicKeys = new Map(testKeys.own.map((key) => [keyTagOf(dnskeyOf(key)), publicKeyOf(key)]));
 
-/** Whether one of the signatures holds for the set. */
+/** Whether any of the signatures is valid for the RRset. */
 function isSigned(set: readonly MessageRecord[], signatures: readonly MessageRecord[]): boolean {
   const { name, type: typeText, ttl } = set[0]!;
   const type = typeFromText(typeText);
@@ -59,7 +59,7 @@ function isSigned(set: readonly MessageRecord[], signatures: readonly MessageRec
   });
 }
 
-/** The sets of a section that must be signed and are not. */
+/** Returns the RRsets of a section that lack a required signature. */
 function unsignedSets(section: readonly MessageRecord[], isReferral: boolean): string[] {
   const sets = new Map<string, MessageRecord[]>();
   for (const record of section) {
@@ -85,7 +85,7 @@ function checkAnswer(message: Message): void {
   if (!isReferral) assert.deepEqual(unsignedSets(message.additional, false), []);
 }
 
-test(`every signed answer of ${count} random questions holds (FUZZ_SEED=${seed})`, () => {
+test(`the responses to ${count} random queries have valid signatures (FUZZ_SEED=${seed})`, () => {
   const clock = new SetClock();
   const authority = authorityOf([zoneText], { clock });
   signZones(authority, ["p.test"], { clock, signaturesPerSecond: 1e9, cacheOctetsMax: 20_000 });
@@ -116,7 +116,7 @@ test(`every signed answer of ${count} random questions holds (FUZZ_SEED=${seed})
   assert.ok(signed > count / 2, `${signed} answers with records`);
 });
 
-test("mutated questions with DO are answered without a fault of ours, within their limit", () => {
+test("mutated queries with DO cause no internal error and no oversized response", () => {
   const clock = new SetClock();
   const authority = authorityOf([zoneText], { clock });
   signZones(authority, ["p.test"], { clock, signaturesPerSecond: 1e9, cacheOctetsMax: 20_000 });

@@ -39,7 +39,7 @@ function signedWorld(label?: string) {
   return { clock, authority, zone, zoneKeys, ask, tagOf, count, told };
 }
 
-test("a roll-over goes through its steps by the clock alone, each with one serial step", () => {
+test("a scheduled rollover proceeds by the clock, and each DNSKEY change increments the serial once", () => {
   const { clock, zone, zoneKeys, tagOf, count } = signedWorld();
   const seconds = (): number => clock.now() / 1000;
   const [ksk, zsk] = testKeys.own as [SigningKey, SigningKey];
@@ -62,7 +62,7 @@ test("a roll-over goes through its steps by the clock alone, each with one seria
   assert.deepEqual([tagOf("ns.p.test", "A"), count("DNSKEY"), zone.serial], [tag(fresh), 2, serial + 1]);
 });
 
-test("other threads are told what to sign with, can be sent it, and sign the same", () => {
+test("onSigning provides a cloneable configuration that signs with the same keys", () => {
   const { told, clock } = signedWorld();
   assert.equal(told.length, 1);
   const copy = structuredClone(told[0]!);
@@ -72,7 +72,7 @@ test("other threads are told what to sign with, can be sent it, and sign the sam
   assert.equal(Number(answers[1]!.data.split(" ")[6]), tag(testKeys.own[1]!));
 });
 
-test("the keys of this cluster alone are found below the apex, without those of others", () => {
+test("ownKeysLabel publishes only this cluster's keys", () => {
   const { zoneKeys, count, ask } = signedWorld("_own-dnskey");
   const other = testKey(9, true);
   zoneKeys.set({ ...zoneKeys.keys, foreign: [{ dnskey: dnskeyOf(other), wantsDs: true }] });
@@ -82,7 +82,7 @@ test("the keys of this cluster alone are found below the apex, without those of 
   assert.equal(ask(own, "DNSKEY").answers.filter(({ type }) => type === "RRSIG").length, 1);
 });
 
-test("closing takes out what was put in, and ends signing", () => {
+test("disposing removes the key RRsets and stops signing", () => {
   const { zone, zoneKeys, ask } = signedWorld("_own-dnskey");
   zoneKeys[Symbol.dispose]();
   assert.equal(ask("p.test", "DNSKEY").answers.length, 0);

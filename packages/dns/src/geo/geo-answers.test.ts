@@ -11,7 +11,7 @@ import { parseGeoMap } from "./geo-map.ts";
 import { networkFromText } from "./geo-network.ts";
 import type { GeoState } from "./geo-state.ts";
 
-// What goes over the wire: which records, and what the client subnet option of the answer says (RFC 7871 §7.2).
+// Tests the records and the client subnet scope in responses (RFC 7871 §7.2).
 
 const eu = "192.0.2.1";
 const us = "198.51.100.1";
@@ -83,7 +83,7 @@ interface Asked {
   readonly type?: string;
   /** `address/prefix`, or the option's octets. */
   readonly subnet?: string | readonly number[];
-  /** Where the question comes from. */
+  /** Source address of the query. */
   readonly from?: string;
 }
 
@@ -124,7 +124,7 @@ function ask(
   return parseMessage(output.slice(0, by.answer(message, 0, message.length, client, output)));
 }
 
-/** Data of the answer, and the scope in it; no scope where there is no option. */
+/** Returns the answer data and the scope prefix length, if the response has a client subnet option. */
 function told(message: Message): readonly [readonly string[], number | undefined] {
   const option = message.edns?.options.find(({ code }) => code === 8);
   return [message.answers.map(({ data }) => data), option?.octets[3]];
@@ -134,28 +134,28 @@ const cases: readonly (readonly [string, Asked, readonly string[], number | unde
   ["by the subnet", { name: "app.p.test", subnet: "10.1.2.0/24" }, [eu], 16],
   ["another subnet", { name: "app.p.test", subnet: "10.2.9.0/24" }, [us], 21],
   ["a scope longer than the source", { name: "app.p.test", subnet: "10.2.3.0/24" }, [us], 30],
-  ["an address of its own", { name: "app.p.test", subnet: "10.2.3.4/32" }, [eu], 32],
-  ["nothing known: all", { name: "app.p.test", subnet: "203.0.113.0/24" }, [eu, us], 5],
-  ["no subnet: by who asks, and no option back", { name: "app.p.test", from: "10.2.0.1" }, [us], undefined],
+  ["a host route", { name: "app.p.test", subnet: "10.2.3.4/32" }, [eu], 32],
+  ["an unknown location gets all records", { name: "app.p.test", subnet: "203.0.113.0/24" }, [eu, us], 5],
+  ["no subnet uses the source address and returns no option", { name: "app.p.test", from: "10.2.0.1" }, [us], undefined],
   [
-    "a subnet of 0: by who asks, scope 0",
+    "a /0 subnet uses the source address, scope 0",
     { name: "app.p.test", subnet: "0.0.0.0/0", from: "10.2.0.1" },
     [us],
     0,
   ],
-  ["family 0: by who asks, scope 0", { name: "app.p.test", subnet: [0, 0, 0, 0], from: "10.1.0.1" }, [eu], 0],
+  ["family 0 uses the source address, scope 0", { name: "app.p.test", subnet: [0, 0, 0, 0], from: "10.1.0.1" }, [eu], 0],
   ["an IPv6 subnet", { name: "app.p.test", subnet: "2001:db8:1::/56" }, [us], 48],
   ["an IPv6 resolver", { name: "app.p.test", from: "2001:db8:1::53" }, [us], undefined],
   ["an IPv4 address within IPv6", { name: "app.p.test", subnet: "::ffff:10.2.9.0/120" }, [us], 117],
   ["IPv6 targets", { name: "six.p.test", type: "AAAA", subnet: "10.1.0.0/16" }, ["2001:db8:e::1"], 16],
   ["groups", { name: "groups.p.test", subnet: "10.2.9.0/24" }, [us], 21],
-  ["groups of texts", { name: "text.p.test", type: "TXT", subnet: "10.1.0.0/16" }, ['"eu"'], 16],
+  ["groups of TXT records", { name: "text.p.test", type: "TXT", subnet: "10.1.0.0/16" }, ['"eu"'], 16],
   ["from a wildcard", { name: "x.wild.p.test", subnet: "10.1.2.0/24" }, [eu], 16],
-  ["a name that is the same for all: scope 0", { name: "plain.p.test", subnet: "10.1.2.0/24" }, [eu, us], 0],
+  ["a name without a geo policy: scope 0", { name: "plain.p.test", subnet: "10.1.2.0/24" }, [eu, us], 0],
   ["NODATA: scope 0", { name: "app.p.test", type: "MX", subnet: "10.1.2.0/24" }, [], 0],
   ["NXDOMAIN: scope 0", { name: "no.p.test", subnet: "10.1.2.0/24" }, [], 0],
   [
-    "an alias ends before what is tailored",
+    "an alias to a geo name is not followed for a subnet",
     { name: "alias.p.test", subnet: "10.1.2.0/24" },
     ["app.p.test."],
     0,
@@ -168,17 +168,17 @@ const cases: readonly (readonly [string, Asked, readonly string[], number | unde
   ],
 ];
 for (const [name, asked, data, scope] of cases)
-  test(`a tailored answer: ${name}`, () => {
+  test(`geo answer: ${name}`, () => {
     assert.deepEqual(told(ask(asked)), [data, scope]);
   });
 
-test("the option comes back as it was sent but for the scope", () => {
+test("the client subnet option is echoed with only its scope changed", () => {
   const octets = subnetOption("10.2.9.0/24");
   const [option] = ask({ name: "app.p.test", subnet: "10.2.9.0/24" }).edns!.options;
   assert.deepEqual([...option!.octets], [...octets.subarray(0, 3), 21, ...octets.subarray(4)]);
 });
 
-test("a worker thread chooses alike, from what it is sent", () => {
+test("a worker thread selects the same records from the shared state", () => {
   const { random, clock } = new Simulation({ seed: 2 }).node({
     name: "dns",
     addresses: ["10.0.0.1"],
@@ -187,14 +187,14 @@ test("a worker thread chooses alike, from what it is sent", () => {
   for (const [, asked, data, scope] of cases) assert.deepEqual(told(ask(asked, core)), [data, scope]);
 });
 
-test("another state counts from the next answer on", async () => {
+test("a new geo state applies to the next query", async () => {
   authority.setGeo(await compileGeo({ fields: ["datacenter"], map: parseGeoMap("networks: {}").map }));
   assert.deepEqual(told(ask({ name: "app.p.test", subnet: "10.1.2.0/24" })), [[eu, us], 0]);
   authority.setGeo(state);
   assert.deepEqual(told(ask({ name: "app.p.test", subnet: "10.1.2.0/24" })), [[eu], 16]);
 });
 
-test("whatever the subnet's octets, the answer is one of RFC 7871", () => {
+test("a subnet with any prefix length gets a valid scope", () => {
   for (let prefix = 0; prefix <= 32; prefix++) {
     const [data, scope] = told(ask({ name: "app.p.test", subnet: `0.0.0.0/${prefix}` }));
     assert.deepEqual(data, [eu, us]);
@@ -202,7 +202,7 @@ test("whatever the subnet's octets, the answer is one of RFC 7871", () => {
   }
 });
 
-test("with client subnets switched off the option is as unknown as any, in every thread", () => {
+test("with ednsSubnet disabled, every thread ignores the option", () => {
   const { random, clock } = new Simulation({ seed: 1 }).node({ name: "off", addresses: [] }).runtime;
   const off = new Authority({ random, clock, ednsSubnet: false });
   off.setZone(zone());

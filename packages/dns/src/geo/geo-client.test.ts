@@ -16,7 +16,7 @@ function read(option: readonly number[] | undefined): readonly [string, boolean]
   return [client.octets.subarray(0, client.octetCount).join("."), client.bySubnet];
 }
 
-test("G-05: the subnet where there is one with a prefix, else the address that asked", () => {
+test("G-05: the client subnet is used if it has a prefix, and otherwise the source address", () => {
   assert.deepEqual(read(undefined), ["203.0.113.9", false]);
   assert.deepEqual(read([0, 1, 24, 0, 192, 0, 2]), ["192.0.2.0", true]);
   assert.deepEqual(read([0, 1, 32, 0, 192, 0, 2, 7]), ["192.0.2.7", true]);
@@ -25,7 +25,7 @@ test("G-05: the subnet where there is one with a prefix, else the address that a
   assert.deepEqual(read([0, 0, 0, 0]), ["203.0.113.9", false]);
 });
 
-test("only listed resolvers are believed, whichever way their address is written", async () => {
+test("client subnets are used only from trusted resolvers, including IPv4-mapped addresses", async () => {
   const trusted = ["203.0.113.0/28", "2001:db8::/32"]
     .map(networkFromText)
     .filter((each) => typeof each !== "string");

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { parseGeoMap } from "./geo-map.ts";
 import { geoTagId } from "./geo-tag.ts";
 
-test("a map in YAML, and the same in JSON", () => {
+test("YAML and JSON produce the same map", () => {
   const yaml = parseGeoMap(`
 networks:
   10.2.0.0/16: us
@@ -70,7 +70,7 @@ const broken: readonly (readonly [string, number, RegExp])[] = [
   ["networks: {\n", 2, /invalid YAML/],
 ];
 for (const [text, line, message] of broken)
-  test(`a mistake is told with its line: ${JSON.stringify(text)}`, () => {
+  test(`an error is reported with its line: ${JSON.stringify(text)}`, () => {
     const { problems = [] } = parseGeoMap(text);
     assert.equal(problems[0]?.line, line, JSON.stringify(problems));
     assert.match(problems[0].message, message);

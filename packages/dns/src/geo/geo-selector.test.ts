@@ -21,7 +21,7 @@ function mapOf(text: string): GeoMap {
   return map;
 }
 
-/** A set of addresses as they stand in a message, twelve octets before each. */
+/** Lays out addresses as in a message, each preceded by 12 octets. */
 function addresses(...texts: readonly string[]): GeoSet {
   const all = texts.map((text) => network(text).octets);
   const octetCount = all[0]?.length === 16 ? 16 : 4;
@@ -77,11 +77,11 @@ const kept: readonly (readonly [string, string, readonly string[], readonly numb
   ["the first field that any target matches decides", "1.2.3.4", fields, [0], 8],
   ["a target in the same country, though in another network", "4.1.1.1", fields, [2], 9],
   ["the second field where the first matches none", "2.6.0.0", ["datacenter", "continent.code"], [1, 2], 8],
-  ["the order of fields is their order of use", "1.2.3.4", ["continent.code", "country.iso_code"], [0, 3], 8],
-  ["all for an address that nothing is known of", "8.8.8.8", fields, [0, 1, 2, 3, 4], 5],
-  ["all where nothing matches", "2001:db8::7", fields, [0, 1, 2, 3, 4], 32],
-  ["all for fields that no record has", "1.2.3.4", ["city.names.en"], [0, 1, 2, 3, 4], 0],
-  ["an IPv4 address within an IPv6 one is that one", "::ffff:1.2.3.4", fields, [0], 104],
+  ["fields are compared in the configured order", "1.2.3.4", ["continent.code", "country.iso_code"], [0, 3], 8],
+  ["all records for an unknown address", "8.8.8.8", fields, [0, 1, 2, 3, 4], 5],
+  ["all records if none match", "2001:db8::7", fields, [0, 1, 2, 3, 4], 32],
+  ["all records for fields that the database lacks", "1.2.3.4", ["city.names.en"], [0, 1, 2, 3, 4], 0],
+  ["an IPv4-mapped address", "::ffff:1.2.3.4", fields, [0], 104],
   ["a 6to4 address", "2002:102:304::1", fields, [0], 24],
   ["a NAT64 address", "64:ff9b::1.2.3.4", fields, [0], 104],
 ];
@@ -91,7 +91,7 @@ for (const [name, client, asked, chosen, scope] of kept)
     assert.deepEqual(choose(selector, targets, client), [chosen, scope]);
   });
 
-test("the databases that writers make are read alike: record sizes, IPv4 alone, shared parts", async () => {
+test("selection is the same for all record sizes, IPv4-only databases and aliased subtrees", async () => {
   for (const recordBits of [24, 28, 32] as const) {
     for (const ipVersion of [4, 6] as const) {
       const networks = Object.fromEntries(
@@ -106,12 +106,12 @@ test("the databases that writers make are read alike: record sizes, IPv4 alone, 
   }
 });
 
-test("without anything known all are chosen, for everybody", () => {
+test("without location data, all records are selected with scope 0", () => {
   assert.deepEqual(choose(new GeoSelector(), targets, "1.2.3.4"), [[0, 1, 2, 3, 4], 0]);
   assert.deepEqual(choose(new GeoSelector(), tagged("eu", "us"), "1.2.3.4"), [[0, 1], 0]);
 });
 
-test("G-09: networks of a map win over the database, field by field; the longest of them wins", async () => {
+test("G-09: map networks override the database field by field, and the longest prefix wins", async () => {
   const selector = await selectorOf(world, {
     map: `
 networks:
@@ -122,12 +122,12 @@ networks:
   assert.deepEqual(choose(selector, targets, "1.5.1.1"), [[2], 22]);
   assert.deepEqual(choose(selector, targets, "1.5.5.1"), [[3], 24]);
   assert.deepEqual(choose(selector, targets, "10.2.3.4"), [[0], 16]);
-  // The continent is still the database's.
+  // The continent still comes from the database.
   const others = addresses("3.1.1.1", "2.1.1.1");
   assert.deepEqual(choose(selector, others, "1.5.1.1"), [[0], 22]);
 });
 
-test("without a database, networks say where clients and targets are", async () => {
+test("a map locates clients and targets without a database", async () => {
   const selector = await selectorOf(undefined, {
     map: "networks: { 10.2.0.0/16: us, 10.2.3.0/24: [eu, us], 192.0.2.0/25: eu, 192.0.2.128/25: us, '2001:db8::/32': eu }",
   });
@@ -139,7 +139,7 @@ test("without a database, networks say where clients and targets are", async () 
   assert.deepEqual(choose(selector, addresses("192.0.2.129", "198.51.100.1"), "10.2.3.4"), [[0], 24]);
 });
 
-test("groups: the first tag of the client's place that has any; countries, regions and continents give tags", async () => {
+test("the client's first tag that matches a group wins, from its subdivision, country or continent", async () => {
   const selector = await selectorOf(
     {
       ...world,
@@ -163,7 +163,7 @@ test("groups: the first tag of the client's place that has any; countries, regio
   assert.deepEqual(choose(selector, tagged("eu", "us"), "9.9.9.9")[0], [0, 1]);
 });
 
-test("a field's value is a tag, too: a database with geo tags needs no map", async () => {
+test("a database field value matches a group tag without a map", async () => {
   const selector = await selectorOf(world, { fields: ["datacenter"] });
   assert.deepEqual(choose(selector, tagged("eu", "fra"), "4.1.1.1"), [[1], 9]);
 });

@@ -9,7 +9,7 @@ const open = (path: string): WatchedFile => ({
   read: () => Promise.resolve(new Uint8Array()),
 });
 
-test("settings name files, fields and resolvers", () => {
+test("settings are converted to source options", () => {
   const { options } = readGeoSettings(
     {
       database: "/geo.mmdb",
@@ -27,7 +27,7 @@ test("settings name files, fields and resolvers", () => {
   assert.deepEqual(readGeoSettings({}, open).options, { fields: ["datacenter"] });
 });
 
-test("every mistake is told at once", () => {
+test("all invalid settings are reported together", () => {
   const { problems } = readGeoSettings({ fields: ["a..b"], resolvers: ["here"], pollSeconds: 0 }, open);
   assert.equal(problems?.length, 3);
 });

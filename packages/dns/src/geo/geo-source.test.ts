@@ -9,7 +9,7 @@ class FakeFile implements WatchedFile {
   readonly path: string;
   content: Uint8Array | undefined;
   failure: Error | undefined;
-  /** What writes into the file while it is read. */
+  /** Runs during a read, to simulate a concurrent write. */
   meanwhile: (() => void) | undefined;
   #version = 0;
 
@@ -44,7 +44,7 @@ interface World {
   readonly source: GeoSource;
   readonly problems: GeoProblem[][];
   states(): number;
-  /** The group that a client in 192.0.0.0/8 gets of eu and us; both where it gets both. */
+  /** Returns the groups selected for a client in 192.0.0.0/8: `eu`, `us` or `eu,us`. */
   chosen(): string;
 }
 
@@ -81,7 +81,7 @@ function open(before?: World): World {
   return { database, map, source, problems, states: () => states, chosen };
 }
 
-test("G-06: files are read when they change, and only then", async () => {
+test("G-06: files are reloaded only when they change", async () => {
   const world = open();
   world.database.write(databaseOf("eu"));
   world.map.write("");
@@ -107,7 +107,7 @@ test("G-06: files are read when they change, and only then", async () => {
   );
 });
 
-test("G-06: a missing file is a problem told once, and all targets are answered until it is there", async () => {
+test("G-06: a missing file is reported once, and all targets are selected until it appears", async () => {
   const world = open();
   await world.source.refresh();
   await world.source.refresh();
@@ -124,7 +124,7 @@ test("G-06: a missing file is a problem told once, and all targets are answered 
   assert.equal(world.chosen(), "eu");
 });
 
-test("G-06: what was good stays when a file goes, is damaged, half written or unreadable", async () => {
+test("G-06: the last valid version stays in use if a file is deleted, corrupt, incomplete or unreadable", async () => {
   const world = open();
   world.database.write(databaseOf("eu"));
   world.map.write("");
@@ -147,7 +147,7 @@ test("G-06: what was good stays when a file goes, is damaged, half written or un
   }
   world.map.write("networks: { 192.0.2.0/24: us }");
   await world.source.refresh();
-  assert.equal(world.chosen(), "us", "a change of the map counts while the database is gone");
+  assert.equal(world.chosen(), "us", "a map change applies while the database is missing");
   world.map.write("networks: { 192.0.2.0: }");
   await world.source.refresh();
   assert.equal(world.chosen(), "us");
@@ -170,7 +170,7 @@ test("a file that is written while it is read is read again", async () => {
   assert.deepEqual(world.problems, []);
 });
 
-test("the database of the source before stands in for a broken one, and the map is followed meanwhile", async () => {
+test("the previous source's database replaces a corrupt one, and map changes still apply", async () => {
   const first = open();
   first.database.write(databaseOf("eu"));
   await first.source.refresh();

@@ -34,7 +34,7 @@ function recordOf(file: MmdbFile, bits: string): number {
 const bitsOf = (...octets: readonly number[]): string =>
   octets.map((octet) => octet.toString(2).padStart(8, "0")).join("");
 
-test("fields are read by dotted paths, behind pointers, long texts and other entries", () => {
+test("fields are read by path, across pointers, long strings and other entries", () => {
   const file = new MmdbFile(writeMmdb(content));
   const first = recordOf(file, "0".repeat(96) + bitsOf(192, 0, 2));
   const read = (path: string, at = first): string | undefined => file.field(at, path.split("."));
@@ -52,7 +52,7 @@ test("fields are read by dotted paths, behind pointers, long texts and other ent
   assert.deepEqual([file.databaseType, file.buildEpochSeconds, file.ipVersion], ["Test", 1_700_000_000, 6]);
 });
 
-test("an independent reader finds the same in what the tests write", () => {
+test("mmdb-lib reads the same data from the test databases", () => {
   for (const recordBits of [24, 28, 32] as const) {
     const reader = new Reader<never>(Buffer.from(writeMmdb({ ...content, recordBits })));
     assert.deepEqual(reader.getWithPrefixLength("192.0.2.77"), [content.networks["192.0.2.0/24"], 24]);
@@ -61,7 +61,7 @@ test("an independent reader finds the same in what the tests write", () => {
   }
 });
 
-test("a damaged or half-written file is refused or read, never a crash or a loop", async () => {
+test("a corrupt or truncated file never causes a crash or an infinite loop", async () => {
   const octets = writeMmdb(content);
   const attempt = async (damaged: Uint8Array): Promise<boolean> => {
     try {

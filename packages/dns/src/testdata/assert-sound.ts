@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
 import { parseMessage } from "../message/message.ts";
 
-/** Octets of OPT without options, and of the part that has flags. */
+/** Size of an OPT record without options. */
 const optOctets = 11;
 
 /**
- * What holds for every answer, whatever was asked: id, opcode and RD repeated, QR set, all other flags but AA and TC clear,
- * at most the first question and that one bit for bit, OPT only for OPT, no datagram longer than ours may be,
- * and the TTL of a negative answer from the zone.
+ * Asserts the invariants of every response. It echoes the ID, opcode and RD, sets QR, and sets no other flag except AA
+ * and TC. It has at most one question, copied exactly. It has OPT only if the query did, respects the UDP size limit,
+ * and uses the zone's negative TTL.
  */
 export function assertSound(asked: Uint8Array, reply: Uint8Array, transport: "udp" | "tcp" = "udp"): void {
   const message = parseMessage(reply);

@@ -5,7 +5,7 @@ import { concatenate } from "../message/octets.ts";
 import { parseZoneFile } from "../zone/zone-file.ts";
 import type { Zone } from "../zone/zone.ts";
 
-/** The zone of the sixty cases, and some names that other cases need. */
+/** The zone for `sixtyCases` and the other response tables. */
 export const caseZoneText: string = `
 $ORIGIN p.test.
 $TTL 60
@@ -51,7 +51,7 @@ svc     HTTPS 1 . alpn="h2,h3" port=8443
 caa     CAA 0 issue "ca.example"
 `;
 
-/** The same numbers at every run. */
+/** Returns the same values on every run. */
 export const steadyRandom: Random = {
   uint32: () => 0x12345678,
   float: () => 0.5,
@@ -59,7 +59,7 @@ export const steadyRandom: Random = {
   uuid: () => "00000000-0000-4000-8000-000000000000",
 };
 
-/** A clock that stands. */
+/** A clock that never advances. */
 export const stillClock: Clock = {
   now: () => 1_700_000_000_000,
   monotonicMs: () => 0,
@@ -73,12 +73,12 @@ export function loadZone(text: string): Zone {
   return zone;
 }
 
-/** An authority for zones given as text. */
+/** Creates an authority from zone file texts. */
 export function authorityOf(texts: readonly string[], options: Partial<AuthorityOptions> = {}): Authority {
   const authority = new Authority({
     random: steadyRandom,
     clock: stillClock,
-    // The clock stands, so that no second would ever be over.
+    // The clock never advances, so a rate limit would never reset.
     rateLimit: false,
     ...options,
   });
@@ -88,7 +88,9 @@ export function authorityOf(texts: readonly string[], options: Partial<Authority
 
 const output = new Uint8Array(65_535);
 
-/** The raw answer, or `undefined` for silence. The message stands in the middle of a buffer, as it may in a batch. */
+/**
+ * Returns the raw response, or `undefined` if the query is dropped. Passes the query at an offset, as a batch would.
+ */
 export function exchange(authority: Authority, message: Uint8Array, client: Partial<DatagramClient> = {}): Uint8Array | undefined {
   const input = new Uint8Array(message.length + 20).fill(0xee);
   input.set(message, 10);
@@ -101,7 +103,7 @@ export function exchange(authority: Authority, message: Uint8Array, client: Part
 
 export const plainEdns: Edns = { payloadSize: 1232, version: 0, dnssecOk: false, options: [] };
 
-/** A question as octets; `edns: true` adds a plain OPT. */
+/** Builds a query in wire format. `edns: true` adds an OPT record without options. */
 export function question(
   name: string,
   type: string,
@@ -117,8 +119,8 @@ export function question(
 }
 
 /**
- * A readable form of what matters in an answer. Options of OPT are `code=data`, of a cookie only what the client sent and
- * how many octets the server added. Records of one set are sorted if that is asked for, where a server turns them.
+ * Summarizes a response on one line. EDNS options appear as `code=data`, and a cookie as the client cookie plus the
+ * length of the server cookie. With `sorted`, the records of each RRset are sorted to undo rotation.
  */
 export function describe(octets: Uint8Array | undefined, order: "as sent" | "sorted" = "as sent"): string {
   if (octets === undefined) return "silence";
@@ -146,7 +148,7 @@ function describeOption({ code, octets }: Edns["options"][number]): string {
   return ` ${code}=${shown}${isCookie ? `+${octets.length - 8}` : ""}`;
 }
 
-/** Sorts neighbours that have owner and type in common. */
+/** Sorts consecutive records with the same owner and type. */
 function sortSets(texts: readonly string[]): string[] {
   const setOf = (text: string): string => text.split(" ", 2).join(" ");
   const sets: string[][] = [];

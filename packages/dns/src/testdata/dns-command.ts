@@ -3,23 +3,23 @@ import { fileURLToPath } from "node:url";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { mmsgAvailability } from "@meridian/runtime/node";
 
-/** The command as users run it; it comes with another package, which is built before any test runs. */
+/** The `meridian` executable. Its package is built before any test runs. */
 const command = fileURLToPath(new URL("../../../meridian/bin/meridian.js", import.meta.url));
 
 const mmsg = mmsgAvailability();
 
-/** Each way to answer datagrams, and why it cannot be tried here. */
+/** The UDP datapaths, each with a reason to skip it if it is unavailable on this machine. */
 export const datapaths: readonly { readonly datapath: "mmsg" | "dgram"; readonly skip: string | false }[] = [
   { datapath: "mmsg", skip: mmsg.available ? false : mmsg.reason },
   { datapath: "dgram", skip: false },
 ];
 
-/** A `meridian dns` in a process of its own. */
+/** A running `meridian dns` process. */
 export interface DnsCommand extends AsyncDisposable {
   readonly local: Endpoint;
 }
 
-/** Starts `meridian dns` at a free port of 127.0.0.1 with more arguments, and resolves when it serves. */
+/** Starts `meridian dns` on a free port of 127.0.0.1 with extra arguments, and resolves when it is serving. */
 export async function startDnsCommand(args: readonly string[]): Promise<DnsCommand> {
   const words = [command, "dns", "--listen", "127.0.0.1:0", ...args];
   const child = spawn(process.execPath, words, { stdio: ["ignore", "pipe", "pipe"] });
@@ -46,10 +46,10 @@ export async function startDnsCommand(args: readonly string[]): Promise<DnsComma
 }
 
 /**
- * Sends a message as it is and resolves with its answer; again where that is lost. With `probe`, a question that has an
- * answer under another id, no answer is waited for but the probe's: `undefined` where that one came first.
+ * Sends a raw message over UDP, with retries, and returns the response. To test for a dropped message, pass `probe`, a
+ * valid query with another ID. The result is then `undefined` if the probe is answered first.
  *
- * @throws Error when nothing is answered at all
+ * @throws Error if no response arrives
  */
 export async function exchangeDatagram(
   runtime: Runtime,
@@ -73,7 +73,7 @@ export async function exchangeDatagram(
   });
   for (let tries = 0; tries < 5; tries++) {
     socket.send(message, to);
-    // Both come to one socket of the server, which answers in order what it does not hand on.
+    // Both reach the same server socket, which answers in order unless it hands a request to the pipeline.
     if (probe !== undefined) socket.send(probe, to);
     if ((await Promise.race([last, runtime.clock.sleep(2_000)])) === true) return reply;
   }

@@ -2,10 +2,12 @@ import type { Edns } from "../message/message.ts";
 import { concat, hex, plainEdns, question } from "./case-zone.ts";
 import { opt, raw, sixtyCases, wwwQuestion, type ResponseCase } from "./sixty-cases.ts";
 
-/** A bug that another server had, by its trigger: a zone `p.`, a question, the right answer in the words of `describe`. */
+/**
+ * A regression case from another DNS server's bug report: a zone `p.`, a query, and the response in `describe` format.
+ */
 export interface ZoneReport {
   readonly id: string;
-  /** Behind `reportApex`. */
+  /** Appended to `reportApex`. */
   readonly zone: string;
   readonly ask: Parameters<typeof question>;
   readonly expect: string;
@@ -75,7 +77,7 @@ export const zoneReports: readonly ZoneReport[] = [
     expect: "NOERROR aa an: a.c.p CNAME nope.p.",
   },
   {
-    id: "B4 CNAME asked, chain not followed",
+    id: "B4 a CNAME query does not follow the chain",
     zone: "* CNAME ww\nww CNAME out.",
     ask: ["foo.p", "CNAME"],
     expect: "NOERROR aa an: foo.p CNAME ww.p.",
@@ -143,7 +145,7 @@ export const zoneReports: readonly ZoneReport[] = [
     expect: "NOERROR ns: sub.p NS x.example.",
   },
   {
-    id: "B16 glue asked for",
+    id: "B16 a query for glue",
     zone: "sub NS ns.sub\nns.sub A 192.0.2.1",
     ask: ["ns.sub.p", "A"],
     expect: "NOERROR ns: sub.p NS ns.sub.p. ar: ns.sub.p A 192.0.2.1",
@@ -161,7 +163,7 @@ export const zoneReports: readonly ZoneReport[] = [
     ask: ["a.p", "A"],
     expect: "NOERROR ns: a.p NS ns.b.p. ar: ns.b.p A 192.0.2.1",
   },
-  { id: "C4 unhandled type of no name", zone: "b A 192.0.2.1", ask: ["nope.p", "HINFO"], expect: nxdomain },
+  { id: "C4 an unhandled type at a nonexistent name", zone: "b A 192.0.2.1", ask: ["nope.p", "HINFO"], expect: nxdomain },
   {
     id: "C5 CNAME of an alias",
     zone: "b CNAME c",
@@ -194,7 +196,7 @@ export const zoneReports: readonly ZoneReport[] = [
     expect: `YXDOMAIN aa an: d.p DNAME ${"x".repeat(63)}.${"y".repeat(63)}.${"z".repeat(50)}.p.`,
   },
   {
-    id: "F18 an alias asked for another type",
+    id: "F18 a query for another type at an alias",
     zone: "b CNAME c.out.",
     ask: ["b.p", "MX"],
     expect: "NOERROR aa an: b.p CNAME c.out.",
@@ -216,18 +218,18 @@ const cookieBack = "10=0102030405060708+16";
 const www = "www.p.test A 192.0.2.1, www.p.test A 192.0.2.2";
 const answered = `NOERROR aa an: ${www}`;
 
-/** A record whose owner is a pointer to the owner before: the first to the question's. */
+/** A record whose owner is a pointer to the previous owner. The first points to the question. */
 function pointerRecord(index: number): string {
   const target = index === 0 ? 12 : Math.min(0x3fff, 12 + 16 + 12 * (index - 1));
   return `${(0xc000 | target).toString(16)} 0001 0001 00000000 0000`;
 }
 
-/** The same for zone `p.test` of `caseZoneText`, by whole packets. */
+/** Regression cases given as raw packets, for the zone `p.test` in `caseZoneText`. */
 export const packetReports: readonly ResponseCase[] = [
   ["D1 EDNS version 100", withEdns("A", [], { version: 100 }), "16 opt"],
   ["D2 an unknown option", withEdns("A", [{ code: 100, octets: hex("0102") }]), `${answered} opt`],
   [
-    "D2 flags of EDNS that mean nothing yet",
+    "D2 unassigned EDNS flags",
     concat(raw("0000", "0001000000000001", wwwQuestion), hex("00 0029 04d0 0000 00ff 0000")),
     `${answered} opt`,
   ],
@@ -249,8 +251,8 @@ export const packetReports: readonly ResponseCase[] = [
     withEdns("A", [subnet("0001 17 00 c00002")]),
     `${answered} opt 8=00011700c00002`,
   ],
-  ["D15 a /20 has no stray bits", withEdns("A", [subnet("0001 14 00 c0000f")]), "FORMERR"],
-  ["D15 a /23 has not four octets", withEdns("A", [subnet("0001 17 00 c0000200")]), "FORMERR"],
+  ["D15 a /20 with host bits set", withEdns("A", [subnet("0001 14 00 c0000f")]), "FORMERR"],
+  ["D15 a /23 with four octets", withEdns("A", [subnet("0001 17 00 c0000200")]), "FORMERR"],
   [
     "D15 a /56 of IPv6 has seven octets",
     withEdns("A", [subnet("0002 38 00 20010db8000100")]),
@@ -275,11 +277,11 @@ export const packetReports: readonly ResponseCase[] = [
   ["E1 a text", new TextEncoder().encode("test\n"), "silence"],
   ["E4 a pointer to itself", raw("0000", "0001000000000000", hex("c00c 0001 0001")), "FORMERR"],
   ["E4 a pointer forward", raw("0000", "0001000000000000", hex("c00e 00 0001 0001")), "FORMERR"],
-  ["E4 a pointer behind a label", raw("0000", "0001000000000000", hex("0161 c00c 0001 0001")), "FORMERR"],
+  ["E4 a pointer loop after a label", raw("0000", "0001000000000000", hex("0161 c00c 0001 0001")), "FORMERR"],
   ["E4 label bits 01", raw("0000", "0001000000000000", hex("4161 00 0001 0001")), "FORMERR"],
   ["E4 label bits 10", raw("0000", "0001000000000000", hex("8161 00 0001 0001")), "FORMERR"],
   [
-    "E4 a chain of 5,000 pointers behind the question",
+    "E4 a chain of 5,000 pointers after the question",
     raw(
       "0000",
       "0001000000001388",
@@ -299,15 +301,15 @@ export const packetReports: readonly ResponseCase[] = [
     ),
     "FORMERR",
   ],
-  ["E5 a name that is cut", raw("0000", "0001000000000000", hex("05616263")), "FORMERR"],
-  ["E5 a question that is cut", raw("0000", "0001000000000000", hex("0161 00 0001 00")), "FORMERR"],
+  ["E5 a truncated name", raw("0000", "0001000000000000", hex("05616263")), "FORMERR"],
+  ["E5 a truncated question", raw("0000", "0001000000000000", hex("0161 00 0001 00")), "FORMERR"],
   ["E10 65,535 of everything", raw("0000", "ffffffffffffffff", wwwQuestion), "FORMERR"],
   ["E10 65,535 records that are not there", raw("0000", "0001ffffffffffff", wwwQuestion), "FORMERR"],
   ["E11 UPDATE", question("p.test", "SOA", { opcode: 5 }), "REFUSED"],
-  ["E14 an answer", question("www.p.test", "A", { response: true, answers: [] }), "silence"],
-  ["E14 an answer to NOTIFY", question("p.test", "SOA", { response: true, opcode: 4 }), "silence"],
-  ["E14 an answer of no known opcode", question("p.test", "SOA", { response: true, opcode: 15 }), "silence"],
+  ["E14 a response", question("www.p.test", "A", { response: true, answers: [] }), "silence"],
+  ["E14 a NOTIFY response", question("p.test", "SOA", { response: true, opcode: 4 }), "silence"],
+  ["E14 a response with an unknown opcode", question("p.test", "SOA", { response: true, opcode: 15 }), "silence"],
   ["F2 a signature of an unknown key", unknownSignature[1], unknownSignature[2]],
   ["E18 two questions", raw("0000", "0002000000000000", wwwQuestion, wwwQuestion), "FORMERR"],
-  ["E18 a header that is cut behind", raw("0000", "0001000000000000"), "FORMERR"],
+  ["E18 a header without its question", raw("0000", "0001000000000000"), "FORMERR"],
 ];

@@ -1,6 +1,6 @@
 /**
- * Holds many connections, for the test of idle ones: without an argument a server that prints its port and, on each line of
- * its input, how many connections are open and how much memory has grown; with a port 10,000 clients of that server.
+ * Helper process for the idle connection test. Without arguments, it runs a server that prints its port, and then its
+ * open connections and memory growth for each line of input. Given a port, it opens 10,000 connections to it.
  */
 import { silentLogger, type TcpConnection } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
@@ -37,7 +37,7 @@ async function hold(port: number): Promise<void> {
   while (open.length < connections) {
     const batch = Array.from({ length: 100 }, () => network.connectTcp({ to: { address, port } }));
     const connected = await Promise.all(batch);
-    // Idle is who has asked before; who has not is let go sooner.
+    // Send one query, because a connection that has never sent one times out sooner.
     await Promise.all(connected.map((connection) => connection.write(www)));
     open.push(...connected);
   }

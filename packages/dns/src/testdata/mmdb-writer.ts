@@ -1,13 +1,13 @@
 import { networkFromText } from "../geo/geo-network.ts";
 
-/** What a test database holds: records by network, the longest network winning. */
+/** The records of a test database, by network. The longest prefix wins. */
 export interface MmdbContent {
   readonly networks: Readonly<Record<string, unknown>>;
   readonly ipVersion: 4 | 6;
   readonly recordBits: 24 | 28 | 32;
 }
 
-/** Writes a MaxMind DB (file format 2.0). IPv4 stands at `::/96`, and again at `2002::/16` where `aliases`. */
+/** Writes a MaxMind DB (format 2.0). IPv4 is stored under `::/96`, and also under `2002::/16` if `aliases` is set. */
 export function writeMmdb(content: MmdbContent & { readonly aliases?: boolean }): Uint8Array {
   const root: WrittenNode = { children: [undefined, undefined] };
   const data: number[] = [];
@@ -117,7 +117,7 @@ function writeNode(tree: number[], zero: number, one: number, bits: 24 | 28 | 32
   else tree.push(zero >>> 24, ...low(zero), one >>> 24, ...low(one));
 }
 
-/** Texts are written once and pointed at afterwards, as MaxMind's writer does. */
+/** Repeated strings are written as pointers, as MaxMind's writer does. */
 function writeValue(data: number[], value: unknown, pool: Map<string, number>): void {
   if (typeof value === "string") {
     const known = pool.get(value);

@@ -1,4 +1,4 @@
-/** A small generator of numbers (mulberry32): the same seed, the same packets. */
+/** A seeded random number generator (mulberry32), so that failures are reproducible. */
 export function seededIntegers(seed: number): (limit: number) => number {
   let state = seed | 0;
   return (limit) => {
@@ -11,7 +11,7 @@ export function seededIntegers(seed: number): (limit: number) => number {
 
 const interesting = [0, 1, 0x3f, 0x40, 0x41, 0x7f, 0x80, 0xbf, 0xc0, 0xc1, 0xff, 41, 250, 255];
 
-/** A packet made from one of a corpus by a few random changes: bits, octets, counts, cuts, joints, pointers. */
+/** Mutates a corpus packet: flips bits, sets bytes or counts, truncates, extends, splices or inserts pointers. */
 export function mutate(corpus: readonly Uint8Array[], integer: (limit: number) => number): Uint8Array {
   let packet = corpus[integer(corpus.length)]!.slice();
   for (let change = integer(6); change >= 0; change--) {
@@ -38,7 +38,7 @@ export function mutate(corpus: readonly Uint8Array[], integer: (limit: number) =
         break;
       }
       case 6:
-        // One of the counts.
+        // Corrupt a section count.
         if (packet.length >= 12) packet[4 + integer(8)] = interesting[integer(interesting.length)]!;
         break;
       default:

@@ -1,8 +1,8 @@
-/** A record of a naive zone: names are lists of labels from the left, relative to the apex. */
+/** A record in the reference model. Names are lists of labels from left to right, relative to the apex. */
 export interface NaiveRecord {
   readonly owner: readonly string[];
   readonly type: "A" | "TXT" | "NS" | "CNAME";
-  /** A target for NS and CNAME; anything for the others. */
+  /** The target of an NS or CNAME record. Arbitrary for other types. */
   readonly data: readonly string[];
 }
 
@@ -15,8 +15,8 @@ export interface NaiveAnswer {
 }
 
 /**
- * RFC 1034 §4.3.2 and RFC 4592 word by word, over plain lists and with no regard to speed: what the server must agree
- * with. The apex has no records of its own besides SOA and NS, which are not asked for.
+ * A literal, slow implementation of RFC 1034 §4.3.2 and RFC 4592, which the server must agree with. The apex has only
+ * SOA and NS records, and they are never queried.
  */
 export function naiveAnswer(records: readonly NaiveRecord[], asked: readonly string[], type: string): NaiveAnswer {
   const answer: string[] = [];

@@ -9,7 +9,7 @@ const cookie = { code: 10, octets: hex("0102030405060708") };
 const subnet = { code: 8, octets: hex("0001 18 00 c00002") };
 const back = "10=0102030405060708+16 8=00011800c00002";
 
-/** A question with a cookie and a client subnet. */
+/** Builds a query with a cookie and a client subnet. */
 function asked(
   name: string,
   type: string,
@@ -21,16 +21,16 @@ const withEdns = (name: string, type: string, more: Partial<Edns>): Uint8Array =
   question(name, type, { edns: { ...plainEdns, ...more } });
 const anOpt = opt("0000");
 
-/** More of the rules of a correct server, for zone `p.test` of `caseZoneText` over UDP. */
+/** Further conformance cases over UDP, for the zone `p.test` in `caseZoneText`. */
 export const ruleCases: readonly ResponseCase[] = [
   // Header and sections (RFC 1035 §4.1, RFC 9619).
-  ["an rcode in the question is ignored", raw("000f", "0001000000000000", wwwQuestion), answered],
+  ["an rcode in the query is ignored", raw("000f", "0001000000000000", wwwQuestion), answered],
   ["NOTIFY without a question", raw("2000", "0000000000000000"), "FORMERR"],
   ["NOTIFY with two questions", raw("2000", "0002000000000000", wwwQuestion, wwwQuestion), "FORMERR"],
   ["NOTIFY of another type", question("p.test", "A", { opcode: 4 }), "NOTIMP"],
   ["NOTIFY of another class", question("p.test", "SOA", { opcode: 4, class: 3 }), "REFUSED"],
   [
-    "an authority record in the question is ignored",
+    "an authority record in the query is ignored",
     raw("0000", "0001000000010000", wwwQuestion, hex("c00c 0001 0001 00000000 0004 c0000201")),
     answered,
   ],
@@ -40,7 +40,7 @@ export const ruleCases: readonly ResponseCase[] = [
     `${answered} opt`,
   ],
   [
-    "a record behind OPT is ignored",
+    "a record after OPT is ignored",
     raw("0000", "0001000000000002", wwwQuestion, anOpt, hex("c00c 0001 0001 00000000 0004 c0000201")),
     `${answered} opt`,
   ],
@@ -55,21 +55,21 @@ export const ruleCases: readonly ResponseCase[] = [
     "FORMERR",
   ],
   [
-    "octets behind OPT are ignored",
+    "trailing octets after OPT are ignored",
     concat(raw("0000", "0001000000000001", wwwQuestion, anOpt), hex("0102")),
     `${answered} opt`,
   ],
-  ["no OPT that is counted", concat(raw("0000", "0001000000000000", wwwQuestion), anOpt), answered],
+  ["an OPT record that ARCOUNT omits is ignored", concat(raw("0000", "0001000000000000", wwwQuestion), anOpt), answered],
 
   // Classes and types.
-  ["class ANY of no name", question("nx.p.test", "A", { class: 255 }), `NXDOMAIN ns: ${soa}`],
+  ["class ANY at a nonexistent name", question("nx.p.test", "A", { class: 255 }), `NXDOMAIN ns: ${soa}`],
   ["class 65535", question("www.p.test", "A", { class: 65_535 }), "REFUSED"],
   ["type 0", question("www.p.test", "TYPE0"), `NOERROR aa ns: ${soa}`],
   ["type 65280", question("www.p.test", "TYPE65280"), `NOERROR aa ns: ${soa}`],
   ["type TKEY", question("www.p.test", "TKEY"), "NOTIMP"],
   ["type 129", question("www.p.test", "TYPE129"), "NOTIMP"],
   ["type MAILA", question("www.p.test", "MAILA"), "NOTIMP"],
-  ["an unknown type of no name", question("nx.p.test", "TYPE65280"), `NXDOMAIN aa ns: ${soa}`],
+  ["an unknown type at a nonexistent name", question("nx.p.test", "TYPE65280"), `NXDOMAIN aa ns: ${soa}`],
   ["ANY of an alias", question("alias2.p.test", "ANY"), "NOERROR aa an: alias2.p.test CNAME alias.p.test."],
   ["ANY of an empty non-terminal", question("c.d.p.test", "ANY"), `NOERROR aa ns: ${soa}`],
   ["ANY below a wildcard", question("q.wild.p.test", "ANY"), "NOERROR aa an: q.wild.p.test A 192.0.2.10"],
@@ -84,10 +84,10 @@ export const ruleCases: readonly ResponseCase[] = [
     question("x.sub.p.test", "DS"),
     "NOERROR ns: sub.p.test NS ns.sub.p.test. ar: ns.sub.p.test A 192.0.2.54",
   ],
-  ["RRSIG of an alias is no reason to follow it", question("alias.p.test", "RRSIG"), `NOERROR aa ns: ${soa}`],
+  ["an RRSIG query does not follow an alias", question("alias.p.test", "RRSIG"), `NOERROR aa ns: ${soa}`],
   ["SOA of a host", question("www.p.test", "SOA"), `NOERROR aa ns: ${soa}`],
 
-  // Names are octets (RFC 4343, RFC 1035 §3.1).
+  // Names are binary (RFC 4343, RFC 1035 §3.1).
   ["octets over 127 are not folded", question("\\196.p.test", "A"), `NXDOMAIN aa ns: ${soa}`],
   ["a dot within a label", question("www\\.p.test", "A"), "REFUSED"],
   ["only letters are folded", question("[.p.test", "A"), `NXDOMAIN aa ns: ${soa}`],
@@ -100,7 +100,7 @@ export const ruleCases: readonly ResponseCase[] = [
     `NOERROR aa an: big.p.test TXT "${"x".repeat(250)}" "${"y".repeat(250)}" "${"z".repeat(47)}" opt`,
   ],
 
-  // OPT, cookie and subnet come back whatever the answer is (RFC 6891 §6.1.1, RFC 7873 §5.2, RFC 7871 §7.2.1).
+  // Every response echoes OPT, cookie and subnet (RFC 6891 §6.1.1, RFC 7873 §5.2, RFC 7871 §7.2.1).
   ["options with NXDOMAIN", asked("nx.p.test", "A"), `NXDOMAIN aa ns: ${soa} opt ${back}`],
   ["options with REFUSED", asked("example.org", "A"), `REFUSED opt ${back} 15=0014`],
   ["options with FORMERR", asked("www.p.test", "TSIG"), `FORMERR opt ${back} 15=001e`],
@@ -115,7 +115,7 @@ export const ruleCases: readonly ResponseCase[] = [
     asked("sub2.p.test", "A"),
     `NOERROR ns: sub2.p.test NS ns.other.example. opt ${back}`,
   ],
-  ["options with NOTIFY for no zone", asked("example.org", "SOA", { opcode: 4 }), `9 opt ${back}`],
+  ["options with NOTIFY for an unknown zone", asked("example.org", "SOA", { opcode: 4 }), `9 opt ${back}`],
   ["options with class CH", asked("version.bind", "TXT", { class: 3 }), `REFUSED opt ${back}`],
   [
     "an extended error for a type that is not supported",
@@ -143,17 +143,17 @@ export const ruleCases: readonly ResponseCase[] = [
   ["an empty cookie", withOption(10, ""), "FORMERR"],
   ["NSID with data", withOption(3, "0102"), `${answered} opt`],
   ["keepalive with data", withOption(11, "0102"), `${answered} opt`],
-  ["padding is not answered in the clear", withOption(12, "00".repeat(100)), `${answered} opt`],
+  ["responses are not padded without TLS", withOption(12, "00".repeat(100)), `${answered} opt`],
   ["an empty subnet option", withOption(8, ""), "FORMERR"],
-  ["a subnet of no family with a prefix", withOption(8, "0000 08 00 c0"), "FORMERR"],
+  ["a subnet of family 0 with a prefix", withOption(8, "0000 08 00 c0"), "FORMERR"],
   ["a subnet of IPv6 over 128 bits", withOption(8, `0002 81 00 ${"20".repeat(17)}`), "FORMERR"],
   [
-    "a whole address of IPv6",
+    "a full IPv6 address as subnet",
     withOption(8, `0002 80 00 ${"20".repeat(16)}`),
     `${answered} opt 8=00028000${"20".repeat(16)}`,
   ],
   ["the zone's serial", withOption(19, ""), `${answered} opt 19=020000000007`],
-  ["the zone's expiry is told for its SOA only", withOption(9, ""), `${answered} opt`],
+  ["EXPIRE is returned only for SOA queries", withOption(9, ""), `${answered} opt`],
   [
     "the zone's expiry",
     withEdns("p.test", "SOA", { options: [{ code: 9, octets: new Uint8Array() }] }),

@@ -7,7 +7,7 @@ import type { Authority } from "../server/authority.ts";
 import { silentLogger, type DatagramClient } from "@meridian/runtime";
 import { exchange, question, stillClock } from "./case-zone.ts";
 
-/** A key pair that is the same at every run, and signs from the start of time. */
+/** A deterministic key pair that is always active. */
 export function testKey(number: number, secureEntryPoint: boolean): SigningKey {
   const scalar = new Uint8Array(32).fill(number);
   return keyFromScalar(scalar, { secureEntryPoint, times: { publish: 0, activate: 0 } });
@@ -16,7 +16,7 @@ export function testKey(number: number, secureEntryPoint: boolean): SigningKey {
 /** A KSK and a ZSK. */
 export const testKeys: SigningKeys = { own: [testKey(1, true), testKey(2, false)], foreign: [] };
 
-/** A clock that is set by hand. */
+/** A clock that the test advances manually. */
 export class SetClock implements Clock {
   nowMs = 1_700_000_000_000;
   readonly #timers: { at: number; call: () => void }[] = [];
@@ -39,7 +39,7 @@ export class SetClock implements Clock {
     return () => this.#remove(timer);
   }
 
-  /** Goes on, and calls what is due on the way. */
+  /** Advances the clock and fires the timers that become due. */
   advance(seconds: number): void {
     const end = this.nowMs + seconds * 1000;
     for (;;) {
@@ -58,7 +58,7 @@ export class SetClock implements Clock {
   }
 }
 
-/** Signs zones of an authority that are given by origin. */
+/** Enables online signing for the given zones of an authority. */
 export function signZones(
   authority: Authority,
   origins: readonly string[],
@@ -76,7 +76,7 @@ export function signZones(
 
 const signedEdns: Edns = { payloadSize: 1232, version: 0, dnssecOk: true, options: [] };
 
-/** The answer to a question with DO, and with the CO flag where asked for. */
+/** Sends a query with the DO bit, and optionally the CO bit, and returns the response. */
 export function askSigned(
   authority: Authority,
   [name, type]: readonly [string, string],
@@ -84,7 +84,7 @@ export function askSigned(
 ): Message & { readonly octets: Uint8Array } {
   const payloadSize = more.payloadSize ?? 1232;
   const octets = question(name, type, { edns: { ...signedEdns, payloadSize } });
-  // The flags of OPT are the seventh octet from its end, where it has no options.
+  // Without options, the OPT flags start four octets from the end.
   if (more.compactOk === true) octets[octets.length - 4]! |= 0x40;
   const answer = exchange(authority, octets, more.client);
   if (answer === undefined) throw new Error("no answer");

@@ -1,6 +1,6 @@
 import { concat, hex, plainEdns, question } from "./case-zone.ts";
 
-/** What is asked, and the answer in the words of `describe`. */
+/** A query and its expected response in `describe` format. */
 export type ResponseCase = readonly [name: string, message: Uint8Array, expected: string];
 
 const soa = "p.test SOA ns1.p.test. hostmaster.p.test. 7 7200 1800 86400 30";
@@ -12,7 +12,7 @@ const subReferral = "ns: sub.p.test NS ns.sub.p.test. ar: ns.sub.p.test A 192.0.
 export const opt = (more: string): Uint8Array => hex(`00 0029 04d0 00000000 ${more}`);
 export const withOption = (code: number, data: string): Uint8Array =>
   question("www.p.test", "A", { edns: { ...plainEdns, options: [{ code, octets: hex(data) }] } });
-/** A header with these flags and counts, then the rest. */
+/** Builds a message from header flags, section counts and a body. */
 export const raw = (flags: string, counts: string, ...rest: Uint8Array[]): Uint8Array =>
   concat(hex(`4242 ${flags} ${counts}`), ...rest);
 export const wwwQuestion: Uint8Array = hex("03777777 0170 0474657374 00 0001 0001");
@@ -39,7 +39,7 @@ const subnetAnswers = [
   ["x.sub.p.test", `NOERROR ${subReferral}`],
   ["example.org", "REFUSED"],
 ] as const;
-/** A client subnet comes back as it was sent, with scope 0, in every answer. */
+/** Every response echoes the client subnet, with scope 0. */
 // oxlint-disable-next-line max-params -- a row of a table
 function subnetCase(name: string, subnet: string, expected: string): ResponseCase {
   const octets = hex(subnet);
@@ -57,7 +57,7 @@ const signatureData = `${hmacSha256} 000065000000 012c 0004 01020304 4242 0000 0
 const unknownSignature = hex(
   `036b6579 00 00fa 00ff 00000000 ${hex(signatureData).length.toString(16).padStart(4, "0")} ${signatureData}`,
 );
-/** Without a MAC, with error BADKEY. */
+/** A TSIG record with error BADKEY and no MAC. */
 const unknownSignatureText = `\\# 29 ${`${hmacSha256} 000065000000 012c 0000 4242 0011 0000`.replaceAll(" ", "")}`;
 
 const bigText = [250, 250, 47].map((length, index) => `"${"xyz"[index]!.repeat(length)}"`).join(" ");
@@ -67,12 +67,12 @@ const incremental = question("p.test", "IXFR", {
   authority: [{ name: "p.test", type: "SOA", class: 1, ttl: 0, data: ". . 6 0 0 0 0" }],
 });
 
-/** Zone `p.test` of `caseZoneText`: what is asked, and what is answered over UDP. */
+/** Queries for the zone `p.test` in `caseZoneText`, and their responses over UDP. */
 export const sixtyCases: readonly ResponseCase[] = [
   ["1 SOA of the apex without EDNS", question("p.test", "SOA"), `NOERROR aa an: ${soa}`],
   ["2 A with RD", question("www.p.test", "A", { recursionDesired: true }), `NOERROR aa an: ${www}`],
   [
-    "3 Z, AA, TC, RA, AD, CD set in the question",
+    "3 Z, AA, TC, RA, AD, CD set in the query",
     raw("06f0", "0001000000000000", wwwQuestion),
     `NOERROR aa an: ${www}`,
   ],
@@ -81,14 +81,14 @@ export const sixtyCases: readonly ResponseCase[] = [
     question("wWw.P.TeSt", "A"),
     "NOERROR aa an: wWw.P.TeSt A 192.0.2.1, wWw.P.TeSt A 192.0.2.2",
   ],
-  ["5 a name elsewhere", question("www.example.org", "A"), "REFUSED"],
+  ["5 an out-of-zone name", question("www.example.org", "A"), "REFUSED"],
   ["5 the root", question(".", "A"), "REFUSED"],
-  ["6 an answer", question("www.p.test", "A", { response: true }), "silence"],
+  ["6 a response", question("www.p.test", "A", { response: true }), "silence"],
   ["7 eleven octets", hex("4242 0000 0001 0000 0000 00"), "silence"],
-  ["8 a header that promises a question", raw("0000", "0001000000000000"), "FORMERR"],
+  ["8 a header without its question", raw("0000", "0001000000000000"), "FORMERR"],
   ["9 no question", raw("0000", "0000000000000000"), "FORMERR"],
   [
-    "10 a question for a cookie only",
+    "10 a query for a cookie only",
     raw("0000", "0000000000000001", opt(`000c 000a 0008 ${clientCookie}`)),
     `NOERROR opt ${cookie}`,
   ],
@@ -98,7 +98,7 @@ export const sixtyCases: readonly ResponseCase[] = [
   ["13 label length 0x40", raw("0000", "0001000000000000", hex("40"), wwwQuestion), "FORMERR"],
   ["13 a pointer as name", raw("0000", "0001000000000000", hex("c00c 0001 0001")), "FORMERR"],
   ["14 NUL within a label", question("a\\000b.p.test", "A"), nxdomain],
-  ["15 an authority record promised", counted(question("www.p.test", "A"), 8, 1), "FORMERR"],
+  ["15 a missing authority record", counted(question("www.p.test", "A"), 8, 1), "FORMERR"],
   [
     "16 a record in the answer section",
     question("www.p.test", "A", {
@@ -106,7 +106,7 @@ export const sixtyCases: readonly ResponseCase[] = [
     }),
     `NOERROR aa an: ${www}`,
   ],
-  ["17 three octets behind", concat(question("www.p.test", "A"), hex("010203")), `NOERROR aa an: ${www}`],
+  ["17 three trailing octets", concat(question("www.p.test", "A"), hex("010203")), `NOERROR aa an: ${www}`],
   ...[1, 2, 3, 6, 15].flatMap((opcode) => [
     [`18 opcode ${opcode}`, question("www.p.test", "A", { opcode }), "NOTIMP"] as const,
     [
@@ -127,7 +127,7 @@ export const sixtyCases: readonly ResponseCase[] = [
   ["25 A of the apex", question("p.test", "A"), nodata],
   ["26 no such name", question("nx.p.test", "A"), nxdomain],
   ["27 an empty non-terminal", question("c.d.p.test", "A"), nodata],
-  ["28 below it", question("zz.c.d.p.test", "A"), nxdomain],
+  ["28 below an empty non-terminal", question("zz.c.d.p.test", "A"), nxdomain],
   ["29 a wildcard, one label", question("Q.wild.p.test", "A"), "NOERROR aa an: Q.wild.p.test A 192.0.2.10"],
   [
     "29 a wildcard, two labels",
@@ -137,7 +137,7 @@ export const sixtyCases: readonly ResponseCase[] = [
   ["30 a wildcard without the type", question("q.wild.p.test", "AAAA"), nodata],
   ["31 a host beside the wildcard", question("x.host.wild.p.test", "A"), nxdomain],
   ["31 an empty non-terminal beside the wildcard", question("x.ent.wild.p.test", "A"), nxdomain],
-  ["32 that one itself", question("ent.wild.p.test", "A"), nodata],
+  ["32 a query for the empty non-terminal beside the wildcard", question("ent.wild.p.test", "A"), nodata],
   ["33 the asterisk itself", question("*.wild.p.test", "A"), "NOERROR aa an: *.wild.p.test A 192.0.2.10"],
   ["33 below the asterisk", question("x.*.wild.p.test", "A"), nxdomain],
   ["34 an empty wildcard", question("zz.wc2.p.test", "A"), nodata],
@@ -161,7 +161,7 @@ export const sixtyCases: readonly ResponseCase[] = [
     question("dangling.p.test", "A"),
     `NXDOMAIN aa an: dangling.p.test CNAME nope.p.test. ns: ${soa}`,
   ],
-  ["39 a chain that leaves", question("ext.p.test", "A"), "NOERROR aa an: ext.p.test CNAME www.example.org."],
+  ["39 a chain that leaves the zone", question("ext.p.test", "A"), "NOERROR aa an: ext.p.test CNAME www.example.org."],
   [
     "40 a chain into a delegation",
     question("deepcn.p.test", "A"),
@@ -188,7 +188,7 @@ export const sixtyCases: readonly ResponseCase[] = [
   ],
   ["44 DS at the cut", question("sub.p.test", "DS"), nodata],
   ["45 ANY", question("www.p.test", "ANY"), "NOERROR aa an: www.p.test AAAA 2001:db8::1"],
-  ["45 ANY of no name", question("nx.p.test", "ANY"), nxdomain],
+  ["45 ANY at a nonexistent name", question("nx.p.test", "ANY"), nxdomain],
   [
     "46 an unknown type",
     question("t666.p.test", "TYPE666"),
@@ -280,13 +280,13 @@ export const sixtyCases: readonly ResponseCase[] = [
     "FORMERR",
   ],
   [
-    "60 octets behind TSIG",
+    "60 trailing octets after TSIG",
     concat(raw("0000", "0001000000000001", wwwQuestion, unknownSignature), hex("00")),
     "FORMERR",
   ],
 ];
 
-/** The same zone over TCP, where that is another answer. */
+/** The cases whose response differs over TCP. */
 export const tcpCases: readonly ResponseCase[] = [
   ["21 foo.bar in CH", question("foo.bar", "TXT", { class: 3 }), "REFUSED"],
   ["45 ANY over TCP", question("www.p.test", "ANY"), `NOERROR aa an: ${www}, www.p.test AAAA 2001:db8::1`],

@@ -5,25 +5,25 @@ import { AnswerCore } from "../server/answer-core.ts";
 import type { SharedAuthority } from "../server/shared-authority.ts";
 import { question, steadyRandom, stillClock } from "./case-zone.ts";
 
-/** What a reader is started with. */
+/** The reader thread's `workerData`. */
 export interface SwapReaderStart {
   readonly shared: SharedAuthority;
-  /** One word: 1 once the reader is to stop. */
+  /** One Int32, set to 1 to stop the reader. */
   readonly stop: SharedArrayBuffer;
 }
 
-/** What a reader saw. */
+/** The reader thread's results. */
 export interface SwapReaderReport {
   readonly answers: number;
   readonly generations: number;
   readonly faults: number;
-  /** Answers that no generation of the zone gives; a few of them. */
+  /** A sample of the responses that match no single version of the zone. */
   readonly torn: readonly string[];
 }
 
-/*
- * A thread that asks for `alias.z` as fast as it can while another replaces, in one batch each time, the alias, its target
- * `t<n>.z` and the target's address 10.x.y.z for n. Whatever it is told must be of one n.
+/**
+ * A worker thread that queries `alias.z` in a loop. Another thread atomically replaces the alias, its target `t<n>.z`
+ * and the target's address, which encodes n. Each response must be consistent with a single n.
  */
 const start = workerData as SwapReaderStart;
 const stop = new Int32Array(start.stop);

@@ -26,21 +26,21 @@ a.ent  A   192.0.2.3
 cloud  NS  NS1.Cloud
 cloud  NS  ns2.cloud
 `;
-/** Lets the key `k` do everything. */
+/** Allows the key `k` to change anything. */
 const anything: readonly UpdateRule[] = [{ key: "k", match: "subdomain", types: ["ANY"] }];
 
-/** A server of updates of one zone, and how to send it some. */
+/** An update server for one zone, with helpers to send it updates. */
 export interface UpdatedWorld {
   readonly zone: Zone;
   readonly sim: Simulation;
   readonly node: SimNode;
   readonly server: UpdateServer;
-  /** The rcode of a whole message. */
+  /** Sends a raw message and returns the response code. */
   readonly send: (message: Uint8Array, key?: string) => Promise<number>;
   readonly update: (...changes: UpdateChange[]) => Promise<number>;
 }
 
-/** One that serves `u.test` at serial 100. */
+/** Opens an update server for `u.test` at serial 100. */
 export async function openWorld(
   options: { readonly rules?: readonly UpdateRule[]; readonly text?: string } = {},
 ): Promise<UpdatedWorld> {
@@ -83,7 +83,7 @@ export async function openWorld(
   };
 }
 
-/** Spelled out once more: what clients see is not what the code says it is. */
+/** Defined independently of the implementation, so that a wrong constant there fails the tests. */
 export const rcode = {
   noError: 0,
   formErr: 1,
@@ -95,10 +95,10 @@ export const rcode = {
   notAuth: 9,
   notZone: 10,
 } as const;
-/** What a set of the zone has; nothing where it is not there. */
+/** Returns the data of an RRset, or an empty list. */
 export const dataOf = (zone: Zone, owner: string, type: string): readonly string[] =>
   zone.recordSetsOf(owner).find((set) => set.type === type)?.data ?? [];
-/** Adds a record of TTL 60. */
+/** A change that adds a record with TTL 60. */
 export const add = (name: string, type: string, data: string): UpdateChange => ({
   kind: "add",
   name,

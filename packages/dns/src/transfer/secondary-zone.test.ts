@@ -95,7 +95,7 @@ const lines = (zone: Zone): string[] =>
     data.map((text) => `${name} ${ttl} ${type} ${text}`),
   );
 
-test("a zone is fetched, and followed by its refresh time alone, with jitter", async () => {
+test("a zone is transferred and then refreshed at the SOA interval, with jitter", async () => {
   for (const seed of [1, 2, 3]) {
     const { sim, open } = world(seed);
     const zone = makeZone();
@@ -113,7 +113,7 @@ test("a zone is fetched, and followed by its refresh time alone, with jitter", a
   }
 });
 
-test("any number of NOTIFYs leads to one check a second, from the primaries only", async () => {
+test("NOTIFY is accepted only from primaries and triggers at most one refresh per second", async () => {
   const { sim, open } = world();
   const zone = makeZone();
   await primaryNode(sim, 2, zone);
@@ -132,7 +132,7 @@ test("any number of NOTIFYs leads to one check a second, from the primaries only
   assert.ok(checks >= 5 && checks <= 6, `${checks}`);
 });
 
-test("where a primary has a key, a NOTIFY counts by the key and not by its address", async () => {
+test("NOTIFY from a primary with a key is matched by key, not by address", async () => {
   const { open } = world();
   const secondary = await open([{ ...at(2), key }]);
   assert.equal(secondary.takeNotify({ from: at(2) }), false);
@@ -140,7 +140,7 @@ test("where a primary has a key, a NOTIFY counts by the key and not by its addre
   assert.equal(secondary.takeNotify({ from: at(9), key: "k" }), true);
 });
 
-test("without its primary a zone expires at its time and not before, and comes back with it", async () => {
+test("a zone expires exactly at its expire time and recovers when the primary returns", async () => {
   const { sim, open } = world();
   const zone = makeZone();
   const node = await primaryNode(sim, 2, zone);
@@ -157,10 +157,10 @@ test("without its primary a zone expires at its time and not before, and comes b
   const older = makeZone(3);
   await sim.complete(serveZone(node, 2, older));
   await sim.run({ until: () => secondary.zone.ready, untilMs: sim.nowMs + 60_000 });
-  assert.equal(secondary.zone.serial, 3, "an expired zone takes what its primary has");
+  assert.equal(secondary.zone.serial, 3, "an expired zone accepts an older serial");
 });
 
-test("the next primary is asked where one is gone, behind, or lies", async () => {
+test("the next primary is tried if one is unreachable or has an older serial", async () => {
   const { sim, open } = world();
   const zone = makeZone(20);
   await primaryNode(sim, 2, makeZone(5));
@@ -174,10 +174,10 @@ test("the next primary is asked where one is gone, behind, or lies", async () =>
     until: () => secondary.state.checks > before && secondary.state.problem === undefined,
     untilMs: 120_000,
   });
-  assert.equal(secondary.zone.serial, 20, "a primary behind us changes nothing");
+  assert.equal(secondary.zone.serial, 20, "a primary with an older serial changes nothing");
 });
 
-test("a restarted secondary serves its copy at once, also after a crash, but no expired one", async () => {
+test("a restarted secondary serves its saved copy immediately, unless it has expired", async () => {
   const { sim, node, open } = world(4);
   const zone = makeZone();
   const primary = await primaryNode(sim, 2, zone);
@@ -192,7 +192,7 @@ test("a restarted secondary serves its copy at once, also after a crash, but no 
   await sim.run({ untilMs: sim.nowMs + 200_000 });
   node.restart();
   const third = await open([at(2)], { copyFolder: "zones" });
-  assert.ok(third.zone.ready, "the time of the copy goes on");
+  assert.ok(third.zone.ready, "the copy has not expired yet");
   await sim.run({ untilMs: sim.nowMs + 110_000 });
   assert.equal(third.state.at, "expired");
   node.restart();
@@ -200,7 +200,7 @@ test("a restarted secondary serves its copy at once, also after a crash, but no 
   assert.deepEqual([fourth.state.at, fourth.zone.ready], ["expired", false]);
 });
 
-test("a damaged copy is no copy", async () => {
+test("a corrupt saved copy is ignored", async () => {
   const { sim, node, open } = world();
   const zone = makeZone();
   await primaryNode(sim, 2, zone);
@@ -222,7 +222,7 @@ test("a damaged copy is no copy", async () => {
 
 type Script = (connection: TcpConnection, question: Message) => Promise<void>;
 
-/** A node that says over UDP that it has serial 11 and then plays a script over TCP. */
+/** Starts a primary that reports serial 11 over UDP and runs `script` for TCP requests. */
 async function liar(sim: Simulation, octet: number, script: Script): Promise<void> {
   const { network } = sim.node({ name: `liar${octet}`, addresses: [at(octet).address] }).runtime;
   await network.serveUdp({
@@ -274,14 +274,14 @@ const reply = (question: Message, words: readonly string[], more: Partial<Messag
 const whole = ["SOA11", "p.test NS ns.p.test.", "evil.p.test A 192.0.2.66", "SOA11"];
 
 const lies: readonly [string, Script][] = [
-  ["half a transfer, then the end", async (c, q) => (await c.write(reply(q, whole.slice(0, 3))), c.end())],
+  ["an early close", async (c, q) => (await c.write(reply(q, whole.slice(0, 3))), c.end())],
   [
-    "half a transfer, then a reset",
+    "a connection reset",
     async (c, q) => (await c.write(reply(q, whole.slice(0, 3))), c.destroy()),
   ],
-  ["half a transfer, then silence", async (c, q) => c.write(reply(q, whole.slice(0, 3)))],
+  ["a stalled connection", async (c, q) => c.write(reply(q, whole.slice(0, 3)))],
   ["another id", async (c, q) => c.write(reply(q, whole, { id: q.id ^ 1 }))],
-  ["a question", async (c, q) => c.write(reply(q, whole, { response: false }))],
+  ["QR=0", async (c, q) => c.write(reply(q, whole, { response: false }))],
   ["truncation", async (c, q) => c.write(reply(q, whole, { truncated: true }))],
   ["REFUSED with data", async (c, q) => c.write(reply(q, whole, { rcode: 5 }))],
   ["NOTAUTH", async (c, q) => c.write(reply(q, [], { rcode: 9 }))],
@@ -295,7 +295,7 @@ const lies: readonly [string, Script][] = [
       ),
   ],
   [
-    "differences that do not fit",
+    "deltas that do not apply",
     async (c, q) =>
       c.write(
         reply(q, ["SOA11", "SOA10", "nx.p.test A 192.0.2.1", "SOA11", "evil.p.test A 192.0.2.66", "SOA11"]),
@@ -304,7 +304,7 @@ const lies: readonly [string, Script][] = [
   ["garbage", async (c) => c.write(toFrame(new Uint8Array(40).fill(0xff)))],
   ["a frame that is too short", async (c) => c.write(Uint8Array.of(0, 1, 0))],
   [
-    "no end",
+    "endless records",
     async (c, q) => {
       await c.write(reply(q, whole.slice(0, 3)));
       for (;;)
@@ -319,7 +319,7 @@ const lies: readonly [string, Script][] = [
   ],
 ];
 for (const [name, script] of lies) {
-  test(`a primary that answers a transfer with ${name} changes nothing, and is passed over`, async () => {
+  test(`a transfer with ${name} changes nothing, and the next primary is tried`, async () => {
     const { sim, open } = world();
     const zone = makeZone(10);
     await primaryNode(sim, 2, zone);
@@ -336,7 +336,7 @@ for (const [name, script] of lies) {
     await sim.run({ untilMs: sim.nowMs + 60_000 });
     assert.deepEqual(lines(secondary.zone), before);
     assert.ok(secondary.zone.ready);
-    assert.equal(secondary.state.problem, undefined, "the honest primary vouched");
+    assert.equal(secondary.state.problem, undefined, "the valid primary confirmed the serial");
     put(zone, "after.p.test", ["192.0.2.9"]);
     secondary.takeNotify({ from: at(2) });
     await sim.run({ until: () => secondary.zone.serial === zone.serial, untilMs: sim.nowMs + 60_000 });
@@ -344,7 +344,7 @@ for (const [name, script] of lies) {
   });
 }
 
-test("records outside the zone are not taken", async () => {
+test("out-of-zone records are ignored", async () => {
   const { sim, open } = world();
   await liar(sim, 3, async (c, q) =>
     c.write(reply(q, [...whole.slice(0, 3), "www.other.test A 192.0.2.66", "test A 192.0.2.66", "SOA11"])),
@@ -357,7 +357,7 @@ test("records outside the zone are not taken", async () => {
   );
 });
 
-test("with a key nothing unsigned is taken", async () => {
+test("an unsigned transfer is rejected if the primary has a key", async () => {
   const { sim, open } = world();
   await liar(sim, 3, async (c, q) => c.write(reply(q, whole)));
   const secondary = await open([{ ...at(3), key }]);
@@ -367,7 +367,7 @@ test("with a key nothing unsigned is taken", async () => {
 });
 
 for (const signedBy of [key, longKey])
-  test(`F5: with a key of ${signedBy.algorithm} the transfer is signed and verified`, async () => {
+  test(`F5: a transfer is signed and verified with ${signedBy.algorithm}`, async () => {
     const { sim, open } = world();
     const zone = makeZone();
     for (let index = 0; index < 400; index++) put(zone, `n${index}.p.test`, ["192.0.2.1"]);
@@ -377,7 +377,7 @@ for (const signedBy of [key, longKey])
     assert.deepEqual(lines(secondary.zone), lines(zone));
   });
 
-test("records that signing made come along with a transfer, also where the apex is not signed (yet)", async () => {
+test("DNSSEC records are transferred even if the apex is not signed", async () => {
   const { sim, open } = world();
   const sets = [...whole.slice(0, 3), "SOA11"].map(record);
   const alias = { name: "c.p.test", class: 1, ttl: 60 };
@@ -396,7 +396,7 @@ test("records that signing made come along with a transfer, also where the apex 
   );
 });
 
-test("without a folder for copies, a zone that waits for its refresh time does nothing else", async () => {
+test("without copyFolder, an idle zone sets no extra timers", async () => {
   const { sim, node } = world();
   await primaryNode(sim, 2, makeZone());
   let timers = 0;
@@ -421,11 +421,11 @@ test("without a folder for copies, a zone that waits for its refresh time does n
   await sim.run({ untilMs: sim.nowMs + 600_000 });
   const made = secondary.state.checks - checks;
   assert.ok(made >= 9, `${made} checks`);
-  // One until the zone is due and one until it expires.
+  // Each refresh sets one refresh timer and one expire timer.
   assert.ok(timers <= 2 * made + 2, `${timers} timers for ${made} checks`);
 });
 
-test("a zone of another content is exchanged whole, with its observers and threads", async () => {
+test("adopting a very different zone swaps its memory and notifies observers and threads", async () => {
   const { sim, open } = world();
   const zone = makeZone();
   await primaryNode(sim, 2, zone);
@@ -447,7 +447,7 @@ test("a zone of another content is exchanged whole, with its observers and threa
     new WorkSlices(sim.node({ name: "c", addresses: ["10.0.0.78"] }).runtime.clock),
   );
   assert.deepEqual(lines(secondary.zone), expected);
-  assert.equal(shared, 1, "threads were told of other memory");
+  assert.equal(shared, 1, "threads are notified of the new memory");
   assert.deepEqual(
     deltas.map(({ fromSerial, toSerial, isAnew, removed, added }) => ({
       ...{ fromSerial, toSerial, isAnew },
@@ -456,10 +456,10 @@ test("a zone of another content is exchanged whole, with its observers and threa
     [{ fromSerial: 10, toSerial: 7, isAnew: true, records: [1, 1] }],
   );
   put(secondary.zone, "n1.p.test", ["192.0.2.99"]);
-  assert.deepEqual(deltas.at(-1)?.added.length, 2, "later steps are told as ever");
+  assert.deepEqual(deltas.at(-1)?.added.length, 2, "observers still get later deltas");
 });
 
-test("a copy expires at its time from the start where the clock was set back meanwhile", async () => {
+test("setting the clock back does not extend the life of a saved copy beyond one expire time", async () => {
   const { sim, node, open } = world();
   const primary = await primaryNode(sim, 2, makeZone());
   const first = await open([at(2)], { copyFolder: "zones" });

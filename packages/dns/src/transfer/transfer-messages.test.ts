@@ -46,7 +46,7 @@ const plain = (records: readonly WireRecord[]): unknown[] =>
     Buffer.from(rdata).toString("hex"),
   ]);
 
-test("the question is in the first message only, the flags and id in all", () => {
+test("only the first message has the question, and all have the flags and ID", () => {
   const messages = pack(
     Array.from({ length: 3_000 }, (_, index) => record(`n${index}.p.test 60 A 192.0.2.1`)),
   );
@@ -61,7 +61,7 @@ test("the question is in the first message only, the flags and id in all", () =>
   }
 });
 
-test("an OPT record is in the first message only, and has its room", () => {
+test("only the first message has the OPT record, and it stays within the size limit", () => {
   const opt = Uint8Array.of(0, 0, 41, 4, 208, 0, 0, 0, 0, 0, 0);
   const records = Array.from({ length: 3_000 }, (_, index) => record(`n${index}.p.test 60 A 192.0.2.1`));
   const messages = pack(records, { opt });
@@ -73,7 +73,7 @@ test("an OPT record is in the first message only, and has its room", () => {
   assert.deepEqual(plain(unpack(messages)), plain(records));
 });
 
-test("E8: a long record gets a message of its own, in which no pointer goes beyond 16383", () => {
+test("E8: a large record gets its own message, and no pointer exceeds offset 16383", () => {
   const long = {
     ...record("big.p.test 60 TXT x"),
     rdata: Uint8Array.from({ length: 60_000 }, (_, i) => (i % 256 === 0 ? 255 : 120)),
@@ -90,7 +90,7 @@ test("E8: a long record gets a message of its own, in which no pointer goes beyo
   assert.equal(messages.length, 3);
 });
 
-test("a record that fits into no message is an error and no loop", () => {
+test("a record that fits in no message throws TooLarge", () => {
   const long = { ...record("big.p.test 60 TXT x"), rdata: new Uint8Array(65_535) };
   const writer = new TransferWriter(head);
   writer.add(record("a.p.test 60 A 192.0.2.1"));
@@ -113,7 +113,7 @@ test("only the types of RFC 1035 have their names compressed", () => {
   );
 });
 
-test("random records come out as they were put in, case and all, however deep their names", () => {
+test("random records with deep names round-trip with their case preserved", () => {
   const label = fc.stringMatching(/^[abA*]{1,3}$/);
   const name = fc.array(label, { maxLength: 100 }).map((labels) => [...labels, "p", "test"].join("."));
   const records = fc.array(
@@ -133,7 +133,7 @@ test("random records come out as they were put in, case and all, however deep th
   );
 });
 
-test("more suffixes than are remembered still come out right", () => {
+test("names round-trip when the compression table is full", () => {
   const labels = Array.from({ length: 110 }, (_, index) => String.fromCharCode(97 + (index % 26))).join(".");
   const records = Array.from({ length: 70 }, (_, index) => {
     const rotated = labels.split(".").map((_label, at, all) => all[(at * (index + 1) + index) % all.length]);
@@ -142,7 +142,7 @@ test("more suffixes than are remembered still come out right", () => {
   assert.deepEqual(plain(unpack(pack(records))), plain(records));
 });
 
-test("records that no zone can have are refused", () => {
+test("meta-types, other classes and truncated RDATA are rejected", () => {
   const [message] = pack([record("a.p.test 60 A 192.0.2.1")]);
   const typeAt = message!.length - 14;
   for (const type of [0, 41, 250, 252, 255]) {

@@ -35,7 +35,7 @@ const step = (from: number, removed: readonly WireRecord[], added: readonly Wire
 });
 
 function journal(octetsMax: number): { journal: ZoneJournal; tell: (delta: ZoneDelta) => void } {
-  let tell: (delta: ZoneDelta) => void = () => assert.fail("nobody listens");
+  let tell: (delta: ZoneDelta) => void = () => assert.fail("no listener is registered");
   const kept = new ZoneJournal(
     {
       observe(listener) {
@@ -48,7 +48,7 @@ function journal(octetsMax: number): { journal: ZoneJournal; tell: (delta: ZoneD
   return { journal: kept, tell: (delta) => tell(delta) };
 }
 
-test("a journal gives the steps since a serial, and none it does not have", () => {
+test("a journal returns the deltas since a serial, or undefined for an unknown serial", () => {
   const { journal: kept, tell } = journal(10_000);
   for (let serial = 1; serial < 5; serial++) tell(step(serial, [], [a(`n${serial}.p.test`)]));
   assert.deepEqual(
@@ -59,7 +59,7 @@ test("a journal gives the steps since a serial, and none it does not have", () =
   assert.equal(kept.since(5), undefined);
 });
 
-test("a journal is bounded in octets: the oldest steps go, and one that is over all by itself", () => {
+test("a journal drops the oldest deltas at its size limit, and any delta that exceeds it", () => {
   const one = step(1, [], [a("n1.p.test")]);
   const { journal: kept, tell } = journal(1_000);
   for (let serial = 1; serial < 100; serial++) tell({ ...one, fromSerial: serial, toSerial: serial + 1 });
@@ -71,7 +71,7 @@ test("a journal is bounded in octets: the oldest steps go, and one that is over 
   assert.equal(kept.since(99), undefined);
 });
 
-test("a journal forgets what a zone that was set anew does not follow on from", () => {
+test("a journal is cleared after a gap in the serials", () => {
   const { journal: kept, tell } = journal(10_000);
   tell(step(1, [], []));
   tell(step(7, [], []));
@@ -79,7 +79,7 @@ test("a journal forgets what a zone that was set anew does not follow on from", 
   assert.equal(kept.since(7)?.length, 1);
 });
 
-test("condensed steps have no record that came and went", () => {
+test("condensing deltas omits changes that cancel out", () => {
   const { removed, added, fromSerial, toSerial } = condenseDeltas([
     step(1, [a("gone.p.test")], [a("x.p.test"), a("flap.p.test")]),
     step(2, [a("X.p.test")], [a("y.p.test"), a("gone.p.test", "192.0.2.9")]),
@@ -118,7 +118,7 @@ const accesses: readonly [string, string | undefined, string, boolean][] = [
   ["test", "peer-key", "192.0.2.1", false],
   ["elsewhere", "peer-key", "127.0.0.1", false],
 ];
-test("F7: access is decided by the rule with the most labels, alone", () => {
+test("F7: only the most specific access rule applies", () => {
   for (const order of [rules, [...rules].reverse()]) {
     const policy = new TransferPolicy(order);
     for (const [zone, key, address, expected] of accesses)
@@ -136,7 +136,7 @@ test("F7: access is decided by the rule with the most labels, alone", () => {
     );
 });
 
-test("transfers of one peer run one after another, and not more than so many in all", async () => {
+test("transfers are limited to one per client and to a total maximum", async () => {
   const slots = new TransferSlots({ max: 2, waitingMax: 2 });
   const { signal } = new AbortController();
   const order: string[] = [];
@@ -144,17 +144,17 @@ test("transfers of one peer run one after another, and not more than so many in 
   const waiting = slots.acquire("a", signal).then((release) => (order.push("a again"), release));
   const second = await slots.acquire("b", signal);
   const third = slots.acquire("c", signal).then((release) => (order.push("c"), release));
-  assert.equal(await slots.acquire("d", signal), undefined, "too many wait");
+  assert.equal(await slots.acquire("d", signal), undefined, "the queue is full");
   second!();
   second!();
   (await third)!();
-  assert.deepEqual(order, ["c"], "what waits for its own peer does not block the others");
+  assert.deepEqual(order, ["c"], "a waiter for a busy key does not block other keys");
   first!();
   (await waiting)!();
   assert.deepEqual(order, ["c", "a again"]);
 });
 
-test("whoever gives up waiting leaves the queue", async () => {
+test("an aborted waiter leaves the queue", async () => {
   const slots = new TransferSlots({ max: 1, waitingMax: 1 });
   const leaving = new AbortController();
   const first = await slots.acquire("a", new AbortController().signal);
@@ -166,7 +166,7 @@ test("whoever gives up waiting leaves the queue", async () => {
   assert.ok((await next) !== undefined);
 });
 
-test("times of an SOA are kept within bounds", () => {
+test("SOA timers are clamped", () => {
   const times = (refresh: number, retry: number, expire: number): number[] =>
     Object.values(refreshTimes({ refresh, retry, expire })).map((ms) => ms / 1000);
   assert.deepEqual(times(3600, 600, 86_400), [3600, 600, 86_400]);
@@ -183,7 +183,7 @@ const held = {
         : [],
 };
 
-test("differences are applied to whole owners, and must fit exactly", () => {
+test("applyDeltas returns whole owners and rejects deltas that do not match the zone", () => {
   const changes = applyDeltas(held, [
     step(1, [a("WWW.p.test", "192.0.2.1")], [a("www.p.test", "192.0.2.3"), a("new.p.test")]),
     step(2, [a("new.p.test"), ns("sub.p.test", "ns1.P.test.")], []),
@@ -214,7 +214,7 @@ test("differences are applied to whole owners, and must fit exactly", () => {
   });
 });
 
-test("a TTL changes with all records of its set", () => {
+test("a delta that replaces all records of an RRset changes its TTL", () => {
   const changes = applyDeltas(held, [
     step(
       1,
@@ -225,7 +225,7 @@ test("a TTL changes with all records of its set", () => {
   assert.equal(changes.get("www.p.test")?.[0]?.ttl, 300);
 });
 
-test("records become sets: owners of any case together, the least TTL, no SOA, each record once", () => {
+test("toRecordSets merges owners case-insensitively, uses the lowest TTL, and drops the SOA and duplicates", () => {
   const sets = toRecordSets([
     soa(1),
     ns("p.test", "ns.p.test."),

@@ -9,7 +9,7 @@ import { TransferReader, type TransferLimits } from "./transfer-reader.ts";
 
 const origin = nameFromText("p.test");
 
-/** `SOA5` is the apex SOA with serial 5, `a` is `a.p.test A`, `@` the apex NS; a name with a dot is whole. */
+/** `SOA5` is the apex SOA with serial 5, `a` is `a.p.test A`, and `@` is the apex NS. A name with a dot is absolute. */
 function record(word: string): WireRecord {
   const serial = /^SOA(\d+)(?:@(.+))?$/.exec(word);
   const make = (owner: string, type: string, data: string): WireRecord => {
@@ -28,7 +28,7 @@ const word = (record_: WireRecord): string =>
       ? "@"
       : String.fromCharCode(record_.owner[1]!);
 
-/** What the messages, each a text of words, come to. */
+/** Feeds messages, each a list of words, to a reader and summarizes the result. */
 function read(messages: readonly string[], haveSerial?: number, limits?: Partial<TransferLimits>): string {
   const reader = new TransferReader({
     origin,
@@ -56,21 +56,21 @@ function read(messages: readonly string[], haveSerial?: number, limits?: Partial
 
 const good: readonly [string, readonly string[], number | undefined, string][] = [
   ["a whole zone", ["SOA5 @ a b SOA5"], undefined, "whole SOA5 @ a b"],
-  ["a zone cut anywhere", ["SOA5", "@", "a b", "SOA5"], undefined, "whole SOA5 @ a b"],
-  ["a whole zone instead of differences", ["SOA5 @ a SOA5"], 3, "whole SOA5 @ a"],
+  ["a zone split across messages", ["SOA5", "@", "a b", "SOA5"], undefined, "whole SOA5 @ a b"],
+  ["a full zone in response to IXFR", ["SOA5 @ a SOA5"], 3, "whole SOA5 @ a"],
   ["nothing newer", ["SOA5"], 5, "current SOA5"],
-  ["a primary behind us", ["SOA4"], 5, "current SOA4"],
-  ["one step", ["SOA5 SOA4 a SOA5 b SOA5"], 4, "-SOA4 a +SOA5 b"],
+  ["a primary with an older serial", ["SOA4"], 5, "current SOA4"],
+  ["one delta", ["SOA5 SOA4 a SOA5 b SOA5"], 4, "-SOA4 a +SOA5 b"],
   ["only removed", ["SOA5 SOA4 a SOA5 SOA5"], 4, "-SOA4 a +SOA5"],
   ["only the serial", ["SOA5 SOA4 SOA5 SOA5"], 4, "-SOA4 +SOA5"],
   [
-    "two steps, cut in the middle",
+    "two deltas split across messages",
     ["SOA5", "SOA3 a SOA4", "b SOA4 c SOA5 d", "SOA5"],
     3,
     "-SOA3 a +SOA4 b -SOA4 c +SOA5 d",
   ],
   [
-    "around the end of the serials",
+    "serial wraparound",
     ["SOA1 SOA4294967295 a SOA0 b SOA0 SOA1 c SOA1"],
     4_294_967_295,
     "-SOA4294967295 a +SOA0 b -SOA0 +SOA1 c",
@@ -81,11 +81,11 @@ const good: readonly [string, readonly string[], number | undefined, string][] =
     undefined,
     "whole SOA5 @ a foreign 2",
   ],
-  ["not the end yet", ["SOA5 @ a"], undefined, "unfinished"],
+  ["an unfinished AXFR", ["SOA5 @ a"], undefined, "unfinished"],
   ["newer, but no second record yet", ["SOA5"], 4, "unfinished"],
 ];
 for (const [name, messages, have, expected] of good) {
-  test(`a transfer of ${name}`, () => assert.equal(read(messages, have), expected));
+  test(`valid transfer: ${name}`, () => assert.equal(read(messages, have), expected));
 }
 
 const bad: readonly [string, readonly string[], number | undefined, RegExp][] = [
@@ -99,22 +99,22 @@ const bad: readonly [string, readonly string[], number | undefined, RegExp][] = 
     /records after the final SOA/,
   ],
   ["an SOA below the apex", ["SOA5 @ SOA5@a.p.test SOA5"], undefined, /below the zone apex/],
-  ["records behind its end", ["SOA5 @ a SOA5 b"], undefined, /records after the final SOA/],
-  ["nothing in it", ["SOA5 SOA5"], undefined, /no records between/],
-  ["differences from another serial", ["SOA5 SOA3 a SOA5 b SOA5"], 4, /starts at serial 3/],
-  ["differences that were not asked for", ["SOA5 SOA4 a SOA5 b SOA5"], undefined, /starts at serial 4/],
-  ["a step that goes back", ["SOA5 SOA4 a SOA3 b SOA5"], 4, /to 3, which is not newer/],
-  ["a step that stays", ["SOA5 SOA4 a SOA4 b SOA5"], 4, /to 4, which is not newer/],
-  ["steps with a gap", ["SOA9 SOA4 a SOA5 b SOA6 c SOA9 SOA9"], 4, /next begins at 6/],
+  ["records after the final SOA", ["SOA5 @ a SOA5 b"], undefined, /records after the final SOA/],
+  ["no records", ["SOA5 SOA5"], undefined, /no records between/],
+  ["deltas from another serial", ["SOA5 SOA3 a SOA5 b SOA5"], 4, /starts at serial 3/],
+  ["deltas in response to AXFR", ["SOA5 SOA4 a SOA5 b SOA5"], undefined, /starts at serial 4/],
+  ["a delta to an older serial", ["SOA5 SOA4 a SOA3 b SOA5"], 4, /to 3, which is not newer/],
+  ["a delta to the same serial", ["SOA5 SOA4 a SOA4 b SOA5"], 4, /to 4, which is not newer/],
+  ["a gap between deltas", ["SOA9 SOA4 a SOA5 b SOA6 c SOA9 SOA9"], 4, /next begins at 6/],
   ["an empty message", ["SOA5 @", ""], undefined, /no records/],
 ];
 for (const [name, messages, have, expected] of bad) {
-  test(`no transfer: ${name}`, () => {
+  test(`invalid transfer: ${name}`, () => {
     assert.throws(() => read(messages, have), { code: "BadTransfer", message: expected });
   });
 }
 
-test("a transfer over the limits is given up where it exceeds them", () => {
+test("a transfer is aborted when it exceeds a limit", () => {
   const endless = Array.from({ length: 60 }, (_, index) => (index === 0 ? "SOA5 @" : "a b"));
   assert.throws(() => read(endless), { code: "BadTransfer", message: /limit of 100 records/ });
   assert.throws(() => read(endless, undefined, { octetsMax: 500 }), {

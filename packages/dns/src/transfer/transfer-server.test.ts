@@ -90,7 +90,7 @@ function contentOf(messages: readonly Uint8Array[], have?: number): TransferCont
   return undefined;
 }
 
-/** Rcode and extended error. */
+/** Returns the response code and the Extended DNS Error. */
 const refusal = (messages: readonly Uint8Array[]): unknown[] => {
   assert.equal(messages.length, 1);
   const { rcode, edns, answers, questions } = parseMessage(messages[0]!);
@@ -100,7 +100,7 @@ const refusal = (messages: readonly Uint8Array[]): unknown[] => {
 };
 const edns = { payloadSize: 1232, version: 0, dnssecOk: false, options: [] };
 
-test("who may not have a zone learns that, and not whether there is one", async () => {
+test("an unauthorized client gets REFUSED whether or not the zone exists", async () => {
   const { ask } = world([makeZone()]);
   assert.deepEqual(refusal(await ask({ address: "192.0.2.1", message: { edns } })), [5, 18]);
   assert.deepEqual(refusal(await ask({ address: "192.0.2.1" })), [5]);
@@ -111,7 +111,7 @@ test("who may not have a zone learns that, and not whether there is one", async 
   assert.equal(contentOf(await ask({ address: "192.0.2.1", key: "k" }))?.kind, "whole");
 });
 
-test("a zone that is not ready, AXFR over UDP and what is no transfer request are refused", async () => {
+test("AXFR over UDP, malformed requests and zones that are not ready get errors", async () => {
   const zone = makeZone();
   const { ask } = world([zone]);
   assert.deepEqual(refusal(await ask({ transport: "udp" })), [4]);
@@ -124,7 +124,7 @@ test("a zone that is not ready, AXFR over UDP and what is no transfer request ar
   assert.deepEqual(refusal(await ask({ message: { edns } })), [2, 14]);
 });
 
-test("F8, F9: the SOA is first and last only, the apex NS set is in it, and the question has its case", async () => {
+test("F8, F9: an AXFR has the SOA only first and last, includes the apex NS RRset, and preserves the question's case", async () => {
   const messages = await world([makeZone()]).ask();
   const { questions, answers, authoritative, edns: opt } = parseMessage(messages[0]!);
   assert.deepEqual(questions, [{ name: "P.test", type: "AXFR", class: 1 }]);
@@ -134,7 +134,7 @@ test("F8, F9: the SOA is first and last only, the apex NS set is in it, and the 
   assert.ok(authoritative && opt === undefined);
 });
 
-test("C13: a transfer has no name of the zones above, below or beside", async () => {
+test("C13: a transfer contains no names from parent, child or sibling zones", async () => {
   const zoneOf = (origin: string): Zone =>
     parseZoneFile(`$ORIGIN ${origin}.\n@ 60 SOA ns host 1 60 10 300 30\n@ 60 NS ns\nns 60 A 192.0.2.1\n`)
       .zone!;
@@ -171,7 +171,7 @@ function bigZone(): Zone {
   return zone;
 }
 
-test("a transfer is of one moment, however the zone changes while it is taken", async () => {
+test("a transfer is a consistent snapshot while the zone changes", async () => {
   const zone = bigZone();
   const { server, request, sim } = world([zone]);
   const before = [...zone.recordSets()].length;
@@ -196,7 +196,7 @@ test("a transfer is of one moment, however the zone changes while it is taken", 
   assert.equal(content.records.length, before);
 });
 
-test("a peer that takes nothing loses its transfer and its place; so does one that takes too long", async () => {
+test("a stalled or slow client loses its transfer and its slot", async () => {
   const zone = bigZone();
   const { server, request, sim } = world([zone], { idleMs: 1_000, totalMs: 3_000, transfersMax: 1 });
   const silent = server.answer(request())[Symbol.asyncIterator]();
@@ -204,7 +204,7 @@ test("a peer that takes nothing loses its transfer and its place; so does one th
   const next = server.answer(request({ address: "10.0.0.3" }))[Symbol.asyncIterator]();
   const waiting = next.next();
   await sim.complete(waiting);
-  assert.ok(sim.nowMs >= 1_000 && sim.nowMs < 1_100, "the second began when the first was given up");
+  assert.ok(sim.nowMs >= 1_000 && sim.nowMs < 1_100, "the second transfer starts when the first times out");
   await assert.rejects(sim.complete(silent.next()), /too slowly/);
   const slowly = async (): Promise<void> => {
     for (;;) {
@@ -216,7 +216,7 @@ test("a peer that takes nothing loses its transfer and its place; so does one th
   assert.equal(server.counters.broken, 2);
 });
 
-test("a peer loses its transfer with its connection: after 10 seconds in which it takes nothing", async () => {
+test("the default idle timeout of a transfer is 10 seconds", async () => {
   const { server, request, sim } = world([bigZone()], { transfersMax: 1 });
   await sim.complete(server.answer(request())[Symbol.asyncIterator]().next());
   const next = server.answer(request({ address: "10.0.0.3" }))[Symbol.asyncIterator]();
@@ -225,7 +225,7 @@ test("a peer loses its transfer with its connection: after 10 seconds in which i
   await next.return?.();
 });
 
-test("one peer gets one transfer of a zone at a time", async () => {
+test("a client gets one transfer of a zone at a time", async () => {
   const { server, request, sim } = world([bigZone()]);
   const first = server.answer(request())[Symbol.asyncIterator]();
   await sim.complete(first.next());
@@ -239,7 +239,7 @@ test("one peer gets one transfer of a zone at a time", async () => {
   assert.ok(begun);
 });
 
-test("F10: differences come condensed; who is current or ahead gets one SOA, who is too far behind the zone", async () => {
+test("F10: IXFR returns condensed deltas, a single SOA if the client is current, or the full zone if it is too old", async () => {
   const zone = makeZone();
   const { ask, server } = world([zone], { journalOctetsMax: 700 });
   const first = zone.serial;
@@ -254,14 +254,14 @@ test("F10: differences come condensed; who is current or ahead gets one SOA, who
     [[1, 2]],
   );
   for (let step = 0; step < 12; step++) zone.replace(new Map([set("x.p.test", [`192.0.2.${step}`])]));
-  assert.equal(await kind(first), "whole", "the journal holds some steps only");
+  assert.equal(await kind(first), "whole", "the journal keeps only recent deltas");
   assert.equal(await kind((zone.serial - 1) >>> 0), "deltas");
   assert.equal(await kind((zone.serial - 3) >>> 0), "deltas");
-  assert.equal(await kind(4_294_967_000), "whole", "a serial from elsewhere");
+  assert.equal(await kind(4_294_967_000), "whole", "an unknown serial");
   assert.ok(server.counters.incremental >= 3);
 });
 
-test("over UDP, what does not fit is answered with the SOA alone", async () => {
+test("an IXFR that does not fit in UDP gets only the SOA", async () => {
   const zone = makeZone();
   const { ask } = world([zone]);
   const have = zone.serial;
@@ -277,7 +277,7 @@ test("over UDP, what does not fit is answered with the SOA alone", async () => {
   assert.equal(await answers(), 1);
 });
 
-test("random changes taken by IXFR give the zone that AXFR gives", async () => {
+test("after random changes, IXFR and AXFR produce the same zone", async () => {
   const name = fc.constantFrom("a", "b", "w.b", "*.b", "c");
   const change = fc.oneof(
     fc
@@ -304,7 +304,7 @@ test("random changes taken by IXFR give the zone that AXFR gives", async () => {
       .integer({ min: 2, max: 1000 })
       .map((ahead) => (zone: Zone) => zone.setSoa({ serial: (zone.serial + ahead) >>> 0 })),
   );
-  /** Batches of changes; after each the copy is brought up to date. */
+  /** Batches of changes. The copy is refreshed after each batch. */
   const batches = fc.array(fc.array(change, { maxLength: 4 }), { minLength: 1, maxLength: 6 });
   let incremental = 0;
   await fc.assert(
@@ -352,7 +352,7 @@ test("random changes taken by IXFR give the zone that AXFR gives", async () => {
   assert.ok(incremental > 60, `${incremental}`);
 });
 
-/** With more names than a batch changes, so that differences are worth sending. */
+/** Has more names than a batch changes, so that the server sends deltas instead of the full zone. */
 function bigEnough(): Zone {
   const zone = makeZone();
   zone.replace(new Map(Array.from({ length: 30 }, (_, index) => set(`fill${index}.p.test`, ["192.0.2.1"]))));

@@ -71,15 +71,15 @@ const follow = (tls: DnsTlsOptions, client: DnsClient): Promise<SecondaryZone> =
     primaries: [{ ...(server.localTls[0] as Endpoint), key, tls }],
   });
 
-/** Waits for what real sockets bring. */
+/** Polls until the condition holds, for at most 20 s. */
 async function until(condition: () => boolean): Promise<void> {
   for (const end = performance.now() + 20_000; !condition();) {
-    assert.ok(performance.now() < end, "it did not come about within 20 s");
+    assert.ok(performance.now() < end, "timed out after 20 s");
     await runtime.clock.sleep(10);
   }
 }
 
-test("a secondary zone is had and followed over TLS alone", async () => {
+test("a secondary zone is transferred and refreshed over TLS", async () => {
   await using client = new DnsClient(runtime);
   await using secondary = await follow({ serverName: "dns.test", caPem }, client);
   await until(() => secondary.state.at === "current");
@@ -99,7 +99,7 @@ test("a secondary zone is had and followed over TLS alone", async () => {
   assert.equal(transfers.counters.incremental, before + 1);
 });
 
-test("nothing is had from a primary that cannot prove its name", async () => {
+test("no transfer happens if the primary's certificate does not match its name", async () => {
   await using client = new DnsClient(runtime);
   const had = transfers.counters.whole;
   await using secondary = await follow({ serverName: "other.test", caPem }, client);
@@ -112,7 +112,7 @@ for (const [tool, words] of [
   ["dig", ["+tls", "+onesoa", "+noall", "+answer"]],
   ["kdig", ["+tls", "+noall", "+answer"]],
 ] as const)
-  test(`${tool} has a zone over TLS`, async (context) => {
+  test(`${tool} transfers a zone over TLS`, async (context) => {
     const { port } = server.localTls[0]!;
     const question = [`@${address}`, "-p", String(port), "-y", `hmac-sha256:k:${secret}`, "p.test", "AXFR"];
     let text: string;

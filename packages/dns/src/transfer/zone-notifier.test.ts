@@ -48,7 +48,7 @@ interface Heard {
   readonly serial: number;
 }
 
-/** A server that hears NOTIFYs, and answers the n-th or not. */
+/** Starts a notifier and a server that records NOTIFY messages. `answers` chooses the response to the nth one. */
 async function world(
   answers: (count: number) => { rcode: number } | undefined = () => ({ rcode: 0 }),
 ): Promise<{
@@ -76,7 +76,7 @@ async function world(
   return { sim, notifier: new ZoneNotifier(runtime, { client: new DnsClient(runtime) }), heard };
 }
 
-test("a zone is told as it is, and after each change with its serial", async () => {
+test("NOTIFY is sent initially and after each change, with the current serial", async () => {
   const { sim, notifier, heard } = await world();
   const zone = fakeZone("p.test");
   const following = notifier.follow(zone, [at(2)]);
@@ -94,7 +94,7 @@ test("a zone is told as it is, and after each change with its serial", async () 
   assert.deepEqual(notifier.counters, { sent: 2, acknowledged: 2, rejected: 0, unanswered: 0 });
 });
 
-test("many changes within a second are one message, with the last serial", async () => {
+test("changes within one second are coalesced into one NOTIFY with the last serial", async () => {
   const { sim, notifier, heard } = await world();
   const zone = fakeZone("p.test");
   notifier.follow(zone, [at(2)]);
@@ -106,7 +106,7 @@ test("many changes within a second are one message, with the last serial", async
   );
 });
 
-test("a lost NOTIFY is repeated after 1, 2, 4, 8 and 15 s, until any reply", async () => {
+test("a lost NOTIFY is retried with backoff until any response arrives", async () => {
   const { sim, notifier, heard } = await world((count) => (count < 5 ? undefined : { rcode: 5 }));
   notifier.follow(fakeZone("p.test"), [at(2)]);
   await sim.run({ untilMs: 120_000 });
@@ -117,7 +117,7 @@ test("a lost NOTIFY is repeated after 1, 2, 4, 8 and 15 s, until any reply", asy
   assert.equal(notifier.counters.rejected, 1);
 });
 
-test("a change while the last is repeated is told in its place", async () => {
+test("a new change replaces the NOTIFY that is being retried", async () => {
   const { sim, notifier, heard } = await world(() => undefined);
   const zone = fakeZone("p.test");
   notifier.follow(zone, [at(2)]);
@@ -130,7 +130,7 @@ test("a change while the last is repeated is told in its place", async () => {
   assert.equal(notifier.counters.unanswered, 1);
 });
 
-test("F13: ten thousand zones that change at once are told at a pace, each once", async () => {
+test("F13: NOTIFY for 10,000 zones is rate limited and sent once per zone", async () => {
   const { sim, notifier, heard } = await world();
   const zones = Array.from({ length: 10_000 }, (_, index) => fakeZone(`z${index}.test`));
   for (const zone of zones) notifier.follow(zone, [at(2)]);
@@ -141,5 +141,5 @@ test("F13: ten thousand zones that change at once are told at a pace, each once"
   assert.equal(new Set(heard.map(({ zone }) => zone)).size, 10_000);
   for (let index = 0; index + 120 < heard.length; index += 100)
     assert.ok(heard[index + 120]!.ms - heard[index]!.ms > 1_000, "not over 120 in a second");
-  assert.ok(sim.steps - stepsBefore < 200_000, "no loop that is busy");
+  assert.ok(sim.steps - stepsBefore < 200_000, "no busy loop");
 });

@@ -36,7 +36,7 @@ const signedBy = (by: TsigKey, at: Clock = clock): Uint8Array =>
 const verify = (message: Uint8Array, keys: TsigKeyring = keyring): RequestVerdict =>
   verifyRequest(message, { keyring: keys, clock });
 
-/** A change of the TSIG record, the MAC left as it is. */
+/** Modifies the TSIG record without recomputing the MAC. */
 function changed(message: Uint8Array, change: Partial<Parameters<typeof appendTsig>[1]>): Uint8Array {
   const search = findTsig(message);
   assert.ok(search.kind === "found");
@@ -47,7 +47,7 @@ function failureOf(verdict: RequestVerdict): string {
   return verdict.kind === "failed" ? verdict.error : verdict.kind;
 }
 
-/** What the TSIG record behind a refusal says. */
+/** Returns the TSIG fields of the error response. */
 function sealOf(verdict: RequestVerdict): {
   readonly macOctets: number;
   readonly error: number;
@@ -61,7 +61,7 @@ function sealOf(verdict: RequestVerdict): {
   return { macOctets: mac.length, error, other: otherData.length, timeSigned };
 }
 
-test("a key is read with its name folded; what cannot be used is refused without telling the secret", () => {
+test("parseTsigKey lowercases the name and rejects invalid keys without leaking the secret", () => {
   assert.deepEqual([key.name, key.algorithm, key.secret.length], ["key.example", "hmac-sha256", 32]);
   assert.equal(parseTsigKey({ name: "k", algorithm: "hmac-sha512-256.", secret }).macOctetsMin, 32);
   const refused = [
@@ -83,7 +83,7 @@ test("a key is read with its name folded; what cannot be used is refused without
   }
 });
 
-test("key files are read in BIND's form, with comments", () => {
+test("key files are parsed in BIND's format, with comments", () => {
   const text = `# one
 key "a.example" {
 	algorithm hmac-sha256; // its algorithm
@@ -108,7 +108,7 @@ key "a.example" {
     assert.throws(() => parseTsigKeyFile(broken), { code: "BadKey" }, broken);
 });
 
-test("the MAC is made over what RFC 8945 §4.3 names", () => {
+test("the MAC covers the data specified in RFC 8945 §4.3", () => {
   const message = signedBy(key);
   const search = findTsig(message);
   assert.ok(search.kind === "found");
@@ -123,7 +123,7 @@ test("the MAC is made over what RFC 8945 §4.3 names", () => {
   assert.equal(Buffer.from(search.record.mac).toString("hex"), mac);
 });
 
-test("F4, F5: what was signed verifies for each algorithm, is handed on as it was, and its answer verifies in turn", () => {
+test("F4, F5: signed requests and responses verify with every algorithm", () => {
   for (const algorithm of ["hmac-sha224", "hmac-sha256", "hmac-sha384", "hmac-sha512"]) {
     const own = parseTsigKey({ name: "k", algorithm, secret });
     const request = new SignedRequest(question, { key: own, clock });
@@ -137,7 +137,7 @@ test("F4, F5: what was signed verifies for each algorithm, is handed on as it wa
   }
 });
 
-test("a message whose id was changed on the way verifies by its original id", () => {
+test("a message whose ID changed in transit is verified with its original ID", () => {
   const message = signedBy(key);
   message[0] = 0xff;
   const verdict = verify(message);
@@ -145,7 +145,7 @@ test("a message whose id was changed on the way verifies by its original id", ()
   assert.equal(parseMessage(verdict.message).id, 0xff34);
 });
 
-test("a key in another case is the same key; an unsigned message is none's", () => {
+test("key names are case-insensitive, and a message without TSIG is reported as unsigned", () => {
   assert.equal(verify(changed(signedBy(key), { keyName: nameFromText("KEY.example") })).kind, "verified");
   assert.equal(verify(question).kind, "unsigned");
 });
@@ -164,33 +164,33 @@ const failures: readonly {
     is: "BADKEY",
   },
   {
-    name: "an algorithm that is not taken",
+    name: "an unsupported algorithm",
     message: changed(signedBy(key), { algorithm: nameFromText("hmac-sha1") }),
     is: "BADKEY",
   },
   { name: "another secret", message: signedBy({ ...key, secret: new Uint8Array(32) }), is: "BADSIG" },
   { name: "no MAC", message: changed(signedBy(key), { mac: new Uint8Array() }), is: "BADSIG" },
   {
-    name: "a wrong MAC and a wrong time: the MAC is looked at first",
+    name: "a wrong MAC with a wrong time",
     message: changed(late, { mac: new Uint8Array(32) }),
     is: "BADSIG",
   },
   {
-    name: "an unknown key and a wrong MAC: the key is looked at first",
+    name: "an unknown key with a wrong MAC",
     message: changed(signedBy({ ...key, name: "o" }), { mac: new Uint8Array(32) }),
     is: "BADKEY",
   },
-  { name: "a time before the fudge", message: late, is: "BADTIME" },
-  { name: "a time behind the fudge", message: signedBy(key, clockAt(301)), is: "BADTIME" },
-  { name: "a MAC cut to half", message: cutMac(16), is: "BADTRUNC" },
-  { name: "a MAC cut below half", message: cutMac(15), is: "malformed" },
+  { name: "a time too far in the past", message: late, is: "BADTIME" },
+  { name: "a time too far in the future", message: signedBy(key, clockAt(301)), is: "BADTIME" },
+  { name: "a MAC truncated to half", message: cutMac(16), is: "BADTRUNC" },
+  { name: "a MAC truncated below half", message: cutMac(15), is: "malformed" },
   {
     name: "a MAC longer than the hash",
     message: changed(signedBy(key), { mac: new Uint8Array(33) }),
     is: "malformed",
   },
-  { name: "octets behind the record", message: Uint8Array.of(...signedBy(key), 0), is: "malformed" },
-  { name: "two records", message: appendTwice(), is: "malformed" },
+  { name: "data after the TSIG record", message: Uint8Array.of(...signedBy(key), 0), is: "malformed" },
+  { name: "a second TSIG record", message: appendTwice(), is: "malformed" },
 ];
 for (const { name, message, is } of failures) {
   test(`${name} is ${is}`, () => assert.equal(failureOf(verify(message)), is));
@@ -208,13 +208,13 @@ function appendTwice(): Uint8Array {
   return appendTsig(signedBy(key), search.record);
 }
 
-test("a cut MAC is believed down to what its key allows", () => {
+test("a truncated MAC is accepted down to the key's minimum length", () => {
   const lenient = new TsigKeyring([{ ...key, macOctetsMin: 20 }]);
   assert.equal(failureOf(verify(cutMac(20), lenient)), "verified");
   assert.equal(failureOf(verify(cutMac(19), lenient)), "BADTRUNC");
 });
 
-test("BADKEY and BADSIG are told without a MAC; BADTIME with one, our clock and the client's time; BADTRUNC with one", () => {
+test("BADKEY and BADSIG responses have no MAC, BADTRUNC has one, and BADTIME also has both times", () => {
   const now = Math.floor(clock.now() / 1000);
   assert.deepEqual(sealOf(verify(signedBy({ ...key, name: "other" }))), {
     macOctets: 0,
@@ -232,7 +232,7 @@ test("BADKEY and BADSIG are told without a MAC; BADTIME with one, our clock and 
   assert.deepEqual(sealOf(verify(cutMac(16))), { macOctets: 32, error: 22, other: 0, timeSigned: now });
 });
 
-test("a client whose clock is off learns the server's time from a reply that is proved", () => {
+test("a client with clock skew learns the server's time from a signed BADTIME response", () => {
   const request = new SignedRequest(question, { key, clock: clockAt(-900) });
   const verdict = verify(request.message);
   assert.ok(verdict.kind === "failed");
@@ -242,7 +242,7 @@ test("a client whose clock is off learns the server's time from a reply that is 
   assert.equal(verify(again.message).kind, "verified");
 });
 
-test("keys are replaced while the ring is used", () => {
+test("replacing the keys of a keyring takes effect immediately", () => {
   const ring = new TsigKeyring([key]);
   ring.replace([{ ...key, name: "next" }]);
   assert.equal(failureOf(verify(signedBy(key), ring)), "BADKEY");
@@ -260,7 +260,7 @@ function signerFor(request: SignedRequest): TsigSigner {
   return verdict.signer;
 }
 
-test("each message of a transfer is signed over the one before, and verified in order", () => {
+test("the MACs of a transfer are chained and must be verified in order", () => {
   const request = new SignedRequest(question, { key, clock });
   const signer = signerFor(request);
   const signed = answers.map((answer) => signer.sign(answer));
@@ -271,7 +271,7 @@ test("each message of a transfer is signed over the one before, and verified in 
   assert.equal(other.verifyNext(signed[1]!).kind, "unproved");
 });
 
-test("unsigned messages within a transfer are proved by the next signed one, and by no other", () => {
+test("the next signed message of a transfer authenticates the unsigned ones before it", () => {
   for (const tampered of [false, true]) {
     const request = new SignedRequest(question, { key, clock });
     const [first, second, third] = answers as [Uint8Array, Uint8Array, Uint8Array];
@@ -295,7 +295,7 @@ test("unsigned messages within a transfer are proved by the next signed one, and
   }
 });
 
-test("the first message must be signed, and each hundredth", () => {
+test("the first and at least every hundredth message must be signed", () => {
   const request = new SignedRequest(question, { key, clock });
   assert.equal(request.verifyNext(answers[0]!).kind, "unproved");
   assert.equal(request.verifyNext(signerFor(request).sign(answers[0]!)).kind, "verified");
@@ -303,7 +303,7 @@ test("the first message must be signed, and each hundredth", () => {
   assert.equal(kinds.indexOf("unproved"), 99);
 });
 
-test("a reply is not believed unsigned, with another key, without a MAC, cut, or out of time", () => {
+test("a response is rejected if it is unsigned or malformed, or has the wrong key, MAC or time", () => {
   const request = new SignedRequest(question, { key, clock });
   const reply = signerFor(request).sign(answers[0]!);
   const cases: readonly (readonly [Uint8Array, RegExp])[] = [
@@ -327,7 +327,7 @@ test("a reply is not believed unsigned, with another key, without a MAC, cut, or
   assert.ok(verdict.kind === "unproved" && /outside the allowed clock skew/.test(verdict.reason));
 });
 
-test("no octets make the search throw", () => {
+test("verifying a truncated or corrupt message never throws", () => {
   const message = signedBy(key);
   for (let length = 0; length < message.length; length++)
     assert.notEqual(verify(message.slice(0, length)).kind, "verified");

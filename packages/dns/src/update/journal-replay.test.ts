@@ -19,7 +19,7 @@ const change = (index: number): JournalEntry => {
   return { serial: 2 + index, owners: [[name, [set]]] };
 };
 
-/** A runtime whose clock goes on by 3 ms whenever it is read, as it does in work. */
+/** Wraps a runtime so that its clock advances 3 ms on every read, simulating CPU-bound work. */
 function busy(
   sim: Simulation,
   runtime: Runtime,
@@ -52,7 +52,7 @@ async function written(disk: Disk, ...entries: readonly (JournalHead | JournalEn
 
 const many = Array.from({ length: 5_000 }, (_, index) => change(index));
 
-test("a large journal is replayed in turns, says how far it is, and has the last of each owner", async () => {
+test("replaying a large journal yields, logs progress, and applies the last entry of each owner", async () => {
   const sim = new Simulation({ seed: 1 });
   const { runtime } = sim.node({ name: "a", addresses: ["10.0.0.1"] });
   await sim.complete(written(runtime.disk, head, ...many));
@@ -64,11 +64,11 @@ test("a large journal is replayed in turns, says how far it is, and has the last
   for (const index of [4_000, 4_321, 4_999])
     assert.deepEqual(zone.recordSetsOf(`n${index % 1_000}.u.test`)[0]?.data, [`192.0.2.${index % 250}`]);
   assert.ok(world.turns() > 1_000, `${world.turns()} turns`);
-  assert.ok(world.lines.length >= 2, "progress is told");
+  assert.ok(world.lines.length >= 2, "progress is logged");
   assert.deepEqual(Object.keys(world.lines[0]!), ["path", "zone", "octetsRead", "ofOctets"]);
 });
 
-test("a replay ends when it is told to, and has written nothing", async () => {
+test("an aborted replay stops and writes nothing", async () => {
   const sim = new Simulation({ seed: 1 });
   const { runtime } = sim.node({ name: "a", addresses: ["10.0.0.1"] });
   const content = await sim.complete(written(runtime.disk, head, ...many));
@@ -84,7 +84,7 @@ test("a replay ends when it is told to, and has written nothing", async () => {
   assert.deepEqual(await sim.complete(runtime.disk.read(path)), content);
 });
 
-test("a check reads a journal as a start does, tells what it would say, and writes nothing", async () => {
+test("checkJournal reports the same problems as a startup and writes nothing", async () => {
   const sim = new Simulation({ seed: 1 });
   const { runtime } = sim.node({ name: "a", addresses: ["10.0.0.1"] });
   const { disk } = runtime;
@@ -92,7 +92,7 @@ test("a check reads a journal as a start does, tells what it would say, and writ
     sim.complete(UpdateServer.checkJournal(runtime, { path, zone }));
   assert.deepEqual(await sim.complete(disk.read(path)), undefined);
   assert.equal((await check()).wholeOctets, 0);
-  assert.deepEqual(await sim.complete(disk.read(path)), undefined, "none was made");
+  assert.deepEqual(await sim.complete(disk.read(path)), undefined, "no journal is created");
 
   const whole = await sim.complete(written(disk, head, change(1), change(2)));
   const zone = file();

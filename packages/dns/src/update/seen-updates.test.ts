@@ -22,7 +22,7 @@ const fileText =
   "$ORIGIN u.test.\n@ 60 SOA ns h 1 60 60 60 60\n@ 60 NS ns\nns 60 A 192.0.2.1\nwww 60 A 192.0.2.2\n";
 const rules = [{ key: "k", match: "subdomain", types: ["A", "TXT"] }] as const;
 
-/** A server over the zone's file and the journal as they are on the disk, and what sends messages to it. */
+/** Opens an update server with the journal on disk, and returns the zone and a function that sends it messages. */
 async function serve(
   runtime: Runtime,
   text = fileText,
@@ -54,7 +54,7 @@ const signedAt = (clock: Clock, update: Partial<Parameters<typeof composeUpdate>
   });
 const rcodeOf = (answer: Uint8Array): number => answer[3]! & 15;
 
-test("a captured update that is sent again is answered as it was, and changes nothing", async () => {
+test("a replayed update gets the original response and changes nothing", async () => {
   const sim = new Simulation({ seed: 1 });
   const { runtime } = sim.node({ name: "server", addresses: ["10.0.0.1"] });
   const { zone, send } = await sim.complete(serve(runtime));
@@ -68,8 +68,8 @@ test("a captured update that is sent again is answered as it was, and changes no
   );
   assert.deepEqual(answers.map(rcodeOf), [0, 0, 0]);
   const { serial } = zone;
-  assert.equal(serial, 3, "the copy that came with the first made no step");
-  // Its header may be another: the signature is of the id inside it.
+  assert.equal(serial, 3, "the concurrent duplicate does not increment the serial");
+  // The header ID may differ, because the MAC covers the original ID in the TSIG record.
   const renamed = first.message.slice();
   renamed[0]! ^= 0x55;
   for (const replay of [first.message, renamed]) {
@@ -81,7 +81,7 @@ test("a captured update that is sent again is answered as it was, and changes no
   assert.deepEqual(zone.recordSetsOf(name)[0]?.data, ["192.0.2.2"]);
 });
 
-test("a restart does not make a captured update new: neither one that was made, nor one that was not", async () => {
+test("replays of applied and unapplied updates are detected after a restart", async () => {
   const sim = new Simulation({ seed: 2 });
   const node = sim.node({ name: "server", addresses: ["10.0.0.1"] });
   let { runtime } = node;
@@ -111,7 +111,7 @@ test("a restart does not make a captured update new: neither one that was made, 
   }
 });
 
-test("what is known outlasts another file below a journal without changes, and compacting", async () => {
+test("the replay cache survives a new zone file and journal compaction", async () => {
   const sim = new Simulation({ seed: 3 });
   const node = sim.node({ name: "server", addresses: ["10.0.0.1"] });
   let { runtime } = node;
@@ -163,7 +163,7 @@ const signature = (
   validUntilSeconds,
 });
 
-test("what failed by a fault is made again", async () => {
+test("exceptions and SERVFAIL are not cached", async () => {
   const seen = new SeenUpdates(clockAt(100));
   let made = 0;
   const make = async (): Promise<number> => {
@@ -175,7 +175,7 @@ test("what failed by a fault is made again", async () => {
   assert.equal(made, 3);
 });
 
-test("what is remembered is bounded, and what has run out makes room first", async () => {
+test("the replay cache evicts its oldest entries at the size limit", async () => {
   const seen = new SeenUpdates(clockAt(100));
   let made = 0;
   const make = async (): Promise<number> => (made++, 0);

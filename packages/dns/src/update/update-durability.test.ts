@@ -18,7 +18,7 @@ interface Opened {
   readonly update: (...changes: UpdateChange[]) => Promise<number>;
 }
 
-/** Reads the zone's file anew, as each start does, and opens its journal. */
+/** Loads the zone file and opens its journal, as at startup. */
 async function open(runtime: Runtime, text = fileText): Promise<Opened> {
   const zone = loadZone(text);
   const rules = [{ key: "k", match: "subdomain", types: ["ANY"] }] as const;
@@ -54,7 +54,7 @@ function world(seed = 1): { readonly sim: Simulation; readonly node: ReturnType<
   return { sim, node: sim.node({ name: "server", addresses: ["10.0.0.1"] }) };
 }
 
-test("a restart has all updates, the serial beyond its wrap, SOA and NS included", async () => {
+test("a restart restores all updates, including SOA, NS and a wrapped serial", async () => {
   const { sim, node } = world();
   const { zone, update } = await sim.complete(open(node.runtime));
   for (let index = 0; index < 10; index++) await sim.complete(update(add(`n${index}`, "192.0.2.1")));
@@ -70,12 +70,12 @@ test("a restart has all updates, the serial beyond its wrap, SOA and NS included
 });
 
 for (const kind of ["power", "process"] as const) {
-  test(`no acknowledged update is lost by a crash of the ${kind}, whenever it comes`, async () => {
+  test(`no acknowledged update is lost in a ${kind} crash at any time`, async () => {
     for (let seed = 1; seed <= 60; seed++) {
       const { sim, node } = world(seed);
       const random = sim.random("crashes");
       node.disk.conditions = { latencyMs: { min: 1, max: 5 }, unsyncedSurvival: 0.5 };
-      /** What was answered NOERROR, and what was not answered. */
+      /** Updates that got NOERROR. `maybe` holds those that got no response. */
       const acknowledged = new Map<string, string>();
       const maybe = new Map<string, string>();
       for (let boot = 0; boot < 4; boot++) {
@@ -113,7 +113,7 @@ for (const kind of ["power", "process"] as const) {
   });
 }
 
-test("an update that cannot be written is not made, and the next one can be", async () => {
+test("an update that cannot be journaled is not applied, and later updates succeed", async () => {
   const { sim, node } = world();
   const { zone, update } = await sim.complete(open(node.runtime));
   assert.equal(await sim.complete(update(add("a", "192.0.2.1"))), 0);
@@ -128,7 +128,7 @@ test("an update that cannot be written is not made, and the next one can be", as
   assert.deepEqual(again.zone.recordSetsOf("b.u.test"), []);
 });
 
-test("a torn end is cut off; damage before the end is told with file and place, and nothing is thrown away", async () => {
+test("a torn final record is truncated, and earlier corruption is reported without changing the file", async () => {
   const { sim, node } = world();
   const { zone, update } = await sim.complete(open(node.runtime));
   const sizes: number[] = [];
@@ -164,7 +164,7 @@ test("a torn end is cut off; damage before the end is told with file and place, 
   }
 });
 
-test("a journal of another content or another zone is not put on top", async () => {
+test("a journal for another serial or zone is rejected", async () => {
   const { sim, node } = world();
   const { update } = await sim.complete(open(node.runtime));
   await sim.complete(update(add("a", "192.0.2.1")));
@@ -187,7 +187,7 @@ test("the zone's file may change while there are no updates", async () => {
   assert.equal(contentOf(again.zone), contentOf(zone));
 });
 
-test("a journal is compacted when it has doubled, and holds the same", async () => {
+test("a journal is compacted without loss after it doubles in size", async () => {
   const { sim, node } = world();
   const { zone, update, server } = await sim.complete(open(node.runtime));
   const text = `"${"x".repeat(250)}"`;
@@ -208,7 +208,7 @@ test("a journal is compacted when it has doubled, and holds the same", async () 
   assert.equal(await sim.complete(again.update(add("after", "192.0.2.1"))), 0);
 });
 
-test("updates that come at once are made one after the other, each seeing the one before", async () => {
+test("concurrent updates are serialized", async () => {
   const { sim, node } = world();
   const { zone, update } = await sim.complete(open(node.runtime));
   const rcodes = await sim.complete(
@@ -219,7 +219,7 @@ test("updates that come at once are made one after the other, each seeing the on
   assert.equal(zone.serial, (4_294_967_290 + 50) >>> 0);
 });
 
-test("rules change, and a zone ends and begins to take updates, while the server runs", async () => {
+test("rules can be replaced and zones removed and added while the server runs", async () => {
   const { sim, node } = world();
   const { server, update, zone } = await sim.complete(open(node.runtime));
   assert.equal(await sim.complete(update(add("a", "192.0.2.1"))), 0);
@@ -231,7 +231,7 @@ test("rules change, and a zone ends and begins to take updates, while the server
     /but no name; add a name/,
   );
   assert.throws(() => server.setRules("u.test", [{ key: "k", match: "exact" }]), /but no name; add a name/);
-  assert.equal(await sim.complete(update(add("b", "192.0.2.3"))), 0, "the rules before stay");
+  assert.equal(await sim.complete(update(add("b", "192.0.2.3"))), 0, "the previous rules stay in effect");
 
   const underWay = update(add("b", "192.0.2.4"));
   await sim.complete(Promise.all([underWay, server.remove("u.test")]));
@@ -247,7 +247,7 @@ test("rules change, and a zone ends and begins to take updates, while the server
 
 const keySet = (data: string): RecordSet => ({ name: "u.test", type: "DNSKEY", ttl: 60, data: [data] });
 
-test("keys that step the serial while an update is written leave it as the journal has it", async () => {
+test("the served serial matches the journal if a key change increments it during an update", async () => {
   const { sim, node } = world();
   const { zone, update } = await sim.complete(open(node.runtime));
   node.disk.conditions = { latencyMs: { min: 5, max: 5 }, unsyncedSurvival: 0 };
@@ -263,7 +263,7 @@ test("keys that step the serial while an update is written leave it as the journ
   assert.equal(again.zone.serial, zone.serial);
 });
 
-test("what signing makes at the apex is not in the journal, neither at once nor once it is compacted", async () => {
+test("DNSSEC key RRsets are never journaled, even after compaction", async () => {
   for (const isLarge of [false, true]) {
     const { sim, node } = world();
     const { zone, update, server } = await sim.complete(open(node.runtime));

@@ -36,7 +36,7 @@ const prerequisites: readonly {
     rcode: rcode.noError,
   },
   {
-    name: "a set that does not",
+    name: "a set that does not exist",
     prerequisite: { kind: "setExists", name: "www.u.test", type: "MX" },
     rcode: rcode.nxRRset,
   },
@@ -61,12 +61,12 @@ const prerequisites: readonly {
     rcode: rcode.noError,
   },
   {
-    name: "a set that has more",
+    name: "a set with extra records",
     prerequisite: { kind: "setEquals", name: "www.u.test", type: "A", data: ["192.0.2.1"] },
     rcode: rcode.nxRRset,
   },
   {
-    name: "a set that has others",
+    name: "a set with different records",
     prerequisite: { kind: "setEquals", name: "www.u.test", type: "A", data: ["192.0.2.1", "192.0.2.9"] },
     rcode: rcode.nxRRset,
   },
@@ -95,7 +95,7 @@ for (const { name, prerequisite, rcode: expected } of prerequisites) {
   });
 }
 
-/** A record as it stands on the wire, for what no well-made client sends. */
+/** Builds a raw record, for messages that a correct client would not send. */
 const raw = (fields: Partial<MessageRecord>): MessageRecord => ({
   name: "www.u.test",
   type: "A",
@@ -123,16 +123,16 @@ const malformed: readonly {
   },
   { name: "a prerequisite of another class", prerequisites: [raw({ class: 3 })], rcode: rcode.formErr },
   {
-    name: "a prerequisite of a type of questions",
+    name: "a prerequisite with a QTYPE",
     prerequisites: [raw({ class: 255, type: "AXFR" })],
     rcode: rcode.formErr,
   },
   {
-    name: "an addition of a type of questions",
+    name: "an addition with a QTYPE",
     updates: [raw({ type: "ANY", class: 1, data: "\\# 0" })],
     rcode: rcode.formErr,
   },
-  { name: "an addition without the data of its type", updates: [raw({ data: "" })], rcode: rcode.formErr },
+  { name: "an addition without RDATA", updates: [raw({ data: "" })], rcode: rcode.formErr },
   { name: "a deletion of a set with a TTL", updates: [raw({ class: 255, ttl: 5 })], rcode: rcode.formErr },
   {
     name: "a deletion of a set with data",
@@ -163,7 +163,7 @@ const malformed: readonly {
   },
 ];
 for (const { name, prerequisites: answers = [], updates = [], rcode: expected } of malformed) {
-  test(`${name} is refused, and with it all the rest`, async () => {
+  test(`${name} rejects the whole update`, async () => {
     const { send, zone } = await openWorld();
     const good = raw({ name: "good.u.test", data: "192.0.2.9", ttl: 60 });
     const message = composeMessage({
@@ -178,7 +178,7 @@ for (const { name, prerequisites: answers = [], updates = [], rcode: expected } 
   });
 }
 
-test("the zone section is one SOA of a zone that takes updates", async () => {
+test("the zone section must be one SOA entry for a zone that accepts updates", async () => {
   const { send } = await openWorld();
   const asked = (name: string, type = "SOA", recordClass = 1): Uint8Array =>
     composeMessage({ opcode: 5, questions: [{ name, type, class: recordClass }] });

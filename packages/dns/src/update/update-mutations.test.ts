@@ -64,7 +64,7 @@ async function open(runtime: Runtime): Promise<{ readonly zone: Zone; readonly s
   };
 }
 
-test(`${packets} mutated updates (seed ${seed}) have one answer each, leave a whole zone, and are the same after a restart`, async () => {
+test(`${packets} mutated updates (seed ${seed}) each get one response and leave a valid, durable zone`, async () => {
   const sim = new Simulation({ seed });
   const node = sim.node({ name: "server", addresses: ["10.0.0.1"] });
   const { zone, server } = await sim.complete(open(node.runtime));
@@ -96,7 +96,7 @@ test(`${packets} mutated updates (seed ${seed}) have one answer each, leave a wh
   assert.deepEqual([...again.zone.recordSets()], [...zone.recordSets()]);
 });
 
-test(`${packets} mutated signed messages (seed ${seed}) are verified only where nothing changed, and are always answered`, async () => {
+test(`${packets} mutated signed messages (seed ${seed}) each get one response and verify only if unchanged`, async () => {
   const sim = new Simulation({ seed });
   const { clock } = sim.node({ name: "server", addresses: ["10.0.0.1"] }).runtime;
   const authority = authorityOf([caseZoneText]);
@@ -126,7 +126,7 @@ test(`${packets} mutated signed messages (seed ${seed}) are verified only where 
     }
     assert.equal(answers, 1, `packet ${index}: ${Buffer.from(message).toString("hex")}`);
   }
-  // The id stands in the signature, so it alone may differ.
+  // Only the header ID may differ, because the TSIG record holds the original.
   for (const message of verified)
     assert.ok(updates.some((update) => Buffer.from(update.slice(2)).equals(message.slice(2))));
 });

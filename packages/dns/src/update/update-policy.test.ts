@@ -29,7 +29,7 @@ const rules: readonly {
     allowed: true,
   },
   {
-    name: "subdomain allows no neighbour",
+    name: "subdomain does not allow a sibling",
     rule: { match: "subdomain", name: "www.u.test" },
     change: add("xwww.u.test", "A", "192.0.2.7"),
     allowed: false,
@@ -59,25 +59,25 @@ const rules: readonly {
     allowed: false,
   },
   {
-    name: "types allow what they name",
+    name: "listed types are allowed",
     rule: { match: "subdomain", types: ["ns"] },
     change: add("cloud.u.test", "NS", "ns.example."),
     allowed: true,
   },
   {
-    name: "types allow nothing else",
+    name: "unlisted types are refused",
     rule: { match: "subdomain", types: ["NS"] },
     change: add("www.u.test", "A", "192.0.2.7"),
     allowed: false,
   },
   {
-    name: "a name is deleted only by who may delete all that it has",
+    name: "deleting a name is refused if one of its types is not allowed",
     rule: { match: "subdomain", types: ["A"] },
     change: { kind: "deleteName", name: "www.u.test" },
     allowed: false,
   },
   {
-    name: "a name is deleted by who may",
+    name: "deleting a name succeeds if all of its types are allowed",
     rule: { match: "subdomain", types: ["A", "AAAA"] },
     change: { kind: "deleteName", name: "www.u.test" },
     allowed: true,
@@ -93,7 +93,7 @@ for (const { name, rule, change, allowed } of rules) {
   });
 }
 
-test("a key without a rule learns nothing, not even by prerequisites; nor does nobody", async () => {
+test("a key without a rule is refused before its prerequisites are checked", async () => {
   const { send } = await openWorld();
   const message = composeUpdate({
     zone: "u.test",
@@ -103,6 +103,6 @@ test("a key without a rule learns nothing, not even by prerequisites; nor does n
   assert.equal(await send(message, "other"), rcode.refused);
 });
 
-test("a policy for exactly no name cannot be", async () => {
+test("an exact rule without a name is rejected", async () => {
   await assert.rejects(openWorld({ rules: [{ key: "k", match: "exact" }] }), { code: "BadName" });
 });

@@ -9,7 +9,7 @@ interface ChangeCase {
   readonly owner: string;
   readonly type: string;
   readonly data: readonly string[];
-  /** Steps of the serial; default 1. */
+  /** The expected serial increment. Default 1. */
   readonly steps?: number;
 }
 const changes: readonly ChangeCase[] = [
@@ -21,7 +21,7 @@ const changes: readonly ChangeCase[] = [
     data: ["192.0.2.1", "192.0.2.2", "192.0.2.3"],
   },
   {
-    name: "an addition of what is there",
+    name: "an addition of an existing record",
     changes: [add("www.u.test", "A", "192.0.2.1")],
     owner: "www.u.test",
     type: "A",
@@ -73,14 +73,14 @@ const changes: readonly ChangeCase[] = [
     data: [],
   },
   {
-    name: "updates are made in their order",
+    name: "changes are applied in order",
     changes: [{ kind: "deleteSet", name: "www.u.test", type: "A" }, add("www.u.test", "A", "192.0.2.7")],
     owner: "www.u.test",
     type: "A",
     data: ["192.0.2.7"],
   },
   {
-    name: "what is added and deleted again is no change",
+    name: "adding and then deleting a name changes nothing",
     changes: [add("x.u.test", "A", "192.0.2.7"), { kind: "deleteName", name: "x.u.test" }],
     owner: "x.u.test",
     type: "A",
@@ -88,7 +88,7 @@ const changes: readonly ChangeCase[] = [
     steps: 0,
   },
   {
-    name: "data beside a CNAME is passed over",
+    name: "data beside a CNAME is ignored",
     changes: [add("alias.u.test", "A", "192.0.2.7")],
     owner: "alias.u.test",
     type: "A",
@@ -96,7 +96,7 @@ const changes: readonly ChangeCase[] = [
     steps: 0,
   },
   {
-    name: "a CNAME beside data is passed over",
+    name: "a CNAME beside data is ignored",
     changes: [add("www.u.test", "CNAME", "x.u.test.")],
     owner: "www.u.test",
     type: "CNAME",
@@ -104,7 +104,7 @@ const changes: readonly ChangeCase[] = [
     steps: 0,
   },
   {
-    name: "a CNAME at the apex is passed over",
+    name: "a CNAME at the apex is ignored",
     changes: [add("u.test", "CNAME", "x.u.test.")],
     owner: "u.test",
     type: "CNAME",
@@ -112,14 +112,14 @@ const changes: readonly ChangeCase[] = [
     steps: 0,
   },
   {
-    name: "a CNAME takes the place of a CNAME",
+    name: "a CNAME replaces a CNAME",
     changes: [add("alias.u.test", "CNAME", "x.u.test.")],
     owner: "alias.u.test",
     type: "CNAME",
     data: ["x.u.test."],
   },
   {
-    name: "a CNAME takes the place of what the same update deletes",
+    name: "a CNAME replaces data that the same update deletes",
     changes: [{ kind: "deleteName", name: "www.u.test" }, add("www.u.test", "CNAME", "x.u.test.")],
     owner: "www.u.test",
     type: "CNAME",
@@ -148,7 +148,7 @@ const changes: readonly ChangeCase[] = [
     data: [],
   },
   {
-    name: "an NS of the apex can go",
+    name: "an apex NS record can be deleted",
     changes: [{ kind: "deleteRecord", name: "u.test", type: "NS", data: "NS2.example." }],
     owner: "u.test",
     type: "NS",
@@ -172,7 +172,7 @@ const changes: readonly ChangeCase[] = [
     data: ["ns1.u.test.", "ns2.example.", "ns3.example."],
   },
   {
-    name: "an SOA with a newer serial is taken with it",
+    name: "an SOA with a newer serial sets the serial",
     changes: [add("u.test", "SOA", "m.example. r.example. 500 1 2 3 4")],
     owner: "u.test",
     type: "SOA",
@@ -180,7 +180,7 @@ const changes: readonly ChangeCase[] = [
     steps: 400,
   },
   {
-    name: "an SOA with an older serial is passed over",
+    name: "an SOA with an older serial is ignored",
     changes: [add("u.test", "SOA", "m.example. r.example. 99 1 2 3 4")],
     owner: "u.test",
     type: "SOA",
@@ -188,7 +188,7 @@ const changes: readonly ChangeCase[] = [
     steps: 0,
   },
   {
-    name: "an SOA elsewhere is passed over",
+    name: "an SOA below the apex is ignored",
     changes: [add("www.u.test", "SOA", "m. r. 500 1 2 3 4")],
     owner: "www.u.test",
     type: "SOA",
@@ -211,7 +211,7 @@ const changes: readonly ChangeCase[] = [
     data: ["\\# 3 010203"],
   },
   {
-    name: "many changes are one step",
+    name: "several changes increment the serial once",
     changes: [
       add("a.u.test", "A", "192.0.2.7"),
       add("b.u.test", "A", "192.0.2.7"),
@@ -233,13 +233,13 @@ for (const { name, changes: made, owner, type, data, steps = 1 } of changes) {
   });
 }
 
-test("an addition with another TTL gives it to the whole set", async () => {
+test("adding a record with another TTL changes the TTL of the whole RRset", async () => {
   const { update, zone } = await openWorld();
   await update({ kind: "add", name: "www.u.test", type: "A", ttl: 5, data: "192.0.2.1" });
   assert.equal(zone.recordSetsOf("www.u.test").find((set) => set.type === "A")?.ttl, 5);
 });
 
-test("what a zone cannot hold is refused whole", async () => {
+test("an update that would make the zone invalid is refused entirely", async () => {
   const { update, zone } = await openWorld();
   assert.equal(
     await update(add("x.u.test", "A", "192.0.2.7"), add("*.cloud2.u.test", "NS", "ns.example.")),
@@ -248,7 +248,7 @@ test("what a zone cannot hold is refused whole", async () => {
   assert.equal(zone.serial, 100);
 });
 
-test("one record of a weighted set goes, and the rest rotates", async () => {
+test("deleting a record from a weighted RRset changes its policy to rotate", async () => {
   const { update, zone } = await openWorld();
   const groups = [
     { weight: 1, data: ["192.0.2.1"] },

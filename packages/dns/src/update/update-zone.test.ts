@@ -17,22 +17,22 @@ const key = parseTsigKey({
 });
 const at = (octet: number): { address: string; port: number } => ({ address: `10.0.0.${octet}`, port: 53 });
 
-/** What a scripted server does with a message: the replies it sends. */
+/** Returns the responses that a scripted server sends for a request. */
 type Script = (seen: {
   readonly parsed: Message;
   readonly verdict: RequestVerdict;
-  /** The same by other keys. */
+  /** Verifies the request with other keys. */
   readonly verifyBy: (...keys: TsigKey[]) => RequestVerdict;
   readonly reply: (more?: Partial<Message>) => Uint8Array;
   readonly transport: "udp" | "tcp";
-  /** Messages that this server had before. */
+  /** Number of earlier requests to this server. */
   readonly before: number;
 }) => readonly Uint8Array[];
 
 interface World {
   readonly sim: Simulation;
   readonly node: SimNode;
-  /** A server whose replies a script makes. Returns what it has seen, by transport. */
+  /** Starts a scripted server. Returns a live list of the transports of its requests. */
   readonly scripted: (octet: number, script: Script) => Promise<string[]>;
   readonly update: (options?: Partial<UpdateZoneOptions>) => Promise<UpdateVerdict>;
 }
@@ -104,7 +104,7 @@ async function serve(
   }
 }
 
-/** Signs as a right server does. */
+/** Signs a response correctly. */
 function sign(verdict: RequestVerdict, reply: Uint8Array): Uint8Array {
   assert.ok(verdict.kind === "verified");
   return verdict.signer.sign(reply);
@@ -119,7 +119,7 @@ test("a signed NOERROR is applied", async () => {
   assert.deepEqual(seen, ["udp"]);
 });
 
-test("what others say while the server thinks is not believed: unsigned, a wrong MAC, another id, another question", async () => {
+test("responses that are unsigned or have the wrong MAC, ID or question are ignored", async () => {
   const { scripted, update } = world();
   const stranger: TsigKey = { ...key, secret: new Uint8Array(32) };
   await scripted(2, ({ parsed, verifyBy, reply }) => {
@@ -151,7 +151,7 @@ const lies: readonly {
     name: "a reply with a wrong MAC",
     script: ({ verdict, reply }) => {
       const signed = sign(verdict, reply());
-      // Behind the MAC are id, error and the length of nothing.
+      // The MAC is followed by Original ID, Error and Other Len.
       signed[signed.length - 10]! ^= 1;
       return [signed];
     },
@@ -169,7 +169,7 @@ const lies: readonly {
   },
 ];
 for (const { name, script, reason, error } of lies) {
-  test(`${name} is unproved, after UDP and TCP were tried`, async () => {
+  test(`${name} is reported as unproved after trying UDP and TCP`, async () => {
     const { scripted, update } = world();
     const seen = await scripted(2, script);
     const verdict = await update();
@@ -180,7 +180,7 @@ for (const { name, script, reason, error } of lies) {
   });
 }
 
-test("silence over UDP is asked again, then over TCP, and is unreachable at the deadline", async () => {
+test("an unanswered update is retried over UDP, then TCP, and is unreachable at the deadline", async () => {
   const { sim, scripted, update } = world();
   const seen = await scripted(2, () => []);
   assert.deepEqual(await update(), { state: "unreachable", reason: "update timed out" });
@@ -188,7 +188,7 @@ test("silence over UDP is asked again, then over TCP, and is unreachable at the 
   assert.ok(Math.abs(sim.nowMs - 5_000) < 1, `${sim.nowMs}`);
 });
 
-test("a lost reply is asked for again; what then fails may be the first copy's doing, and is marked so", async () => {
+test("a prerequisite failure after a retransmission is marked as repeated", async () => {
   const { scripted, update } = world();
   await scripted(2, ({ verdict, reply, before }) =>
     before === 0 ? [] : [sign(verdict, reply({ rcode: 7 }))],
@@ -202,7 +202,7 @@ test("a lost reply is asked for again; what then fails may be the first copy's d
   });
 });
 
-test("a truncated reply is fetched over TCP", async () => {
+test("a truncated response is retried over TCP", async () => {
   const { scripted, update } = world();
   const seen = await scripted(2, ({ verdict, reply, transport }) => [
     sign(verdict, reply({ truncated: transport === "udp" })),
@@ -217,7 +217,7 @@ for (const [rcode, name] of [
   [9, "NOTAUTH"],
   [10, "NOTZONE"],
 ] as const) {
-  test(`${name} is refused, and the next primary is asked`, async () => {
+  test(`${name} is reported as refused, and the next primary is tried`, async () => {
     const { scripted, update } = world();
     await scripted(2, ({ verdict, reply }) => [sign(verdict, reply({ rcode }))]);
     assert.deepEqual(await update(), { state: "refused", rcode: name, server: at(2) });
@@ -229,7 +229,7 @@ for (const [rcode, name] of [
   });
 }
 
-test("a silent primary leaves time for the next", async () => {
+test("an unresponsive primary leaves time for the next", async () => {
   const { scripted, update } = world();
   await scripted(3, good);
   assert.deepEqual(await update({ primary: { servers: [at(9), at(3)] } }), {
@@ -238,7 +238,7 @@ test("a silent primary leaves time for the next", async () => {
   });
 });
 
-test("BADTIME is believed where it is signed: once, and the server's time is remembered", async () => {
+test("a signed BADTIME is retried once, and the clock offset is remembered", async () => {
   const { node, scripted, update } = world();
   node.skewMs = -3_600_000;
   const verdicts: string[] = [];
@@ -252,7 +252,7 @@ test("BADTIME is believed where it is signed: once, and the server's time is rem
   assert.deepEqual(seen, ["udp", "udp", "udp"]);
 });
 
-test("a server that says BADTIME again and again is given up", async () => {
+test("repeated BADTIME errors end the update", async () => {
   const { scripted, update } = world();
   const seen = await scripted(2, ({ verdict, reply }) => {
     assert.ok(verdict.kind === "verified" || verdict.kind === "failed");
@@ -267,7 +267,7 @@ test("a server that says BADTIME again and again is given up", async () => {
   assert.ok(seen.length <= 4, String(seen));
 });
 
-test("the primary is found by the SOA; without one, nothing is sent", async () => {
+test("the primary is found from the SOA record, and nothing is sent if there is none", async () => {
   const { scripted, update } = world();
   const record = { class: 1, ttl: 5 };
   await scripted(4, ({ parsed, reply }) => {
@@ -289,7 +289,7 @@ test("the primary is found by the SOA; without one, nothing is sent", async () =
   assert.deepEqual(seen, ["udp"]);
 });
 
-test("without a key a reply is believed as it is", async () => {
+test("without a key, an unsigned response is accepted", async () => {
   const { scripted, sim } = world();
   await scripted(2, ({ reply, verdict }) => {
     assert.equal(verdict.kind, "unsigned");
@@ -302,7 +302,7 @@ test("without a key a reply is believed as it is", async () => {
   assert.equal(verdict.state, "applied");
 });
 
-test("an abort ends it with its reason", async () => {
+test("an aborted update rejects with the signal's reason", async () => {
   const { sim, update } = world();
   const stop = new AbortController();
   sim.schedule(100, () => stop.abort(new Error("enough")));

@@ -3,7 +3,7 @@ import test from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
 import { warmUpUpdates } from "./warm-up-updates.ts";
 
-test("warming up leaves nothing on the disk, makes what it is for, and ends when it is told to", async () => {
+test("the warm-up runs updates, stops when aborted, and writes nothing to disk", async () => {
   const sim = new Simulation({ seed: 1 });
   const { runtime } = sim.node({ name: "a", addresses: ["10.0.0.1"] });
   const readings = async (signal: AbortSignal): Promise<number> => {
