@@ -32,7 +32,7 @@ export interface NotifyOptions {
   readonly soa?: ZoneSoa;
   readonly servers: readonly Endpoint[];
   /** TSIG key that signs the NOTIFY. If set, only signed responses are accepted. */
-  readonly key?: TsigKey;
+  readonly key?: TsigKey | undefined;
   readonly signal?: AbortSignal;
 }
 

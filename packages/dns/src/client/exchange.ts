@@ -28,7 +28,7 @@ export type ExchangeResult =
     }
   /** The server responded, but no response passed TSIG verification. */
   | { readonly kind: "unproved"; readonly reason: string; readonly error?: string }
-  | { readonly kind: "silent" };
+  | { readonly kind: "timeout" };
 
 /** Sends a request, retrying until it gets a response or runs out of attempts. Rejects only with `signal.reason`. */
 export async function exchange(
@@ -45,7 +45,7 @@ class Exchange {
   readonly #options: ExchangeOptions;
   readonly #inbox: Inbox<SealedReply>;
   readonly #cancels: (() => void)[] = [];
-  #result: ExchangeResult = { kind: "silent" };
+  #result: ExchangeResult = { kind: "timeout" };
   #resynced = false;
   #sent = 0;
 

@@ -29,12 +29,12 @@ export interface DnsQuestion {
    */
   readonly clientAddress?: string;
   /** TSIG key that signs the query (RFC 8945). If set, only signed responses are accepted. */
-  readonly key?: TsigKey;
+  readonly key?: TsigKey | undefined;
   /** `udp` falls back to TCP on truncation. `tls` is DNS over TLS (RFC 7858). Default `udp`. */
   readonly transport?: "udp" | "tcp" | "tls";
   /** How to authenticate the server if `transport` is `tls`. */
-  readonly tls?: DnsTlsOptions;
-  readonly signal?: AbortSignal;
+  readonly tls?: DnsTlsOptions | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** A query result. `next` is the CNAME target to query if the response did not resolve the chain. */
@@ -164,7 +164,7 @@ export class QuestionAsking {
 
   async #judge(reply: Reply): Promise<Judged> {
     const message = this.#read(reply);
-    if (typeof message === "string") return message === "clock" ? this.#resend(reply) : "ignored";
+    if (typeof message === "string") return message === "badTime" ? this.#resend(reply) : "ignored";
     const { server, withEdns } = reply;
     if (this.#lacksCookie(reply, message)) {
       // Retry over TCP, which cannot be spoofed off-path. Forget the cookie in case the server has disabled cookies.
@@ -191,23 +191,23 @@ export class QuestionAsking {
     return cookieOf(message) === undefined && this.#parts.memory.givesCookies(server);
   }
 
-  /** Parses a response. Returns `clock` for an authenticated BADTIME error and `nothing` for an invalid response. */
-  #read({ server, withEdns, sealed }: Reply): Message | "clock" | "nothing" {
+  /** Parses a response. Returns `badTime` for an authenticated BADTIME error and `invalid` for an invalid response. */
+  #read({ server, withEdns, sealed }: Reply): Message | "badTime" | "invalid" {
     switch (sealed.kind) {
       case "unproved":
         this.#isUnproved = true;
         this.#reason = unprovedText(sealed);
-        return "nothing";
+        return "invalid";
       case "badTime":
         this.#parts.memory.takeTime(server, sealed.serverSeconds);
         this.#reason = "clock skew between this host and the server (TSIG BADTIME)";
-        return "clock";
+        return "badTime";
       case "verified": {
         const message = tryParse(sealed.message);
         const cookie = message === undefined ? undefined : cookieOf(message);
         const foreign =
           withEdns && cookie !== undefined && !this.#parts.memory.takeCookie(server, cookie.octets);
-        return message === undefined || foreign ? "nothing" : message;
+        return message === undefined || foreign ? "invalid" : message;
       }
     }
   }
@@ -225,7 +225,7 @@ export class QuestionAsking {
     const reply = await this.#askOverStream(server);
     const message = reply === undefined ? undefined : this.#read(reply);
     if (message === undefined || typeof message === "string" || message.truncated) {
-      if (message !== "nothing") this.#reason = `${why}, and the retry over TCP failed`;
+      if (message !== "invalid") this.#reason = `${why}, and the retry over TCP failed`;
       return "unusable";
     }
     return this.#conclude(message, server);

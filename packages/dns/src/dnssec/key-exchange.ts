@@ -144,7 +144,7 @@ export class KeyExchange {
 
   #release(keys: SigningKeys, key: SigningKey, { publishedEverywhereAt, dsAt }: Sighting): SigningKeys {
     if (publishedEverywhereAt === undefined) return keys;
-    const sightings = { publishedEverywhereAt, ...(dsAt === undefined ? {} : { dsAt }) };
+    const sightings = { publishedEverywhereAt, dsAt };
     const { delays } = this.#options;
     return scheduleTakeover(keys, keyTagOf(dnskeyOf(key)), { now: this.#now, sightings, delays });
   }

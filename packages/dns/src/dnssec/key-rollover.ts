@@ -18,7 +18,7 @@ export interface KeySightings {
   /** When the key was first observed in the DNSKEY RRset of every cluster that serves the zone. */
   readonly publishedEverywhereAt: number;
   /** When the key's DS record was first observed in the parent zone. Required only for SEP keys. */
-  readonly dsAt?: number;
+  readonly dsAt?: number | undefined;
 }
 
 /**

@@ -1,6 +1,5 @@
 import type { Name } from "../name/name.ts";
 import type { SigningContext, UnsignedAnswer, ZoneSigner } from "../zone/zone-signer.ts";
-import type { AnswerSigner } from "./answer-signer.ts";
 import { RecordSigner, type SignatureLifetime } from "./record-signer.ts";
 import type { SigningKeys } from "./signing-key.ts";
 
@@ -21,10 +20,10 @@ export class OnlineSigner implements ZoneSigner {
   readonly records: RecordSigner;
   typesAt: ZoneSigner["typesAt"];
   recordsAt: ZoneSigner["recordsAt"];
-  readonly #answers: AnswerSigner;
+  readonly #answers: Pick<ZoneSigner, "sign">;
 
-  /** `answers` is this thread's signer, whose caches and rate limits are shared by all zones. */
-  constructor({ origin, keys, ...lifetime }: ZoneSigning, answers: AnswerSigner) {
+  /** `answers` is this thread's `AnswerSigner`, whose caches and rate limits are shared by all zones. */
+  constructor({ origin, keys, ...lifetime }: ZoneSigning, answers: Pick<ZoneSigner, "sign">) {
     this.records = new RecordSigner(origin, keys, lifetime);
     this.origin = this.records.origin;
     this.#answers = answers;

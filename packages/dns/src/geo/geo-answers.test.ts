@@ -36,8 +36,8 @@ function zone(): Zone {
   const made = new Zone({
     origin: "p.test",
     soa: {
-      ...{ mname: "ns.p.test", rname: "hostmaster.p.test", serial: 1 },
-      ...{ refresh: 7200, retry: 1800, expire: 86_400, minimum: 30, ttl: 30 },
+      mname: "ns.p.test", rname: "hostmaster.p.test", serial: 1,
+      refresh: 7200, retry: 1800, expire: 86_400, minimum: 30, ttl: 30,
     },
     nameServers: ["ns.p.test"],
     nameServerTtl: 300,

@@ -27,8 +27,8 @@ function addresses(...texts: readonly string[]): GeoSet {
   const octetCount = all[0]?.length === 16 ? 16 : 4;
   const octets = Uint8Array.from(all.flatMap((address) => [...Array<number>(12).fill(0), ...address]));
   return {
-    ...{ count: texts.length, byTag: false, tags: new Int32Array(), tagsAt: 0 },
-    ...{ octets, addressAt: 12, stride: 12 + octetCount, octetCount },
+    count: texts.length, byTag: false, tags: new Int32Array(), tagsAt: 0,
+    octets, addressAt: 12, stride: 12 + octetCount, octetCount,
   };
 }
 

@@ -413,7 +413,7 @@ test("without copyFolder, an idle zone sets no extra timers", async () => {
   const runtime = { ...node.runtime, clock: counted };
   const [client, transfers] = [new DnsClient(node.runtime), new ZoneTransferClient(node.runtime)];
   const secondary = await SecondaryZone.open(runtime, {
-    ...{ origin: "p.test", primaries: [at(2)], client, transfers },
+    origin: "p.test", primaries: [at(2)], client, transfers,
   });
   await sim.run({ until: () => secondary.zone.ready, untilMs: 5_000 });
   timers = 0;
@@ -450,7 +450,7 @@ test("adopting a very different zone swaps its memory and notifies observers and
   assert.equal(shared, 1, "threads are notified of the new memory");
   assert.deepEqual(
     deltas.map(({ fromSerial, toSerial, isAnew, removed, added }) => ({
-      ...{ fromSerial, toSerial, isAnew },
+      fromSerial, toSerial, isAnew,
       records: [removed.length, added.length],
     })),
     [{ fromSerial: 10, toSerial: 7, isAnew: true, records: [1, 1] }],

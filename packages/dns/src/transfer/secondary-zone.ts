@@ -250,8 +250,9 @@ export class SecondaryZone implements AsyncDisposable {
       type: "SOA",
       servers: [primary],
       deadlineMs: serialDeadlineMs,
-      ...(primary.key === undefined ? {} : { key: primary.key }),
-      ...(primary.tls === undefined ? {} : { transport: "tls" as const, tls: primary.tls }),
+      key: primary.key,
+      transport: primary.tls === undefined ? "udp" : "tls",
+tls: primary.tls,
       signal: this.#stop.signal,
     });
     if (verdict.state === "unreachable") return { problem: verdict.reason };
@@ -336,8 +337,8 @@ export class SecondaryZone implements AsyncDisposable {
       apex.filter((set) => set.type !== "NS"),
     );
     zone.replace(changes, {
-      ...{ serial, soa, signedElsewhere: true },
-      ...{ nameServers: nameServers.data, nameServerTtl: nameServers.ttl },
+      serial, soa, signedElsewhere: true,
+      nameServers: nameServers.data, nameServerTtl: nameServers.ttl,
     });
   }
 

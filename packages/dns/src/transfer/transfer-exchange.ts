@@ -7,6 +7,7 @@ import { rcodeToText } from "../message/codes.ts";
 import { nameFromText } from "../name/name.ts";
 import type { DnsTlsOptions } from "../client/stream-exchanges.ts";
 import { SignedRequest } from "../tsig/signed-request.ts";
+import { wallSeconds } from "../wall-seconds.ts";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import { OctetPool } from "./octet-pool.ts";
@@ -68,7 +69,7 @@ export async function exchangeTransfer(runtime: Runtime, asked: TransferAsked): 
   const first = await exchangeOnce(runtime, asked, 0);
   if (first.kind !== "badTime") return first;
   // The primary sent a signed BADTIME error. Retry once with its clock offset (RFC 8945 §5.2.3).
-  const offsetSeconds = first.serverSeconds - Math.floor(runtime.clock.now() / 1000);
+  const offsetSeconds = first.serverSeconds - wallSeconds(runtime.clock);
   const second = await exchangeOnce(runtime, asked, offsetSeconds);
   return second.kind === "badTime"
     ? { kind: "broken", reason: "clock skew between this host and the primary (TSIG BADTIME)" }

@@ -38,7 +38,7 @@ interface World {
 }
 interface RequestOptions {
   readonly zone?: string;
-  readonly have?: number;
+  readonly have?: number | undefined;
   readonly transport?: "udp" | "tcp";
   readonly address?: string;
   readonly key?: string;
@@ -313,7 +313,7 @@ test("after random changes, IXFR and AXFR produce the same zone", async () => {
       const { ask, server } = world([zone]);
       const copy = new Zone({ origin: "p.test", soa: zone.soa, nameServers: ["."], nameServerTtl: 0 });
       const fetch = async (have?: number): Promise<void> => {
-        const content = contentOf(await ask(have === undefined ? {} : { have }), have);
+        const content = contentOf(await ask({ have }), have);
         if (content?.kind === "whole")
           copy.replaceAll(soaFromRecord(content.soa), toRecordSets(content.records));
         if (content?.kind !== "deltas") return;

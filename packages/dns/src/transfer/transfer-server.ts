@@ -257,7 +257,7 @@ function* incremental(soa: WireRecord, { removed, added }: ZoneDelta): IterableI
 }
 
 function head({ id, question, hasEdns }: TransferQuestion, octetsMax: number): TransferHead {
-  return { id, question, octetsMax, ...(hasEdns ? { opt: plainOpt } : {}) };
+  return { id, question, octetsMax, opt: hasEdns ? plainOpt : undefined };
 }
 
 /** Packs all records into one message. Returns `undefined` if they do not fit. */

@@ -14,7 +14,7 @@ export interface TransferHead {
   /** The request's question section. Only the first message includes it (RFC 5936 §2.2.1). */
   readonly question: Uint8Array;
   /** OPT record for the first message, if the request used EDNS. */
-  readonly opt?: Uint8Array;
+  readonly opt?: Uint8Array | undefined;
   /** Hard limit on the message size. Messages normally stop at about 16 KiB. */
   readonly octetsMax: number;
 }

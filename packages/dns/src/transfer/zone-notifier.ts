@@ -32,7 +32,7 @@ export interface NotifierCounters {
 interface Telling {
   readonly zone: NotifiedZone;
   readonly target: NotifyTarget;
-  place: "idle" | "paused" | "queued" | "sending";
+  place: "idle" | "delayed" | "queued" | "sending";
   sentMs: number;
   /** Cancels the current delay, or the retries for an outdated serial. */
   cancel: () => void;
@@ -99,10 +99,10 @@ export class ZoneNotifier implements AsyncDisposable {
   }
 
   #tell(telling: Telling): void {
-    if (telling.place === "paused" || telling.place === "queued") return;
+    if (telling.place === "delayed" || telling.place === "queued") return;
     if (telling.place === "sending") telling.cancel();
     const { clock } = this.#runtime;
-    telling.place = "paused";
+    telling.place = "delayed";
     // Use a timer even for no delay, so that a change to many zones completes before the first message.
     telling.cancel = clock.after(Math.max(0, telling.sentMs + gapMs - clock.monotonicMs()), () => {
       telling.place = "queued";
@@ -145,7 +145,7 @@ export class ZoneNotifier implements AsyncDisposable {
         zone: zone.origin,
         soa: zone.soa,
         servers: [target],
-        ...(target.key === undefined ? {} : { key: target.key }),
+        key: target.key,
         signal: stop.signal,
       });
       if (result?.acknowledged !== true) this.counters.unanswered++;

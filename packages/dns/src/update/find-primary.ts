@@ -31,7 +31,7 @@ export async function findPrimary(
       servers,
       deadlineMs,
       recursionDesired: true,
-      ...(signal === undefined ? {} : { signal }),
+      signal,
     });
     if (verdict.state === "unreachable") return `failed to resolve ${name} ${type}: ${verdict.reason}`;
     if (verdict.state === "refused") return `failed to resolve ${name} ${type}: ${verdict.rcode}`;

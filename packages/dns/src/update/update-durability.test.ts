@@ -70,7 +70,7 @@ test("a restart restores all updates, including SOA, NS and a wrapped serial", a
 });
 
 for (const kind of ["power", "process"] as const) {
-  test(`no acknowledged update is lost in a ${kind} crash at any time`, async () => {
+  test(`no acknowledged update is lost in a ${kind} failure at any time`, async () => {
     for (let seed = 1; seed <= 60; seed++) {
       const { sim, node } = world(seed);
       const random = sim.random("crashes");

@@ -1,6 +1,6 @@
 import { DnsError } from "../dns-error.ts";
 import { typeFromText } from "../message/codes.ts";
-import { typeAny, typeNs, typeNsec, typeRrsig, typeSoa } from "../message/type-numbers.ts";
+import { typeAny, typeNs, typeNsec, typeNsec3, typeRrsig, typeSoa } from "../message/type-numbers.ts";
 import { equalNames, foldNameText, isAtOrBelow, nameFromText, type Name } from "../name/name.ts";
 import { updateClass, type UpdateRecord } from "./update-message.ts";
 import type { ZoneDraft } from "./zone-draft.ts";
@@ -26,7 +26,6 @@ interface ParsedRule {
   readonly types: ReadonlySet<number> | undefined;
 }
 
-const typeNsec3 = 50;
 const exceptByDefault: ReadonlySet<number> = new Set([typeSoa, typeNs, typeRrsig, typeNsec, typeNsec3]);
 
 /** Authorizes the dynamic updates of one zone. */

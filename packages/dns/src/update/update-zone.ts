@@ -1,5 +1,5 @@
 import type { Endpoint } from "@meridian/runtime";
-import { exchange } from "../client/exchange.ts";
+import { exchange, type ExchangeResult } from "../client/exchange.ts";
 import type { DnsClient } from "../client/dns-client.ts";
 import { rcodeToText } from "../message/codes.ts";
 import { nameFromText } from "../name/name.ts";
@@ -115,9 +115,9 @@ export async function updateZone(client: DnsClient, options: UpdateZoneOptions):
   return verdict;
 }
 
-function judge(result: Awaited<ReturnType<typeof exchange>>, server: Endpoint): UpdateVerdict {
+function judge(result: ExchangeResult, server: Endpoint): UpdateVerdict {
   switch (result.kind) {
-    case "silent":
+    case "timeout":
       return { state: "unreachable", reason: "update timed out" };
     case "unproved": {
       const { reason, error } = result;
