@@ -1,5 +1,5 @@
 import type { Runtime } from "@meridian/runtime";
-import type { ServerMemory } from "./server-memory.ts";
+import type { ServerCache } from "./server-memory.ts";
 import type { StreamExchanges } from "./stream-exchanges.ts";
 import type { UdpExchanges } from "./udp-exchanges.ts";
 
@@ -9,5 +9,5 @@ export interface ClientParts {
   readonly randomCase: boolean;
   readonly udp: UdpExchanges;
   readonly streams: StreamExchanges;
-  readonly memory: ServerMemory;
+  readonly memory: ServerCache;
 }

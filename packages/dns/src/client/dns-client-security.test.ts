@@ -19,14 +19,14 @@ const key = parseTsigKey({
 const at = (octet: number): { address: string; port: number } => ({ address: `10.0.0.${octet}`, port: 53 });
 const address = { name: "www.p.test", type: "A", class: 1, ttl: 5, data: "192.0.2.1" };
 
-interface World {
+interface Fixture {
   readonly sim: Simulation;
   readonly client: DnsClient;
   readonly server: SimNode;
   readonly ask: (more?: Partial<DnsQuestion>) => Promise<Verdict>;
 }
 
-function world(): World {
+function setup(): Fixture {
   const sim = new Simulation({ seed: 1 });
   const client = new DnsClient(sim.node({ name: "client", addresses: ["10.0.0.1"] }).runtime);
   const server = sim.node({ name: "server", addresses: [at(2).address] });
@@ -102,7 +102,7 @@ const ednsWith = (cookie: Uint8Array): Message["edns"] => ({
 const serverCookie = new Uint8Array(16).fill(9);
 
 test("every query has a client cookie, and the server cookie once it is known", async () => {
-  const { server, ask } = world();
+  const { server, ask } = setup();
   const seen: Uint8Array[] = [];
   await serveUdp(server.runtime, (question) => {
     const cookie = cookieOf(question)!;
@@ -123,7 +123,7 @@ test("every query has a client cookie, and the server cookie once it is known", 
 });
 
 test("a response with the wrong client cookie is ignored", async () => {
-  const { server, ask } = world();
+  const { server, ask } = setup();
   const socket = await server.runtime.network.bindUdp({
     ...at(2),
     onDatagram(datagram, from) {
@@ -148,7 +148,7 @@ test("a response with the wrong client cookie is ignored", async () => {
 });
 
 test("a response that lacks the expected server cookie is retried over TCP", async () => {
-  const { server, ask } = world();
+  const { server, ask } = setup();
   let forged = false;
   await serveUdp(server.runtime, (question) =>
     forged
@@ -180,7 +180,7 @@ const plain: Edns = { payloadSize: 1232, version: 0, dnssecOk: false, options: [
 
 test("BADCOOKIE is retried with the new cookie, and then over TCP", async () => {
   for (const stubborn of [false, true]) {
-    const { server, ask } = world();
+    const { server, ask } = setup();
     let asked = 0;
     await serveUdp(server.runtime, (question) => {
       asked++;
@@ -197,7 +197,7 @@ test("BADCOOKIE is retried with the new cookie, and then over TCP", async () => 
 });
 
 test("D21: the extended response code is read from the OPT record", async () => {
-  const { server, ask } = world();
+  const { server, ask } = setup();
   await serveUdp(server.runtime, (question) =>
     replyTo(question, {
       rcode: 16,
@@ -209,7 +209,7 @@ test("D21: the extended response code is read from the OPT record", async () => 
 });
 
 test("E23: a response with malformed RDATA is ignored", async () => {
-  const { server, ask } = world();
+  const { server, ask } = setup();
   await serveUdp(server.runtime, (question) => {
     const reply = replyTo(question, { answers: [{ ...address, type: "TXT", data: '"ab"' }] });
     // Claim a string of 255 octets in RDATA of only three.
@@ -223,7 +223,7 @@ test("E23: a response with malformed RDATA is ignored", async () => {
 });
 
 test("a signed query accepts only signed responses", async () => {
-  const { server, ask } = world();
+  const { server, ask } = setup();
   const keyring = new TsigKeyring([key]);
   let lie = false;
   await serveUdp(server.runtime, (question, raw) => {
@@ -242,7 +242,7 @@ test("a signed query accepts only signed responses", async () => {
 });
 
 test("after BADTIME, the client retries with the server's clock offset", async () => {
-  const { sim, server, ask } = world();
+  const { sim, server, ask } = setup();
   server.skewMs = 3_600_000;
   const keyring = new TsigKeyring([key]);
   const verdicts: string[] = [];
@@ -260,7 +260,7 @@ test("after BADTIME, the client retries with the server's clock offset", async (
 });
 
 test("NOTIFY is signed, and acknowledged only by a signed reply", async () => {
-  const { sim, server, client } = world();
+  const { sim, server, client } = setup();
   const keyring = new TsigKeyring([key]);
   let seen = 0;
   await serveUdp(server.runtime, (question, raw) => {
@@ -280,7 +280,7 @@ test("NOTIFY is signed, and acknowledged only by a signed reply", async () => {
 });
 
 test("TCP queries share one connection, which closes when idle", async () => {
-  const { sim, server, client } = world();
+  const { sim, server, client } = setup();
   const tcp = await serveTcp(server.runtime, (question) =>
     replyTo(question, { answers: [{ ...address, name: question.questions[0]!.name }] }),
   );
@@ -304,7 +304,7 @@ test("TCP queries share one connection, which closes when idle", async () => {
 });
 
 test("a query over TLS is padded to 128 octets", async () => {
-  const { server, ask } = world();
+  const { server, ask } = setup();
   const lengths: number[] = [];
   await serveTcp(server.runtime, (question, raw) => {
     lengths.push(raw.length);
@@ -316,7 +316,7 @@ test("a query over TLS is padded to 128 octets", async () => {
 });
 
 test("pipelined responses may arrive in any order", async () => {
-  const { sim, server, client } = world();
+  const { sim, server, client } = setup();
   const held: { connection: TcpConnection; octets: Uint8Array }[] = [];
   await server.runtime.network.listenTcp({
     ...at(2),
@@ -349,7 +349,7 @@ test("pipelined responses may arrive in any order", async () => {
 });
 
 test("the client reconnects after the server closes the connection", async () => {
-  const { sim, server, ask } = world();
+  const { sim, server, ask } = setup();
   const open: TcpConnection[] = [];
   const tcp = await serveTcp(
     server.runtime,
@@ -365,7 +365,7 @@ test("the client reconnects after the server closes the connection", async () =>
 });
 
 test("a connection that opens after its query timed out is closed", async () => {
-  const { sim, server, ask } = world();
+  const { sim, server, ask } = setup();
   const counts = await serveTcp(server.runtime, (question) => replyTo(question, { answers: [address] }));
   sim.setLink("client", "server", { delayMs: { min: 1_000, max: 1_000 } });
   assert.equal((await ask({ transport: "tcp", deadlineMs: 500 })).state, "unreachable");
@@ -374,13 +374,13 @@ test("a connection that opens after its query timed out is closed", async () => 
 });
 
 test("a server without TCP is retried with backoff until the deadline", async () => {
-  const { sim, ask } = world();
+  const { sim, ask } = setup();
   assert.equal((await ask({ transport: "tcp", deadlineMs: 1_500 })).state, "unreachable");
   assert.ok(sim.nowMs >= 1_499 && sim.nowMs < 1_600, `${sim.nowMs}`);
 });
 
 test("closing the client fails queries in flight", async () => {
-  const { sim, server, client } = world();
+  const { sim, server, client } = setup();
   await serveTcp(server.runtime, () => undefined);
   const asked = client.query({
     name: "www.p.test",

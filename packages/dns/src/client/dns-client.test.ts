@@ -13,7 +13,7 @@ import type { Verdict } from "./verdict.ts";
 const port = 53;
 const at = (address: string): { address: string; port: number } => ({ address, port });
 
-interface World {
+interface Fixture {
   readonly sim: Simulation;
   readonly client: DnsClient;
   /** Adds a server at 10.0.0.`octet` that answers UDP queries with a function. */
@@ -24,7 +24,7 @@ interface World {
   readonly ask: (servers: readonly number[], more?: Partial<DnsQuestion>) => Promise<Verdict>;
 }
 
-function world(options: { randomCase?: boolean } = {}): World {
+function setup(options: { randomCase?: boolean } = {}): Fixture {
   const sim = new Simulation({ seed: 1 });
   const client = new DnsClient(sim.node({ name: "client", addresses: ["10.0.0.1"] }).runtime, {
     from: "10.0.0.1",
@@ -81,7 +81,7 @@ async function authority(sim: Simulation, octet: number): Promise<{ node: SimNod
 }
 
 test("results distinguish data, NODATA, NXDOMAIN and referrals, and include AA and the server", async () => {
-  const { sim, ask } = world();
+  const { sim, ask } = setup();
   await authority(sim, 2);
   const data = await ask([2]);
   assert.ok(data.state === "answered");
@@ -104,7 +104,7 @@ test("results distinguish data, NODATA, NXDOMAIN and referrals, and include AA a
 });
 
 test("an answer without AA is accepted", async () => {
-  const { ask, answering } = world();
+  const { ask, answering } = setup();
   await answering(2, () => ({ answers: [address] }));
   const verdict = await ask([2]);
   assert.ok(verdict.state === "answered" && !verdict.authoritative);
@@ -118,7 +118,7 @@ for (const [rcode, name] of [
   [9, "NOTAUTH"],
 ] as const) {
   test(`${name} is reported as refused immediately`, async () => {
-    const { sim, ask, answering } = world();
+    const { sim, ask, answering } = setup();
     await answering(2, (question) => ({
       rcode,
       ...(question.edns === undefined ? {} : { edns: question.edns }),
@@ -129,7 +129,7 @@ for (const [rcode, name] of [
 }
 
 test("the next server is tried after an error response", async () => {
-  const { ask, answering } = world();
+  const { ask, answering } = setup();
   await answering(2, () => ({ rcode: 5 }));
   await answering(3, () => ({ answers: [address] }));
   const verdict = await ask([2, 3]);
@@ -138,7 +138,7 @@ test("the next server is tried after an error response", async () => {
 });
 
 test("an unresponsive server delays the query by only one attempt", async () => {
-  const { sim, ask, answering } = world();
+  const { sim, ask, answering } = setup();
   await answering(2, () => undefined);
   await answering(3, () => ({ answers: [address] }));
   assert.equal((await ask([2, 3])).state, "answered");
@@ -146,7 +146,7 @@ test("an unresponsive server delays the query by only one attempt", async () => 
 });
 
 test("the result is unreachable at the deadline if no server responds", async () => {
-  const { sim, ask } = world();
+  const { sim, ask } = setup();
   assert.deepEqual(await ask([8, 9], { deadlineMs: 700 }), {
     state: "unreachable",
     reason: "query timed out",
@@ -156,21 +156,21 @@ test("the result is unreachable at the deadline if no server responds", async ()
 });
 
 test("a lost query is retransmitted", async () => {
-  const { ask, answering } = world();
+  const { ask, answering } = setup();
   let seen = 0;
   await answering(2, () => (++seen < 3 ? undefined : { answers: [address] }));
   assert.equal((await ask([2])).state, "answered");
 });
 
 test("a response that arrives after its attempt timed out is accepted", async () => {
-  const { sim, ask, answering } = world();
+  const { sim, ask, answering } = setup();
   await answering(2, () => ({ answers: [address] }));
   sim.setLink("client", "server2", { delayMs: { min: 450, max: 460 } });
   assert.equal((await ask([2])).state, "answered");
 });
 
 test("a server that rejects EDNS is queried without it from then on", async () => {
-  const { ask, answering } = world();
+  const { ask, answering } = setup();
   const withEdns: boolean[] = [];
   await answering(2, (question) => {
     withEdns.push(question.edns !== undefined);
@@ -182,7 +182,7 @@ test("a server that rejects EDNS is queried without it from then on", async () =
 });
 
 test("C11: a truncated response is discarded and retried over TCP", async () => {
-  const { sim, ask } = world();
+  const { sim, ask } = setup();
   await authority(sim, 2);
   const verdict = await ask([2], { name: "many.p.test" });
   assert.ok(verdict.state === "answered");
@@ -190,7 +190,7 @@ test("C11: a truncated response is discarded and retried over TCP", async () => 
 });
 
 test("F16: the result is unreachable if the TCP retry after truncation fails", async () => {
-  const { ask, answering } = world();
+  const { ask, answering } = setup();
   await answering(2, () => ({ truncated: true, answers: [address] }));
   const verdict = await ask([2]);
   assert.deepEqual(verdict, {
@@ -200,7 +200,7 @@ test("F16: the result is unreachable if the TCP retry after truncation fails", a
 });
 
 test("F14, F15: responses with the wrong ID, question, opcode or QR bit are ignored", async () => {
-  const { sim, ask } = world();
+  const { sim, ask } = setup();
   const node = sim.node({ name: "server2", addresses: ["10.0.0.2"] });
   const socket = await node.runtime.network.bindUdp({
     ...at("10.0.0.2"),
@@ -233,34 +233,34 @@ test("F14, F15: responses with the wrong ID, question, opcode or QR bit are igno
 });
 
 test("a reply from another address is ignored", async () => {
-  const { sim, ask } = world();
-  const liar = sim.node({ name: "liar", addresses: ["10.0.0.9"] });
-  const liarSocket = await liar.runtime.network.bindUdp({ ...at("10.0.0.9"), onDatagram() {} });
+  const { sim, ask } = setup();
+  const spoofer = sim.node({ name: "liar", addresses: ["10.0.0.9"] });
+  const spooferSocket = await spoofer.runtime.network.bindUdp({ ...at("10.0.0.9"), onDatagram() {} });
   const node = sim.node({ name: "server2", addresses: ["10.0.0.2"] });
   await node.runtime.network.bindUdp({
     ...at("10.0.0.2"),
     onDatagram(datagram, from) {
       const { id, questions } = parseMessage(datagram);
-      liarSocket.send(composeMessage({ id, questions, response: true, answers: [address] }), from);
+      spooferSocket.send(composeMessage({ id, questions, response: true, answers: [address] }), from);
     },
   });
   assert.equal((await ask([2], { deadlineMs: 500 })).state, "unreachable");
 });
 
 test("with randomCase, only a response that preserves the case is accepted", async () => {
-  const folding = world({ randomCase: true });
+  const folding = setup({ randomCase: true });
   await folding.answering(2, (question) => ({
     questions: question.questions.map((q) => ({ ...q, name: q.name.toLowerCase() })),
     answers: [address],
   }));
   assert.equal((await folding.ask([2], { deadlineMs: 500 })).state, "unreachable");
-  const keeping = world({ randomCase: true });
+  const keeping = setup({ randomCase: true });
   await keeping.answering(2, () => ({ answers: [address] }));
   assert.equal((await keeping.ask([2])).state, "answered");
 });
 
 test("E22: an unresolved CNAME is followed at the same servers, and a loop terminates", async () => {
-  const { ask, answering } = world();
+  const { ask, answering } = setup();
   const alias = (name: string, data: string): typeof address => ({ ...address, name, type: "CNAME", data });
   await answering(2, ({ questions }) => {
     switch (questions[0]!.name) {
@@ -285,7 +285,7 @@ test("E22: an unresolved CNAME is followed at the same servers, and a loop termi
 });
 
 test("an empty NOERROR response is NODATA, with or without an SOA record", async () => {
-  const { ask, answering } = world();
+  const { ask, answering } = setup();
   await answering(2, () => ({}));
   await answering(3, () => ({ authority: [soa] }));
   for (const server of [2, 3]) {
@@ -295,7 +295,7 @@ test("an empty NOERROR response is NODATA, with or without an SOA record", async
 });
 
 test("1,000 concurrent queries are all answered", async () => {
-  const { sim, client } = world();
+  const { sim, client } = setup();
   await authority(sim, 2);
   const questions = Array.from({ length: 1_000 }, () =>
     client.query({ name: "www.p.test", type: "A", servers: [at("10.0.0.2")], deadlineMs: 5_000 }),
@@ -305,7 +305,7 @@ test("1,000 concurrent queries are all answered", async () => {
 });
 
 test("an aborted query rejects with the signal's reason", async () => {
-  const { sim, client } = world();
+  const { sim, client } = setup();
   const stop = new AbortController();
   const asked = client.query({
     name: "a.b",
@@ -320,11 +320,11 @@ test("an aborted query rejects with the signal's reason", async () => {
 });
 
 test("NOTIFY is acknowledged and reported with serial and MNAME, for zones that are served", async () => {
-  const { sim, client } = world();
-  const hints: NotifyHint[] = [];
+  const { sim, client } = setup();
+  const notifies: NotifyHint[] = [];
   const { authority: server } = await authority(sim, 2);
-  server.onNotify = (hint) => {
-    hints.push(hint);
+  server.onNotify = (notify) => {
+    notifies.push(notify);
     throw new Error("dropped");
   };
   server.setZone(
@@ -359,7 +359,7 @@ test("NOTIFY is acknowledged and reported with serial and MNAME, for zones that 
     { server: at("10.0.0.2"), acknowledged: true, rcode: "NOTAUTH" },
   ]);
   assert.deepEqual(
-    hints.map(({ zone, serial, mname, from }) => ({ zone, serial, mname, from: from.address })),
+    notifies.map(({ zone, serial, mname, from }) => ({ zone, serial, mname, from: from.address })),
     [
       {
         zone: "_localtargets.cloud.example.com",
@@ -373,7 +373,7 @@ test("NOTIFY is acknowledged and reported with serial and MNAME, for zones that 
 });
 
 test("a lost NOTIFY is retried for about 30 seconds", async () => {
-  const { sim, client, answering } = world();
+  const { sim, client, answering } = setup();
   let seen = 0;
   await answering(2, () => (++seen < 5 ? undefined : {}));
   const results = await sim.complete(
@@ -392,7 +392,7 @@ for (const [address, octets] of [
   ["2001:db8::7", [0, 2, 128, 0, 0x20, 1, 0xd, 0xb8, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 7]],
 ] as const)
   test(`O-03: clientAddress ${address} is sent as a client subnet`, async () => {
-    const { answering, ask } = world();
+    const { answering, ask } = setup();
     const seen: (readonly number[])[] = [];
     await answering(2, ({ edns }) => {
       seen.push([...(edns?.options.find(({ code }) => code === 8)?.octets ?? [])]);

@@ -6,8 +6,8 @@ import type { TsigKey } from "../tsig/tsig-key.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
 import type { ClientParts } from "./client-parts.ts";
 import { exchange } from "./exchange.ts";
-import { QuestionAsking, type DnsQuestion } from "./question-asking.ts";
-import { ServerMemory } from "./server-memory.ts";
+import { Query, type DnsQuestion } from "./question-asking.ts";
+import { ServerCache } from "./server-memory.ts";
 import { StreamExchanges } from "./stream-exchanges.ts";
 import { UdpExchanges } from "./udp-exchanges.ts";
 import type { Answered, Verdict } from "./verdict.ts";
@@ -66,7 +66,7 @@ export class DnsClient implements AsyncDisposable {
       randomCase,
       udp: new UdpExchanges(runtime, { from, socketsMax }),
       streams: new StreamExchanges(runtime, { from }),
-      memory: new ServerMemory(runtime),
+      memory: new ServerCache(runtime),
     };
   }
 
@@ -86,7 +86,7 @@ export class DnsClient implements AsyncDisposable {
     const collected: Answered[] = [];
     const seen = new Set([foldNameText(name)]);
     for (let step = 0; step < cnameStepsMax; step++) {
-      const result = await new QuestionAsking(this.parts, { ...question, name }, deadline).run();
+      const result = await new Query(this.parts, { ...question, name }, deadline).run();
       if (result.state !== "answered") return result;
       collected.push(result);
       if (result.next === undefined || seen.has(result.next)) break;

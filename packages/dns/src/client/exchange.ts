@@ -2,7 +2,7 @@ import type { Endpoint } from "@meridian/runtime";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 import type { ClientParts } from "./client-parts.ts";
 import { Inbox } from "./inbox.ts";
-import { sealerFor, type SealedReply, type Sealer } from "./sealing.ts";
+import { requestSignerFor, type CheckedReply, type RequestSigner } from "./sealing.ts";
 
 /** The destination and timeouts of a request other than a query, such as NOTIFY or UPDATE. */
 export interface ExchangeOptions {
@@ -43,7 +43,7 @@ class Exchange {
   readonly #parts: ClientParts;
   readonly #message: Uint8Array;
   readonly #options: ExchangeOptions;
-  readonly #inbox: Inbox<SealedReply>;
+  readonly #inbox: Inbox<CheckedReply>;
   readonly #cancels: (() => void)[] = [];
   #result: ExchangeResult = { kind: "timeout" };
   #resynced = false;
@@ -82,14 +82,14 @@ class Exchange {
         this.#parts.udp.reportTimeout(sentAtMs);
         return undefined;
       }
-      const judged = this.#judge(reply);
-      if (judged === "resync") {
+      const handled = this.#handleReply(reply);
+      if (handled === "resync") {
         await this.#send();
         end = clock.monotonicMs() + waitMs;
-      } else if (judged !== undefined) {
-        return (judged.message[2]! & 2) !== 0 && this.#options.streamMs > 0
+      } else if (handled !== undefined) {
+        return (handled.message[2]! & 2) !== 0 && this.#options.streamMs > 0
           ? "truncated"
-          : { ...judged, sent: this.#sent };
+          : { ...handled, sent: this.#sent };
       }
     }
   }
@@ -99,7 +99,7 @@ class Exchange {
     this.#sent++;
     const sending = this.#parts.udp.send(this.#message.slice(), server, {
       questionLength,
-      seal: this.#sealer(),
+      seal: this.#signer(),
       onReply: (reply) => this.#inbox.push(reply),
     });
     // Ignore a failure to open a socket: the next attempt may succeed.
@@ -113,19 +113,19 @@ class Exchange {
       const reply = await this.#parts.streams.ask(this.#message.slice(), {
         server,
         questionLength,
-        seal: this.#sealer(),
+        seal: this.#signer(),
         timeoutMs: streamMs,
         signal,
       });
       if (reply === undefined) return this.#result;
-      const judged = this.#judge(reply);
-      if (judged === undefined) return this.#result;
-      if (judged !== "resync") return { ...judged, sent: this.#sent };
+      const handled = this.#handleReply(reply);
+      if (handled === undefined) return this.#result;
+      if (handled !== "resync") return { ...handled, sent: this.#sent };
     }
   }
 
   /** Returns `resync` after the first BADTIME response: the caller retries with the server's clock offset. */
-  #judge(reply: SealedReply): { kind: "replied"; message: Uint8Array } | "resync" | undefined {
+  #handleReply(reply: CheckedReply): { kind: "replied"; message: Uint8Array } | "resync" | undefined {
     switch (reply.kind) {
       case "verified":
         return { kind: "replied", message: reply.message };
@@ -145,9 +145,9 @@ class Exchange {
     }
   }
 
-  #sealer(): Sealer {
+  #signer(): RequestSigner {
     const { key, server } = this.#options;
     const { runtime, memory } = this.#parts;
-    return sealerFor({ key, clock: runtime.clock, offsetSeconds: memory.offsetSeconds(server) });
+    return requestSignerFor({ key, clock: runtime.clock, offsetSeconds: memory.offsetSeconds(server) });
   }
 }

@@ -6,8 +6,8 @@ import { nameFromText } from "../name/name.ts";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 import type { ClientParts } from "./client-parts.ts";
 import { Inbox } from "./inbox.ts";
-import { judgeReply } from "./reply.ts";
-import { sealerFor, unprovedText, type SealedReply, type Sealer } from "./sealing.ts";
+import { classifyReply } from "./reply.ts";
+import { requestSignerFor, verificationErrorText, type CheckedReply, type RequestSigner } from "./sealing.ts";
 import { cookieOption } from "./server-memory.ts";
 import type { DnsTlsOptions } from "./stream-exchanges.ts";
 import { endpointKey } from "./udp-exchanges.ts";
@@ -38,16 +38,16 @@ export interface DnsQuestion {
 }
 
 /** A query result. `next` is the CNAME target to query if the response did not resolve the chain. */
-export type AskedVerdict = Verdict & { readonly next?: string };
+export type QueryResult = Verdict & { readonly next?: string };
 
 interface Reply {
   readonly server: Endpoint;
   readonly withEdns: boolean;
-  readonly sealed: SealedReply;
+  readonly checked: CheckedReply;
 }
 
 /** `ignored` (invalid response) and `resent` mean keep waiting. `unusable` means stop trying this server. */
-type Judged = AskedVerdict | "ignored" | "resent" | "unusable";
+type ReplyAction = QueryResult | "ignored" | "resent" | "unusable";
 
 const payloadSize = 1232;
 /** Queries over TLS are padded to a multiple of this size to hide their length (RFC 8467 §4.1). */
@@ -59,7 +59,7 @@ const firstTryMs = 400;
 const shortestTryMs = 20;
 
 /** Runs one query against a list of servers, with retries and TCP fallback. */
-export class QuestionAsking {
+export class Query {
   readonly #parts: ClientParts;
   readonly #question: DnsQuestion;
   readonly #deadline: number;
@@ -67,7 +67,7 @@ export class QuestionAsking {
   readonly #cancels: (() => void)[] = [];
   /** Servers that were already retried after BADTIME or BADCOOKIE. */
   readonly #resynced = new Set<string>();
-  #isUnproved = false;
+  #hasUnverifiedReply = false;
   #reason: string;
 
   constructor(parts: ClientParts, question: DnsQuestion, deadline: number) {
@@ -79,33 +79,33 @@ export class QuestionAsking {
   }
 
   /** Rejects only with `signal.reason`. */
-  async run(): Promise<AskedVerdict> {
+  async run(): Promise<QueryResult> {
     const { servers, signal, deadlineMs } = this.#question;
-    const left = new Map(servers.map((server) => [endpointKey(server), server]));
+    const candidates = new Map(servers.map((server) => [endpointKey(server), server]));
     let refused: Verdict | undefined;
     let tryMs = Math.min(firstTryMs, Math.max(shortestTryMs, deadlineMs / (2 * servers.length + 2)));
     try {
-      for (; left.size > 0 && this.#leftMs() > 0; tryMs *= 2) {
-        for (const server of [...left.values()]) {
-          if (!left.has(endpointKey(server)) || this.#leftMs() <= 0) continue;
-          await this.#ask(server);
+      for (; candidates.size > 0 && this.#remainingMs() > 0; tryMs *= 2) {
+        for (const server of [...candidates.values()]) {
+          if (!candidates.has(endpointKey(server)) || this.#remainingMs() <= 0) continue;
+          await this.#attempt(server);
           const sentAtMs = this.#now();
           let tryEnd = this.#endOf(tryMs);
           // Also accept late responses from servers tried earlier. Their errors do not end this attempt.
-          while (left.has(endpointKey(server))) {
+          while (candidates.has(endpointKey(server))) {
             const reply = await this.#inbox.next(tryEnd - this.#now(), signal);
             if (reply === undefined) {
               this.#parts.udp.reportTimeout(sentAtMs);
               break;
             }
-            const result = await this.#judge(reply);
+            const result = await this.#handleReply(reply);
             if (result === "ignored") continue;
             if (result === "resent") {
               tryEnd = this.#endOf(tryMs);
               continue;
             }
             if (result !== "unusable" && result.state === "answered") return result;
-            left.delete(endpointKey(reply.server));
+            candidates.delete(endpointKey(reply.server));
             if (result !== "unusable") refused = result;
           }
         }
@@ -114,16 +114,16 @@ export class QuestionAsking {
       for (const cancel of this.#cancels) cancel();
     }
     signal?.throwIfAborted();
-    const unproved = this.#isUnproved ? { unproved: true } : {};
+    const unproved = this.#hasUnverifiedReply ? { unproved: true } : {};
     return refused ?? { state: "unreachable", reason: this.#reason, ...unproved };
   }
 
-  async #ask(server: Endpoint): Promise<void> {
+  async #attempt(server: Endpoint): Promise<void> {
     if ((this.#question.transport ?? "udp") === "udp") {
       await this.#send(server, this.#parts.memory.usesEdns(server));
       return;
     }
-    const reply = await this.#askOverStream(server);
+    const reply = await this.#sendOverStream(server);
     if (reply !== undefined) this.#inbox.push(reply);
   }
 
@@ -134,8 +134,8 @@ export class QuestionAsking {
       const cancel = await this.#parts.udp.send(message, server, {
         questionLength,
         exactCase: this.#parts.randomCase,
-        seal: this.#sealer(server),
-        onReply: (sealed) => this.#inbox.push({ server, withEdns, sealed }),
+        seal: this.#signer(server),
+        onReply: (checked) => this.#inbox.push({ server, withEdns, checked }),
       });
       this.#cancels.push(cancel);
       return true;
@@ -145,43 +145,43 @@ export class QuestionAsking {
     }
   }
 
-  async #askOverStream(server: Endpoint): Promise<Reply | undefined> {
+  async #sendOverStream(server: Endpoint): Promise<Reply | undefined> {
     const { transport, tls = {}, signal, servers } = this.#question;
     const withEdns = this.#parts.memory.usesEdns(server);
     const { message, questionLength } = this.#compose(server, withEdns);
-    const leftMs = this.#leftMs();
-    const sealed = await this.#parts.streams.ask(message, {
+    const remainingMs = this.#remainingMs();
+    const checked = await this.#parts.streams.ask(message, {
       server,
       tls: transport === "tls" ? tls : undefined,
       questionLength,
-      seal: this.#sealer(server),
+      seal: this.#signer(server),
       // Leave half of the remaining time for the other servers, if any.
-      timeoutMs: servers.length > 1 ? leftMs / 2 : leftMs,
+      timeoutMs: servers.length > 1 ? remainingMs / 2 : remainingMs,
       signal,
     });
-    return sealed === undefined ? undefined : { server, withEdns, sealed };
+    return checked === undefined ? undefined : { server, withEdns, checked };
   }
 
-  async #judge(reply: Reply): Promise<Judged> {
+  async #handleReply(reply: Reply): Promise<ReplyAction> {
     const message = this.#read(reply);
     if (typeof message === "string") return message === "badTime" ? this.#resend(reply) : "ignored";
     const { server, withEdns } = reply;
     if (this.#lacksCookie(reply, message)) {
       // Retry over TCP, which cannot be spoofed off-path. Forget the cookie in case the server has disabled cookies.
       this.#parts.memory.forgetCookie(server);
-      return this.#fetchWhole(server, "the response had no server cookie");
+      return this.#retryOverStream(server, "the response had no server cookie");
     }
     const rcode = rcodeToText(message.rcode);
     if (rcode === "BADCOOKIE" && withEdns) {
       // RFC 7873 §5.3: retry once with the new server cookie, then over TCP.
-      return this.#resynced.has(endpointKey(server)) ? this.#fetchWhole(server) : this.#resend(reply);
+      return this.#resynced.has(endpointKey(server)) ? this.#retryOverStream(server) : this.#resend(reply);
     }
     if (withEdns && message.edns === undefined && (rcode === "FORMERR" || rcode === "NOTIMP")) {
       // The server does not support EDNS (RFC 6891 §7). A timeout does not trigger this fallback.
       this.#parts.memory.rememberPlain(server);
       return (await this.#send(server, false)) ? "resent" : "unusable";
     }
-    return message.truncated ? this.#fetchWhole(server) : this.#conclude(message, server);
+    return message.truncated ? this.#retryOverStream(server) : this.#toResult(message, server);
   }
 
   /** RFC 7873 §5.3: a UDP response without a cookie is not trusted if the server has sent one before. */
@@ -192,47 +192,47 @@ export class QuestionAsking {
   }
 
   /** Parses a response. Returns `badTime` for an authenticated BADTIME error and `invalid` for an invalid response. */
-  #read({ server, withEdns, sealed }: Reply): Message | "badTime" | "invalid" {
-    switch (sealed.kind) {
+  #read({ server, withEdns, checked }: Reply): Message | "badTime" | "invalid" {
+    switch (checked.kind) {
       case "unproved":
-        this.#isUnproved = true;
-        this.#reason = unprovedText(sealed);
+        this.#hasUnverifiedReply = true;
+        this.#reason = verificationErrorText(checked);
         return "invalid";
       case "badTime":
-        this.#parts.memory.takeTime(server, sealed.serverSeconds);
+        this.#parts.memory.takeTime(server, checked.serverSeconds);
         this.#reason = "clock skew between this host and the server (TSIG BADTIME)";
         return "badTime";
       case "verified": {
-        const message = tryParse(sealed.message);
+        const message = tryParse(checked.message);
         const cookie = message === undefined ? undefined : cookieOf(message);
-        const foreign =
+        const isSpoofed =
           withEdns && cookie !== undefined && !this.#parts.memory.takeCookie(server, cookie.octets);
-        return message === undefined || foreign ? "invalid" : message;
+        return message === undefined || isSpoofed ? "invalid" : message;
       }
     }
   }
 
   /** Retries with the server's clock offset or new cookie, at most once per server. */
-  async #resend({ server, withEdns }: Reply): Promise<Judged> {
+  async #resend({ server, withEdns }: Reply): Promise<ReplyAction> {
     if (this.#resynced.has(endpointKey(server))) return "unusable";
     this.#resynced.add(endpointKey(server));
-    if ((this.#question.transport ?? "udp") !== "udp") return this.#fetchWhole(server);
+    if ((this.#question.transport ?? "udp") !== "udp") return this.#retryOverStream(server);
     return (await this.#send(server, withEdns)) ? "resent" : "unusable";
   }
 
   /** Retries over TCP or TLS. The content of the previous response is discarded. */
-  async #fetchWhole(server: Endpoint, why = "the response was truncated"): Promise<Judged> {
-    const reply = await this.#askOverStream(server);
+  async #retryOverStream(server: Endpoint, why = "the response was truncated"): Promise<ReplyAction> {
+    const reply = await this.#sendOverStream(server);
     const message = reply === undefined ? undefined : this.#read(reply);
     if (message === undefined || typeof message === "string" || message.truncated) {
       if (message !== "invalid") this.#reason = `${why}, and the retry over TCP failed`;
       return "unusable";
     }
-    return this.#conclude(message, server);
+    return this.#toResult(message, server);
   }
 
-  #conclude(message: Message, server: Endpoint): AskedVerdict {
-    const meaning = judgeReply(message, this.#question, server);
+  #toResult(message: Message, server: Endpoint): QueryResult {
+    const meaning = classifyReply(message, this.#question, server);
     return meaning.kind === "follow" ? { ...meaning.verdict, next: meaning.name } : meaning.verdict;
   }
 
@@ -255,23 +255,23 @@ export class QuestionAsking {
       message = compose();
     }
     const nameLength = nameFromText(name).length;
-    if (this.#parts.randomCase) this.#mixCase(message.subarray(headerOctets, headerOctets + nameLength));
+    if (this.#parts.randomCase) this.#randomizeCase(message.subarray(headerOctets, headerOctets + nameLength));
     return { message, questionLength: nameLength + 4 };
   }
 
   /** Randomizes the case of the name (0x20 encoding), which makes responses harder to spoof. */
-  #mixCase(name: Uint8Array): void {
-    const coins = this.#parts.runtime.random.bytes(name.length);
+  #randomizeCase(name: Uint8Array): void {
+    const randomBytes = this.#parts.runtime.random.bytes(name.length);
     for (let index = 0; index < name.length; index++) {
       const letter = name[index]! | 0x20;
       // Label lengths are at most 63, below `A`, so they are never mistaken for letters.
-      if (name[index]! >= 0x41 && letter >= 0x61 && letter <= 0x7a && (coins[index]! & 1) === 1)
+      if (name[index]! >= 0x41 && letter >= 0x61 && letter <= 0x7a && (randomBytes[index]! & 1) === 1)
         name[index]! ^= 0x20;
     }
   }
 
-  #sealer(server: Endpoint): Sealer {
-    return sealerFor({
+  #signer(server: Endpoint): RequestSigner {
+    return requestSignerFor({
       key: this.#question.key,
       clock: this.#parts.runtime.clock,
       offsetSeconds: this.#parts.memory.offsetSeconds(server),
@@ -282,7 +282,7 @@ export class QuestionAsking {
     return this.#parts.runtime.clock.monotonicMs();
   }
 
-  #leftMs(): number {
+  #remainingMs(): number {
     return this.#deadline - this.#now();
   }
 

@@ -7,16 +7,16 @@ import type { Answered, Refused } from "./verdict.ts";
 const chainStepsMax = 16;
 
 /** The interpretation of a response. `follow` means that its CNAME chain ends at a name that needs another query. */
-export type ReplyMeaning =
+export type ReplyClass =
   | { readonly kind: "verdict"; readonly verdict: Answered | Refused }
   | { readonly kind: "follow"; readonly name: string; readonly verdict: Answered };
 
 /** Classifies a complete (not truncated) response. */
-export function judgeReply(
+export function classifyReply(
   reply: Message,
   question: { readonly name: string; readonly type: string },
   server: Endpoint,
-): ReplyMeaning {
+): ReplyClass {
   const rcode = rcodeToText(reply.rcode);
   if (rcode !== "NOERROR" && rcode !== "NXDOMAIN")
     return { kind: "verdict", verdict: { state: "refused", rcode, server } };

@@ -3,32 +3,32 @@ import { SignedRequest, type SingleReplyVerdict } from "../tsig/signed-request.t
 import type { TsigKey } from "../tsig/tsig-key.ts";
 
 /** The result of TSIG verification for a response that matches its request. */
-export type SealedReply = SingleReplyVerdict;
+export type CheckedReply = SingleReplyVerdict;
 
 /** A request ready to send, and the function that verifies its responses. */
-export interface SealedMessage {
+export interface PreparedRequest {
   readonly octets: Uint8Array;
-  readonly accept: (reply: Uint8Array) => SealedReply;
+  readonly accept: (reply: Uint8Array) => CheckedReply;
 }
 
 /** Prepares a request for sending. Call it after setting the message ID, which TSIG covers. */
-export type Sealer = (message: Uint8Array) => SealedMessage;
+export type RequestSigner = (message: Uint8Array) => PreparedRequest;
 
 /** Used without a TSIG key: sends requests unchanged and accepts every response. */
-const unsealed: Sealer = (message) => ({
+const withoutTsig: RequestSigner = (message) => ({
   octets: message,
   accept: (reply) => ({ kind: "verified", message: reply }),
 });
 
 /** Returns a function that signs requests with `key`, if there is one, and then accepts only signed responses. */
-export function sealerFor(options: {
+export function requestSignerFor(options: {
   readonly key: TsigKey | undefined;
   readonly clock: Clock;
   /** How far the server's clock is ahead of the local clock. */
   readonly offsetSeconds: number;
-}): Sealer {
+}): RequestSigner {
   const { key, clock, offsetSeconds } = options;
-  if (key === undefined) return unsealed;
+  if (key === undefined) return withoutTsig;
   return (message) => {
     const signed = new SignedRequest(message, { key, clock, offsetSeconds });
     return { octets: signed.message, accept: (reply) => signed.verify(reply) };
@@ -36,6 +36,6 @@ export function sealerFor(options: {
 }
 
 /** Describes why a response failed TSIG verification. */
-export function unprovedText({ reason, error }: Extract<SealedReply, { readonly kind: "unproved" }>): string {
+export function verificationErrorText({ reason, error }: Extract<CheckedReply, { readonly kind: "unproved" }>): string {
   return error === undefined || reason.includes(error) ? reason : `${reason} (unverified error: ${error})`;
 }

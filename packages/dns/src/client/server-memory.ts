@@ -2,9 +2,9 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import { wallSeconds } from "../wall-seconds.ts";
 import { endpointKey } from "./udp-exchanges.ts";
 
-interface Remembered {
+interface ServerState {
   /** EDNS is disabled for this server until this time, in monotonic milliseconds. */
-  plainUntil: number;
+  ednsDisabledUntil: number;
   /** Random per server (RFC 7873 §4.1). A response must echo it. */
   readonly clientCookie: Uint8Array;
   serverCookie: Uint8Array;
@@ -13,16 +13,16 @@ interface Remembered {
 }
 
 /** How long EDNS stays disabled for a server that does not support it. */
-const plainServerMs = 15 * 60_000;
+const ednsFallbackMs = 15 * 60_000;
 /** At this limit, the oldest entry is evicted. */
 const serversMax = 1_000;
 export const cookieOption = 10;
 const clientCookieOctets = 8;
 
 /** Caches each server's EDNS support, cookies and clock offset, so that later queries need no retry. */
-export class ServerMemory {
+export class ServerCache {
   readonly #runtime: Runtime;
-  readonly #servers = new Map<string, Remembered>();
+  readonly #servers = new Map<string, ServerState>();
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -30,11 +30,11 @@ export class ServerMemory {
 
   usesEdns(server: Endpoint): boolean {
     const known = this.#servers.get(endpointKey(server));
-    return known === undefined || known.plainUntil < this.#runtime.clock.monotonicMs();
+    return known === undefined || known.ednsDisabledUntil < this.#runtime.clock.monotonicMs();
   }
 
   rememberPlain(server: Endpoint): void {
-    this.#of(server).plainUntil = this.#runtime.clock.monotonicMs() + plainServerMs;
+    this.#of(server).ednsDisabledUntil = this.#runtime.clock.monotonicMs() + ednsFallbackMs;
   }
 
   /** Returns the COOKIE option data: the client cookie, followed by the server cookie if known. */
@@ -75,7 +75,7 @@ export class ServerMemory {
     this.#of(server).offsetSeconds = serverSeconds - wallSeconds(this.#runtime.clock);
   }
 
-  #of(server: Endpoint): Remembered {
+  #of(server: Endpoint): ServerState {
     const key = endpointKey(server);
     const known = this.#servers.get(key);
     if (known !== undefined) return known;
@@ -84,7 +84,7 @@ export class ServerMemory {
       this.#servers.delete(oldest!);
     }
     const fresh = {
-      plainUntil: -1,
+      ednsDisabledUntil: -1,
       clientCookie: this.#runtime.random.bytes(clientCookieOctets),
       serverCookie: new Uint8Array(),
       offsetSeconds: 0,

@@ -1,8 +1,8 @@
 import type { Endpoint, Runtime, TcpConnection, TlsClientOptions } from "@meridian/runtime";
 import { FrameReader, toFrame } from "../message/frame-reader.ts";
 import { headerOctets } from "../message/header.ts";
-import type { Sealer, SealedReply } from "./sealing.ts";
-import { endpointKey, repeatsQuestion } from "./udp-exchanges.ts";
+import type { RequestSigner, CheckedReply } from "./sealing.ts";
+import { endpointKey, echoesQuestion } from "./udp-exchanges.ts";
 
 /**
  * How to authenticate a DNS over TLS server (RFC 8310 §5). `insecureSkipVerify` selects the opportunistic privacy
@@ -10,16 +10,16 @@ import { endpointKey, repeatsQuestion } from "./udp-exchanges.ts";
  */
 export type DnsTlsOptions = Omit<TlsClientOptions, "protocols">;
 
-interface Waiting {
+interface PendingRequest {
   readonly question: Uint8Array;
   readonly opcode: number;
-  readonly accept: (reply: Uint8Array) => SealedReply;
-  readonly settle: (reply: SealedReply | "broken") => void;
+  readonly accept: (reply: Uint8Array) => CheckedReply;
+  readonly settle: (reply: CheckedReply | "broken") => void;
 }
 
 interface Stream {
   readonly connection: TcpConnection;
-  readonly waiting: Map<number, Waiting>;
+  readonly pending: Map<number, PendingRequest>;
   /** Number of messages received on this connection. */
   replies: number;
   stopIdle: (() => void) | undefined;
@@ -27,12 +27,12 @@ interface Stream {
 }
 
 /** Options for one request over TCP or TLS. */
-export interface StreamQuestion {
+export interface StreamRequest {
   readonly server: Endpoint;
   /** If set, the request uses DNS over TLS (RFC 7858). */
   readonly tls?: DnsTlsOptions | undefined;
   readonly questionLength: number;
-  readonly seal: Sealer;
+  readonly seal: RequestSigner;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
 }
@@ -41,7 +41,7 @@ const connectMs = 10_000;
 /** Idle timeout of a connection. It is short because servers limit their open connections. */
 const idleMs = 2_000;
 const streamsMax = 100;
-const waitingMax = 1_000;
+const pendingMax = 1_000;
 
 /**
  * Sends requests over TCP and TLS. Requests are pipelined on one connection per server, and responses may arrive in any
@@ -62,7 +62,7 @@ export class StreamExchanges implements AsyncDisposable {
    * Assigns a message ID and sends the request. Returns `undefined` if no response arrives within `timeoutMs`. Rejects
    * only with `signal.reason`.
    */
-  async ask(message: Uint8Array, question: StreamQuestion): Promise<SealedReply | undefined> {
+  async ask(message: Uint8Array, question: StreamRequest): Promise<CheckedReply | undefined> {
     const { server, tls, signal } = question;
     signal?.throwIfAborted();
     const deadline = this.#runtime.clock.monotonicMs() + question.timeoutMs;
@@ -70,7 +70,7 @@ export class StreamExchanges implements AsyncDisposable {
     for (let tries = 0; ; tries++) {
       const known = this.#streams.get(key);
       const opening = known ?? this.#open(key, question);
-      const stream = await this.#within<Stream>(deadline, signal, (settle) =>
+      const stream = await this.#withDeadline<Stream>(deadline, signal, (settle) =>
         opening.then(settle, () => settle(undefined)),
       );
       signal?.throwIfAborted();
@@ -103,42 +103,42 @@ export class StreamExchanges implements AsyncDisposable {
   async #exchange(
     stream: Stream,
     message: Uint8Array,
-    question: StreamQuestion & { readonly deadline: number },
-  ): Promise<SealedReply | "broken" | undefined> {
-    if (stream.closed || stream.waiting.size >= waitingMax) return "broken";
+    question: StreamRequest & { readonly deadline: number },
+  ): Promise<CheckedReply | "broken" | undefined> {
+    if (stream.closed || stream.pending.size >= pendingMax) return "broken";
     stream.stopIdle?.();
     let id: number;
     do id = this.#runtime.random.uint32() & 0xffff;
-    while (stream.waiting.has(id));
+    while (stream.pending.has(id));
     message[0] = id >>> 8;
     message[1] = id;
-    const sealed = question.seal(message);
+    const request = question.seal(message);
     const { replies } = stream;
     try {
-      const reply = await this.#within<SealedReply | "broken">(
+      const reply = await this.#withDeadline<CheckedReply | "broken">(
         question.deadline,
         question.signal,
         (settle) => {
-          stream.waiting.set(id, {
+          stream.pending.set(id, {
             question: message.slice(headerOctets, headerOctets + question.questionLength),
             opcode: message[2]! & 0x78,
-            accept: sealed.accept,
+            accept: request.accept,
             settle,
           });
-          stream.connection.write(toFrame(sealed.octets)).catch(() => settle("broken"));
+          stream.connection.write(toFrame(request.octets)).catch(() => settle("broken"));
         },
       );
       // No response to any request arrived during the timeout, so assume that the connection is dead.
       if (reply === undefined && stream.replies === replies) this.#close(stream);
       return reply;
     } finally {
-      stream.waiting.delete(id);
-      if (stream.waiting.size === 0 && !stream.closed) this.#closeWhenIdle(stream);
+      stream.pending.delete(id);
+      if (stream.pending.size === 0 && !stream.closed) this.#closeWhenIdle(stream);
     }
   }
 
-  #open(key: string, { server, tls }: StreamQuestion): Promise<Stream> {
-    this.#makeRoom();
+  #open(key: string, { server, tls }: StreamRequest): Promise<Stream> {
+    this.#evictOldest();
     const opening = this.#connect(server, tls);
     this.#streams.set(key, opening);
     const forget = (): void => {
@@ -164,7 +164,7 @@ export class StreamExchanges implements AsyncDisposable {
         : network.connectTls({ ...options, tls: { ...tls, protocols: ["dot"] } }));
       const stream: Stream = {
         connection,
-        waiting: new Map(),
+        pending: new Map(),
         replies: 0,
         stopIdle: undefined,
         closed: false,
@@ -205,11 +205,11 @@ export class StreamExchanges implements AsyncDisposable {
     stream.closed = true;
     stream.stopIdle?.();
     stream.connection.destroy();
-    for (const { settle } of stream.waiting.values()) settle("broken");
+    for (const { settle } of stream.pending.values()) settle("broken");
   }
 
   /** Closes the oldest connection if the connection limit is reached. */
-  #makeRoom(): void {
+  #evictOldest(): void {
     if (this.#streams.size < streamsMax) return;
     const [key, opening] = this.#streams.entries().next().value!;
     this.#streams.delete(key);
@@ -217,7 +217,7 @@ export class StreamExchanges implements AsyncDisposable {
   }
 
   /** Resolves with the value that `start` passes to `settle`, or with `undefined` on timeout or abort. */
-  async #within<Result>(
+  async #withDeadline<Result>(
     deadline: number,
     signal: AbortSignal | undefined,
     start: (settle: (result: Result | undefined) => void) => unknown,
@@ -229,8 +229,8 @@ export class StreamExchanges implements AsyncDisposable {
         resolve(result);
       };
       const onAbort = (): void => settle(undefined);
-      const leftMs = Math.max(0, deadline - this.#runtime.clock.monotonicMs());
-      const cancel = this.#runtime.clock.after(leftMs, () => settle(undefined));
+      const remainingMs = Math.max(0, deadline - this.#runtime.clock.monotonicMs());
+      const cancel = this.#runtime.clock.after(remainingMs, () => settle(undefined));
       signal?.addEventListener("abort", onAbort, { once: true });
       start(settle);
     });
@@ -238,8 +238,8 @@ export class StreamExchanges implements AsyncDisposable {
 }
 
 function deliver(stream: Stream, frame: Uint8Array): void {
-  const waiting = stream.waiting.get((frame[0]! << 8) | frame[1]!);
-  if (waiting === undefined || (frame[2]! & 0x80) === 0 || waiting.opcode !== (frame[2]! & 0x78)) return;
-  if (!repeatsQuestion(frame, waiting.question)) return;
-  waiting.settle(waiting.accept(frame.slice()));
+  const pending = stream.pending.get((frame[0]! << 8) | frame[1]!);
+  if (pending === undefined || (frame[2]! & 0x80) === 0 || pending.opcode !== (frame[2]! & 0x78)) return;
+  if (!echoesQuestion(frame, pending.question)) return;
+  pending.settle(pending.accept(frame.slice()));
 }

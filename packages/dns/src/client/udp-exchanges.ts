@@ -1,7 +1,7 @@
 import { NetworkError, type Endpoint, type Runtime, type UdpSocket } from "@meridian/runtime";
 import { headerOctets } from "../message/header.ts";
 import { ipv4FromText, ipv6FromText } from "../name/address.ts";
-import type { SealedReply, Sealer } from "./sealing.ts";
+import type { CheckedReply, RequestSigner } from "./sealing.ts";
 
 /** A request that is waiting for its response. */
 interface Exchange {
@@ -9,8 +9,8 @@ interface Exchange {
   readonly question: Uint8Array;
   readonly exactCase: boolean;
   readonly opcode: number;
-  readonly accept: (reply: Uint8Array) => SealedReply;
-  readonly onReply: (reply: SealedReply) => void;
+  readonly accept: (reply: Uint8Array) => CheckedReply;
+  readonly onReply: (reply: CheckedReply) => void;
 }
 
 interface PooledSocket {
@@ -44,7 +44,7 @@ export class UdpExchanges implements AsyncDisposable {
     ["4", []],
     ["6", []],
   ]);
-  #turn = 0;
+  #nextSlot = 0;
   #inFlight = 0;
   #closed = false;
   /** When the latest message that timed out was sent. Sockets that were already open then are not reused. */
@@ -69,8 +69,8 @@ export class UdpExchanges implements AsyncDisposable {
       readonly questionLength: number;
       /** Whether the response must preserve the case of the query name. */
       readonly exactCase?: boolean;
-      readonly seal: Sealer;
-      readonly onReply: (reply: SealedReply) => void;
+      readonly seal: RequestSigner;
+      readonly onReply: (reply: CheckedReply) => void;
     },
   ): Promise<() => void> {
     if (this.#inFlight >= exchangesMax) {
@@ -88,18 +88,18 @@ export class UdpExchanges implements AsyncDisposable {
     while (pooled.exchanges.has(id));
     message[0] = id >>> 8;
     message[1] = id;
-    const sealed = options.seal(message);
+    const request = options.seal(message);
     pooled.exchanges.set(id, {
       server: endpointKey(server),
       question: message.slice(headerOctets, headerOctets + options.questionLength),
       exactCase: options.exactCase ?? false,
       opcode: message[2]! & 0x78,
-      accept: sealed.accept,
+      accept: request.accept,
       onReply: options.onReply,
     });
     pooled.sent++;
     this.#inFlight++;
-    pooled.socket.send(sealed.octets, server);
+    pooled.socket.send(request.octets, server);
     return () => {
       if (!pooled.exchanges.delete(id)) return;
       this.#inFlight--;
@@ -131,7 +131,7 @@ export class UdpExchanges implements AsyncDisposable {
 
   async #acquire(family: "4" | "6"): Promise<PooledSocket> {
     const pool = this.#pools.get(family)!;
-    const slot = this.#turn++ % this.#socketsMax;
+    const slot = this.#nextSlot++ % this.#socketsMax;
     const existing = pool[slot];
     if (existing !== undefined) {
       const pooled = await existing.catch(() => undefined);
@@ -190,7 +190,7 @@ function deliver(exchanges: ReadonlyMap<number, Exchange>, datagram: Uint8Array,
   if (exchange === undefined || exchange.opcode !== (datagram[2]! & 0x78)) return;
   if (
     exchange.server !== endpointKey(sender) ||
-    !repeatsQuestion(datagram, exchange.question, exchange.exactCase)
+    !echoesQuestion(datagram, exchange.question, exchange.exactCase)
   )
     return;
   // Copy the datagram, because its buffer is only valid during this call.
@@ -201,7 +201,7 @@ function deliver(exchanges: ReadonlyMap<number, Exchange>, datagram: Uint8Array,
  * Whether a response echoes the request's question. Some servers omit the question from error responses (QDCOUNT 0);
  * those are matched by source address and ID alone.
  */
-export function repeatsQuestion(reply: Uint8Array, question: Uint8Array, exactCase = false): boolean {
+export function echoesQuestion(reply: Uint8Array, question: Uint8Array, exactCase = false): boolean {
   const count = (reply[4]! << 8) | reply[5]!;
   if (count === 0) return (reply[3]! & 15) !== 0;
   if (count !== 1 || reply.length < headerOctets + question.length) return false;

@@ -135,24 +135,24 @@ export class AnswerSigner {
       if (set.type === typeCname && isSynthesised(set, sets)) continue;
       answers += this.#signSet(output, set, context);
     }
-    const denier = denierOf(answer, parts, context);
-    if (denier !== undefined && answer.outcome === "nodata" && isAboutSignatures(context.type)) {
-      answers += this.#writeDenial(answer, { denier, ttl: negativeTtl(denier) }, context.type);
+    const denialSigner = denialSignerOf(answer, parts, context);
+    if (denialSigner !== undefined && answer.outcome === "nodata" && isGeneratedType(context.type)) {
+      answers += this.#writeDenial(answer, { denialSigner, ttl: negativeTtl(denialSigner) }, context.type);
       return { answers: answer.answers + answers, authority: 0, additional: 0, denied: true };
     }
 
-    message.moveOn(parts.answer.end);
+    message.shiftFrom(parts.answer.end);
     message.copySets(parts.authority.sets);
     let authority = 0;
     for (const set of parts.authority.sets) {
       const isCut = answer.outcome === "referral" && set.type === typeNs;
       authority += isCut ? this.#signCut(set, context) : this.#signSet(output, set, context);
-      if (set.type === typeSoa && denier !== undefined)
-        authority += this.#writeDenial(answer, { denier, ttl: set.ttl }, context.type);
+      if (set.type === typeSoa && denialSigner !== undefined)
+        authority += this.#writeDenial(answer, { denialSigner, ttl: set.ttl }, context.type);
     }
 
-    message.moveOn(parts.authority.end);
-    const without = message.at;
+    message.shiftFrom(parts.authority.end);
+    const additionalAt = message.at;
     message.copySets(parts.additional.sets);
     let additional = 0;
     // Glue is not authoritative data, so it is not signed.
@@ -162,12 +162,12 @@ export class AnswerSigner {
     const counts = {
       answers: answer.answers + answers,
       authority: answer.authority + authority,
-      denied: denier !== undefined,
+      denied: denialSigner !== undefined,
     };
     if (message.at <= limit || answer.outcome === "referral")
       return { ...counts, additional: answer.additional + additional };
     // Drop optional additional records that do not fit. Required glue is never dropped (RFC 4035 §3.1.1, RFC 9471).
-    message.at = without;
+    message.at = additionalAt;
     return { ...counts, additional: 0 };
   }
 
@@ -189,14 +189,14 @@ export class AnswerSigner {
   /** Adds the NSEC record that denies the queried name or type. For an RRSIG query, adds only its signatures. */
   #writeDenial(
     { output, nameAt, outcome }: UnsignedAnswer,
-    { denier, ttl }: { readonly denier: OnlineSigner; readonly ttl: number },
-    asked: number,
+    { denialSigner, ttl }: { readonly denialSigner: OnlineSigner; readonly ttl: number },
+    queryType: number,
   ): number {
     const owner = readFoldedName(output, nameAt);
     const types =
-      outcome === "nxdomain" ? [typeNxname] : typesOf(denier, owner).filter((type) => type !== asked);
-    const signatureOnly = outcome === "nodata" && asked === typeRrsig;
-    return this.#writeNsec({ owner, ownerAt: nameAt }, { zone: denier, types, ttl, signatureOnly });
+      outcome === "nxdomain" ? [typeNxname] : typesOf(denialSigner, owner).filter((type) => type !== queryType);
+    const signatureOnly = outcome === "nodata" && queryType === typeRrsig;
+    return this.#writeNsec({ owner, ownerAt: nameAt }, { zone: denialSigner, types, ttl, signatureOnly });
   }
 
   #writeNsec(
@@ -241,20 +241,20 @@ export class AnswerSigner {
     const cache = isDenial ? this.#denials : this.#sets;
     const budget = isDenial ? this.#budgets.denials : this.#budgets.sets;
     const now = this.#now;
-    const kept = cache.find(set, signer);
-    if (kept !== undefined && signer.isFresh(kept, now)) {
-      this.counters.reused += kept.signatures.length;
-      return kept.signatures;
+    const cached = cache.find(set, signer);
+    if (cached !== undefined && signer.isFresh(cached, now)) {
+      this.counters.reused += cached.signatures.length;
+      return cached.signatures;
     }
     // Key RRsets are exempt from the rate limit: they are few, and all validation depends on them.
     if (!isKeySet(set.type) && !budget.take(this.#clock.monotonicMs())) {
-      if (kept !== undefined && signer.isUsable(kept, now)) return kept.signatures;
+      if (cached !== undefined && signer.isUsable(cached, now)) return cached.signatures;
       this.#refused = true;
       return [];
     }
     const signed = signer.sign(set, now);
     this.counters.made += signed.signatures.length;
-    cache.keep(set, signed);
+    cache.store(set, signed);
     return signed.signatures;
   }
 }
@@ -293,7 +293,7 @@ function signerOf(owner: Name, type: number, context: SigningContext): OnlineSig
 }
 
 /** Returns the signer of the zone that a negative response comes from. */
-function denierOf(
+function denialSignerOf(
   { outcome }: UnsignedAnswer,
   parts: Parts,
   context: SigningContext,
@@ -313,7 +313,7 @@ function negativeTtl({ origin, recordsAt }: OnlineSigner): number {
 }
 
 /** NSEC and RRSIG records are not stored but generated for every name, so queries for them have an answer. */
-function isAboutSignatures(type: number): boolean {
+function isGeneratedType(type: number): boolean {
   return type === typeNsec || type === typeRrsig;
 }
 

@@ -18,15 +18,15 @@ export function successorName(name: Name): Name {
       ...name.subarray(1 + labelOctets),
     );
   }
-  return increased(name);
+  return incrementLabel(name);
 }
 
 /** Increments the first label. If it is already at its maximum, drops it and increments the next. */
-function increased(name: Name): Name {
+function incrementLabel(name: Name): Name {
   let length = name[0]!;
   while (length > 0 && name[length] === 0xff) length--;
   const rest = name.subarray(name[0]! + 1);
-  if (length === 0) return increased(rest);
+  if (length === 0) return incrementLabel(rest);
   const label = name.slice(0, length + 1);
   label[0] = length;
   // Canonical names have no upper-case letters, so "[" follows "@".

@@ -29,10 +29,10 @@ interface Cluster {
 }
 
 /** Clusters that serve one zone, a parent that follows their CDS records, and a shared clock. */
-class World {
+class Fleet {
   readonly clock = new SetClock();
   readonly clusters: Cluster[] = [];
-  readonly silent = new Set<string>();
+  readonly unreachable = new Set<string>();
   /** Clusters that are not in the delegation, so resolvers do not query them. */
   readonly absent = new Set<Cluster>();
   /** The tags of the parent's DS records. */
@@ -69,7 +69,7 @@ class World {
 
   answer({ name, type, servers }: DnsQuestion): Verdict {
     const [server] = servers;
-    if (this.silent.has(server!.address)) return { state: "unreachable", reason: "query timed out" };
+    if (this.unreachable.has(server!.address)) return { state: "unreachable", reason: "query timed out" };
     const answered = {
       state: "answered",
       authoritative: true,
@@ -133,10 +133,10 @@ class Caches {
   }[] = [];
 
   /** Asserts that every combination of cached RRsets validates. */
-  check(world: World): void {
-    const now = world.clock.now() / 1000;
-    for (const cluster of world.clusters) {
-      if (world.absent.has(cluster)) continue;
+  check(fleet: Fleet): void {
+    const now = fleet.clock.now() / 1000;
+    for (const cluster of fleet.clusters) {
+      if (fleet.absent.has(cluster)) continue;
       this.#seen.push({
         at: now,
         kind: "keys",
@@ -145,7 +145,7 @@ class Caches {
       });
       this.#seen.push({ at: now, kind: "data", tags: signersOf(cluster, "A"), by: [] });
     }
-    this.#seen.push({ at: now, kind: "ds", tags: world.ds, by: [] });
+    this.#seen.push({ at: now, kind: "ds", tags: fleet.ds, by: [] });
     const fresh = (kind: "keys" | "data" | "ds", ttl: number) =>
       this.#seen.filter((one) => one.kind === kind && one.at > now - ttl);
     for (const keys of fresh("keys", delays.dnskeyTtl)) {
@@ -163,17 +163,17 @@ class Caches {
   }
 }
 
-function worldOfThree(): World {
-  const world = new World();
+function fleetOfThree(): Fleet {
+  const fleet = new Fleet();
   const own = [[testKey(1, true)], [testKey(2, true), testKey(3, false)], [testKey(4, true)]];
   for (const keys of own) {
     const foreign = own.filter((others) => others !== keys).flat();
-    world.add(
+    fleet.add(
       keys,
       foreign.map((key) => ({ dnskey: dnskeyOf(key), wantsDs: key.secureEntryPoint })),
     );
   }
-  return world;
+  return fleet;
 }
 
 for (const [what, index, fresh] of [
@@ -182,34 +182,34 @@ for (const [what, index, fresh] of [
   ["KSK", 1, testKey(13, true)],
 ] as const) {
   test(`every combination of cached RRsets validates during a ${what} rollover`, async () => {
-    const world = worldOfThree();
+    const fleet = fleetOfThree();
     const caches = new Caches();
-    const cluster = world.clusters[index]!;
+    const cluster = fleet.clusters[index]!;
     const { zoneKeys } = cluster;
     const old = zoneKeys.keys.own.find((key) => key.secureEntryPoint === fresh.secureEntryPoint)!;
     for (let seconds = 0; seconds < 600; seconds += 5) {
-      if (seconds % roundSeconds === 0) await world.round();
-      if (seconds === 100) zoneKeys.set(introduceKey(zoneKeys.keys, fresh, world.clock.now() / 1000));
-      caches.check(world);
-      world.clock.advance(5);
+      if (seconds % roundSeconds === 0) await fleet.round();
+      if (seconds === 100) zoneKeys.set(introduceKey(zoneKeys.keys, fresh, fleet.clock.now() / 1000));
+      caches.check(fleet);
+      fleet.clock.advance(5);
     }
     assert.deepEqual(zoneKeys.keys.own.map(tag).includes(tag(old)), false, "the old key is gone");
-    for (const one of world.clusters)
+    for (const one of fleet.clusters)
       assert.ok(!publishedBy(one).includes(tag(old)) && publishedBy(one).includes(tag(fresh)));
     assert.equal(
       keyState(
         zoneKeys.keys.own.find((key) => tag(key) === tag(fresh))!,
-        world.clock.now() / 1000,
+        fleet.clock.now() / 1000,
       ),
       "active",
     );
-    assert.equal(world.ds.length, 3);
+    assert.equal(fleet.ds.length, 3);
     assert.deepEqual(cluster.stored.at(-1), zoneKeys.keys);
   });
 }
 
 test("a joining cluster becomes active only after its keys have propagated", async () => {
-  const world = worldOfThree();
+  const fleet = fleetOfThree();
   const caches = new Caches();
   let joined: Cluster | undefined;
   for (let seconds = 0; seconds < 600; seconds += 5) {
@@ -218,62 +218,62 @@ test("a joining cluster becomes active only after its keys have propagated", asy
         ...key,
         times: { publish: 0 },
       }));
-      joined = world.add(
+      joined = fleet.add(
         waiting,
-        world.clusters
+        fleet.clusters
           .flatMap(({ zoneKeys }) => zoneKeys.keys.own)
           .map((key) => ({ dnskey: dnskeyOf(key), wantsDs: key.secureEntryPoint })),
       );
-      world.absent.add(joined);
+      fleet.absent.add(joined);
     }
-    if (seconds % roundSeconds === 0) await world.round();
-    caches.check(world);
-    world.clock.advance(5);
+    if (seconds % roundSeconds === 0) await fleet.round();
+    caches.check(fleet);
+    fleet.clock.advance(5);
   }
-  assert.equal(world.absent.size, 0);
-  assert.equal(world.ds.length, 4);
+  assert.equal(fleet.absent.size, 0);
+  assert.equal(fleet.ds.length, 4);
   assert.deepEqual(signersOf(joined!, "A"), [tag(testKey(22, false))]);
 });
 
 test("the cache model detects a key that is replaced without a rollover", async () => {
   for (const own of [[testKey(1, true), testKey(11, true)], [testKey(11, true)]]) {
-    const world = worldOfThree();
+    const fleet = fleetOfThree();
     const caches = new Caches();
-    await world.round();
-    caches.check(world);
-    const { zoneKeys } = world.clusters[0]!;
+    await fleet.round();
+    caches.check(fleet);
+    const { zoneKeys } = fleet.clusters[0]!;
     zoneKeys.set({ ...zoneKeys.keys, own: own.slice(-1) });
-    await world.round();
-    world.clock.advance(5);
-    assert.throws(() => caches.check(world), /signed by/);
+    await fleet.round();
+    fleet.clock.advance(5);
+    assert.throws(() => caches.check(fleet), /signed by/);
   }
 });
 
 test("a key is not activated while a peer is unreachable or does not publish it", async () => {
-  const world = worldOfThree();
-  const { zoneKeys } = world.clusters[0]!;
-  await world.round();
+  const fleet = fleetOfThree();
+  const { zoneKeys } = fleet.clusters[0]!;
+  await fleet.round();
   const fresh = testKey(11, true);
-  zoneKeys.set(introduceKey(zoneKeys.keys, fresh, world.clock.now() / 1000));
-  world.silent.add("192.0.2.1").add("192.0.2.3");
+  zoneKeys.set(introduceKey(zoneKeys.keys, fresh, fleet.clock.now() / 1000));
+  fleet.unreachable.add("192.0.2.1").add("192.0.2.3");
   for (let index = 0; index < 20; index++) {
-    await world.round();
-    world.clock.advance(60);
+    await fleet.round();
+    fleet.clock.advance(60);
   }
-  assert.equal(keyState(zoneKeys.keys.own.at(-1)!, world.clock.now() / 1000), "published");
-  world.silent.clear();
+  assert.equal(keyState(zoneKeys.keys.own.at(-1)!, fleet.clock.now() / 1000), "published");
+  fleet.unreachable.clear();
   for (let index = 0; index < 20; index++) {
-    await world.round();
-    world.clock.advance(60);
+    await fleet.round();
+    fleet.clock.advance(60);
   }
-  assert.equal(keyState(zoneKeys.keys.own.at(-1)!, world.clock.now() / 1000), "active");
+  assert.equal(keyState(zoneKeys.keys.own.at(-1)!, fleet.clock.now() / 1000), "active");
 });
 
 test("an unreachable peer's keys are kept, even across a restart, until the peer is removed", async () => {
-  const world = worldOfThree();
-  await world.round();
-  world.silent.add("192.0.2.3");
-  const { exchange, zoneKeys } = world.clusters[0]!;
+  const fleet = fleetOfThree();
+  await fleet.round();
+  fleet.unreachable.add("192.0.2.3");
+  const { exchange, zoneKeys } = fleet.clusters[0]!;
   const { unknown, active } = await exchange.round();
   assert.ok(active);
   assert.deepEqual([...unknown], [["192.0.2.3", "_own-dnskey.p.test DNSKEY: query timed out"]]);
@@ -281,12 +281,12 @@ test("an unreachable peer's keys are kept, even across a restart, until the peer
     keys.foreign.map(({ dnskey }) => keyTagOf(dnskey)).toSorted((a, b) => a - b);
   const all = [2, 3, 4].map((number) => tag(testKey(number, number !== 3))).toSorted((a, b) => a - b);
   assert.deepEqual(tags(zoneKeys.keys), all);
-  const [first, ...rest] = world.clusters.splice(0);
-  const restarted = world.add(first!.zoneKeys.keys.own, first!.zoneKeys.keys.foreign);
-  world.clusters.push(...rest);
+  const [first, ...rest] = fleet.clusters.splice(0);
+  const restarted = fleet.add(first!.zoneKeys.keys.own, first!.zoneKeys.keys.foreign);
+  fleet.clusters.push(...rest);
   await restarted.exchange.round();
   assert.deepEqual(tags(restarted.zoneKeys.keys), all);
-  world.clusters.splice(2, 1);
+  fleet.clusters.splice(2, 1);
   await restarted.exchange.round();
   assert.deepEqual(
     tags(restarted.zoneKeys.keys),
@@ -295,8 +295,8 @@ test("an unreachable peer's keys are kept, even across a restart, until the peer
 });
 
 test("a zone's last key is kept after it expires, and an empty key set is rejected", async () => {
-  const world = worldOfThree();
-  const { zoneKeys, exchange } = world.clusters[0]!;
+  const fleet = fleetOfThree();
+  const { zoneKeys, exchange } = fleet.clusters[0]!;
   const lapsed = { ...testKey(1, true), times: { publish: 0, activate: 0, retire: 10, remove: 20 } };
   zoneKeys.set({ ...zoneKeys.keys, own: [lapsed] });
   await exchange.round();
@@ -305,12 +305,12 @@ test("a zone's last key is kept after it expires, and an empty key set is reject
 });
 
 test("keys are not used if persisting them fails", async () => {
-  const world = worldOfThree();
-  const { zoneKeys, ...cluster } = world.clusters[0]!;
+  const fleet = fleetOfThree();
+  const { zoneKeys, ...cluster } = fleet.clusters[0]!;
   const before = zoneKeys.keys;
   const exchange = new KeyExchange({
-    clock: world.clock,
-    client: { query: (asked) => Promise.resolve(world.answer(asked)) },
+    clock: fleet.clock,
+    client: { query: (asked) => Promise.resolve(fleet.answer(asked)) },
     zoneKeys,
     ownKeysLabel,
     peers: () => new Map([["only", { servers: [{ address: "192.0.2.2", port: 53 }], deadlineMs: 1_000 }]]),

@@ -74,7 +74,7 @@ export class KeyExchange {
    * the zone's keys are replaced or removed during the round, that change wins and the next round starts from it.
    */
   async round(): Promise<KeyExchangeRound> {
-    const unknown = await this.#askPeers();
+    const unknown = await this.#queryPeers();
     const { zoneKeys } = this.#options;
     const before = zoneKeys.keys;
     const now = this.#now;
@@ -84,7 +84,7 @@ export class KeyExchange {
     };
     for (const key of keys.own) {
       if (keyState(key, now) !== "published" || key.times.activate !== undefined) continue;
-      keys = this.#release(keys, key, await this.#look(key));
+      keys = this.#scheduleActivation(keys, key, await this.#observe(key));
     }
     if (zoneKeys.keys === before && !isSame(keys, before)) {
       await this.#options.persist(keys);
@@ -97,7 +97,7 @@ export class KeyExchange {
     return wallSeconds(this.#options.clock);
   }
 
-  async #askPeers(): Promise<Map<string, string>> {
+  async #queryPeers(): Promise<Map<string, string>> {
     const { client, zoneKeys, ownKeysLabel, peers } = this.#options;
     const subject = { zone: zoneKeys.origin, ownKeysLabel };
     const questions = peers();
@@ -115,16 +115,16 @@ export class KeyExchange {
 
   /** Returns the peers' keys, without duplicates and without keys that this cluster also holds. */
   #foreign(own: readonly SigningKey[], unknown: ReadonlyMap<string, string>): readonly ForeignKey[] {
-    const neverTold = [...unknown.keys()].some((peer) => !this.#known.has(peer));
-    const told = [...this.#known.values()].flat();
-    const all = [...(neverTold ? this.#initial : []), ...told]; // for duplicate keys, the last entry wins
+    const hasUnseenPeer = [...unknown.keys()].some((peer) => !this.#known.has(peer));
+    const fetched = [...this.#known.values()].flat();
+    const all = [...(hasUnseenPeer ? this.#initial : []), ...fetched]; // for duplicate keys, the last entry wins
     const foreign = new Map(all.map((key) => [key.dnskey.join(), key]));
     for (const key of own) foreign.delete(dnskeyOf(key).join());
     return [...foreign.values()].sort((left, right) => Buffer.compare(left.dnskey, right.dnskey));
   }
 
   /** Checks where a pending key is published. If any peer does not publish it, the waiting period restarts. */
-  async #look(key: SigningKey): Promise<Sighting> {
+  async #observe(key: SigningKey): Promise<Sighting> {
     const { client, zoneKeys, peers, parent } = this.#options;
     const tag = keyTagOf(dnskeyOf(key));
     const sighting = this.#sightings.get(tag) ?? {};
@@ -142,7 +142,7 @@ export class KeyExchange {
     return sighting;
   }
 
-  #release(keys: SigningKeys, key: SigningKey, { publishedEverywhereAt, dsAt }: Sighting): SigningKeys {
+  #scheduleActivation(keys: SigningKeys, key: SigningKey, { publishedEverywhereAt, dsAt }: Sighting): SigningKeys {
     if (publishedEverywhereAt === undefined) return keys;
     const sightings = { publishedEverywhereAt, dsAt };
     const { delays } = this.#options;

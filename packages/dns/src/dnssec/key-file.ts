@@ -79,11 +79,11 @@ export function keyToFiles(zone: string, key: SigningKey): NamedKeyFiles {
     "Private-key-format: v1.3",
     "Algorithm: 13 (ECDSAP256SHA256)",
     `PrivateKey: ${octetsToBase64(key.privateKey)}`,
-    `Created: ${momentToText(key.times.publish)}`,
+    `Created: ${timestampToText(key.times.publish)}`,
   ];
   for (const [field, time] of timeFields) {
     const seconds = key.times[time];
-    if (seconds !== undefined) lines.push(`${field}: ${momentToText(seconds)}`);
+    if (seconds !== undefined) lines.push(`${field}: ${timestampToText(seconds)}`);
   }
   return {
     baseName: `K${owner}+013+${tag}`,
@@ -146,14 +146,14 @@ function readTimes(fields: ReadonlyMap<string, string>): KeyTimes {
   const times: Partial<Record<keyof KeyTimes, number>> = {};
   for (const [field, time] of timeFields) {
     const text = fields.get(field);
-    if (text !== undefined) times[time] = momentFromText(text, field);
+    if (text !== undefined) times[time] = timestampFromText(text, field);
   }
   if (times.publish !== undefined) return { ...times, publish: times.publish };
   const publish = Math.min(0, times.activate ?? 0);
   return { activate: 0, ...times, publish };
 }
 
-function momentFromText(text: string, field: string): number {
+function timestampFromText(text: string, field: string): number {
   const parts = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)/.exec(text);
   if (parts === null)
     throw new DnsError("BadKey", `invalid ${field} time in the private key file; expected YYYYMMDDHHMMSS`);
@@ -161,6 +161,6 @@ function momentFromText(text: string, field: string): number {
   return Date.UTC(year!, month! - 1, day, hour, minute, second) / 1000;
 }
 
-function momentToText(seconds: number): string {
+function timestampToText(seconds: number): string {
   return new Date(seconds * 1000).toISOString().slice(0, 19).replace(/[-:T]/g, "");
 }

@@ -62,7 +62,7 @@ export class RecordSigner {
   /** Whether cached signatures may still be served, even if they are due for renewal. */
   isUsable(signed: SignedSet, now: number): boolean {
     this.#choose(now);
-    return signed.epoch === this.#epoch && now >= signed.inception && now < signed.uselessAt;
+    return signed.epoch === this.#epoch && now >= signed.inception && now < signed.staleAt;
   }
 
   /** Signs an RRset at time `now`, in seconds. Takes about 30 microseconds per key. */
@@ -78,7 +78,7 @@ export class RecordSigner {
       signatures: keys.map((key) => this.#signature(set, key, { inception, expiration })),
       inception,
       renewAt: Math.floor((now + expiration) / 2),
-      uselessAt: expiration - set.ttl,
+      staleAt: expiration - set.ttl,
       signer: this,
       epoch: this.#epoch,
     };
@@ -144,7 +144,7 @@ export function chooseDataKeys(own: readonly SigningKey[], now: number): readonl
   const zoneKeys = active.filter((key) => !key.secureEntryPoint);
   if (zoneKeys.length > 0) return zoneKeys;
   if (active.length > 0) return active;
-  return lastResort(own, now);
+  return fallbackKeys(own, now);
 }
 
 /** Returns the keys that sign the DNSKEY, CDS and CDNSKEY RRsets. */
@@ -154,7 +154,7 @@ export function chooseSetKeys(own: readonly SigningKey[], now: number): readonly
   return entryPoints.length > 0 ? entryPoints : chooseDataKeys(own, now);
 }
 
-function lastResort(own: readonly SigningKey[], now: number): readonly SigningKey[] {
+function fallbackKeys(own: readonly SigningKey[], now: number): readonly SigningKey[] {
   const retired = own
     .filter((key) => key.times.retire !== undefined && key.times.retire <= now)
     .sort((left, right) => right.times.retire! - left.times.retire!);

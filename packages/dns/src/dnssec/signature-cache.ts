@@ -8,7 +8,7 @@ export interface SignedSet {
   readonly renewAt: number;
   readonly inception: number;
   /** When to stop serving the signatures: one TTL before expiration, because resolvers cache them for that long. */
-  readonly uselessAt: number;
+  readonly staleAt: number;
   /** The signer that made the signatures. `epoch` identifies the keys that it used. */
   readonly signer: object;
   readonly epoch: number;
@@ -20,7 +20,7 @@ interface Entry {
 }
 
 /** Estimated memory overhead per entry. */
-const overheadOctets = 400;
+const entryOverheadBytes = 400;
 
 /**
  * A size-limited cache of signatures, keyed by RRset content. It has two generations, and a hit moves an entry to the
@@ -28,55 +28,55 @@ const overheadOctets = 400;
  * therefore does not evict frequently used entries.
  */
 export class SignatureCache {
-  readonly #octetsMax: number;
+  readonly #bytesMax: number;
   #young = new Map<number, Entry>();
-  #youngOctets = 0;
+  #youngBytes = 0;
   #old = new Map<number, Entry>();
-  #oldOctets = 0;
+  #oldBytes = 0;
 
-  constructor(octetsMax: number) {
-    this.#octetsMax = octetsMax;
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
   }
 
   /** Estimated size. Exceeds the limit by at most one entry. */
   get octets(): number {
-    return this.#youngOctets + this.#oldOctets;
+    return this.#youngBytes + this.#oldBytes;
   }
 
   find(set: CanonicalSet, signer: object): SignedSet | undefined {
     const key = set.hash;
     const young = this.#young.get(key);
-    if (young !== undefined) return isOf(young, set, signer) ? young.signed : undefined;
+    if (young !== undefined) return matches(young, set, signer) ? young.signed : undefined;
     const old = this.#old.get(key);
-    if (old === undefined || !isOf(old, set, signer)) return undefined;
+    if (old === undefined || !matches(old, set, signer)) return undefined;
     this.#old.delete(key);
-    this.#oldOctets -= octetsOf(old);
+    this.#oldBytes -= sizeOf(old);
     this.#put(key, old);
     return old.signed;
   }
 
   /** Stores signatures, replacing any entry with the same hash. */
-  keep(set: CanonicalSet, signed: SignedSet): void {
+  store(set: CanonicalSet, signed: SignedSet): void {
     const before = this.#young.get(set.hash);
-    if (before !== undefined) this.#youngOctets -= octetsOf(before);
+    if (before !== undefined) this.#youngBytes -= sizeOf(before);
     this.#put(set.hash, { content: set.copyContent(), signed });
   }
 
   #put(key: number, entry: Entry): void {
     this.#young.set(key, entry);
-    this.#youngOctets += octetsOf(entry);
-    if (this.#youngOctets * 2 < this.#octetsMax) return;
+    this.#youngBytes += sizeOf(entry);
+    if (this.#youngBytes * 2 < this.#bytesMax) return;
     this.#old = this.#young;
-    this.#oldOctets = this.#youngOctets;
+    this.#oldBytes = this.#youngBytes;
     this.#young = new Map();
-    this.#youngOctets = 0;
+    this.#youngBytes = 0;
   }
 }
 
-function octetsOf({ content, signed }: Entry): number {
-  return content.length + signed.signatures.reduce((sum, octets) => sum + octets.length, overheadOctets);
+function sizeOf({ content, signed }: Entry): number {
+  return content.length + signed.signatures.reduce((sum, octets) => sum + octets.length, entryOverheadBytes);
 }
 
-function isOf({ content, signed }: Entry, set: CanonicalSet, signer: object): boolean {
+function matches({ content, signed }: Entry, set: CanonicalSet, signer: object): boolean {
   return signed.signer === signer && set.hasContent(content);
 }

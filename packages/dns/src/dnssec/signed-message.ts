@@ -62,7 +62,7 @@ export class SignedMessage {
   }
 
   /** Records that the source from `sourceAt` onward moves to the current write position. */
-  moveOn(sourceAt: number): void {
+  shiftFrom(sourceAt: number): void {
     const before = this.#moves.reduce((sum, { by }) => sum + by, 0);
     this.#moves.push({ from: sourceAt, by: this.at - sourceAt - before });
   }
@@ -108,7 +108,7 @@ export class SignedMessage {
     const known = this.#owners.find(({ name }) => equalNames(name, owner));
     if (known === undefined) {
       if (this.at < 0x4000) this.#owners.push({ name: owner, at: this.at });
-      this.#spellOwner(owner);
+      this.#compressOwner(owner);
     } else {
       this.#octets[this.at++] = 0xc0 | (known.at >>> 8);
       this.#octets[this.at++] = known.at;
@@ -117,7 +117,7 @@ export class SignedMessage {
   }
 
   /** Writes a name, compressed against the question name, which never moves. */
-  #spellOwner(owner: Name): void {
+  #compressOwner(owner: Name): void {
     const octets = this.#octets;
     const source = this.#source;
     const question = source.subarray(headerOctets, skipName(source, headerOctets));

@@ -40,7 +40,7 @@ export class StoredSigner {
 
     message.begin(output, answers.end);
     const addedAnswers = this.#signAnswers(answers, context);
-    message.moveOn(answers.end);
+    message.shiftFrom(answers.end);
     message.copySets(authority.sets);
     let addedAuthority = 0;
     for (const set of authority.sets) {
@@ -50,8 +50,8 @@ export class StoredSigner {
     this.#deny(answer, { authority, context });
     for (const proof of this.#proofs) addedAuthority += this.#writeProof(proof);
 
-    message.moveOn(authority.end);
-    const without = message.at;
+    message.shiftFrom(authority.end);
+    const additionalAt = message.at;
     message.copySets(additional.sets);
     let addedAdditional = 0;
     // Glue is not authoritative data, so it has no signatures.
@@ -62,7 +62,7 @@ export class StoredSigner {
     let additionalCount = answer.additional + addedAdditional;
     if (message.at > limit) {
       // Drop optional additional records that do not fit. Required glue is never dropped (RFC 4035 §3.1.1, RFC 9471).
-      message.at = without;
+      message.at = additionalAt;
       const required = requiredGlue(answer, { authority, additional });
       message.copySets(required);
       additionalCount = required.reduce((sum, { records }) => sum + records.length, 0);

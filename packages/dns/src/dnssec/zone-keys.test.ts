@@ -13,17 +13,17 @@ const zoneText = "$ORIGIN p.test.\n$TTL 60\n@ SOA ns h 1 2 3 4 5\n@ NS ns\nns A 
 const tag = (key: SigningKey): number => keyTagOf(dnskeyOf(key));
 const delays = { dnskeyTtl: 60, recordTtlMax: 60, dsTtl: 60, propagation: 10 };
 
-function signedWorld(label?: string) {
+function setup(label?: string) {
   const clock = new SetClock();
   const authority = authorityOf([zoneText], { clock });
   const answers = new AnswerSigner({ clock });
-  const told: ZoneSigning[] = [];
+  const signings: ZoneSigning[] = [];
   const options = { keys: testKeys, ...(label === undefined ? {} : { ownKeysLabel: label }) };
   const context = {
     clock,
     log: silentLogger,
     answers,
-    onSigning: (signing: ZoneSigning) => void told.push(signing),
+    onSigning: (signing: ZoneSigning) => void signings.push(signing),
   };
   const zone = authority.zone("p.test")!;
   const zoneKeys = new ZoneKeys(zone, options, context);
@@ -36,11 +36,11 @@ function signedWorld(label?: string) {
     );
   const count = (type: string, name = "p.test"): number =>
     ask(name, type).answers.filter((record) => record.type === type).length;
-  return { clock, authority, zone, zoneKeys, ask, tagOf, count, told };
+  return { clock, authority, zone, zoneKeys, ask, tagOf, count, signings };
 }
 
 test("a scheduled rollover proceeds by the clock, and each DNSKEY change increments the serial once", () => {
-  const { clock, zone, zoneKeys, tagOf, count } = signedWorld();
+  const { clock, zone, zoneKeys, tagOf, count } = setup();
   const seconds = (): number => clock.now() / 1000;
   const [ksk, zsk] = testKeys.own as [SigningKey, SigningKey];
   const fresh = testKey(3, false);
@@ -63,9 +63,9 @@ test("a scheduled rollover proceeds by the clock, and each DNSKEY change increme
 });
 
 test("onSigning provides a cloneable configuration that signs with the same keys", () => {
-  const { told, clock } = signedWorld();
-  assert.equal(told.length, 1);
-  const copy = structuredClone(told[0]!);
+  const { signings, clock } = setup();
+  assert.equal(signings.length, 1);
+  const copy = structuredClone(signings[0]!);
   const authority = authorityOf([zoneText], { clock });
   authority.zone("p.test")!.signing = new OnlineSigner(copy, new AnswerSigner({ clock }));
   const { answers } = askSigned(authority, ["ns.p.test", "A"]);
@@ -73,7 +73,7 @@ test("onSigning provides a cloneable configuration that signs with the same keys
 });
 
 test("ownKeysLabel publishes only this cluster's keys", () => {
-  const { zoneKeys, count, ask } = signedWorld("_own-dnskey");
+  const { zoneKeys, count, ask } = setup("_own-dnskey");
   const other = testKey(9, true);
   zoneKeys.set({ ...zoneKeys.keys, foreign: [{ dnskey: dnskeyOf(other), wantsDs: true }] });
   assert.deepEqual([count("DNSKEY"), count("CDNSKEY"), count("CDS")], [3, 2, 2]);
@@ -83,7 +83,7 @@ test("ownKeysLabel publishes only this cluster's keys", () => {
 });
 
 test("disposing removes the key RRsets and stops signing", () => {
-  const { zone, zoneKeys, ask } = signedWorld("_own-dnskey");
+  const { zone, zoneKeys, ask } = setup("_own-dnskey");
   zoneKeys[Symbol.dispose]();
   assert.equal(ask("p.test", "DNSKEY").answers.length, 0);
   assert.equal(ask("_own-dnskey.p.test", "DNSKEY").rcode, 3);

@@ -78,7 +78,7 @@ before(async () => {
   authority.setGeo(state);
 });
 
-interface Asked {
+interface Query {
   readonly name: string;
   readonly type?: string;
   /** `address/prefix`, or the option's octets. */
@@ -103,7 +103,7 @@ function subnetOption(subnet: string | readonly number[]): Uint8Array {
 }
 
 function ask(
-  { name, type = "A", subnet, from = "203.0.113.9" }: Asked,
+  { name, type = "A", subnet, from = "203.0.113.9" }: Query,
   by: Pick<Authority, "answer"> = authority,
 ): Message {
   const options = subnet === undefined ? [] : [{ code: 8, octets: subnetOption(subnet) }];
@@ -125,12 +125,12 @@ function ask(
 }
 
 /** Returns the answer data and the scope prefix length, if the response has a client subnet option. */
-function told(message: Message): readonly [readonly string[], number | undefined] {
+function summary(message: Message): readonly [readonly string[], number | undefined] {
   const option = message.edns?.options.find(({ code }) => code === 8);
   return [message.answers.map(({ data }) => data), option?.octets[3]];
 }
 
-const cases: readonly (readonly [string, Asked, readonly string[], number | undefined])[] = [
+const cases: readonly (readonly [string, Query, readonly string[], number | undefined])[] = [
   ["by the subnet", { name: "app.p.test", subnet: "10.1.2.0/24" }, [eu], 16],
   ["another subnet", { name: "app.p.test", subnet: "10.2.9.0/24" }, [us], 21],
   ["a scope longer than the source", { name: "app.p.test", subnet: "10.2.3.0/24" }, [us], 30],
@@ -167,9 +167,9 @@ const cases: readonly (readonly [string, Asked, readonly string[], number | unde
     undefined,
   ],
 ];
-for (const [name, asked, data, scope] of cases)
+for (const [name, query, data, scope] of cases)
   test(`geo answer: ${name}`, () => {
-    assert.deepEqual(told(ask(asked)), [data, scope]);
+    assert.deepEqual(summary(ask(query)), [data, scope]);
   });
 
 test("the client subnet option is echoed with only its scope changed", () => {
@@ -184,19 +184,19 @@ test("a worker thread selects the same records from the shared state", () => {
     addresses: ["10.0.0.1"],
   }).runtime;
   const core = new AnswerCore(structuredClone(authority.share()), { random, clock, slot: 1 });
-  for (const [, asked, data, scope] of cases) assert.deepEqual(told(ask(asked, core)), [data, scope]);
+  for (const [, query, data, scope] of cases) assert.deepEqual(summary(ask(query, core)), [data, scope]);
 });
 
 test("a new geo state applies to the next query", async () => {
   authority.setGeo(await compileGeo({ fields: ["datacenter"], map: parseGeoMap("networks: {}").map }));
-  assert.deepEqual(told(ask({ name: "app.p.test", subnet: "10.1.2.0/24" })), [[eu, us], 0]);
+  assert.deepEqual(summary(ask({ name: "app.p.test", subnet: "10.1.2.0/24" })), [[eu, us], 0]);
   authority.setGeo(state);
-  assert.deepEqual(told(ask({ name: "app.p.test", subnet: "10.1.2.0/24" })), [[eu], 16]);
+  assert.deepEqual(summary(ask({ name: "app.p.test", subnet: "10.1.2.0/24" })), [[eu], 16]);
 });
 
 test("a subnet with any prefix length gets a valid scope", () => {
   for (let prefix = 0; prefix <= 32; prefix++) {
-    const [data, scope] = told(ask({ name: "app.p.test", subnet: `0.0.0.0/${prefix}` }));
+    const [data, scope] = summary(ask({ name: "app.p.test", subnet: `0.0.0.0/${prefix}` }));
     assert.deepEqual(data, [eu, us]);
     assert.equal(scope, prefix === 0 ? 0 : 5);
   }
@@ -210,8 +210,8 @@ test("with ednsSubnet disabled, every thread ignores the option", () => {
   const thread = new AnswerCore(off.share(), { random, clock, slot: 1 });
   for (const by of [off, thread]) {
     for (const subnet of ["10.1.2.0/24", [0, 9, 99]])
-      assert.deepEqual(told(ask({ name: "app.p.test", subnet, from: "10.2.0.1" }, by)), [[us], undefined]);
-    assert.deepEqual(told(ask({ name: "alias.p.test", subnet: "10.1.2.0/24", from: "10.2.0.1" }, by)), [
+      assert.deepEqual(summary(ask({ name: "app.p.test", subnet, from: "10.2.0.1" }, by)), [[us], undefined]);
+    assert.deepEqual(summary(ask({ name: "alias.p.test", subnet: "10.1.2.0/24", from: "10.2.0.1" }, by)), [
       ["app.p.test.", us],
       undefined,
     ]);

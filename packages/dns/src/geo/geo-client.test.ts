@@ -32,7 +32,7 @@ test("client subnets are used only from trusted resolvers, including IPv4-mapped
   const client = new GeoClient();
   client.update(await compileGeo({ fields: [], trusted }));
   const question = { input: Uint8Array.of(0, 1, 24, 0, 192, 0, 2), subnetAt: 0, subnetLength: 7 };
-  for (const [address, isBelieved] of [
+  for (const [address, isTrusted] of [
     ["203.0.113.9", true],
     ["203.0.113.19", false],
     ["::ffff:203.0.113.9", true],
@@ -42,7 +42,7 @@ test("client subnets are used only from trusted resolvers, including IPv4-mapped
     const network = networkFromText(address);
     assert.ok(typeof network !== "string");
     client.read(question, network);
-    assert.equal(client.bySubnet, isBelieved, address);
-    assert.equal(client.octets[0], isBelieved ? 192 : network.octets[0], address);
+    assert.equal(client.bySubnet, isTrusted, address);
+    assert.equal(client.octets[0], isTrusted ? 192 : network.octets[0], address);
   }
 });

@@ -35,9 +35,9 @@ export interface GeoChoice {
 
 /** More records than fit in a message. */
 const recordsMax = 8192;
-const rememberedCount = 1024;
+const cacheSlots = 1024;
 /** Reduces a 32-bit hash to a cache slot. */
-const rememberedShift = 22;
+const cacheShift = 22;
 
 /**
  * Selects records by the client's location. It does not allocate, and the result depends only on `GeoState`, so all
@@ -59,9 +59,9 @@ export class GeoSelector {
   #depth = 0;
   /** The location of each record in the current RRset. */
   readonly #targets: Int32Array = new Int32Array(recordsMax);
-  readonly #rememberedAddresses: Int32Array = new Int32Array(rememberedCount);
+  readonly #cachedAddresses: Int32Array = new Int32Array(cacheSlots);
   /** -1 marks an empty slot. */
-  readonly #rememberedLocations: Int32Array = new Int32Array(rememberedCount).fill(-1);
+  readonly #cachedLocations: Int32Array = new Int32Array(cacheSlots).fill(-1);
 
   /** @param state the location data. Without it, all records are selected, with scope 0. */
   constructor(state?: GeoState) {
@@ -76,7 +76,7 @@ export class GeoSelector {
     this.#v4 = state.roots.v4;
     this.#v6 = state.roots.v6;
     this.#fieldCount = state.fieldCount;
-    this.#rememberedLocations.fill(-1);
+    this.#cachedLocations.fill(-1);
     this.client.update(state);
   }
 
@@ -157,12 +157,12 @@ export class GeoSelector {
   #targetLocation(octets: Uint8Array, at: number, octetCount: 4 | 16): number {
     if (octetCount === 16) return this.#locate(octets, at, 16);
     const address = (octets[at]! << 24) | (octets[at + 1]! << 16) | (octets[at + 2]! << 8) | octets[at + 3]!;
-    const slot = Math.imul(address, 0x9e3779b1) >>> rememberedShift;
-    if (this.#rememberedAddresses[slot] !== address || this.#rememberedLocations[slot]! < 0) {
-      this.#rememberedAddresses[slot] = address;
-      this.#rememberedLocations[slot] = this.#locate(octets, at, 4);
+    const slot = Math.imul(address, 0x9e3779b1) >>> cacheShift;
+    if (this.#cachedAddresses[slot] !== address || this.#cachedLocations[slot]! < 0) {
+      this.#cachedAddresses[slot] = address;
+      this.#cachedLocations[slot] = this.#locate(octets, at, 4);
     }
-    return this.#rememberedLocations[slot]!;
+    return this.#cachedLocations[slot]!;
   }
 
   /** Returns the location of an address and sets `#depth` to the prefix length of its leaf. */

@@ -10,7 +10,7 @@ class FakeFile implements WatchedFile {
   content: Uint8Array | undefined;
   failure: Error | undefined;
   /** Runs during a read, to simulate a concurrent write. */
-  meanwhile: (() => void) | undefined;
+  duringRead: (() => void) | undefined;
   #version = 0;
 
   constructor(path: string) {
@@ -28,9 +28,9 @@ class FakeFile implements WatchedFile {
   }
 
   read(): Promise<Uint8Array> {
-    const { content, meanwhile } = this;
-    this.meanwhile = undefined;
-    meanwhile?.();
+    const { content, duringRead } = this;
+    this.duringRead = undefined;
+    duringRead?.();
     return content === undefined ? Promise.reject(new Error("no such file")) : Promise.resolve(content);
   }
 }
@@ -38,7 +38,7 @@ class FakeFile implements WatchedFile {
 const databaseOf = (datacenter: string): Uint8Array =>
   writeMmdb({ ipVersion: 4, recordBits: 24, networks: { "192.0.0.0/8": { datacenter } } });
 
-interface World {
+interface Fixture {
   readonly database: FakeFile;
   readonly map: FakeFile;
   readonly source: GeoSource;
@@ -48,7 +48,7 @@ interface World {
   chosen(): string;
 }
 
-function open(before?: World): World {
+function open(before?: Fixture): Fixture {
   const database = new FakeFile("/geo.mmdb");
   const map = new FakeFile("/geo.yaml");
   const selector = new GeoSelector();
@@ -82,92 +82,92 @@ function open(before?: World): World {
 }
 
 test("G-06: files are reloaded only when they change", async () => {
-  const world = open();
-  world.database.write(databaseOf("eu"));
-  world.map.write("");
-  await world.source.refresh();
-  assert.equal(world.chosen(), "eu");
-  const before = world.states();
-  await world.source.refresh();
-  assert.equal(world.states(), before);
-  world.database.write(databaseOf("us"));
-  await world.source.refresh();
-  assert.equal(world.chosen(), "us");
-  world.map.write("networks: { 192.0.2.0/24: eu }");
-  await world.source.refresh();
-  assert.equal(world.chosen(), "eu");
-  assert.deepEqual(world.problems, []);
+  const fixture = open();
+  fixture.database.write(databaseOf("eu"));
+  fixture.map.write("");
+  await fixture.source.refresh();
+  assert.equal(fixture.chosen(), "eu");
+  const before = fixture.states();
+  await fixture.source.refresh();
+  assert.equal(fixture.states(), before);
+  fixture.database.write(databaseOf("us"));
+  await fixture.source.refresh();
+  assert.equal(fixture.chosen(), "us");
+  fixture.map.write("networks: { 192.0.2.0/24: eu }");
+  await fixture.source.refresh();
+  assert.equal(fixture.chosen(), "eu");
+  assert.deepEqual(fixture.problems, []);
   assert.deepEqual(
     [
-      world.source.status.databaseType,
-      world.source.status.databaseBuildEpochSeconds,
-      world.source.status.mapEntries,
+      fixture.source.status.databaseType,
+      fixture.source.status.databaseBuildEpochSeconds,
+      fixture.source.status.mapEntries,
     ],
     ["Test", 1_700_000_000, 1],
   );
 });
 
 test("G-06: a missing file is reported once, and all targets are selected until it appears", async () => {
-  const world = open();
-  await world.source.refresh();
-  await world.source.refresh();
-  assert.equal(world.chosen(), "eu,us");
+  const fixture = open();
+  await fixture.source.refresh();
+  await fixture.source.refresh();
+  assert.equal(fixture.chosen(), "eu,us");
   assert.deepEqual(
-    world.problems.map((found) => found.map(({ reason }) => reason)),
+    fixture.problems.map((found) => found.map(({ reason }) => reason)),
     [["DatabaseMissing", "MapMissing"]],
   );
-  assert.match(world.problems[0]![0]!.message, /\/geo\.mmdb was not found; answers include all targets/);
-  world.database.write(databaseOf("eu"));
-  world.map.write("");
-  await world.source.refresh();
-  assert.deepEqual(world.problems.at(-1), []);
-  assert.equal(world.chosen(), "eu");
+  assert.match(fixture.problems[0]![0]!.message, /\/geo\.mmdb was not found; answers include all targets/);
+  fixture.database.write(databaseOf("eu"));
+  fixture.map.write("");
+  await fixture.source.refresh();
+  assert.deepEqual(fixture.problems.at(-1), []);
+  assert.equal(fixture.chosen(), "eu");
 });
 
 test("G-06: the last valid version stays in use if a file is deleted, corrupt, incomplete or unreadable", async () => {
-  const world = open();
-  world.database.write(databaseOf("eu"));
-  world.map.write("");
-  await world.source.refresh();
+  const fixture = open();
+  fixture.database.write(databaseOf("eu"));
+  fixture.map.write("");
+  await fixture.source.refresh();
   const us = databaseOf("us");
   const bad: readonly (readonly [() => void, string])[] = [
-    [() => world.database.write(us.slice(0, us.length / 2)), "DatabaseUnusable"],
-    [() => world.database.write(undefined), "DatabaseMissing"],
-    [() => (world.database.failure = new Error("permission denied")), "DatabaseMissing"],
+    [() => fixture.database.write(us.slice(0, us.length / 2)), "DatabaseUnusable"],
+    [() => fixture.database.write(undefined), "DatabaseMissing"],
+    [() => (fixture.database.failure = new Error("permission denied")), "DatabaseMissing"],
   ];
   for (const [damage, reason] of bad) {
     damage();
-    await world.source.refresh();
-    assert.equal(world.chosen(), "eu", reason);
+    await fixture.source.refresh();
+    assert.equal(fixture.chosen(), "eu", reason);
     assert.deepEqual(
-      world.problems.at(-1)?.map((problem) => problem.reason),
+      fixture.problems.at(-1)?.map((problem) => problem.reason),
       [reason],
     );
-    assert.match(world.problems.at(-1)![0]!.message, /the last valid version stays in use/);
+    assert.match(fixture.problems.at(-1)![0]!.message, /the last valid version stays in use/);
   }
-  world.map.write("networks: { 192.0.2.0/24: us }");
-  await world.source.refresh();
-  assert.equal(world.chosen(), "us", "a map change applies while the database is missing");
-  world.map.write("networks: { 192.0.2.0: }");
-  await world.source.refresh();
-  assert.equal(world.chosen(), "us");
+  fixture.map.write("networks: { 192.0.2.0/24: us }");
+  await fixture.source.refresh();
+  assert.equal(fixture.chosen(), "us", "a map change applies while the database is missing");
+  fixture.map.write("networks: { 192.0.2.0: }");
+  await fixture.source.refresh();
+  assert.equal(fixture.chosen(), "us");
   assert.match(
-    world.problems.at(-1)![1]!.message,
+    fixture.problems.at(-1)![1]!.message,
     /\/geo\.yaml cannot be used: line 1: 192\.0\.2\.0 must be/,
   );
 });
 
 test("a file that is written while it is read is read again", async () => {
-  const world = open();
-  world.map.write("");
+  const fixture = open();
+  fixture.map.write("");
   const us = databaseOf("us");
-  world.database.write(databaseOf("eu"));
-  world.database.meanwhile = () => world.database.write(us);
-  await world.source.refresh();
-  assert.equal(world.chosen(), "eu,us");
-  await world.source.refresh();
-  assert.equal(world.chosen(), "us");
-  assert.deepEqual(world.problems, []);
+  fixture.database.write(databaseOf("eu"));
+  fixture.database.duringRead = () => fixture.database.write(us);
+  await fixture.source.refresh();
+  assert.equal(fixture.chosen(), "eu,us");
+  await fixture.source.refresh();
+  assert.equal(fixture.chosen(), "us");
+  assert.deepEqual(fixture.problems, []);
 });
 
 test("the previous source's database replaces a corrupt one, and map changes still apply", async () => {

@@ -85,9 +85,9 @@ export class GeoSource {
   #unusableDatabase: string | undefined;
   #unusableMap: string | undefined;
   /** Forces a state to be published even if no file loads, so that `trusted` and changed options take effect. */
-  #isStateOwed: boolean;
-  #rest = new AbortController();
-  #told = "[]";
+  #mustPublish: boolean;
+  #sleepAbort = new AbortController();
+  #reported = "[]";
 
   constructor(runtime: { readonly clock: Pick<Clock, "sleep"> }, { lastGood, ...options }: GeoSourceOptions) {
     this.#clock = runtime.clock;
@@ -96,7 +96,7 @@ export class GeoSource {
     this.#mapFile = options.map && new ChangingFile(options.map);
     this.#database = options.database && lastGood?.database;
     this.#map = options.map && lastGood?.map;
-    this.#isStateOwed = options.trusted !== undefined || lastGood !== undefined;
+    this.#mustPublish = options.trusted !== undefined || lastGood !== undefined;
   }
 
   get lastGood(): LastGoodGeo {
@@ -118,32 +118,32 @@ export class GeoSource {
     // Avoid `AbortSignal.any`, which would leak memory on `signal` in every iteration.
     signal.addEventListener("abort", () => this.wake(), { once: true });
     while (!signal.aborted) {
-      this.#rest = new AbortController();
+      this.#sleepAbort = new AbortController();
       await this.refresh();
-      await this.#clock.sleep(this.#options.pollMs ?? 10_000, this.#rest.signal).catch(() => {});
+      await this.#clock.sleep(this.#options.pollMs ?? 10_000, this.#sleepAbort.signal).catch(() => {});
     }
   }
 
   /** Makes `run` check the files immediately, or again after a check that is in progress. */
   wake(): void {
-    this.#rest.abort();
+    this.#sleepAbort.abort();
   }
 
   /** Checks the files and reloads those that changed. Rejects only if a callback throws. */
   async refresh(): Promise<void> {
-    const mapOctets = await this.#mapFile?.changed();
-    const databaseOctets = await this.#databaseFile?.changed();
-    const hasNewMap = mapOctets !== undefined && this.#takeMap(mapOctets);
-    const hasNewDatabase = databaseOctets !== undefined && (await this.#takeDatabase(databaseOctets));
-    if ((hasNewMap || this.#isStateOwed) && !hasNewDatabase) await this.#compileWithLastGood();
+    const mapBytes = await this.#mapFile?.changed();
+    const databaseBytes = await this.#databaseFile?.changed();
+    const hasNewMap = mapBytes !== undefined && this.#loadMap(mapBytes);
+    const hasNewDatabase = databaseBytes !== undefined && (await this.#loadDatabase(databaseBytes));
+    if ((hasNewMap || this.#mustPublish) && !hasNewDatabase) await this.#compileWithLastGood();
     const problems = this.#problems();
-    const told = JSON.stringify(problems);
-    if (told !== this.#told) this.#options.onProblems(problems);
-    this.#told = told;
+    const reported = JSON.stringify(problems);
+    if (reported !== this.#reported) this.#options.onProblems(problems);
+    this.#reported = reported;
   }
 
-  #takeMap(octets: Uint8Array): boolean {
-    const { map, problems = [] } = parseGeoMap(octets);
+  #loadMap(bytes: Uint8Array): boolean {
+    const { map, problems = [] } = parseGeoMap(bytes);
     const lines = problems
       .slice(0, 5)
       .map(({ line, message }) => (line === 0 ? message : `line ${line}: ${message}`));
@@ -152,9 +152,9 @@ export class GeoSource {
     return map !== undefined;
   }
 
-  async #takeDatabase(octets: Uint8Array): Promise<boolean> {
+  async #loadDatabase(bytes: Uint8Array): Promise<boolean> {
     try {
-      await this.#compile(new MmdbFile(octets));
+      await this.#compile(new MmdbFile(bytes));
       this.#unusableDatabase = undefined;
       return true;
     } catch (error) {
@@ -178,38 +178,38 @@ export class GeoSource {
     const { fields, trusted, onState } = this.#options;
     const state = await compileGeo({ fields, database, map: this.#map, trusted }, () => this.#clock.sleep(0));
     this.#database = database;
-    this.#isStateOwed = false;
+    this.#mustPublish = false;
     onState(state);
   }
 
   #problems(): readonly GeoProblem[] {
-    const meanwhile = (hasValue: boolean): string =>
+    const fallback = (hasValue: boolean): string =>
       hasValue ? "the last valid version stays in use" : "answers include all targets until it is loaded";
     const problems: GeoProblem[] = [];
     const add = (file: ChangingFile | undefined, of: FileState): void => {
       if (file?.isMissing === true)
         problems.push({
           reason: of.missing,
-          message: `${of.what} ${file.path} ${file.trouble}; ${meanwhile(of.hasValue)}`,
+          message: `${of.what} ${file.path} ${file.cause}; ${fallback(of.hasValue)}`,
         });
-      else if (file !== undefined && of.trouble !== undefined)
+      else if (file !== undefined && of.cause !== undefined)
         problems.push({
           reason: of.unusable,
-          message: `${of.what} ${file.path} cannot be used: ${of.trouble}; ${meanwhile(of.hasValue)}`,
+          message: `${of.what} ${file.path} cannot be used: ${of.cause}; ${fallback(of.hasValue)}`,
         });
     };
     add(this.#databaseFile, {
       what: "the geo database",
       missing: "DatabaseMissing",
       unusable: "DatabaseUnusable",
-      trouble: this.#unusableDatabase,
+      cause: this.#unusableDatabase,
       hasValue: this.#database !== undefined,
     });
     add(this.#mapFile, {
       what: "the geo map",
       missing: "MapMissing",
       unusable: "MapUnusable",
-      trouble: this.#unusableMap,
+      cause: this.#unusableMap,
       hasValue: this.#map !== undefined,
     });
     return problems;
@@ -220,7 +220,7 @@ interface FileState {
   readonly what: string;
   readonly missing: GeoProblem["reason"];
   readonly unusable: GeoProblem["reason"];
-  readonly trouble: string | undefined;
+  readonly cause: string | undefined;
   readonly hasValue: boolean;
 }
 
@@ -228,7 +228,7 @@ interface FileState {
 class ChangingFile {
   isMissing = false;
   /** Why the file is missing, worded to follow its path in a message. */
-  trouble = "";
+  cause = "";
   readonly #file: WatchedFile;
   #read: string | undefined;
 
@@ -245,16 +245,16 @@ class ChangingFile {
     try {
       const before = await this.#file.stamp();
       this.isMissing = before === undefined;
-      this.trouble = "was not found";
+      this.cause = "was not found";
       if (before === undefined || before === this.#read) return undefined;
-      const octets = await this.#file.read();
+      const bytes = await this.#file.read();
       // The file changed while it was read, so the content may be inconsistent. Retry at the next poll.
       if ((await this.#file.stamp()) !== before) return undefined;
       this.#read = before;
-      return octets;
+      return bytes;
     } catch (error) {
       this.isMissing = true;
-      this.trouble = `cannot be read (${error instanceof Error ? error.message : String(error)})`;
+      this.cause = `cannot be read (${error instanceof Error ? error.message : String(error)})`;
       return undefined;
     }
   }

@@ -13,8 +13,8 @@ const kind = {
   boolean: 14,
 } as const;
 const metadataMarker = Uint8Array.from("\xab\xcd\xefMaxMind.com", (character) => character.charCodeAt(0));
-const metadataOctetsMax = 128 * 1024;
-const separatorOctets = 16;
+const metadataBytesMax = 128 * 1024;
+const separatorBytes = 16;
 /** The bias added to a pointer's value, by pointer size. */
 const pointerBases = [0, 2048, 526_336, 0] as const;
 
@@ -30,19 +30,19 @@ export class MmdbFile {
   /** Build time of the database, in seconds since the epoch. */
   readonly buildEpochSeconds: number;
   readonly #view: DataView;
-  readonly #octets: Uint8Array;
+  readonly #bytes: Uint8Array;
   readonly #recordBits: number;
   readonly #dataAt: number;
   readonly #dataEnd: number;
 
   /** @throws DnsError `BadGeoData` if the data is not a complete MaxMind DB */
-  constructor(octets: Uint8Array) {
-    this.#octets = octets;
-    this.#view = new DataView(octets.buffer, octets.byteOffset, octets.byteLength);
-    const metadataAt = findMetadata(octets);
-    if (metadataAt < 0) throw damaged("MaxMind DB metadata not found; the file may be incomplete");
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
+    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    const metadataAt = findMetadata(bytes);
+    if (metadataAt < 0) throw corrupt("MaxMind DB metadata not found; the file may be incomplete");
     this.#dataAt = metadataAt;
-    this.#dataEnd = octets.length;
+    this.#dataEnd = bytes.length;
     // Walk all of the metadata to detect a truncated file.
     this.#skip(metadataAt);
     const read = (key: string): string | undefined => this.field(metadataAt, [key]);
@@ -51,14 +51,14 @@ export class MmdbFile {
     const version = readNumber(read, "ip_version");
     this.databaseType = read("database_type") ?? "";
     this.buildEpochSeconds = readNumber(read, "build_epoch");
-    if (version !== 4 && version !== 6) throw damaged(`ip_version is ${version}, not 4 or 6`);
+    if (version !== 4 && version !== 6) throw corrupt(`ip_version is ${version}, not 4 or 6`);
     if (![24, 28, 32].includes(this.#recordBits))
-      throw damaged(`record_size is ${this.#recordBits}, not 24, 28 or 32`);
+      throw corrupt(`record_size is ${this.#recordBits}, not 24, 28 or 32`);
     this.ipVersion = version;
-    this.#dataAt = (this.nodeCount * this.#recordBits) / 4 + separatorOctets;
+    this.#dataAt = (this.nodeCount * this.#recordBits) / 4 + separatorBytes;
     this.#dataEnd = metadataAt - metadataMarker.length;
     if (this.nodeCount < 1 || this.#dataAt > this.#dataEnd)
-      throw damaged(`the file is too short for a search tree of ${this.nodeCount} nodes`);
+      throw corrupt(`the file is too short for a search tree of ${this.nodeCount} nodes`);
   }
 
   /**
@@ -89,9 +89,9 @@ export class MmdbFile {
    * @throws DnsError `BadGeoData` if it is outside the data section
    */
   recordAt(child: number): number {
-    const at = child - this.nodeCount - separatorOctets + this.#dataAt;
+    const at = child - this.nodeCount - separatorBytes + this.#dataAt;
     if (at < this.#dataAt || at >= this.#dataEnd)
-      throw damaged("the search tree points outside the data section");
+      throw corrupt("the search tree points outside the data section");
     return at;
   }
 
@@ -143,7 +143,7 @@ export class MmdbFile {
       case kind.uint64: {
         let number = 0;
         for (let index = 0; index < value.size; index++)
-          number = number * 256 + this.#octets[value.at + index]!;
+          number = number * 256 + this.#bytes[value.at + index]!;
         return String(number);
       }
       default:
@@ -152,18 +152,18 @@ export class MmdbFile {
   }
 
   #text({ at, size }: Head): string {
-    return decoder.decode(this.#octets.subarray(at, at + size));
+    return decoder.decode(this.#bytes.subarray(at, at + size));
   }
 
   /** Returns the offset of a value, following a pointer if there is one. Pointers cannot be chained. */
   #follow(at: number): number {
-    const octet = this.#octet(at);
-    if (octet >>> 5 !== kind.pointer) return at;
-    const size = (octet >>> 3) & 3;
-    let target = size === 3 ? 0 : octet & 7;
-    for (let index = 1; index <= size + 1; index++) target = target * 256 + this.#octet(at + index);
+    const byte = this.#byte(at);
+    if (byte >>> 5 !== kind.pointer) return at;
+    const size = (byte >>> 3) & 3;
+    let target = size === 3 ? 0 : byte & 7;
+    for (let index = 1; index <= size + 1; index++) target = target * 256 + this.#byte(at + index);
     target += this.#dataAt + pointerBases[size]!;
-    if (this.#octet(target) >>> 5 === kind.pointer) throw damaged("a pointer points to another pointer");
+    if (this.#byte(target) >>> 5 === kind.pointer) throw corrupt("a pointer points to another pointer");
     return target;
   }
 
@@ -171,9 +171,9 @@ export class MmdbFile {
   #skip(from: number): number {
     let at = from;
     for (let left = 1; left > 0; left--) {
-      const octet = this.#octet(at);
-      if (octet >>> 5 === kind.pointer) {
-        at += 2 + ((octet >>> 3) & 3);
+      const byte = this.#byte(at);
+      if (byte >>> 5 === kind.pointer) {
+        at += 2 + ((byte >>> 3) & 3);
         continue;
       }
       const head = this.#head(at);
@@ -187,24 +187,24 @@ export class MmdbFile {
 
   #head(from: number): Head {
     let at = from;
-    const octet = this.#octet(at++);
-    const found = octet >>> 5 === kind.extended ? this.#octet(at++) + 7 : octet >>> 5;
-    let size = octet & 31;
+    const byte = this.#byte(at++);
+    const found = byte >>> 5 === kind.extended ? this.#byte(at++) + 7 : byte >>> 5;
+    let size = byte & 31;
     if (size >= 29) {
-      const octets = size - 28;
+      const bytes = size - 28;
       let more = 0;
-      for (let index = 0; index < octets; index++) more = more * 256 + this.#octet(at++);
-      size = [29, 285, 65_821][octets - 1]! + more;
+      for (let index = 0; index < bytes; index++) more = more * 256 + this.#byte(at++);
+      size = [29, 285, 65_821][bytes - 1]! + more;
     }
     const isCounted = found === kind.map || found === kind.array || found === kind.boolean;
     if (!isCounted && at + size > this.#dataEnd)
-      throw damaged("a value extends past the end of the data section");
+      throw corrupt("a value extends past the end of the data section");
     return { kind: found, size, at };
   }
 
-  #octet(at: number): number {
-    if (at < this.#dataAt || at >= this.#dataEnd) throw damaged("a value is outside the data section");
-    return this.#octets[at]!;
+  #byte(at: number): number {
+    if (at < this.#dataAt || at >= this.#dataEnd) throw corrupt("a value is outside the data section");
+    return this.#bytes[at]!;
   }
 }
 
@@ -217,15 +217,15 @@ interface Head {
 
 const decoder = new TextDecoder();
 
-function damaged(message: string): DnsError {
+function corrupt(message: string): DnsError {
   return new DnsError("BadGeoData", message);
 }
 
 /** Returns the offset after the last metadata marker in the final 128 KiB, or -1. */
-function findMetadata(octets: Uint8Array): number {
-  const last = octets.length - metadataMarker.length;
-  for (let at = last; at >= Math.max(0, last - metadataOctetsMax); at--)
-    if (metadataMarker.every((octet, index) => octets[at + index] === octet))
+function findMetadata(bytes: Uint8Array): number {
+  const last = bytes.length - metadataMarker.length;
+  for (let at = last; at >= Math.max(0, last - metadataBytesMax); at--)
+    if (metadataMarker.every((byte, index) => bytes[at + index] === byte))
       return at + metadataMarker.length;
   return -1;
 }
@@ -233,6 +233,6 @@ function findMetadata(octets: Uint8Array): number {
 function readNumber(read: (key: string) => string | undefined, key: string): number {
   const number = Number(read(key));
   if (!Number.isSafeInteger(number))
-    throw damaged(`the metadata has no valid ${key}; the file may be corrupt`);
+    throw corrupt(`the metadata has no valid ${key}; the file may be corrupt`);
   return number;
 }

@@ -30,7 +30,7 @@ cloud  NS  ns2.cloud
 const anything: readonly UpdateRule[] = [{ key: "k", match: "subdomain", types: ["ANY"] }];
 
 /** An update server for one zone, with helpers to send it updates. */
-export interface UpdatedWorld {
+export interface UpdateFixture {
   readonly zone: Zone;
   readonly sim: Simulation;
   readonly node: SimNode;
@@ -41,9 +41,9 @@ export interface UpdatedWorld {
 }
 
 /** Opens an update server for `u.test` at serial 100. */
-export async function openWorld(
+export async function openFixture(
   options: { readonly rules?: readonly UpdateRule[]; readonly text?: string } = {},
-): Promise<UpdatedWorld> {
+): Promise<UpdateFixture> {
   const sim = new Simulation({ seed: 1 });
   const node = sim.node({ name: "server", addresses: ["10.0.0.1"] });
   const zone = loadZone(options.text ?? zoneText);
@@ -53,7 +53,7 @@ export async function openWorld(
       zones: [{ zone, journal: "u.test", rules: options.rules ?? anything }],
     }),
   );
-  const send: UpdatedWorld["send"] = async (message, key = "k") => {
+  const send: UpdateFixture["send"] = async (message, key = "k") => {
     const client = new ReusedClient("udp", { address: "10.0.0.9", port: 4_000 });
     const answers = server.handle({
       message,

@@ -4,10 +4,10 @@ import type { TakeRecord } from "./transfer-reader.ts";
 import { ZoneCopy } from "./zone-copy.ts";
 
 /** Minimum interval between writes. Changes lost in a crash are transferred again. */
-const gapMs = 60_000;
+const saveIntervalMs = 60_000;
 
 /** Throttles writes of a secondary zone to disk. A failed write is logged and retried. */
-export class KeptCopy {
+export class ZoneSaver {
   readonly #clock: Runtime["clock"];
   readonly #log: Logger;
   readonly #copy: ZoneCopy;
@@ -36,7 +36,7 @@ export class KeptCopy {
 
   /** When the next write is due, in monotonic milliseconds, or `undefined` if the copy is up to date. */
   get dueMs(): number | undefined {
-    return this.#dirty === "no" ? undefined : this.#storedMs + gapMs;
+    return this.#dirty === "no" ? undefined : this.#storedMs + saveIntervalMs;
   }
 
   async storeIfDue(zone: Zone, checkedAtMs: number): Promise<void> {

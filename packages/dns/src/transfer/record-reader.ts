@@ -7,7 +7,7 @@ import { typeAny, typeMetaMin, typeOpt, typeTsig } from "../message/type-numbers
 import { readName } from "../message/wire-name.ts";
 import type { Name } from "../name/name.ts";
 import type { WireRecord } from "../zone/wire-record.ts";
-import type { OctetPool } from "./octet-pool.ts";
+import type { BytePool } from "./octet-pool.ts";
 
 /** The parts of a message that a zone transfer uses. */
 export interface TransferMessage {
@@ -25,7 +25,7 @@ const classIn = 1;
  *
  * @throws DnsError `BadMessage` if the message is malformed or has a record that is not allowed in a zone
  */
-export function readTransferMessage(octets: Uint8Array, pool: OctetPool): TransferMessage {
+export function readTransferMessage(octets: Uint8Array, pool: BytePool): TransferMessage {
   const reader = new OctetReader(octets);
   reader.take(2);
   const flags = reader.uint16();
@@ -40,7 +40,7 @@ export function readTransferMessage(octets: Uint8Array, pool: OctetPool): Transf
     reader.take(4);
   }
   const records: WireRecord[] = [];
-  const names: KnownNames = { pool, byPlace: new Map() };
+  const names: KnownNames = { pool, byOffset: new Map() };
   for (let index = 0; index < answers; index++) records.push(readRecord(reader, names));
   for (let index = 0; index < authority + additional; index++) {
     readName(reader);
@@ -52,22 +52,22 @@ export function readTransferMessage(octets: Uint8Array, pool: OctetPool): Transf
 
 /** Owner names by message offset, so that records with the same owner share one object. */
 interface KnownNames {
-  readonly pool: OctetPool;
-  readonly byPlace: Map<number, Name>;
+  readonly pool: BytePool;
+  readonly byOffset: Map<number, Name>;
 }
 
-function readOwner(reader: OctetReader, { pool, byPlace }: KnownNames): Name {
+function readOwner(reader: OctetReader, { pool, byOffset }: KnownNames): Name {
   const { octets, at } = reader;
   const isPointer = at + 1 < reader.end && octets[at]! >= 0xc0;
-  const place = isPointer ? ((octets[at]! & 0x3f) << 8) | octets[at + 1]! : at;
+  const offset = isPointer ? ((octets[at]! & 0x3f) << 8) | octets[at + 1]! : at;
   // A cached offset was read earlier, so the pointer is known to point backward.
-  const known = isPointer ? byPlace.get(place) : undefined;
+  const known = isPointer ? byOffset.get(offset) : undefined;
   if (known !== undefined) {
     reader.at += 2;
     return known;
   }
   const owner = pool.keep(readName(reader));
-  byPlace.set(place, owner);
+  byOffset.set(offset, owner);
   return owner;
 }
 

@@ -64,7 +64,7 @@ async function serveZone(node: SimNode, octet: number, zone: Zone): Promise<void
   await serveDns(runtime, { authority, listen: [at(octet)] });
 }
 
-interface World {
+interface Fixture {
   readonly sim: Simulation;
   readonly node: SimNode;
   readonly open: (
@@ -73,7 +73,7 @@ interface World {
   ) => Promise<SecondaryZone>;
 }
 
-function world(seed = 1): World {
+function setup(seed = 1): Fixture {
   const sim = new Simulation({ seed });
   const node = sim.node({ name: "secondary", addresses: ["10.0.0.1"] });
   return {
@@ -97,7 +97,7 @@ const lines = (zone: Zone): string[] =>
 
 test("a zone is transferred and then refreshed at the SOA interval, with jitter", async () => {
   for (const seed of [1, 2, 3]) {
-    const { sim, open } = world(seed);
+    const { sim, open } = setup(seed);
     const zone = makeZone();
     await primaryNode(sim, 2, zone);
     const secondary = await open([at(2)]);
@@ -114,7 +114,7 @@ test("a zone is transferred and then refreshed at the SOA interval, with jitter"
 });
 
 test("NOTIFY is accepted only from primaries and triggers at most one refresh per second", async () => {
-  const { sim, open } = world();
+  const { sim, open } = setup();
   const zone = makeZone();
   await primaryNode(sim, 2, zone);
   const secondary = await open([at(2)]);
@@ -133,7 +133,7 @@ test("NOTIFY is accepted only from primaries and triggers at most one refresh pe
 });
 
 test("NOTIFY from a primary with a key is matched by key, not by address", async () => {
-  const { open } = world();
+  const { open } = setup();
   const secondary = await open([{ ...at(2), key }]);
   assert.equal(secondary.takeNotify({ from: at(2) }), false);
   assert.equal(secondary.takeNotify({ from: at(2), key: "other" }), false);
@@ -141,7 +141,7 @@ test("NOTIFY from a primary with a key is matched by key, not by address", async
 });
 
 test("a zone expires exactly at its expire time and recovers when the primary returns", async () => {
-  const { sim, open } = world();
+  const { sim, open } = setup();
   const zone = makeZone();
   const node = await primaryNode(sim, 2, zone);
   const secondary = await open([at(2)]);
@@ -161,7 +161,7 @@ test("a zone expires exactly at its expire time and recovers when the primary re
 });
 
 test("the next primary is tried if one is unreachable or has an older serial", async () => {
-  const { sim, open } = world();
+  const { sim, open } = setup();
   const zone = makeZone(20);
   await primaryNode(sim, 2, makeZone(5));
   await primaryNode(sim, 3, zone);
@@ -178,7 +178,7 @@ test("the next primary is tried if one is unreachable or has an older serial", a
 });
 
 test("a restarted secondary serves its saved copy immediately, unless it has expired", async () => {
-  const { sim, node, open } = world(4);
+  const { sim, node, open } = setup(4);
   const zone = makeZone();
   const primary = await primaryNode(sim, 2, zone);
   const first = await open([at(2)], { copyFolder: "zones" });
@@ -201,7 +201,7 @@ test("a restarted secondary serves its saved copy immediately, unless it has exp
 });
 
 test("a corrupt saved copy is ignored", async () => {
-  const { sim, node, open } = world();
+  const { sim, node, open } = setup();
   const zone = makeZone();
   await primaryNode(sim, 2, zone);
   const first = await open([at(2)], { copyFolder: "zones" });
@@ -223,7 +223,7 @@ test("a corrupt saved copy is ignored", async () => {
 type Script = (connection: TcpConnection, question: Message) => Promise<void>;
 
 /** Starts a primary that reports serial 11 over UDP and runs `script` for TCP requests. */
-async function liar(sim: Simulation, octet: number, script: Script): Promise<void> {
+async function scriptedPrimary(sim: Simulation, octet: number, script: Script): Promise<void> {
   const { network } = sim.node({ name: `liar${octet}`, addresses: [at(octet).address] }).runtime;
   await network.serveUdp({
     ...at(octet),
@@ -273,7 +273,7 @@ const reply = (question: Message, words: readonly string[], more: Partial<Messag
   );
 const whole = ["SOA11", "p.test NS ns.p.test.", "evil.p.test A 192.0.2.66", "SOA11"];
 
-const lies: readonly [string, Script][] = [
+const badTransfers: readonly [string, Script][] = [
   ["an early close", async (c, q) => (await c.write(reply(q, whole.slice(0, 3))), c.end())],
   [
     "a connection reset",
@@ -318,12 +318,12 @@ const lies: readonly [string, Script][] = [
     },
   ],
 ];
-for (const [name, script] of lies) {
+for (const [name, script] of badTransfers) {
   test(`a transfer with ${name} changes nothing, and the next primary is tried`, async () => {
-    const { sim, open } = world();
+    const { sim, open } = setup();
     const zone = makeZone(10);
     await primaryNode(sim, 2, zone);
-    await liar(sim, 3, script);
+    await scriptedPrimary(sim, 3, script);
     const secondary = await open([at(2), at(3)], { bounds: { refreshMin: 100_000 } });
     await sim.run({ until: () => secondary.zone.ready, untilMs: 5_000 });
     const before = lines(secondary.zone);
@@ -345,8 +345,8 @@ for (const [name, script] of lies) {
 }
 
 test("out-of-zone records are ignored", async () => {
-  const { sim, open } = world();
-  await liar(sim, 3, async (c, q) =>
+  const { sim, open } = setup();
+  await scriptedPrimary(sim, 3, async (c, q) =>
     c.write(reply(q, [...whole.slice(0, 3), "www.other.test A 192.0.2.66", "test A 192.0.2.66", "SOA11"])),
   );
   const secondary = await open([at(3)]);
@@ -358,8 +358,8 @@ test("out-of-zone records are ignored", async () => {
 });
 
 test("an unsigned transfer is rejected if the primary has a key", async () => {
-  const { sim, open } = world();
-  await liar(sim, 3, async (c, q) => c.write(reply(q, whole)));
+  const { sim, open } = setup();
+  await scriptedPrimary(sim, 3, async (c, q) => c.write(reply(q, whole)));
   const secondary = await open([{ ...at(3), key }]);
   await sim.run({ untilMs: 30_000 });
   assert.equal(secondary.state.at, "empty");
@@ -368,7 +368,7 @@ test("an unsigned transfer is rejected if the primary has a key", async () => {
 
 for (const signedBy of [key, longKey])
   test(`F5: a transfer is signed and verified with ${signedBy.algorithm}`, async () => {
-    const { sim, open } = world();
+    const { sim, open } = setup();
     const zone = makeZone();
     for (let index = 0; index < 400; index++) put(zone, `n${index}.p.test`, ["192.0.2.1"]);
     await primaryNode(sim, 2, zone);
@@ -378,7 +378,7 @@ for (const signedBy of [key, longKey])
   });
 
 test("DNSSEC records are transferred even if the apex is not signed", async () => {
-  const { sim, open } = world();
+  const { sim, open } = setup();
   const sets = [...whole.slice(0, 3), "SOA11"].map(record);
   const alias = { name: "c.p.test", class: 1, ttl: 60 };
   const signed: MessageRecord[] = [
@@ -386,7 +386,7 @@ test("DNSSEC records are transferred even if the apex is not signed", async () =
     { ...alias, type: "NSEC", data: "www.p.test. CNAME RRSIG NSEC" },
   ];
   const answers = [...sets.slice(0, 3), ...signed, sets[3]!];
-  await liar(sim, 3, async (c, q) => c.write(reply(q, [], { answers })));
+  await scriptedPrimary(sim, 3, async (c, q) => c.write(reply(q, [], { answers })));
   const secondary = await open([at(3)]);
   await sim.run({ until: () => secondary.zone.ready, untilMs: 5_000 });
   assert.equal(secondary.zone.presigned, false);
@@ -397,7 +397,7 @@ test("DNSSEC records are transferred even if the apex is not signed", async () =
 });
 
 test("without copyFolder, an idle zone sets no extra timers", async () => {
-  const { sim, node } = world();
+  const { sim, node } = setup();
   await primaryNode(sim, 2, makeZone());
   let timers = 0;
   const { clock } = node.runtime;
@@ -426,7 +426,7 @@ test("without copyFolder, an idle zone sets no extra timers", async () => {
 });
 
 test("adopting a very different zone swaps its memory and notifies observers and threads", async () => {
-  const { sim, open } = world();
+  const { sim, open } = setup();
   const zone = makeZone();
   await primaryNode(sim, 2, zone);
   const secondary = await open([at(2)]);
@@ -460,7 +460,7 @@ test("adopting a very different zone swaps its memory and notifies observers and
 });
 
 test("setting the clock back does not extend the life of a saved copy beyond one expire time", async () => {
-  const { sim, node, open } = world();
+  const { sim, node, open } = setup();
   const primary = await primaryNode(sim, 2, makeZone());
   const first = await open([at(2)], { copyFolder: "zones" });
   await sim.run({ until: () => first.zone.ready, untilMs: 5_000 });

@@ -8,7 +8,7 @@ import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import { Zone } from "../zone/zone.ts";
 import { ZoneTree } from "../zone/zone-tree.ts";
-import { KeptCopy } from "./kept-copy.ts";
+import { ZoneSaver } from "./kept-copy.ts";
 import { RecordLoader } from "./record-loader.ts";
 import { jittered, refreshTimes, type RefreshBounds } from "./refresh-times.ts";
 import { soaFromRecord } from "./soa-record.ts";
@@ -55,7 +55,7 @@ type CheckResult = "newer" | "same" | { readonly problem: string };
 
 const serialDeadlineMs = 5_000;
 /** Minimum interval between refreshes triggered by one primary's NOTIFY. */
-const notifyGapMs = 1_000;
+const notifyIntervalMs = 1_000;
 /** Retry backoff before the first transfer, while there is no SOA retry time. */
 const firstRetryMs = 1_000;
 const firstRetryMaxMs = 60_000;
@@ -79,12 +79,12 @@ export class SecondaryZone implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #options: SecondaryZoneOptions;
   readonly #log: Logger;
-  readonly #copy: KeptCopy | undefined;
+  readonly #copy: ZoneSaver | undefined;
   readonly #stop = new AbortController();
   /** Primaries with a pending NOTIFY. */
   readonly #notified = new Set<Primary>();
   /** When a NOTIFY from each primary last triggered a refresh, in monotonic milliseconds. */
-  readonly #askedMs = new Map<Primary, number>();
+  readonly #notifyHandledMs = new Map<Primary, number>();
   #at: SecondaryState["at"] = "empty";
   #problem: string | undefined;
   #checks = 0;
@@ -106,7 +106,7 @@ export class SecondaryZone implements AsyncDisposable {
     this.#copy =
       options.copyFolder === undefined
         ? undefined
-        : new KeptCopy(runtime, { folder: options.copyFolder, origin, log: this.#log });
+        : new ZoneSaver(runtime, { folder: options.copyFolder, origin, log: this.#log });
     const tree = new ZoneTree(nameFromText(origin), options.hashSeed);
     this.zone = new Zone(
       {
@@ -188,13 +188,13 @@ export class SecondaryZone implements AsyncDisposable {
     const { clock } = this.#runtime;
     const { signal } = this.#stop;
     while (!signal.aborted) {
-      const turn = await this.#nextTurn();
+      const notifiers = await this.#waitForRefresh();
       if (signal.aborted) return;
-      for (const primary of turn) this.#notified.delete(primary);
+      for (const primary of notifiers) this.#notified.delete(primary);
       const now = clock.monotonicMs();
-      for (const primary of turn) this.#askedMs.set(primary, now);
+      for (const primary of notifiers) this.#notifyHandledMs.set(primary, now);
       try {
-        await this.#check([...turn, ...this.#options.primaries.filter((primary) => !turn.includes(primary))]);
+        await this.#check([...notifiers, ...this.#options.primaries.filter((primary) => !notifiers.includes(primary))]);
       } catch (error) {
         if (signal.aborted) return;
         // #check should not throw, but a bug there must not stop future refreshes.
@@ -206,14 +206,14 @@ export class SecondaryZone implements AsyncDisposable {
   }
 
   /** Waits until a refresh is due. Returns the primaries that sent NOTIFY, which are tried first. */
-  async #nextTurn(): Promise<readonly Primary[]> {
+  async #waitForRefresh(): Promise<readonly Primary[]> {
     const { clock } = this.#runtime;
     const { signal } = this.#stop;
     for (;;) {
       const now = clock.monotonicMs();
-      const notBefore = (primary: Primary): number => (this.#askedMs.get(primary) ?? -Infinity) + notifyGapMs;
-      const turn = [...this.#notified].filter((primary) => notBefore(primary) <= now);
-      if (signal.aborted || turn.length > 0 || this.#dueMs <= now) return turn;
+      const notBefore = (primary: Primary): number => (this.#notifyHandledMs.get(primary) ?? -Infinity) + notifyIntervalMs;
+      const notifiers = [...this.#notified].filter((primary) => notBefore(primary) <= now);
+      if (signal.aborted || notifiers.length > 0 || this.#dueMs <= now) return notifiers;
       const copyDueMs = this.#copy?.dueMs ?? Infinity;
       const waitUntil = Math.min(this.#dueMs, copyDueMs, ...[...this.#notified].map(notBefore));
       await new Promise<void>((resolve) => {

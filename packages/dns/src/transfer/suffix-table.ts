@@ -15,7 +15,7 @@ const pointableOctets = 0x4000;
  * Matching is case-sensitive, which preserves the case of every name.
  */
 export class SuffixTable {
-  readonly #places = new Uint16Array(slots);
+  readonly #offsets = new Uint16Array(slots);
   readonly #messages = new Uint32Array(slots);
   /** Generation number. Slots from earlier messages count as free, so clearing takes constant time. */
   #message = 0;
@@ -37,16 +37,16 @@ export class SuffixTable {
       const labelAt = this.#labelAt[index]!;
       let slot = this.#hashes[index]! % slots;
       for (; this.#messages[slot] === this.#message; slot = (slot + 1) % slots) {
-        const place = this.#places[slot]!;
-        if (!standsAt(output, place, name, labelAt)) continue;
-        output[written] = 0xc0 | (place >>> 8);
-        output[written + 1] = place;
+        const offset = this.#offsets[slot]!;
+        if (!matchesAt(output, offset, name, labelAt)) continue;
+        output[written] = 0xc0 | (offset >>> 8);
+        output[written + 1] = offset;
         return written + 2;
       }
       if (written < pointableOctets && this.#entries < entriesMax) {
         this.#entries++;
         this.#messages[slot] = this.#message;
-        this.#places[slot] = written;
+        this.#offsets[slot] = written;
       }
       const length = name[labelAt]! + 1;
       for (let octet = 0; octet < length; octet++) output[written + octet] = name[labelAt + octet]!;
@@ -74,8 +74,8 @@ export class SuffixTable {
 
 /** Whether the name at offset `place` of the message equals the suffix of `name` that begins at `start`. */
 // oxlint-disable-next-line max-params -- called for each label of each record
-function standsAt(output: Uint8Array, place: number, name: Name, start: number): boolean {
-  let at = place;
+function matchesAt(output: Uint8Array, offset: number, name: Name, start: number): boolean {
+  let at = offset;
   for (let index = start; ;) {
     const length = output[at]!;
     if (length >= 0xc0) {

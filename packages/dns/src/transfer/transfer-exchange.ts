@@ -10,7 +10,7 @@ import { SignedRequest } from "../tsig/signed-request.ts";
 import { wallSeconds } from "../wall-seconds.ts";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
-import { OctetPool } from "./octet-pool.ts";
+import { BytePool } from "./octet-pool.ts";
 import { readTransferMessage } from "./record-reader.ts";
 import {
   TransferReader,
@@ -28,7 +28,7 @@ export interface Primary extends Endpoint {
 }
 
 /** Options for one transfer from one primary. */
-export interface TransferAsked {
+export interface TransferOptions {
   readonly zone: string;
   readonly primary: Primary;
   /** The local serial for IXFR, or `undefined` for AXFR. */
@@ -65,12 +65,12 @@ export type TransferOutcome =
  *
  * @throws DnsError `BadName` if the zone name is invalid
  */
-export async function exchangeTransfer(runtime: Runtime, asked: TransferAsked): Promise<TransferOutcome> {
-  const first = await exchangeOnce(runtime, asked, 0);
+export async function exchangeTransfer(runtime: Runtime, transfer: TransferOptions): Promise<TransferOutcome> {
+  const first = await exchangeOnce(runtime, transfer, 0);
   if (first.kind !== "badTime") return first;
   // The primary sent a signed BADTIME error. Retry once with its clock offset (RFC 8945 §5.2.3).
   const offsetSeconds = first.serverSeconds - wallSeconds(runtime.clock);
-  const second = await exchangeOnce(runtime, asked, offsetSeconds);
+  const second = await exchangeOnce(runtime, transfer, offsetSeconds);
   return second.kind === "badTime"
     ? { kind: "broken", reason: "clock skew between this host and the primary (TSIG BADTIME)" }
     : second;
@@ -78,43 +78,43 @@ export async function exchangeTransfer(runtime: Runtime, asked: TransferAsked): 
 
 type Attempt = TransferOutcome | { readonly kind: "badTime"; readonly serverSeconds: number };
 
-async function exchangeOnce(runtime: Runtime, asked: TransferAsked, offsetSeconds: number): Promise<Attempt> {
-  const { primary, from, limits, signal } = asked;
+async function exchangeOnce(runtime: Runtime, transfer: TransferOptions, offsetSeconds: number): Promise<Attempt> {
+  const { primary, from, limits, signal } = transfer;
   signal?.throwIfAborted();
-  const message = composeRequest(asked, runtime.random.uint32() & 0xffff);
+  const message = composeRequest(transfer, runtime.random.uint32() & 0xffff);
   const signed =
     primary.key === undefined
       ? undefined
       : new SignedRequest(message, { key: primary.key, clock: runtime.clock, offsetSeconds });
-  const watch = new Watch(runtime.clock, limits);
-  const abort = (): void => watch.stop(signal?.reason);
+  const watchdog = new Watchdog(runtime.clock, limits);
+  const abort = (): void => watchdog.stop(signal?.reason);
   signal?.addEventListener("abort", abort, { once: true });
   const sameFamily = from !== undefined && from.includes(":") === primary.address.includes(":");
   try {
     const options = {
       to: { address: primary.address, port: primary.port },
       ...(sameFamily ? { from } : {}),
-      signal: watch.signal,
+      signal: watchdog.signal,
     };
     const { network } = runtime;
     const connection = await (primary.tls === undefined
       ? network.connectTcp(options)
       : network.connectTls({ ...options, tls: { ...primary.tls, protocols: ["dot"] } }));
     const onStop = (): void => connection.destroy();
-    watch.signal.addEventListener("abort", onStop, { once: true });
+    watchdog.signal.addEventListener("abort", onStop, { once: true });
     try {
-      watch.signal.throwIfAborted();
+      watchdog.signal.throwIfAborted();
       await connection.write(toFrame(signed?.message ?? message));
-      return await receive(connection, { clock: runtime.clock, asked, message, signed, watch });
+      return await receive(connection, { clock: runtime.clock, transfer, message, signed, watchdog });
     } finally {
-      watch.signal.removeEventListener("abort", onStop);
+      watchdog.signal.removeEventListener("abort", onStop);
       await connection[Symbol.asyncDispose]();
     }
   } catch (error) {
-    const reason = watch.signal.aborted ? watch.signal.reason : error;
+    const reason = watchdog.signal.aborted ? watchdog.signal.reason : error;
     return { kind: "unreachable", reason: reason instanceof Error ? reason.message : String(reason) };
   } finally {
-    watch.end();
+    watchdog.end();
     signal?.removeEventListener("abort", abort);
     signal?.throwIfAborted();
   }
@@ -124,25 +124,25 @@ async function receive(
   connection: TcpConnection,
   context: {
     readonly clock: Clock;
-    readonly asked: TransferAsked;
+    readonly transfer: TransferOptions;
     readonly message: Uint8Array;
     readonly signed: SignedRequest | undefined;
-    readonly watch: Watch;
+    readonly watchdog: Watchdog;
   },
 ): Promise<Attempt> {
-  const { clock, asked, message, signed, watch } = context;
+  const { clock, transfer, message, signed, watchdog } = context;
   const frames = new FrameReader({ octetsMin: headerOctets, octetsMax: 65_535 });
-  const pool = new OctetPool();
+  const pool = new BytePool();
   const slices = new WorkSlices(clock);
   const reader = new TransferReader({
-    origin: nameFromText(asked.zone),
-    haveSerial: asked.haveSerial,
-    limits: asked.limits,
-    startWhole: asked.startWhole,
+    origin: nameFromText(transfer.zone),
+    haveSerial: transfer.haveSerial,
+    limits: transfer.limits,
+    startWhole: transfer.startWhole,
   });
   try {
     for await (const chunk of connection.received) {
-      watch.heard();
+      watchdog.recordActivity();
       for (const frame of frames.read(chunk)) {
         if (typeof frame === "string") return broken("a message has an invalid length");
         if (frame[0] !== message[0] || frame[1] !== message[1] || (frame[2]! & 0xf8) !== 0x80)
@@ -165,7 +165,7 @@ async function receive(
       }
     }
   } catch (error) {
-    if (watch.signal.aborted) throw error;
+    if (watchdog.signal.aborted) throw error;
     return broken(
       error instanceof Error && error.name === "NetworkError" ? error.message : dnsErrorText(error),
     );
@@ -177,7 +177,7 @@ function broken(reason: string): TransferOutcome {
   return { kind: "broken", reason };
 }
 
-function composeRequest({ zone, haveSerial }: TransferAsked, id: number): Uint8Array {
+function composeRequest({ zone, haveSerial }: TransferOptions, id: number): Uint8Array {
   const isIncremental = haveSerial !== undefined;
   // Only the serial of this SOA record matters (RFC 1995 §3).
   const soa = { name: zone, type: "SOA", class: 1, ttl: 0, data: `. . ${haveSerial ?? 0} 0 0 0 0` };
@@ -189,18 +189,18 @@ function composeRequest({ zone, haveSerial }: TransferAsked, id: number): Uint8A
 }
 
 /** Aborts a transfer on its idle timeout or its total timeout. */
-class Watch {
+class Watchdog {
   readonly #clock: Clock;
   readonly #stop = new AbortController();
   readonly #idleMs: number;
-  #heardMs: number;
+  #lastActivityMs: number;
   #cancelIdle: () => void;
   readonly #cancelTotal: () => void;
 
   constructor(clock: Clock, { idleMs, totalMs }: { readonly idleMs: number; readonly totalMs: number }) {
     this.#clock = clock;
     this.#idleMs = idleMs;
-    this.#heardMs = clock.monotonicMs();
+    this.#lastActivityMs = clock.monotonicMs();
     this.#cancelIdle = clock.after(idleMs, () => this.#checkIdle());
     this.#cancelTotal = clock.after(totalMs, () =>
       this.stop(new Error("the transfer exceeded its time limit")),
@@ -211,8 +211,8 @@ class Watch {
     return this.#stop.signal;
   }
 
-  heard(): void {
-    this.#heardMs = this.#clock.monotonicMs();
+  recordActivity(): void {
+    this.#lastActivityMs = this.#clock.monotonicMs();
   }
 
   stop(reason: unknown): void {
@@ -225,7 +225,7 @@ class Watch {
   }
 
   #checkIdle(): void {
-    const leftMs = this.#heardMs + this.#idleMs - this.#clock.monotonicMs();
+    const leftMs = this.#lastActivityMs + this.#idleMs - this.#clock.monotonicMs();
     if (leftMs <= 0) this.stop(new Error("timed out waiting for data from the primary"));
     else this.#cancelIdle = this.#clock.after(leftMs, () => this.#checkIdle());
   }

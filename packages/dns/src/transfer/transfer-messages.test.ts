@@ -6,7 +6,7 @@ import { nameFromText, nameToText } from "../name/name.ts";
 import { rdataFromText } from "../message/rdata.ts";
 import { typeFromText } from "../message/codes.ts";
 import type { WireRecord } from "../zone/wire-record.ts";
-import { OctetPool } from "./octet-pool.ts";
+import { BytePool } from "./octet-pool.ts";
 import { readTransferMessage } from "./record-reader.ts";
 import { TransferWriter, type TransferHead } from "./transfer-writer.ts";
 
@@ -35,7 +35,7 @@ function pack(records: Iterable<WireRecord>, more: Partial<TransferHead> = {}): 
 }
 
 const unpack = (messages: readonly Uint8Array[]): WireRecord[] => {
-  const pool = new OctetPool();
+  const pool = new BytePool();
   return messages.flatMap((message) => [...readTransferMessage(message, pool).records]);
 };
 const plain = (records: readonly WireRecord[]): unknown[] =>
@@ -149,15 +149,15 @@ test("meta-types, other classes and truncated RDATA are rejected", () => {
     const changed = message!.slice();
     changed[typeAt] = 0;
     changed[typeAt + 1] = type;
-    assert.throws(() => readTransferMessage(changed, new OctetPool()), { code: "BadMessage" }, String(type));
+    assert.throws(() => readTransferMessage(changed, new BytePool()), { code: "BadMessage" }, String(type));
   }
   const chaos = message!.slice();
   chaos[typeAt + 3] = 3;
-  assert.throws(() => readTransferMessage(chaos, new OctetPool()), { code: "BadMessage" });
+  assert.throws(() => readTransferMessage(chaos, new BytePool()), { code: "BadMessage" });
   const short = message!.slice();
   short[typeAt + 9] = 3;
-  assert.throws(() => readTransferMessage(short.subarray(0, short.length - 1), new OctetPool()), {
+  assert.throws(() => readTransferMessage(short.subarray(0, short.length - 1), new BytePool()), {
     code: "BadMessage",
   });
-  assert.equal(nameToText(readTransferMessage(message!, new OctetPool()).records[0]!.owner), "a.p.test");
+  assert.equal(nameToText(readTransferMessage(message!, new BytePool()).records[0]!.owner), "a.p.test");
 });

@@ -34,23 +34,23 @@ const step = (from: number, removed: readonly WireRecord[], added: readonly Wire
   added: [soa(from + 1), ...added],
 });
 
-function journal(octetsMax: number): { journal: ZoneJournal; tell: (delta: ZoneDelta) => void } {
-  let tell: (delta: ZoneDelta) => void = () => assert.fail("no listener is registered");
+function journal(octetsMax: number): { journal: ZoneJournal; emit: (delta: ZoneDelta) => void } {
+  let emit: (delta: ZoneDelta) => void = () => assert.fail("no listener is registered");
   const kept = new ZoneJournal(
     {
       observe(listener) {
-        tell = listener;
+        emit = listener;
         return { [Symbol.dispose]() {} };
       },
     },
     { octetsMax },
   );
-  return { journal: kept, tell: (delta) => tell(delta) };
+  return { journal: kept, emit: (delta) => emit(delta) };
 }
 
 test("a journal returns the deltas since a serial, or undefined for an unknown serial", () => {
-  const { journal: kept, tell } = journal(10_000);
-  for (let serial = 1; serial < 5; serial++) tell(step(serial, [], [a(`n${serial}.p.test`)]));
+  const { journal: kept, emit } = journal(10_000);
+  for (let serial = 1; serial < 5; serial++) emit(step(serial, [], [a(`n${serial}.p.test`)]));
   assert.deepEqual(
     kept.since(3)?.map((delta) => delta.fromSerial),
     [3, 4],
@@ -61,20 +61,20 @@ test("a journal returns the deltas since a serial, or undefined for an unknown s
 
 test("a journal drops the oldest deltas at its size limit, and any delta that exceeds it", () => {
   const one = step(1, [], [a("n1.p.test")]);
-  const { journal: kept, tell } = journal(1_000);
-  for (let serial = 1; serial < 100; serial++) tell({ ...one, fromSerial: serial, toSerial: serial + 1 });
+  const { journal: kept, emit } = journal(1_000);
+  for (let serial = 1; serial < 100; serial++) emit({ ...one, fromSerial: serial, toSerial: serial + 1 });
   assert.ok(kept.octets <= 1_000 && kept.octets > 500);
   assert.equal(kept.since(1), undefined);
   assert.ok(kept.since(99) !== undefined);
-  tell({ ...step(100, [], []), added: Array.from({ length: 200 }, () => a("x.p.test")) });
+  emit({ ...step(100, [], []), added: Array.from({ length: 200 }, () => a("x.p.test")) });
   assert.equal(kept.octets, 0);
   assert.equal(kept.since(99), undefined);
 });
 
 test("a journal is cleared after a gap in the serials", () => {
-  const { journal: kept, tell } = journal(10_000);
-  tell(step(1, [], []));
-  tell(step(7, [], []));
+  const { journal: kept, emit } = journal(10_000);
+  emit(step(1, [], []));
+  emit(step(7, [], []));
   assert.equal(kept.since(1), undefined);
   assert.equal(kept.since(7)?.length, 1);
 });

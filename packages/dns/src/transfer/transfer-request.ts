@@ -6,7 +6,7 @@ import { readName } from "../message/wire-name.ts";
 import { foldName, nameToText, type Name } from "../name/name.ts";
 
 /** A parsed AXFR or IXFR request. */
-export interface TransferQuestion {
+export interface TransferRequest {
   readonly id: number;
   /** The zone name in its original case. */
   readonly zone: Name;
@@ -28,22 +28,22 @@ export interface TransferRefusal {
 }
 
 /** Parses an AXFR or IXFR request. Returns a response code if it is invalid. */
-export function readTransferRequest(octets: Uint8Array): TransferQuestion | number {
+export function readTransferRequest(octets: Uint8Array): TransferRequest | number {
   let message: Message;
   try {
     message = parseMessage(octets);
   } catch {
     return rcode.formErr;
   }
-  const [asked] = message.questions;
-  if (asked === undefined || message.questions.length !== 1 || message.opcode !== 0) return rcode.formErr;
-  if (asked.class !== 1) return rcode.refused;
+  const [query] = message.questions;
+  if (query === undefined || message.questions.length !== 1 || message.opcode !== 0) return rcode.formErr;
+  if (query.class !== 1) return rcode.refused;
   let haveSerial: number | undefined;
-  if (asked.type === "IXFR") {
+  if (query.type === "IXFR") {
     const soa = message.authority.find((record) => record.type === "SOA");
     if (soa === undefined) return rcode.formErr;
     haveSerial = Number(soa.data.split(" ")[2]);
-  } else if (asked.type !== "AXFR") {
+  } else if (query.type !== "AXFR") {
     return rcode.formErr;
   }
   const reader = new OctetReader(octets, headerOctets);
@@ -64,9 +64,9 @@ export function composeRefusal(
   request: Uint8Array,
   { rcode: code, extendedError }: TransferRefusal,
 ): Uint8Array {
-  let asked: Message | undefined;
+  let query: Message | undefined;
   try {
-    asked = parseMessage(request);
+    query = parseMessage(request);
   } catch {
     // The request is malformed, so respond with only a header.
   }
@@ -78,8 +78,8 @@ export function composeRefusal(
     id: (request[0]! << 8) | request[1]!,
     response: true,
     rcode: code,
-    questions: asked?.questions ?? [],
-    ...(asked?.edns === undefined
+    questions: query?.questions ?? [],
+    ...(query?.edns === undefined
       ? {}
       : { edns: { payloadSize: 1232, version: 0, dnssecOk: false, options } }),
   });

@@ -9,7 +9,7 @@ import type { VerifiedRequest } from "../server/dns-request.ts";
 import type { RecordSet } from "../zone/record-set.ts";
 import { parseZoneFile } from "../zone/zone-file.ts";
 import { Zone } from "../zone/zone.ts";
-import { OctetPool } from "./octet-pool.ts";
+import { BytePool } from "./octet-pool.ts";
 import { readTransferMessage } from "./record-reader.ts";
 import { soaFromRecord } from "./soa-record.ts";
 import { applyDeltas, toRecordSets } from "./transferred-sets.ts";
@@ -30,7 +30,7 @@ const set = (name: string, data: readonly string[], type = "A"): [string, Record
   data.length === 0 ? [] : [{ name, type, ttl: 60, data }],
 ];
 
-interface World {
+interface Fixture {
   readonly sim: Simulation;
   readonly server: TransferServer;
   readonly request: (more?: RequestOptions) => VerifiedRequest;
@@ -46,7 +46,7 @@ interface RequestOptions {
   readonly signal?: AbortSignal;
 }
 
-function world(zones: readonly Zone[], more: Partial<TransferServerOptions> = {}): World {
+function setup(zones: readonly Zone[], more: Partial<TransferServerOptions> = {}): Fixture {
   const sim = new Simulation({ seed: 1 });
   const { clock } = sim.node({ name: "dns", addresses: ["10.0.0.1"] }).runtime;
   const server = new TransferServer({
@@ -80,7 +80,7 @@ function world(zones: readonly Zone[], more: Partial<TransferServerOptions> = {}
 }
 
 function contentOf(messages: readonly Uint8Array[], have?: number): TransferContent | undefined {
-  const pool = new OctetPool();
+  const pool = new BytePool();
   const limits = { recordsMax: 1e6, octetsMax: 1e9 };
   const reader = new TransferReader({ origin: nameFromText("p.test"), haveSerial: have, limits });
   for (const message of messages) {
@@ -101,7 +101,7 @@ const refusal = (messages: readonly Uint8Array[]): unknown[] => {
 const edns = { payloadSize: 1232, version: 0, dnssecOk: false, options: [] };
 
 test("an unauthorized client gets REFUSED whether or not the zone exists", async () => {
-  const { ask } = world([makeZone()]);
+  const { ask } = setup([makeZone()]);
   assert.deepEqual(refusal(await ask({ address: "192.0.2.1", message: { edns } })), [5, 18]);
   assert.deepEqual(refusal(await ask({ address: "192.0.2.1" })), [5]);
   assert.deepEqual(refusal(await ask({ address: "192.0.2.1", zone: "nx.test", message: { edns } })), [5, 18]);
@@ -113,7 +113,7 @@ test("an unauthorized client gets REFUSED whether or not the zone exists", async
 
 test("AXFR over UDP, malformed requests and zones that are not ready get errors", async () => {
   const zone = makeZone();
-  const { ask } = world([zone]);
+  const { ask } = setup([zone]);
   assert.deepEqual(refusal(await ask({ transport: "udp" })), [4]);
   assert.deepEqual(refusal(await ask({ have: 1, message: { authority: [] } })), [1]);
   assert.deepEqual(
@@ -125,7 +125,7 @@ test("AXFR over UDP, malformed requests and zones that are not ready get errors"
 });
 
 test("F8, F9: an AXFR has the SOA only first and last, includes the apex NS RRset, and preserves the question's case", async () => {
-  const messages = await world([makeZone()]).ask();
+  const messages = await setup([makeZone()]).ask();
   const { questions, answers, authoritative, edns: opt } = parseMessage(messages[0]!);
   assert.deepEqual(questions, [{ name: "P.test", type: "AXFR", class: 1 }]);
   const names = answers.map(({ name, type }) => `${name.toLowerCase()} ${type}`);
@@ -140,7 +140,7 @@ test("C13: a transfer contains no names from parent, child or sibling zones", as
       .zone!;
   const zones = [makeZone(), zoneOf("test"), zoneOf("a.p.test"), zoneOf("xp.test")];
   const owners = new Set<string>();
-  for (const message of await world(zones).ask({ zone: "p.test" }))
+  for (const message of await setup(zones).ask({ zone: "p.test" }))
     for (const { name } of parseMessage(message).answers) owners.add(name.toLowerCase());
   assert.deepEqual([...owners].sort(), ["ns.p.test", "p.test", "www.p.test"]);
 });
@@ -160,7 +160,7 @@ test("a weighted set is transferred with all its records, whatever their weights
     policy: { kind: "weighted", groups },
   };
   zone.replace(new Map([["w.p.test", [weighted]]]));
-  const content = contentOf(await world([zone]).ask());
+  const content = contentOf(await setup([zone]).ask());
   assert.ok(content?.kind === "whole");
   assert.deepEqual(toRecordSets(content.records).find(({ name }) => name === "w.p.test")?.data, data);
 });
@@ -173,7 +173,7 @@ function bigZone(): Zone {
 
 test("a transfer is a consistent snapshot while the zone changes", async () => {
   const zone = bigZone();
-  const { server, request, sim } = world([zone]);
+  const { server, request, sim } = setup([zone]);
   const before = [...zone.recordSets()].length;
   const { serial } = zone;
   const messages: Uint8Array[] = [];
@@ -198,7 +198,7 @@ test("a transfer is a consistent snapshot while the zone changes", async () => {
 
 test("a stalled or slow client loses its transfer and its slot", async () => {
   const zone = bigZone();
-  const { server, request, sim } = world([zone], { idleMs: 1_000, totalMs: 3_000, transfersMax: 1 });
+  const { server, request, sim } = setup([zone], { idleMs: 1_000, totalMs: 3_000, transfersMax: 1 });
   const silent = server.answer(request())[Symbol.asyncIterator]();
   await sim.complete(silent.next());
   const next = server.answer(request({ address: "10.0.0.3" }))[Symbol.asyncIterator]();
@@ -217,7 +217,7 @@ test("a stalled or slow client loses its transfer and its slot", async () => {
 });
 
 test("the default idle timeout of a transfer is 10 seconds", async () => {
-  const { server, request, sim } = world([bigZone()], { transfersMax: 1 });
+  const { server, request, sim } = setup([bigZone()], { transfersMax: 1 });
   await sim.complete(server.answer(request())[Symbol.asyncIterator]().next());
   const next = server.answer(request({ address: "10.0.0.3" }))[Symbol.asyncIterator]();
   await sim.complete(next.next());
@@ -226,7 +226,7 @@ test("the default idle timeout of a transfer is 10 seconds", async () => {
 });
 
 test("a client gets one transfer of a zone at a time", async () => {
-  const { server, request, sim } = world([bigZone()]);
+  const { server, request, sim } = setup([bigZone()]);
   const first = server.answer(request())[Symbol.asyncIterator]();
   await sim.complete(first.next());
   let begun = false;
@@ -241,7 +241,7 @@ test("a client gets one transfer of a zone at a time", async () => {
 
 test("F10: IXFR returns condensed deltas, a single SOA if the client is current, or the full zone if it is too old", async () => {
   const zone = makeZone();
-  const { ask, server } = world([zone], { journalOctetsMax: 700 });
+  const { ask, server } = setup([zone], { journalOctetsMax: 700 });
   const first = zone.serial;
   const kind = async (have: number): Promise<string> => contentOf(await ask({ have }), have)?.kind ?? "none";
   assert.equal(await kind(first), "current");
@@ -263,7 +263,7 @@ test("F10: IXFR returns condensed deltas, a single SOA if the client is current,
 
 test("an IXFR that does not fit in UDP gets only the SOA", async () => {
   const zone = makeZone();
-  const { ask } = world([zone]);
+  const { ask } = setup([zone]);
   const have = zone.serial;
   await ask({ have });
   zone.replace(new Map([set("x.p.test", ["192.0.2.7"])]));
@@ -310,7 +310,7 @@ test("after random changes, IXFR and AXFR produce the same zone", async () => {
   await fc.assert(
     fc.asyncProperty(batches, async (list) => {
       const zone = bigEnough();
-      const { ask, server } = world([zone]);
+      const { ask, server } = setup([zone]);
       const copy = new Zone({ origin: "p.test", soa: zone.soa, nameServers: ["."], nameServerTtl: 0 });
       const fetch = async (have?: number): Promise<void> => {
         const content = contentOf(await ask({ have }), have);

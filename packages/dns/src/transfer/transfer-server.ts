@@ -11,7 +11,7 @@ import {
   composeRefusal,
   plainOpt,
   readTransferRequest,
-  type TransferQuestion,
+  type TransferRequest,
   type TransferRefusal,
 } from "./transfer-request.ts";
 import { TransferSlots } from "./transfer-slots.ts";
@@ -109,41 +109,41 @@ export class TransferServer {
   async *#answer(request: VerifiedRequest): AsyncGenerator<Uint8Array, void, undefined> {
     const { message, client, key } = request;
     const overUdp = client.transport === "udp";
-    const asked = readTransferRequest(message);
-    if (typeof asked === "number") return yield this.#refuse(message, { rcode: asked });
-    if (overUdp && asked.haveSerial === undefined)
+    const query = readTransferRequest(message);
+    if (typeof query === "number") return yield this.#refuse(message, { rcode: query });
+    if (overUdp && query.haveSerial === undefined)
       return yield this.#refuse(message, { rcode: rcode.notImp });
     const by = { key, address: client.address };
-    if (!this.#policy.allows(asked.zone, by)) {
+    if (!this.#policy.allows(query.zone, by)) {
       request.onRefused?.("no transfer rule allows this client or key");
       return yield this.#refuse(message, { rcode: rcode.refused, extendedError: prohibited });
     }
-    const zone = this.#zones.zone(asked.origin);
+    const zone = this.#zones.zone(query.origin);
     if (zone === undefined) {
       request.onRefused?.("not authoritative for the zone");
       return yield this.#refuse(message, { rcode: rcode.notAuth });
     }
     if (!zone.ready) return yield this.#refuse(message, { rcode: rcode.servFail, extendedError: notReady });
-    if (overUdp) return yield this.#answerDatagram(zone, asked, request);
+    if (overUdp) return yield this.#answerDatagram(zone, query, request);
     const release = await this.#slots.acquire(
-      `${asked.origin} ${client.address} ${key ?? ""}`,
+      `${query.origin} ${client.address} ${key ?? ""}`,
       request.signal,
     );
     if (release === undefined) return yield this.#refuse(message, { rcode: rcode.servFail });
-    yield* this.#stream(zone, asked, { request, release });
+    yield* this.#stream(zone, query, { request, release });
   }
 
   /**
    * Returns the IXFR if it fits in one datagram. Otherwise returns the SOA, and the client retries over TCP (RFC 1995
    * §2).
    */
-  #answerDatagram(zone: TransferableZone, asked: TransferQuestion, request: VerifiedRequest): Uint8Array {
-    const octetsMax = Math.min(asked.payloadSize, request.octetsMax);
-    const differences = this.#differences(zone, asked);
-    const whole = differences === undefined ? undefined : packOne(head(asked, octetsMax), differences);
+  #answerDatagram(zone: TransferableZone, query: TransferRequest, request: VerifiedRequest): Uint8Array {
+    const octetsMax = Math.min(query.payloadSize, request.octetsMax);
+    const ixfrRecords = this.#ixfrRecords(zone, query);
+    const whole = ixfrRecords === undefined ? undefined : packOne(head(query, octetsMax), ixfrRecords);
     if (whole !== undefined)
       return this.#count(whole.records === 1 ? "current" : "incremental", whole.message);
-    const soaOnly = packOne(head(asked, octetsMax), [soaToRecord(zone.origin, zone.soa)]);
+    const soaOnly = packOne(head(query, octetsMax), [soaToRecord(zone.origin, zone.soa)]);
     if (soaOnly === undefined) return this.#refuse(request.message, { rcode: rcode.servFail });
     return this.#count("current", soaOnly.message);
   }
@@ -151,12 +151,12 @@ export class TransferServer {
   /** Yields the messages of a transfer over TCP. Each is built only after the previous one has been consumed. */
   async *#stream(
     zone: TransferableZone,
-    asked: TransferQuestion,
+    query: TransferRequest,
     { request, release }: { readonly request: VerifiedRequest; readonly release: () => void },
   ): AsyncGenerator<Uint8Array, void, undefined> {
     const clock = this.#clock;
-    const differences = this.#differences(zone, asked);
-    const snapshot = differences === undefined ? zone.snapshot() : undefined;
+    const ixfrRecords = this.#ixfrRecords(zone, query);
+    const snapshot = ixfrRecords === undefined ? zone.snapshot() : undefined;
     const deadline = clock.monotonicMs() + this.#totalMs;
     let open = true;
     const close = (): void => {
@@ -168,7 +168,7 @@ export class TransferServer {
     // A stalled client may never resume this generator, so a timer releases the snapshot and the slot.
     let stopWaiting: (() => void) | undefined;
     const wait = (): void => void (stopWaiting = clock.after(this.#idleMs, close));
-    const goOn = (): void => {
+    const resume = (): void => {
       stopWaiting?.();
       request.signal.throwIfAborted();
       if (!open || clock.monotonicMs() > deadline)
@@ -178,21 +178,21 @@ export class TransferServer {
     let records = 0;
     let sliceEnd = clock.monotonicMs() + sliceMs;
     try {
-      const writer = new TransferWriter(head(asked, request.octetsMax));
-      for (const record of differences ?? wholeZone(snapshot!)) {
+      const writer = new TransferWriter(head(query, request.octetsMax));
+      for (const record of ixfrRecords ?? wholeZone(snapshot!)) {
         const message = writer.add(record);
         records++;
         if (message === undefined) continue;
         this.counters.octets += message.length;
         wait();
         yield message;
-        goOn();
+        resume();
         if (clock.monotonicMs() < sliceEnd) continue;
         await clock.sleep(0, request.signal);
         sliceEnd = clock.monotonicMs() + sliceMs;
       }
       done = true;
-      const kind = differences === undefined ? "whole" : records === 1 ? "current" : "incremental";
+      const kind = ixfrRecords === undefined ? "whole" : records === 1 ? "current" : "incremental";
       const last = this.#count(kind, writer.finish());
       close();
       yield last;
@@ -204,7 +204,7 @@ export class TransferServer {
   }
 
   /** Returns the records of an IXFR response, or `undefined` if the full zone must be sent. */
-  #differences(zone: TransferableZone, { haveSerial }: TransferQuestion): Iterable<WireRecord> | undefined {
+  #ixfrRecords(zone: TransferableZone, { haveSerial }: TransferRequest): Iterable<WireRecord> | undefined {
     const journal = this.#journal(zone);
     if (haveSerial === undefined) return undefined;
     const soa = soaToRecord(zone.origin, zone.soa);
@@ -256,7 +256,7 @@ function* incremental(soa: WireRecord, { removed, added }: ZoneDelta): IterableI
   yield soa;
 }
 
-function head({ id, question, hasEdns }: TransferQuestion, octetsMax: number): TransferHead {
+function head({ id, question, hasEdns }: TransferRequest, octetsMax: number): TransferHead {
   return { id, question, octetsMax, opt: hasEdns ? plainOpt : undefined };
 }
 

@@ -5,7 +5,7 @@ import type { WireRecord } from "../zone/wire-record.ts";
 import { SuffixTable } from "./suffix-table.ts";
 
 /** The range of a compression pointer (RFC 1035 §4.1.4). Larger messages would compress worse. */
-const messageOctetsAim = 0x4000;
+const targetMessageOctets = 0x4000;
 const flagsOfAnswer = 0x8400;
 
 /** Settings shared by all messages of one transfer. */
@@ -22,7 +22,7 @@ export interface TransferHead {
 /** Packs records into compressed transfer messages of up to 16 KiB. A larger record gets a message of its own. */
 export class TransferWriter {
   readonly #head: TransferHead;
-  readonly #octetsAim: number;
+  readonly #targetOctets: number;
   readonly #octets = new Uint8Array(65_535 + 512);
   readonly #suffixes = new SuffixTable();
   #at = 0;
@@ -31,7 +31,7 @@ export class TransferWriter {
 
   constructor(head: TransferHead) {
     this.#head = head;
-    this.#octetsAim = Math.min(head.octetsMax, messageOctetsAim);
+    this.#targetOctets = Math.min(head.octetsMax, targetMessageOctets);
     this.#begin();
   }
 
@@ -44,7 +44,7 @@ export class TransferWriter {
     const before = this.#at;
     this.#write(record);
     const room = this.#first ? (this.#head.opt?.length ?? 0) : 0;
-    if (this.#at + room <= this.#octetsAim) return undefined;
+    if (this.#at + room <= this.#targetOctets) return undefined;
     let message: Uint8Array | undefined;
     if (this.#count > 1) {
       this.#at = before;

@@ -5,7 +5,7 @@ import { headerOctets } from "../message/header.ts";
 import { nameFromText } from "../name/name.ts";
 import type { ZoneSnapshot } from "../zone/wire-record.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
-import { OctetPool } from "./octet-pool.ts";
+import { BytePool } from "./octet-pool.ts";
 import { readTransferMessage } from "./record-reader.ts";
 import { TransferReader, type TakeRecord } from "./transfer-reader.ts";
 import { wholeZone } from "./transfer-server.ts";
@@ -54,7 +54,7 @@ export class ZoneCopy {
       startWhole: () => take,
     });
     const slices = new WorkSlices(this.#clock);
-    const pool = new OctetPool();
+    const pool = new BytePool();
     try {
       for (const frame of new FrameReader({ octetsMin: headerOctets, octetsMax: 65_535 }).read(octets)) {
         if (typeof frame === "string") return undefined;

@@ -29,17 +29,17 @@ export interface NotifierCounters {
   unanswered: number;
 }
 
-interface Telling {
+interface Notification {
   readonly zone: NotifiedZone;
   readonly target: NotifyTarget;
-  place: "idle" | "delayed" | "queued" | "sending";
+  state: "idle" | "delayed" | "queued" | "sending";
   sentMs: number;
   /** Cancels the current delay, or the retries for an outdated serial. */
   cancel: () => void;
 }
 
 /** Minimum interval between NOTIFY messages per zone and target. Changes within it are coalesced. */
-const gapMs = 1_000;
+const notifyIntervalMs = 1_000;
 
 /**
  * Sends NOTIFY (RFC 1996) whenever the serial of a followed zone changes. Retries after 1, 2, 4, 8 and 15 s until the
@@ -49,8 +49,8 @@ export class ZoneNotifier implements AsyncDisposable {
   readonly counters: NotifierCounters = { sent: 0, acknowledged: 0, rejected: 0, unanswered: 0 };
   readonly #runtime: Runtime;
   readonly #client: DnsClient;
-  readonly #paceMs: number;
-  readonly #queue = new Set<Telling>();
+  readonly #sendIntervalMs: number;
+  readonly #queue = new Set<Notification>();
   readonly #sending = new Set<Promise<void>>();
   readonly #followed = new Set<Disposable>();
   #nextMs = 0;
@@ -60,34 +60,34 @@ export class ZoneNotifier implements AsyncDisposable {
   constructor(runtime: Runtime, options: { readonly client: DnsClient; readonly perSecondMax?: number }) {
     this.#runtime = runtime;
     this.#client = options.client;
-    this.#paceMs = 1_000 / (options.perSecondMax ?? 100);
+    this.#sendIntervalMs = 1_000 / (options.perSecondMax ?? 100);
   }
 
   /** Notifies the targets now and after each change to the zone, until the result is disposed. */
   follow(zone: NotifiedZone, targets: readonly NotifyTarget[]): Disposable {
-    const tellings = targets.map((target): Telling => ({
+    const notifications = targets.map((target): Notification => ({
       zone,
       target,
-      place: "idle",
+      state: "idle",
       sentMs: Number.NEGATIVE_INFINITY,
       cancel: () => {},
     }));
-    const tell = (): void => {
-      for (const telling of tellings) this.#tell(telling);
+    const schedule = (): void => {
+      for (const notification of notifications) this.#schedule(notification);
     };
-    const observing = zone.observe(tell);
+    const observing = zone.observe(schedule);
     const following = {
       [Symbol.dispose]: () => {
         observing[Symbol.dispose]();
         this.#followed.delete(following);
-        for (const telling of tellings) {
-          this.#queue.delete(telling);
-          telling.cancel();
+        for (const notification of notifications) {
+          this.#queue.delete(notification);
+          notification.cancel();
         }
       },
     };
     this.#followed.add(following);
-    tell();
+    schedule();
     return following;
   }
 
@@ -98,15 +98,15 @@ export class ZoneNotifier implements AsyncDisposable {
     await Promise.all(this.#sending);
   }
 
-  #tell(telling: Telling): void {
-    if (telling.place === "delayed" || telling.place === "queued") return;
-    if (telling.place === "sending") telling.cancel();
+  #schedule(notification: Notification): void {
+    if (notification.state === "delayed" || notification.state === "queued") return;
+    if (notification.state === "sending") notification.cancel();
     const { clock } = this.#runtime;
-    telling.place = "delayed";
+    notification.state = "delayed";
     // Use a timer even for no delay, so that a change to many zones completes before the first message.
-    telling.cancel = clock.after(Math.max(0, telling.sentMs + gapMs - clock.monotonicMs()), () => {
-      telling.place = "queued";
-      this.#queue.add(telling);
+    notification.cancel = clock.after(Math.max(0, notification.sentMs + notifyIntervalMs - clock.monotonicMs()), () => {
+      notification.state = "queued";
+      this.#queue.add(notification);
       this.#pump();
     });
   }
@@ -120,9 +120,9 @@ export class ZoneNotifier implements AsyncDisposable {
       const [next] = this.#queue;
       if (next === undefined) return;
       this.#queue.delete(next);
-      this.#nextMs += this.#paceMs;
+      this.#nextMs += this.#sendIntervalMs;
       if (next.zone.ready) this.#track(this.#send(next));
-      else next.place = "idle";
+      else next.state = "idle";
       this.#pump();
     });
   }
@@ -132,13 +132,13 @@ export class ZoneNotifier implements AsyncDisposable {
     void sending.finally(() => this.#sending.delete(sending));
   }
 
-  async #send(telling: Telling): Promise<void> {
-    const { zone, target } = telling;
+  async #send(notification: Notification): Promise<void> {
+    const { zone, target } = notification;
     const stop = new AbortController();
     const cancel = (): void => stop.abort(new Error("the NOTIFY was cancelled"));
-    telling.place = "sending";
-    telling.sentMs = this.#runtime.clock.monotonicMs();
-    telling.cancel = cancel;
+    notification.state = "sending";
+    notification.sentMs = this.#runtime.clock.monotonicMs();
+    notification.cancel = cancel;
     this.counters.sent++;
     try {
       const [result] = await this.#client.notify({
@@ -162,6 +162,6 @@ export class ZoneNotifier implements AsyncDisposable {
       if (!stop.signal.aborted) this.#runtime.log.warn("failed to send NOTIFY", { zone: zone.origin, error });
     }
     // If `cancel` was replaced, a newer notification owns the state.
-    if (telling.cancel === cancel) telling.place = "idle";
+    if (notification.cancel === cancel) notification.state = "idle";
   }
 }

@@ -6,7 +6,7 @@ import { soaFromRecord } from "./soa-record.ts";
 import {
   exchangeTransfer,
   type Primary,
-  type TransferAsked,
+  type TransferOptions,
   type TransferOutcome,
 } from "./transfer-exchange.ts";
 import type { TakeRecord } from "./transfer-reader.ts";
@@ -78,7 +78,7 @@ export class ZoneTransferClient {
   readonly counters: ZoneTransferCounters = { whole: 0, incremental: 0, current: 0, failed: 0 };
   readonly #runtime: Runtime;
   readonly #from: string | undefined;
-  readonly #limits: TransferAsked["limits"];
+  readonly #limits: TransferOptions["limits"];
 
   constructor(runtime: Runtime, options: ZoneTransferClientOptions = {}) {
     this.#runtime = runtime;
@@ -153,21 +153,21 @@ export class ZoneTransferClient {
     readonly signal: AbortSignal | undefined;
     readonly startWhole?: (() => TakeRecord) | undefined;
   }): Promise<TransferOutcome> {
-    const asked = { ...options, from: this.#from, limits: this.#limits };
-    const outcome = await this.#exchange(asked);
-    if (options.haveSerial === undefined || !isWorthWhole(outcome)) return outcome;
-    return this.#exchange({ ...asked, haveSerial: undefined });
+    const transfer = { ...options, from: this.#from, limits: this.#limits };
+    const outcome = await this.#exchange(transfer);
+    if (options.haveSerial === undefined || !shouldFallBackToAxfr(outcome)) return outcome;
+    return this.#exchange({ ...transfer, haveSerial: undefined });
   }
 
-  async #exchange(asked: TransferAsked): Promise<TransferOutcome> {
-    const outcome = await exchangeTransfer(this.#runtime, asked);
+  async #exchange(transfer: TransferOptions): Promise<TransferOutcome> {
+    const outcome = await exchangeTransfer(this.#runtime, transfer);
     this.counters[counterOf(outcome)]++;
     return outcome;
   }
 }
 
 /** Whether an IXFR failed in a way that an AXFR from the same server may not. */
-function isWorthWhole(outcome: TransferOutcome): boolean {
+function shouldFallBackToAxfr(outcome: TransferOutcome): boolean {
   if (outcome.kind === "refused") return outcome.rcode !== "REFUSED" && outcome.rcode !== "NOTAUTH";
   return outcome.kind === "broken";
 }

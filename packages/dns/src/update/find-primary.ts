@@ -24,7 +24,7 @@ export async function findPrimary(
   },
 ): Promise<PrimaryResult> {
   const { zone, servers, port, deadlineMs, signal } = options;
-  const ask = async (name: string, type: string): Promise<readonly ResourceRecord[] | string> => {
+  const resolve = async (name: string, type: string): Promise<readonly ResourceRecord[] | string> => {
     const verdict = await client.query({
       name,
       type,
@@ -37,12 +37,12 @@ export async function findPrimary(
     if (verdict.state === "refused") return `failed to resolve ${name} ${type}: ${verdict.rcode}`;
     return verdict.records.filter((record) => record.type === type);
   };
-  const soas = await ask(zone, "SOA");
+  const soas = await resolve(zone, "SOA");
   if (typeof soas === "string") return { reason: soas };
   const soa = soas.find((record) => foldNameText(record.name) === foldNameText(zone));
   if (soa === undefined) return { reason: `no SOA record found for ${zone}; check that it is a zone apex` };
   const mname = soa.data.split(" ")[0]!;
-  const answers = await Promise.all([ask(mname, "A"), ask(mname, "AAAA")]);
+  const answers = await Promise.all([resolve(mname, "A"), resolve(mname, "AAAA")]);
   const addresses = answers.flatMap((answer) => (typeof answer === "string" ? [] : answer));
   if (addresses.length > 0) return { servers: addresses.map(({ data }) => ({ address: data, port })) };
   const reason = answers.find((answer) => typeof answer === "string");

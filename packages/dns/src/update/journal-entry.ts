@@ -1,7 +1,7 @@
 import type { RecordSet } from "../zone/record-set.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
 import { composeJournalRecord } from "./journal-record.ts";
-import type { KnownOutcome } from "./seen-updates.ts";
+import type { UpdateOutcome } from "./seen-updates.ts";
 
 /** The first record of a journal. It identifies the zone version that the entries apply to. */
 export interface JournalHead {
@@ -19,12 +19,12 @@ export interface ChangeEntry {
   readonly nameServers?: readonly string[];
   readonly nameServerTtl?: number;
   /** The outcome of the signed update that caused the change, for replay detection. */
-  readonly seen?: readonly KnownOutcome[];
+  readonly seen?: readonly UpdateOutcome[];
 }
 
 /** The outcomes of signed updates that changed nothing, so that replaying them changes nothing either. */
 export interface SeenEntry {
-  readonly seen: readonly KnownOutcome[];
+  readonly seen: readonly UpdateOutcome[];
 }
 
 export type JournalEntry = ChangeEntry | SeenEntry;

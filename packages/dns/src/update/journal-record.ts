@@ -3,13 +3,13 @@ import { OctetReader, OctetWriter } from "../message/octets.ts";
 
 /** `MUJ1` in ASCII. It starts every record, so that intact records can be found after corruption. */
 const mark = Uint8Array.of(0x4d, 0x55, 0x4a, 0x31);
-const checksumOctets = 8;
+const checksumBytes = 8;
 /** Mark, length, checksum. */
-const headOctets = mark.length + 4 + checksumOctets;
+const headerBytes = mark.length + 4 + checksumBytes;
 
 /** Frames a payload with the mark, its length and its checksum. */
 export function composeJournalRecord(payload: Uint8Array): Uint8Array {
-  const writer = new OctetWriter(headOctets + payload.length);
+  const writer = new OctetWriter(headerBytes + payload.length);
   writer.octets(mark);
   writer.uint32(payload.length);
   writer.octets(checksumOf(payload));
@@ -19,11 +19,11 @@ export function composeJournalRecord(payload: Uint8Array): Uint8Array {
 
 /** Reads a journal's records in order, stopping at the first incomplete or corrupt one. */
 export class JournalRecords {
-  readonly #octets: Uint8Array;
+  readonly #bytes: Uint8Array;
   #wholeOctets = 0;
 
-  constructor(octets: Uint8Array) {
-    this.#octets = octets;
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
   }
 
   /** Total size of the records read so far, which is the offset of the next one. */
@@ -33,8 +33,8 @@ export class JournalRecords {
 
   /** Returns the next payload, or `undefined` if no intact record follows. */
   next(): Uint8Array | undefined {
-    const payload = readRecordAt(this.#octets, this.#wholeOctets);
-    if (payload !== undefined) this.#wholeOctets += headOctets + payload.length;
+    const payload = readRecordAt(this.#bytes, this.#wholeOctets);
+    if (payload !== undefined) this.#wholeOctets += headerBytes + payload.length;
     return payload;
   }
 
@@ -42,10 +42,10 @@ export class JournalRecords {
    * Whether an intact record follows an invalid one. A crash can only tear the end of the file, so this indicates
    * corruption. Valid after `next` has returned `undefined`.
    */
-  get isDamaged(): boolean {
-    const octets = this.#octets;
-    for (let at = this.#wholeOctets + 1; at + headOctets <= octets.length; at++) {
-      if (octets[at] === mark[0] && readRecordAt(octets, at) !== undefined) return true;
+  get isCorrupt(): boolean {
+    const bytes = this.#bytes;
+    for (let at = this.#wholeOctets + 1; at + headerBytes <= bytes.length; at++) {
+      if (bytes[at] === mark[0] && readRecordAt(bytes, at) !== undefined) return true;
     }
     return false;
   }
@@ -55,26 +55,26 @@ export class JournalRecords {
    * `undefined`.
    */
   get tornOctets(): number {
-    const torn = this.#octets.subarray(this.#wholeOctets);
-    return torn.some((octet) => octet !== 0) ? torn.length : 0;
+    const torn = this.#bytes.subarray(this.#wholeOctets);
+    return torn.some((byte) => byte !== 0) ? torn.length : 0;
   }
 }
 
-function readRecordAt(octets: Uint8Array, at: number): Uint8Array | undefined {
-  if (at + headOctets > octets.length) return undefined;
-  const reader = new OctetReader(octets, at);
+function readRecordAt(bytes: Uint8Array, at: number): Uint8Array | undefined {
+  if (at + headerBytes > bytes.length) return undefined;
+  const reader = new OctetReader(bytes, at);
   if (!equal(reader.take(mark.length), mark)) return undefined;
   const length = reader.uint32();
-  const checksum = reader.take(checksumOctets);
+  const checksum = reader.take(checksumBytes);
   if (length > reader.remaining) return undefined;
   const payload = reader.take(length);
   return equal(checksum, checksumOf(payload)) ? payload : undefined;
 }
 
 function checksumOf(payload: Uint8Array): Uint8Array {
-  return new Uint8Array(createHash("sha256").update(payload).digest()).subarray(0, checksumOctets);
+  return new Uint8Array(createHash("sha256").update(payload).digest()).subarray(0, checksumBytes);
 }
 
 function equal(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && left.every((octet, index) => octet === right[index]);
+  return left.length === right.length && left.every((byte, index) => byte === right[index]);
 }

@@ -23,14 +23,14 @@ const change = (index: number): JournalEntry => {
 function busy(
   sim: Simulation,
   runtime: Runtime,
-): { readonly runtime: Runtime; readonly lines: LogFields[]; readonly turns: () => number } {
+): { readonly runtime: Runtime; readonly lines: LogFields[]; readonly yields: () => number } {
   const lines: LogFields[] = [];
   let aheadMs = 0;
-  let turns = 0;
+  let yields = 0;
   const { clock, log } = runtime;
   return {
     lines,
-    turns: () => turns,
+    yields: () => yields,
     runtime: {
       ...runtime,
       log: { ...log, info: (_message, fields = {}) => lines.push(fields) },
@@ -38,7 +38,7 @@ function busy(
         now: () => clock.now(),
         after: (ms, callback) => clock.after(ms, callback),
         monotonicMs: () => sim.nowMs + (aheadMs += 3),
-        sleep: (ms, signal) => (turns++, clock.sleep(ms, signal)),
+        sleep: (ms, signal) => (yields++, clock.sleep(ms, signal)),
       },
     },
   };
@@ -56,31 +56,31 @@ test("replaying a large journal yields, logs progress, and applies the last entr
   const sim = new Simulation({ seed: 1 });
   const { runtime } = sim.node({ name: "a", addresses: ["10.0.0.1"] });
   await sim.complete(written(runtime.disk, head, ...many));
-  const world = busy(sim, runtime);
+  const fixture = busy(sim, runtime);
   const zone = file();
-  const { owners } = await sim.complete(replayJournal(world.runtime, { path, zone }));
+  const { owners } = await sim.complete(replayJournal(fixture.runtime, { path, zone }));
   assert.equal(owners.size, 1_000);
   assert.equal(zone.serial, 5_001);
   for (const index of [4_000, 4_321, 4_999])
     assert.deepEqual(zone.recordSetsOf(`n${index % 1_000}.u.test`)[0]?.data, [`192.0.2.${index % 250}`]);
-  assert.ok(world.turns() > 1_000, `${world.turns()} turns`);
-  assert.ok(world.lines.length >= 2, "progress is logged");
-  assert.deepEqual(Object.keys(world.lines[0]!), ["path", "zone", "octetsRead", "ofOctets"]);
+  assert.ok(fixture.yields() > 1_000, `${fixture.yields()} turns`);
+  assert.ok(fixture.lines.length >= 2, "progress is logged");
+  assert.deepEqual(Object.keys(fixture.lines[0]!), ["path", "zone", "octetsRead", "ofOctets"]);
 });
 
 test("an aborted replay stops and writes nothing", async () => {
   const sim = new Simulation({ seed: 1 });
   const { runtime } = sim.node({ name: "a", addresses: ["10.0.0.1"] });
   const content = await sim.complete(written(runtime.disk, head, ...many));
-  const world = busy(sim, runtime);
+  const fixture = busy(sim, runtime);
   const stop = new AbortController();
   runtime.clock.after(5, () => stop.abort(new Error("told to stop")));
   const updates = await sim.complete(
-    UpdateServer.open(world.runtime, { authority: { zone: () => undefined }, zones: [] }),
+    UpdateServer.open(fixture.runtime, { authority: { zone: () => undefined }, zones: [] }),
   );
   const added = updates.add({ zone: file(), journal: path, rules: [] }, stop.signal);
   await assert.rejects(sim.complete(added), /told to stop/);
-  assert.ok(world.turns() < 1_000, `${world.turns()} turns`);
+  assert.ok(fixture.yields() < 1_000, `${fixture.yields()} turns`);
   assert.deepEqual(await sim.complete(runtime.disk.read(path)), content);
 });
 

@@ -5,10 +5,10 @@ import { WorkSlices } from "../zone/work-slices.ts";
 import type { Zone, ZoneStep } from "../zone/zone.ts";
 import { decodeEntry, type JournalEntry, type JournalHead } from "./journal-entry.ts";
 import { JournalRecords } from "./journal-record.ts";
-import type { KnownOutcome } from "./seen-updates.ts";
+import type { UpdateOutcome } from "./seen-updates.ts";
 
 /** The journal to replay and the zone to apply it to. */
-export interface JournalReading {
+export interface ReplayOptions {
   readonly path: string;
   /** The zone, freshly loaded from its file and not yet served. */
   readonly zone: Zone;
@@ -25,11 +25,11 @@ export interface JournalContent {
   /** The owners that the journal changes. A journal without changes is valid for any version of the zone file. */
   readonly owners: ReadonlySet<string>;
   readonly hasChanges: boolean;
-  readonly seen: readonly KnownOutcome[];
+  readonly seen: readonly UpdateOutcome[];
 }
 
 /** Owners applied per batch. A batch takes less than one work slice. */
-const ownersPerStep = 50;
+const ownersPerBatch = 50;
 /** Interval between progress logs. */
 const progressMs = 1_000;
 
@@ -41,35 +41,35 @@ const progressMs = 1_000;
  */
 export async function replayJournal(
   { disk, clock, log }: { readonly disk: Disk; readonly clock: Clock; readonly log: Logger },
-  { path, zone, signal }: JournalReading,
+  { path, zone, signal }: ReplayOptions,
 ): Promise<JournalContent> {
-  const octets = (await disk.read(path)) ?? new Uint8Array();
+  const bytes = (await disk.read(path)) ?? new Uint8Array();
   const slices = new WorkSlices(clock);
-  let toldMs = clock.monotonicMs();
-  const turn = async (progress: () => Readonly<Record<string, number>>): Promise<void> => {
+  let loggedMs = clock.monotonicMs();
+  const yieldAndLog = async (progress: () => Readonly<Record<string, number>>): Promise<void> => {
     const pause = slices.pause();
     if (pause === undefined) return;
     await pause;
     signal?.throwIfAborted();
-    if (clock.monotonicMs() - toldMs < progressMs) return;
-    toldMs = clock.monotonicMs();
+    if (clock.monotonicMs() - loggedMs < progressMs) return;
+    loggedMs = clock.monotonicMs();
     log.info("replaying the update journal", { path, zone: zone.origin, ...progress() });
   };
 
   signal?.throwIfAborted();
-  const records = new JournalRecords(octets);
+  const records = new JournalRecords(bytes);
   const changes = new Changes({ path, zone });
   for (let at = 0; ; at = records.wholeOctets) {
     const payload = records.next();
     if (payload === undefined) break;
     changes.take(payload, at);
-    await turn(() => ({ octetsRead: records.wholeOctets, ofOctets: octets.length }));
+    await yieldAndLog(() => ({ octetsRead: records.wholeOctets, ofOctets: bytes.length }));
   }
   const { wholeOctets, tornOctets } = records;
-  if (tornOctets > 0 && records.isDamaged) {
+  if (tornOctets > 0 && records.isCorrupt) {
     throw new DnsError(
       "BadJournal",
-      `journal ${path} of zone ${zone.origin} is corrupt at byte ${wholeOctets} of ${octets.length}; restore it from a backup, or truncate it there and lose the later updates`,
+      `journal ${path} of zone ${zone.origin} is corrupt at byte ${wholeOctets} of ${bytes.length}; restore it from a backup, or truncate it there and lose the later updates`,
     );
   }
   const { owners, seen, hasChanges } = changes;
@@ -78,7 +78,7 @@ export async function replayJournal(
     let made = 0;
     for (const step of changes.steps()) {
       made += step;
-      await turn(() => ({ ownersMade: made, ofOwners: owners.size }));
+      await yieldAndLog(() => ({ ownersMade: made, ofOwners: owners.size }));
     }
   }
   return { wholeOctets, tornOctets, owners: new Set(owners.keys()), hasChanges, seen };
@@ -87,7 +87,7 @@ export async function replayJournal(
 /** Collects the final RRsets of each owner from the journal entries, then applies them to the zone. */
 class Changes {
   readonly owners = new Map<string, readonly RecordSet[]>();
-  readonly seen: KnownOutcome[] = [];
+  readonly seen: UpdateOutcome[] = [];
   hasChanges = false;
   readonly #path: string;
   readonly #zone: Zone;
@@ -142,8 +142,8 @@ class Changes {
     const zone = this.#zone;
     const owners = [...this.owners];
     try {
-      for (let at = 0; at < owners.length; at += ownersPerStep) {
-        const some = owners.slice(at, at + ownersPerStep);
+      for (let at = 0; at < owners.length; at += ownersPerBatch) {
+        const some = owners.slice(at, at + ownersPerBatch);
         zone.load(new Map(some), zone.serial);
         yield some.length;
       }

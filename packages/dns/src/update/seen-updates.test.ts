@@ -10,7 +10,7 @@ import { parseTsigKey } from "../tsig/tsig-key.ts";
 import { TsigKeyring } from "../tsig/tsig-keyring.ts";
 import type { Zone } from "../zone/zone.ts";
 import { composeUpdate, type UpdateChange } from "./compose-update.ts";
-import { SeenUpdates } from "./seen-updates.ts";
+import { ReplayCache } from "./seen-updates.ts";
 import { UpdateServer } from "./update-server.ts";
 
 const key = parseTsigKey({ name: "k", algorithm: "hmac-sha256", secret: "c2VjcmV0LXNlY3JldC1zZWNyZXQ=" });
@@ -164,7 +164,7 @@ const signature = (
 });
 
 test("exceptions and SERVFAIL are not cached", async () => {
-  const seen = new SeenUpdates(clockAt(100));
+  const seen = new ReplayCache(clockAt(100));
   let made = 0;
   const make = async (): Promise<number> => {
     if (made++ === 0) throw new Error("the client has left");
@@ -176,7 +176,7 @@ test("exceptions and SERVFAIL are not cached", async () => {
 });
 
 test("the replay cache evicts its oldest entries at the size limit", async () => {
-  const seen = new SeenUpdates(clockAt(100));
+  const seen = new ReplayCache(clockAt(100));
   let made = 0;
   const make = async (): Promise<number> => (made++, 0);
   for (let number = 0; number < 20_000; number++) await seen.once(signature(number, 400), make);

@@ -3,7 +3,7 @@ import type { RequestSignature } from "../server/dns-request.ts";
 import { octetsKey } from "../zone/wire-set.ts";
 
 /** The outcome of a signed update: its MAC in base64, the expiry of its signature, and the response code. */
-export type KnownOutcome = readonly [mac: string, validUntilSeconds: number, rcode: number];
+export type UpdateOutcome = readonly [mac: string, validUntilSeconds: number, rcode: number];
 
 interface Seen {
   readonly validUntilSeconds: number;
@@ -19,13 +19,13 @@ const servFail = 2;
  * A replay cache for one zone. It remembers the response code of each signed update until the signature expires. A
  * duplicate gets the original response and changes nothing, whether it is a replay attack or a retransmission.
  */
-export class SeenUpdates {
+export class ReplayCache {
   readonly #clock: Clock;
   /** Keyed by MAC, oldest first. */
   readonly #seen = new Map<string, Seen>();
 
   /** @param known outcomes restored from the journal, oldest first */
-  constructor(clock: Clock, known: readonly KnownOutcome[] = []) {
+  constructor(clock: Clock, known: readonly UpdateOutcome[] = []) {
     this.#clock = clock;
     for (const [mac, validUntilSeconds, rcode] of known) {
       this.#makeRoom();
@@ -34,12 +34,12 @@ export class SeenUpdates {
   }
 
   /** Returns the cached response code for this signature, or calls `make`. SERVFAIL and exceptions are not cached. */
-  once(signature: RequestSignature, make: () => Promise<number>): Promise<number> {
+  once(signature: RequestSignature, apply: () => Promise<number>): Promise<number> {
     const key = macText(signature);
     const known = this.#seen.get(key);
     if (known !== undefined) return known.outcome;
     this.#makeRoom();
-    const outcome = make();
+    const outcome = apply();
     const seen: Seen = { validUntilSeconds: signature.validUntilSeconds, outcome, rcode: undefined };
     this.#seen.set(key, seen);
     const forget = (): void => void this.#seen.delete(key);
@@ -48,7 +48,7 @@ export class SeenUpdates {
   }
 
   /** Yields the unexpired outcomes, to be persisted across restarts. */
-  *known(): Generator<KnownOutcome> {
+  *known(): Generator<UpdateOutcome> {
     const nowSeconds = this.#clock.now() / 1000;
     for (const [mac, { validUntilSeconds, rcode }] of this.#seen)
       if (rcode !== undefined && validUntilSeconds >= nowSeconds) yield [mac, validUntilSeconds, rcode];
@@ -64,7 +64,7 @@ export class SeenUpdates {
   }
 }
 
-export function outcomeOf(signature: RequestSignature, rcode: number): KnownOutcome {
+export function outcomeOf(signature: RequestSignature, rcode: number): UpdateOutcome {
   return [macText(signature), signature.validUntilSeconds, rcode];
 }
 

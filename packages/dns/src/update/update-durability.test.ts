@@ -49,13 +49,13 @@ const add = (name: string, data: string): UpdateChange => ({
 });
 const contentOf = (zone: Zone): string => JSON.stringify([...zone.recordSets()]);
 
-function world(seed = 1): { readonly sim: Simulation; readonly node: ReturnType<Simulation["node"]> } {
+function setup(seed = 1): { readonly sim: Simulation; readonly node: ReturnType<Simulation["node"]> } {
   const sim = new Simulation({ seed });
   return { sim, node: sim.node({ name: "server", addresses: ["10.0.0.1"] }) };
 }
 
 test("a restart restores all updates, including SOA, NS and a wrapped serial", async () => {
-  const { sim, node } = world();
+  const { sim, node } = setup();
   const { zone, update } = await sim.complete(open(node.runtime));
   for (let index = 0; index < 10; index++) await sim.complete(update(add(`n${index}`, "192.0.2.1")));
   await sim.complete(update({ kind: "deleteName", name: "n3.u.test" }));
@@ -72,7 +72,7 @@ test("a restart restores all updates, including SOA, NS and a wrapped serial", a
 for (const kind of ["power", "process"] as const) {
   test(`no acknowledged update is lost in a ${kind} failure at any time`, async () => {
     for (let seed = 1; seed <= 60; seed++) {
-      const { sim, node } = world(seed);
+      const { sim, node } = setup(seed);
       const random = sim.random("crashes");
       node.disk.conditions = { latencyMs: { min: 1, max: 5 }, unsyncedSurvival: 0.5 };
       /** Updates that got NOERROR. `maybe` holds those that got no response. */
@@ -114,7 +114,7 @@ for (const kind of ["power", "process"] as const) {
 }
 
 test("an update that cannot be journaled is not applied, and later updates succeed", async () => {
-  const { sim, node } = world();
+  const { sim, node } = setup();
   const { zone, update } = await sim.complete(open(node.runtime));
   assert.equal(await sim.complete(update(add("a", "192.0.2.1"))), 0);
   node.disk.fail(new Error("the disk is full"));
@@ -129,7 +129,7 @@ test("an update that cannot be journaled is not applied, and later updates succe
 });
 
 test("a torn final record is truncated, and earlier corruption is reported without changing the file", async () => {
-  const { sim, node } = world();
+  const { sim, node } = setup();
   const { zone, update } = await sim.complete(open(node.runtime));
   const sizes: number[] = [];
   const contents: string[] = [];
@@ -165,7 +165,7 @@ test("a torn final record is truncated, and earlier corruption is reported witho
 });
 
 test("a journal for another serial or zone is rejected", async () => {
-  const { sim, node } = world();
+  const { sim, node } = setup();
   const { update } = await sim.complete(open(node.runtime));
   await sim.complete(update(add("a", "192.0.2.1")));
   const others = [
@@ -179,7 +179,7 @@ test("a journal for another serial or zone is rejected", async () => {
 });
 
 test("the zone's file may change while there are no updates", async () => {
-  const { sim, node } = world();
+  const { sim, node } = setup();
   await sim.complete(open(node.runtime));
   const { update, zone } = await sim.complete(open(node.restart(), fileText.replace("4294967290", "7")));
   assert.equal(await sim.complete(update(add("a", "192.0.2.1"))), 0);
@@ -188,7 +188,7 @@ test("the zone's file may change while there are no updates", async () => {
 });
 
 test("a journal is compacted without loss after it doubles in size", async () => {
-  const { sim, node } = world();
+  const { sim, node } = setup();
   const { zone, update, server } = await sim.complete(open(node.runtime));
   const text = `"${"x".repeat(250)}"`;
   const rounds = 60;
@@ -209,7 +209,7 @@ test("a journal is compacted without loss after it doubles in size", async () =>
 });
 
 test("concurrent updates are serialized", async () => {
-  const { sim, node } = world();
+  const { sim, node } = setup();
   const { zone, update } = await sim.complete(open(node.runtime));
   const rcodes = await sim.complete(
     Promise.all(Array.from({ length: 50 }, (_, index) => update(add("same", `192.0.2.${index}`)))),
@@ -220,7 +220,7 @@ test("concurrent updates are serialized", async () => {
 });
 
 test("rules can be replaced and zones removed and added while the server runs", async () => {
-  const { sim, node } = world();
+  const { sim, node } = setup();
   const { server, update, zone } = await sim.complete(open(node.runtime));
   assert.equal(await sim.complete(update(add("a", "192.0.2.1"))), 0);
   server.setRules(zone.origin, [{ key: "k", match: "exact", name: "b.u.test" }]);
@@ -248,7 +248,7 @@ test("rules can be replaced and zones removed and added while the server runs", 
 const keySet = (data: string): RecordSet => ({ name: "u.test", type: "DNSKEY", ttl: 60, data: [data] });
 
 test("the served serial matches the journal if a key change increments it during an update", async () => {
-  const { sim, node } = world();
+  const { sim, node } = setup();
   const { zone, update } = await sim.complete(open(node.runtime));
   node.disk.conditions = { latencyMs: { min: 5, max: 5 }, unsyncedSurvival: 0 };
   let steps = 0;
@@ -265,7 +265,7 @@ test("the served serial matches the journal if a key change increments it during
 
 test("DNSSEC key RRsets are never journaled, even after compaction", async () => {
   for (const isLarge of [false, true]) {
-    const { sim, node } = world();
+    const { sim, node } = setup();
     const { zone, update, server } = await sim.complete(open(node.runtime));
     zone.setApexExtra([keySet(`257 3 13 ${"A".repeat(88)}`)]);
     const rounds = isLarge ? 60 : 1;

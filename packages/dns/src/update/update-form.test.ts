@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { composeMessage, type MessageRecord } from "../message/message.ts";
-import { add, dataOf, openWorld, rcode } from "../testdata/update-world.ts";
+import { add, dataOf, openFixture, rcode } from "../testdata/update-world.ts";
 import { composeUpdate, type UpdatePrerequisite } from "./compose-update.ts";
 
 const prerequisites: readonly {
@@ -83,7 +83,7 @@ const prerequisites: readonly {
 ];
 for (const { name, prerequisite, rcode: expected } of prerequisites) {
   test(`prerequisite: ${name}`, async () => {
-    const { send, zone } = await openWorld();
+    const { send, zone } = await openFixture();
     const message = composeUpdate({
       zone: "u.test",
       prerequisites: [prerequisite],
@@ -164,7 +164,7 @@ const malformed: readonly {
 ];
 for (const { name, prerequisites: answers = [], updates = [], rcode: expected } of malformed) {
   test(`${name} rejects the whole update`, async () => {
-    const { send, zone } = await openWorld();
+    const { send, zone } = await openFixture();
     const good = raw({ name: "good.u.test", data: "192.0.2.9", ttl: 60 });
     const message = composeMessage({
       opcode: 5,
@@ -179,7 +179,7 @@ for (const { name, prerequisites: answers = [], updates = [], rcode: expected } 
 }
 
 test("the zone section must be one SOA entry for a zone that accepts updates", async () => {
-  const { send } = await openWorld();
+  const { send } = await openFixture();
   const asked = (name: string, type = "SOA", recordClass = 1): Uint8Array =>
     composeMessage({ opcode: 5, questions: [{ name, type, class: recordClass }] });
   assert.equal(await send(asked("u.test")), rcode.noError);

@@ -6,11 +6,11 @@ import type { WorkSlices } from "../zone/work-slices.ts";
 import type { Zone } from "../zone/zone.ts";
 import { encodeEntry, type ChangeEntry, type JournalEntry, type JournalHead } from "./journal-entry.ts";
 import { JournalRecords } from "./journal-record.ts";
-import { replayJournal, type JournalReading } from "./journal-replay.ts";
-import type { KnownOutcome } from "./seen-updates.ts";
+import { replayJournal, type ReplayOptions } from "./journal-replay.ts";
+import type { UpdateOutcome } from "./seen-updates.ts";
 import type { ZoneChange } from "./zone-draft.ts";
 
-const compactOctetsMin = 1024 * 1024;
+const compactBytesMin = 1024 * 1024;
 /** Owners per record of a compacted journal. Encoding one record takes about a millisecond. */
 const ownersPerRecord = 100;
 const durable = { durableAppends: true } as const;
@@ -18,7 +18,7 @@ const durable = { durableAppends: true } as const;
 /** An opened journal and the update outcomes restored from it. */
 export interface OpenedJournal {
   readonly journal: UpdateJournal;
-  readonly seen: readonly KnownOutcome[];
+  readonly seen: readonly UpdateOutcome[];
 }
 
 /**
@@ -35,7 +35,7 @@ export class UpdateJournal implements AsyncDisposable {
   readonly #touched: Set<string>;
   #log: DiskLog;
   /** Total size of the intact, durable records. */
-  #octets: number;
+  #bytes: number;
   #compactAt: number;
   #hasChanges: boolean;
   #broken = false;
@@ -53,10 +53,10 @@ export class UpdateJournal implements AsyncDisposable {
     this.#path = options.path;
     this.#head = options.head;
     this.#log = options.log;
-    this.#octets = options.octets;
+    this.#bytes = options.octets;
     this.#touched = new Set(options.touched);
     this.#hasChanges = options.hasChanges;
-    this.#compactAt = Math.max(compactOctetsMin, 2 * options.octets);
+    this.#compactAt = Math.max(compactBytesMin, 2 * options.octets);
   }
 
   /**
@@ -66,7 +66,7 @@ export class UpdateJournal implements AsyncDisposable {
    */
   static async open(
     runtime: { readonly disk: Disk; readonly clock: Clock; readonly log: Logger },
-    reading: JournalReading,
+    reading: ReplayOptions,
   ): Promise<OpenedJournal> {
     const { path, zone } = reading;
     const { disk } = runtime;
@@ -107,7 +107,7 @@ export class UpdateJournal implements AsyncDisposable {
    */
   async append(
     change: ZoneChange,
-    { serial, seen }: { readonly serial: number; readonly seen?: KnownOutcome | undefined },
+    { serial, seen }: { readonly serial: number; readonly seen?: UpdateOutcome | undefined },
   ): Promise<void> {
     const entry = { ...change.step, serial, owners: [...change.owners] };
     await this.#repair();
@@ -117,7 +117,7 @@ export class UpdateJournal implements AsyncDisposable {
   }
 
   /** Records the outcome of a signed update that changed nothing. Resolves when it is durable. */
-  async note(seen: KnownOutcome): Promise<void> {
+  async note(seen: UpdateOutcome): Promise<void> {
     await this.#repair();
     await this.#write({ seen: [seen] });
   }
@@ -128,9 +128,9 @@ export class UpdateJournal implements AsyncDisposable {
    */
   async compactIfLarge(
     zone: Zone,
-    { slices, seen }: { readonly slices: WorkSlices; readonly seen: Iterable<KnownOutcome> },
+    { slices, seen }: { readonly slices: WorkSlices; readonly seen: Iterable<UpdateOutcome> },
   ): Promise<void> {
-    if (this.#octets < this.#compactAt || this.#broken) return;
+    if (this.#bytes < this.#compactAt || this.#broken) return;
     const records = [encodeEntry(this.#head), encodeEntry({ seen: [...seen] })];
     for (const entry of this.#hasChanges ? compactedEntries(zone, [...this.#touched]) : []) {
       records.push(encodeEntry(entry));
@@ -145,11 +145,11 @@ export class UpdateJournal implements AsyncDisposable {
       await this.#disk.replace(this.#path, content);
     } catch (error) {
       // The replacement is atomic, so either the old or the new file is intact.
-      this.#octets = wholeOctetsOf((await this.#disk.read(this.#path)) ?? new Uint8Array());
+      this.#bytes = intactBytesOf((await this.#disk.read(this.#path)) ?? new Uint8Array());
       throw error;
     }
-    this.#octets = content.length;
-    this.#compactAt = Math.max(compactOctetsMin, 2 * content.length);
+    this.#bytes = content.length;
+    this.#compactAt = Math.max(compactBytesMin, 2 * content.length);
     await this.#repair();
   }
 
@@ -165,7 +165,7 @@ export class UpdateJournal implements AsyncDisposable {
       this.#broken = true;
       throw error;
     }
-    this.#octets += octets.length;
+    this.#bytes += octets.length;
   }
 
   /** After a failed write the end of the file is undefined. Reopens it and truncates it to the last intact record. */
@@ -173,12 +173,12 @@ export class UpdateJournal implements AsyncDisposable {
     if (!this.#broken) return;
     await this.#log.close().catch(() => {});
     this.#log = await this.#disk.openLog(this.#path, durable);
-    await this.#log.truncate(this.#octets);
+    await this.#log.truncate(this.#bytes);
     this.#broken = false;
   }
 }
 
-function wholeOctetsOf(octets: Uint8Array): number {
+function intactBytesOf(octets: Uint8Array): number {
   const records = new JournalRecords(octets);
   while (records.next() !== undefined);
   return records.wholeOctets;

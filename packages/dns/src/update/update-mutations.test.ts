@@ -75,7 +75,7 @@ test(`${packets} mutated updates (seed ${seed}) each get one response and leave 
   for (let index = 0; index < packets; index++) {
     const message = mutate(updates, integer);
     if (message.length < 12) continue;
-    const told = `packet ${index}: ${Buffer.from(message).toString("hex")}`;
+    const label = `packet ${index}: ${Buffer.from(message).toString("hex")}`;
     const { serial } = zone;
     const answers: Uint8Array[] = [];
     await sim.complete(
@@ -84,12 +84,12 @@ test(`${packets} mutated updates (seed ${seed}) each get one response and leave 
         for await (const answer of server.handle(request)) answers.push(answer);
       })(),
     );
-    assert.equal(answers.length, 1, told);
+    assert.equal(answers.length, 1, label);
     const { response, rcode } = parseMessage(answers[0]!);
-    assert.ok(response, told);
+    assert.ok(response, label);
     rcodes.add(rcode);
-    assert.ok(zone.nameServers.length > 0, told);
-    assert.ok(zone.serial === serial || rcode === 0, told);
+    assert.ok(zone.nameServers.length > 0, label);
+    assert.ok(zone.serial === serial || rcode === 0, label);
   }
   for (const rcode of [0, 1, 3, 7, 8, 10]) assert.ok(rcodes.has(rcode), `no packet had rcode ${rcode}`);
   const again = await sim.complete(open(node.restart()));

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { add, openWorld, rcode } from "../testdata/update-world.ts";
+import { add, openFixture, rcode } from "../testdata/update-world.ts";
 import { composeUpdate, type UpdateChange } from "./compose-update.ts";
 import type { UpdateRule } from "./update-policy.ts";
 
@@ -86,7 +86,7 @@ const rules: readonly {
 for (const { name, rule, change, allowed } of rules) {
   test(`policy: ${name}`, async () => {
     const key = rule.match === "self" ? "k.u.test" : "k";
-    const { send, zone } = await openWorld({ rules: [{ key, ...rule }] });
+    const { send, zone } = await openFixture({ rules: [{ key, ...rule }] });
     const message = composeUpdate({ zone: "u.test", prerequisites: [], changes: [change] });
     assert.equal(await send(message, key), allowed ? rcode.noError : rcode.refused);
     assert.equal(zone.serial, allowed ? 101 : 100);
@@ -94,7 +94,7 @@ for (const { name, rule, change, allowed } of rules) {
 }
 
 test("a key without a rule is refused before its prerequisites are checked", async () => {
-  const { send } = await openWorld();
+  const { send } = await openFixture();
   const message = composeUpdate({
     zone: "u.test",
     prerequisites: [{ kind: "nameInUse", name: "nope.u.test" }],
@@ -104,5 +104,5 @@ test("a key without a rule is refused before its prerequisites are checked", asy
 });
 
 test("an exact rule without a name is rejected", async () => {
-  await assert.rejects(openWorld({ rules: [{ key: "k", match: "exact" }] }), { code: "BadName" });
+  await assert.rejects(openFixture({ rules: [{ key: "k", match: "exact" }] }), { code: "BadName" });
 });

@@ -49,7 +49,7 @@ export class UpdatePolicy {
       // Deleting the apex leaves its SOA and NS records, so they need no permission.
       const kept = draft.isApex(owner) ? [typeSoa, typeNs] : [];
       const types = draft.types(owner).filter((present) => !kept.includes(present));
-      if (types.length === 0) return this.#rules.some((rule) => rule.key === key && isAbout(rule, owner));
+      if (types.length === 0) return this.#rules.some((rule) => rule.key === key && matchesName(rule, owner));
       return types.every((present) => this.#allowsOne(key, owner, present));
     });
   }
@@ -58,7 +58,7 @@ export class UpdatePolicy {
     return this.#rules.some(
       (rule) =>
         rule.key === key &&
-        isAbout(rule, owner) &&
+        matchesName(rule, owner) &&
         (rule.types === undefined
           ? !exceptByDefault.has(type)
           : rule.types.has(typeAny) || rule.types.has(type)),
@@ -66,7 +66,7 @@ export class UpdatePolicy {
   }
 }
 
-function isAbout({ name, below }: ParsedRule, owner: Name): boolean {
+function matchesName({ name, below }: ParsedRule, owner: Name): boolean {
   return below ? isAtOrBelow(owner, name) : equalNames(owner, name);
 }
 

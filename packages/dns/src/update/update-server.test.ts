@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { add, dataOf, openWorld, rcode } from "../testdata/update-world.ts";
+import { add, dataOf, openFixture, rcode } from "../testdata/update-world.ts";
 import type { UpdateChange } from "./compose-update.ts";
 
 interface ChangeCase {
@@ -225,7 +225,7 @@ const changes: readonly ChangeCase[] = [
 ];
 for (const { name, changes: made, owner, type, data, steps = 1 } of changes) {
   test(`update: ${name}`, async () => {
-    const { update, zone, server } = await openWorld();
+    const { update, zone, server } = await openFixture();
     assert.equal(await update(...made), rcode.noError);
     assert.deepEqual(dataOf(zone, owner, type), data);
     assert.equal(zone.serial, 100 + steps);
@@ -234,13 +234,13 @@ for (const { name, changes: made, owner, type, data, steps = 1 } of changes) {
 }
 
 test("adding a record with another TTL changes the TTL of the whole RRset", async () => {
-  const { update, zone } = await openWorld();
+  const { update, zone } = await openFixture();
   await update({ kind: "add", name: "www.u.test", type: "A", ttl: 5, data: "192.0.2.1" });
   assert.equal(zone.recordSetsOf("www.u.test").find((set) => set.type === "A")?.ttl, 5);
 });
 
 test("an update that would make the zone invalid is refused entirely", async () => {
-  const { update, zone } = await openWorld();
+  const { update, zone } = await openFixture();
   assert.equal(
     await update(add("x.u.test", "A", "192.0.2.7"), add("*.cloud2.u.test", "NS", "ns.example.")),
     rcode.refused,
@@ -249,7 +249,7 @@ test("an update that would make the zone invalid is refused entirely", async () 
 });
 
 test("deleting a record from a weighted RRset changes its policy to rotate", async () => {
-  const { update, zone } = await openWorld();
+  const { update, zone } = await openFixture();
   const groups = [
     { weight: 1, data: ["192.0.2.1"] },
     { weight: 3, data: ["192.0.2.2"] },

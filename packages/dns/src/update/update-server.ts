@@ -10,8 +10,8 @@ import type { PreparedChanges, Zone } from "../zone/zone.ts";
 import { applyUpdates } from "./apply-updates.ts";
 import { checkPrerequisites } from "./prerequisites.ts";
 import { prescan } from "./prescan.ts";
-import { replayJournal, type JournalReading } from "./journal-replay.ts";
-import { outcomeOf, SeenUpdates } from "./seen-updates.ts";
+import { replayJournal, type ReplayOptions } from "./journal-replay.ts";
+import { outcomeOf, ReplayCache } from "./seen-updates.ts";
 import { UpdateJournal } from "./update-journal.ts";
 import { readUpdate, type UpdateMessage } from "./update-message.ts";
 import { UpdatePolicy, type UpdateRule } from "./update-policy.ts";
@@ -46,7 +46,7 @@ export interface UpdateCounters {
 interface Target {
   readonly zone: Zone;
   readonly journal: UpdateJournal;
-  readonly seen: SeenUpdates;
+  readonly seen: ReplayCache;
   policy: UpdatePolicy;
   /** The tail of the queue that serializes this zone's updates. */
   last: Promise<unknown>;
@@ -124,7 +124,7 @@ export class UpdateServer implements AsyncDisposable {
       );
     const policy = new UpdatePolicy(zone.origin, rules);
     const { journal, seen: known } = await UpdateJournal.open(this.#runtime, { path, zone, signal });
-    const seen = new SeenUpdates(this.#runtime.clock, known);
+    const seen = new ReplayCache(this.#runtime.clock, known);
     this.#targets.set(zone.origin, { zone, journal, seen, policy, last: Promise.resolve(), waiting: 0 });
   }
 
@@ -137,7 +137,7 @@ export class UpdateServer implements AsyncDisposable {
    */
   static async checkJournal(
     runtime: Pick<Runtime, "disk" | "clock" | "log">,
-    reading: JournalReading,
+    reading: ReplayOptions,
   ): Promise<{ readonly wholeOctets: number; readonly tornOctets: number }> {
     return replayJournal(runtime, reading);
   }
@@ -210,7 +210,7 @@ export class UpdateServer implements AsyncDisposable {
       target.waiting++;
       try {
         await target.last;
-        return await this.#make(target, signed);
+        return await this.#apply(target, signed);
       } finally {
         target.waiting--;
       }
@@ -227,7 +227,7 @@ export class UpdateServer implements AsyncDisposable {
     return outcome;
   }
 
-  async #make(target: Target, signed: SignedUpdate): Promise<number> {
+  async #apply(target: Target, signed: SignedUpdate): Promise<number> {
     const { zone, journal } = target;
     const { signature, signal } = signed;
     signal.throwIfAborted();
@@ -235,8 +235,8 @@ export class UpdateServer implements AsyncDisposable {
     const change = this.#draft(target, signed);
     if (typeof change === "number") {
       // Journal outcomes that depend on the zone's state, because a later replay of the update could succeed.
-      const isOfNow = change !== rcode.formErr && change !== rcode.notZone;
-      if (signature !== undefined && isOfNow) await journal.note(outcomeOf(signature, change));
+      const dependsOnZoneState = change !== rcode.formErr && change !== rcode.notZone;
+      if (signature !== undefined && dependsOnZoneState) await journal.note(outcomeOf(signature, change));
       return change;
     }
     const seen = signature && outcomeOf(signature, rcode.noError);

@@ -29,7 +29,7 @@ type Script = (seen: {
   readonly before: number;
 }) => readonly Uint8Array[];
 
-interface World {
+interface Fixture {
   readonly sim: Simulation;
   readonly node: SimNode;
   /** Starts a scripted server. Returns a live list of the transports of its requests. */
@@ -37,7 +37,7 @@ interface World {
   readonly update: (options?: Partial<UpdateZoneOptions>) => Promise<UpdateVerdict>;
 }
 
-function world(): World {
+function setup(): Fixture {
   const sim = new Simulation({ seed: 1 });
   const node = sim.node({ name: "client", addresses: ["10.0.0.1"] });
   const client = new DnsClient(node.runtime);
@@ -113,17 +113,17 @@ function sign(verdict: RequestVerdict, reply: Uint8Array): Uint8Array {
 const good: Script = ({ verdict, reply }) => [sign(verdict, reply())];
 
 test("a signed NOERROR is applied", async () => {
-  const { scripted, update } = world();
+  const { scripted, update } = setup();
   const seen = await scripted(2, good);
   assert.deepEqual(await update(), { state: "applied", server: at(2) });
   assert.deepEqual(seen, ["udp"]);
 });
 
 test("responses that are unsigned or have the wrong MAC, ID or question are ignored", async () => {
-  const { scripted, update } = world();
-  const stranger: TsigKey = { ...key, secret: new Uint8Array(32) };
+  const { scripted, update } = setup();
+  const wrongKey: TsigKey = { ...key, secret: new Uint8Array(32) };
   await scripted(2, ({ parsed, verifyBy, reply }) => {
-    const forged = verifyBy(stranger);
+    const forged = verifyBy(wrongKey);
     assert.ok(forged.kind === "failed");
     // Each reply to the same request needs a signer of its own.
     return [
@@ -140,7 +140,7 @@ test("responses that are unsigned or have the wrong MAC, ID or question are igno
   assert.equal(verdict.state, "applied", JSON.stringify(verdict));
 });
 
-const lies: readonly {
+const unverifiable: readonly {
   readonly name: string;
   readonly script: Script;
   readonly reason: RegExp;
@@ -168,9 +168,9 @@ const lies: readonly {
     error: "BADKEY",
   },
 ];
-for (const { name, script, reason, error } of lies) {
+for (const { name, script, reason, error } of unverifiable) {
   test(`${name} is reported as unproved after trying UDP and TCP`, async () => {
-    const { scripted, update } = world();
+    const { scripted, update } = setup();
     const seen = await scripted(2, script);
     const verdict = await update();
     assert.ok(verdict.state === "unproved", JSON.stringify(verdict));
@@ -181,7 +181,7 @@ for (const { name, script, reason, error } of lies) {
 }
 
 test("an unanswered update is retried over UDP, then TCP, and is unreachable at the deadline", async () => {
-  const { sim, scripted, update } = world();
+  const { sim, scripted, update } = setup();
   const seen = await scripted(2, () => []);
   assert.deepEqual(await update(), { state: "unreachable", reason: "update timed out" });
   assert.deepEqual(seen, ["udp", "udp", "tcp"]);
@@ -189,7 +189,7 @@ test("an unanswered update is retried over UDP, then TCP, and is unreachable at 
 });
 
 test("a prerequisite failure after a retransmission is marked as repeated", async () => {
-  const { scripted, update } = world();
+  const { scripted, update } = setup();
   await scripted(2, ({ verdict, reply, before }) =>
     before === 0 ? [] : [sign(verdict, reply({ rcode: 7 }))],
   );
@@ -203,7 +203,7 @@ test("a prerequisite failure after a retransmission is marked as repeated", asyn
 });
 
 test("a truncated response is retried over TCP", async () => {
-  const { scripted, update } = world();
+  const { scripted, update } = setup();
   const seen = await scripted(2, ({ verdict, reply, transport }) => [
     sign(verdict, reply({ truncated: transport === "udp" })),
   ]);
@@ -218,7 +218,7 @@ for (const [rcode, name] of [
   [10, "NOTZONE"],
 ] as const) {
   test(`${name} is reported as refused, and the next primary is tried`, async () => {
-    const { scripted, update } = world();
+    const { scripted, update } = setup();
     await scripted(2, ({ verdict, reply }) => [sign(verdict, reply({ rcode }))]);
     assert.deepEqual(await update(), { state: "refused", rcode: name, server: at(2) });
     await scripted(3, good);
@@ -230,7 +230,7 @@ for (const [rcode, name] of [
 }
 
 test("an unresponsive primary leaves time for the next", async () => {
-  const { scripted, update } = world();
+  const { scripted, update } = setup();
   await scripted(3, good);
   assert.deepEqual(await update({ primary: { servers: [at(9), at(3)] } }), {
     state: "applied",
@@ -239,7 +239,7 @@ test("an unresponsive primary leaves time for the next", async () => {
 });
 
 test("a signed BADTIME is retried once, and the clock offset is remembered", async () => {
-  const { node, scripted, update } = world();
+  const { node, scripted, update } = setup();
   node.skewMs = -3_600_000;
   const verdicts: string[] = [];
   const seen = await scripted(2, ({ verdict, reply }) => {
@@ -253,7 +253,7 @@ test("a signed BADTIME is retried once, and the clock offset is remembered", asy
 });
 
 test("repeated BADTIME errors end the update", async () => {
-  const { scripted, update } = world();
+  const { scripted, update } = setup();
   const seen = await scripted(2, ({ verdict, reply }) => {
     assert.ok(verdict.kind === "verified" || verdict.kind === "failed");
     return [
@@ -268,7 +268,7 @@ test("repeated BADTIME errors end the update", async () => {
 });
 
 test("the primary is found from the SOA record, and nothing is sent if there is none", async () => {
-  const { scripted, update } = world();
+  const { scripted, update } = setup();
   const record = { class: 1, ttl: 5 };
   await scripted(4, ({ parsed, reply }) => {
     const [asked] = parsed.questions;
@@ -290,7 +290,7 @@ test("the primary is found from the SOA record, and nothing is sent if there is 
 });
 
 test("without a key, an unsigned response is accepted", async () => {
-  const { scripted, sim } = world();
+  const { scripted, sim } = setup();
   await scripted(2, ({ reply, verdict }) => {
     assert.equal(verdict.kind, "unsigned");
     return [reply()];
@@ -303,7 +303,7 @@ test("without a key, an unsigned response is accepted", async () => {
 });
 
 test("an aborted update rejects with the signal's reason", async () => {
-  const { sim, update } = world();
+  const { sim, update } = setup();
   const stop = new AbortController();
   sim.schedule(100, () => stop.abort(new Error("enough")));
   await assert.rejects(update({ signal: stop.signal }), /enough/);

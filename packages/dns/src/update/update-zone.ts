@@ -108,14 +108,14 @@ export async function updateZone(client: DnsClient, options: UpdateZoneOptions):
       streamMs: leftMs - spentMs,
       signal,
     });
-    verdict = judge(result, server);
+    verdict = toVerdict(result, server);
     if (verdict.state === "applied" || verdict.state === "unmet") return verdict;
   }
   signal?.throwIfAborted();
   return verdict;
 }
 
-function judge(result: ExchangeResult, server: Endpoint): UpdateVerdict {
+function toVerdict(result: ExchangeResult, server: Endpoint): UpdateVerdict {
   switch (result.kind) {
     case "timeout":
       return { state: "unreachable", reason: "update timed out" };

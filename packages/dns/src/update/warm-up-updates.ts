@@ -17,7 +17,7 @@ const updatesMax = 800;
 const budgetMs = 400;
 
 /** A disk that accepts and discards all writes. */
-const nowhere: Disk = {
+const nullDisk: Disk = {
   read: async () => undefined,
   replace: async () => {},
   openLog: async () => ({
@@ -41,7 +41,7 @@ export async function warmUpUpdates(
   { random, clock, network }: Runtime,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<void> {
-  const runtime = { random, clock, network, disk: nowhere, log: silentLogger };
+  const runtime = { random, clock, network, disk: nullDisk, log: silentLogger };
   const { zone } = parseZoneFile(zoneText, { origin });
   if (zone === undefined) return;
   const authority = new Authority({ random, clock });
