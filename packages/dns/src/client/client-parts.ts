@@ -1,5 +1,5 @@
 import type { Runtime } from "@meridian/runtime";
-import type { ServerCache } from "./server-memory.ts";
+import type { ServerCache } from "./server-cache.ts";
 import type { StreamExchanges } from "./stream-exchanges.ts";
 import type { UdpExchanges } from "./udp-exchanges.ts";
 

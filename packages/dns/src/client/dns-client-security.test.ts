@@ -8,7 +8,7 @@ import { parseTsigKey } from "../tsig/tsig-key.ts";
 import { TsigKeyring } from "../tsig/tsig-keyring.ts";
 import { verifyRequest } from "../tsig/verify-request.ts";
 import { DnsClient } from "./dns-client.ts";
-import type { DnsQuestion } from "./question-asking.ts";
+import type { DnsQuestion } from "./query.ts";
 import type { Verdict } from "./verdict.ts";
 
 const key = parseTsigKey({

@@ -7,7 +7,7 @@ import { Authority, type NotifyHint } from "../server/authority.ts";
 import { serveDns } from "../server/serve-dns.ts";
 import { caseZoneText, loadZone } from "../testdata/case-zone.ts";
 import { DnsClient } from "./dns-client.ts";
-import type { DnsQuestion } from "./question-asking.ts";
+import type { DnsQuestion } from "./query.ts";
 import type { Verdict } from "./verdict.ts";
 
 const port = 53;

@@ -2,7 +2,7 @@ import type { Endpoint } from "@meridian/runtime";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 import type { ClientParts } from "./client-parts.ts";
 import { Inbox } from "./inbox.ts";
-import { requestSignerFor, type CheckedReply, type RequestSigner } from "./sealing.ts";
+import { requestSignerFor, type CheckedReply, type RequestSigner } from "./request-signer.ts";
 
 /** The destination and timeouts of a request other than a query, such as NOTIFY or UPDATE. */
 export interface ExchangeOptions {

@@ -1,7 +1,7 @@
 import type { Endpoint, Runtime, TcpConnection, TlsClientOptions } from "@meridian/runtime";
 import { FrameReader, toFrame } from "../message/frame-reader.ts";
 import { headerOctets } from "../message/header.ts";
-import type { RequestSigner, CheckedReply } from "./sealing.ts";
+import type { RequestSigner, CheckedReply } from "./request-signer.ts";
 import { endpointKey, echoesQuestion } from "./udp-exchanges.ts";
 
 /**

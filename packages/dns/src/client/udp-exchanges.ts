@@ -1,7 +1,7 @@
 import { NetworkError, type Endpoint, type Runtime, type UdpSocket } from "@meridian/runtime";
 import { headerOctets } from "../message/header.ts";
 import { ipv4FromText, ipv6FromText } from "../name/address.ts";
-import type { CheckedReply, RequestSigner } from "./sealing.ts";
+import type { CheckedReply, RequestSigner } from "./request-signer.ts";
 
 /** A request that is waiting for its response. */
 interface Exchange {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger } from "@meridian/runtime";
-import type { DnsQuestion } from "../client/question-asking.ts";
+import type { DnsQuestion } from "../client/query.ts";
 import type { Verdict } from "../client/verdict.ts";
 import { rdataFromText } from "../message/rdata.ts";
 import { typeDnskey } from "../message/type-numbers.ts";

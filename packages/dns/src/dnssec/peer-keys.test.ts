@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { DnsQuestion } from "../client/question-asking.ts";
+import type { DnsQuestion } from "../client/query.ts";
 import type { Verdict } from "../client/verdict.ts";
 import { rdataToText } from "../message/rdata.ts";
 import { typeDnskey } from "../message/type-numbers.ts";

@@ -2,7 +2,7 @@ import { typeFromText } from "../message/codes.ts";
 import { rdataFromText } from "../message/rdata.ts";
 import { nameFromText } from "../name/name.ts";
 import type { DnsClient } from "../client/dns-client.ts";
-import type { DnsQuestion } from "../client/question-asking.ts";
+import type { DnsQuestion } from "../client/query.ts";
 import {
   algorithmEcdsaP256,
   dnskeyFlags,

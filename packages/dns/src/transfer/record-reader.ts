@@ -7,7 +7,7 @@ import { typeAny, typeMetaMin, typeOpt, typeTsig } from "../message/type-numbers
 import { readName } from "../message/wire-name.ts";
 import type { Name } from "../name/name.ts";
 import type { WireRecord } from "../zone/wire-record.ts";
-import type { BytePool } from "./octet-pool.ts";
+import type { BytePool } from "./byte-pool.ts";
 
 /** The parts of a message that a zone transfer uses. */
 export interface TransferMessage {

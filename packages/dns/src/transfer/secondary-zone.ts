@@ -8,7 +8,7 @@ import type { WireRecord, ZoneDelta } from "../zone/wire-record.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
 import { Zone } from "../zone/zone.ts";
 import { ZoneTree } from "../zone/zone-tree.ts";
-import { ZoneSaver } from "./kept-copy.ts";
+import { ZoneSaver } from "./zone-saver.ts";
 import { RecordLoader } from "./record-loader.ts";
 import { jittered, refreshTimes, type RefreshBounds } from "./refresh-times.ts";
 import { soaFromRecord } from "./soa-record.ts";

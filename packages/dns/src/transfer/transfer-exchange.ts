@@ -10,7 +10,7 @@ import { SignedRequest } from "../tsig/signed-request.ts";
 import { wallSeconds } from "../wall-seconds.ts";
 import type { TsigKey } from "../tsig/tsig-key.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
-import { BytePool } from "./octet-pool.ts";
+import { BytePool } from "./byte-pool.ts";
 import { readTransferMessage } from "./record-reader.ts";
 import {
   TransferReader,

@@ -6,7 +6,7 @@ import { nameFromText, nameToText } from "../name/name.ts";
 import { rdataFromText } from "../message/rdata.ts";
 import { typeFromText } from "../message/codes.ts";
 import type { WireRecord } from "../zone/wire-record.ts";
-import { BytePool } from "./octet-pool.ts";
+import { BytePool } from "./byte-pool.ts";
 import { readTransferMessage } from "./record-reader.ts";
 import { TransferWriter, type TransferHead } from "./transfer-writer.ts";
 

@@ -9,7 +9,7 @@ import type { VerifiedRequest } from "../server/dns-request.ts";
 import type { RecordSet } from "../zone/record-set.ts";
 import { parseZoneFile } from "../zone/zone-file.ts";
 import { Zone } from "../zone/zone.ts";
-import { BytePool } from "./octet-pool.ts";
+import { BytePool } from "./byte-pool.ts";
 import { readTransferMessage } from "./record-reader.ts";
 import { soaFromRecord } from "./soa-record.ts";
 import { applyDeltas, toRecordSets } from "./transferred-sets.ts";

@@ -5,7 +5,7 @@ import { headerOctets } from "../message/header.ts";
 import { nameFromText } from "../name/name.ts";
 import type { ZoneSnapshot } from "../zone/wire-record.ts";
 import { WorkSlices } from "../zone/work-slices.ts";
-import { BytePool } from "./octet-pool.ts";
+import { BytePool } from "./byte-pool.ts";
 import { readTransferMessage } from "./record-reader.ts";
 import { TransferReader, type TakeRecord } from "./transfer-reader.ts";
 import { wholeZone } from "./transfer-server.ts";

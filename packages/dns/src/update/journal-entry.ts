@@ -1,7 +1,7 @@
 import type { RecordSet } from "../zone/record-set.ts";
 import type { ZoneSoa } from "../zone/zone-apex.ts";
 import { composeJournalRecord } from "./journal-record.ts";
-import type { UpdateOutcome } from "./seen-updates.ts";
+import type { UpdateOutcome } from "./replay-cache.ts";
 
 /** The first record of a journal. It identifies the zone version that the entries apply to. */
 export interface JournalHead {

@@ -5,7 +5,7 @@ import { WorkSlices } from "../zone/work-slices.ts";
 import type { Zone, ZoneStep } from "../zone/zone.ts";
 import { decodeEntry, type JournalEntry, type JournalHead } from "./journal-entry.ts";
 import { JournalRecords } from "./journal-record.ts";
-import type { UpdateOutcome } from "./seen-updates.ts";
+import type { UpdateOutcome } from "./replay-cache.ts";
 
 /** The journal to replay and the zone to apply it to. */
 export interface ReplayOptions {

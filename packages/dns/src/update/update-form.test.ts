@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { composeMessage, type MessageRecord } from "../message/message.ts";
-import { add, dataOf, openFixture, rcode } from "../testdata/update-world.ts";
+import { add, dataOf, openFixture, rcode } from "../testdata/update-fixture.ts";
 import { composeUpdate, type UpdatePrerequisite } from "./compose-update.ts";
 
 const prerequisites: readonly {

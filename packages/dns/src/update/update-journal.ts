@@ -7,7 +7,7 @@ import type { Zone } from "../zone/zone.ts";
 import { encodeEntry, type ChangeEntry, type JournalEntry, type JournalHead } from "./journal-entry.ts";
 import { JournalRecords } from "./journal-record.ts";
 import { replayJournal, type ReplayOptions } from "./journal-replay.ts";
-import type { UpdateOutcome } from "./seen-updates.ts";
+import type { UpdateOutcome } from "./replay-cache.ts";
 import type { ZoneChange } from "./zone-draft.ts";
 
 const compactBytesMin = 1024 * 1024;

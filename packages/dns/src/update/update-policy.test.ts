@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { add, openFixture, rcode } from "../testdata/update-world.ts";
+import { add, openFixture, rcode } from "../testdata/update-fixture.ts";
 import { composeUpdate, type UpdateChange } from "./compose-update.ts";
 import type { UpdateRule } from "./update-policy.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { add, dataOf, openFixture, rcode } from "../testdata/update-world.ts";
+import { add, dataOf, openFixture, rcode } from "../testdata/update-fixture.ts";
 import type { UpdateChange } from "./compose-update.ts";
 
 interface ChangeCase {

@@ -11,7 +11,7 @@ import { applyUpdates } from "./apply-updates.ts";
 import { checkPrerequisites } from "./prerequisites.ts";
 import { prescan } from "./prescan.ts";
 import { replayJournal, type ReplayOptions } from "./journal-replay.ts";
-import { outcomeOf, ReplayCache } from "./seen-updates.ts";
+import { outcomeOf, ReplayCache } from "./replay-cache.ts";
 import { UpdateJournal } from "./update-journal.ts";
 import { readUpdate, type UpdateMessage } from "./update-message.ts";
 import { UpdatePolicy, type UpdateRule } from "./update-policy.ts";

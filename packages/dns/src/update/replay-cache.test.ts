@@ -10,7 +10,7 @@ import { parseTsigKey } from "../tsig/tsig-key.ts";
 import { TsigKeyring } from "../tsig/tsig-keyring.ts";
 import type { Zone } from "../zone/zone.ts";
 import { composeUpdate, type UpdateChange } from "./compose-update.ts";
-import { ReplayCache } from "./seen-updates.ts";
+import { ReplayCache } from "./replay-cache.ts";
 import { UpdateServer } from "./update-server.ts";
 
 const key = parseTsigKey({ name: "k", algorithm: "hmac-sha256", secret: "c2VjcmV0LXNlY3JldC1zZWNyZXQ=" });
