@@ -323,8 +323,8 @@ test("NOTIFY is acknowledged and reported with serial and MNAME, for zones that 
   const { sim, client } = setup();
   const notifies: NotifyHint[] = [];
   const { authority: server } = await authority(sim, 2);
-  server.onNotify = (notify) => {
-    notifies.push(notify);
+  server.onNotify = (received) => {
+    notifies.push(received);
     throw new Error("dropped");
   };
   server.setZone(

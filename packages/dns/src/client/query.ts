@@ -7,7 +7,12 @@ import type { TsigKey } from "../tsig/tsig-key.ts";
 import type { ClientParts } from "./client-parts.ts";
 import { Inbox } from "./inbox.ts";
 import { classifyReply } from "./reply.ts";
-import { requestSignerFor, verificationErrorText, type CheckedReply, type RequestSigner } from "./request-signer.ts";
+import {
+  requestSignerFor,
+  verificationErrorText,
+  type CheckedReply,
+  type RequestSigner,
+} from "./request-signer.ts";
 import { cookieOption } from "./server-cache.ts";
 import type { DnsTlsOptions } from "./stream-exchanges.ts";
 import { endpointKey } from "./udp-exchanges.ts";
@@ -255,7 +260,8 @@ export class Query {
       message = compose();
     }
     const nameLength = nameFromText(name).length;
-    if (this.#parts.randomCase) this.#randomizeCase(message.subarray(headerOctets, headerOctets + nameLength));
+    if (this.#parts.randomCase)
+      this.#randomizeCase(message.subarray(headerOctets, headerOctets + nameLength));
     return { message, questionLength: nameLength + 4 };
   }
 

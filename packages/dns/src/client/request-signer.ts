@@ -36,6 +36,9 @@ export function requestSignerFor(options: {
 }
 
 /** Describes why a response failed TSIG verification. */
-export function verificationErrorText({ reason, error }: Extract<CheckedReply, { readonly kind: "unproved" }>): string {
+export function verificationErrorText({
+  reason,
+  error,
+}: Extract<CheckedReply, { readonly kind: "unproved" }>): string {
   return error === undefined || reason.includes(error) ? reason : `${reason} (unverified error: ${error})`;
 }

@@ -172,7 +172,11 @@ const cases: readonly (readonly [title: string, asked: readonly [string, string]
     ["www.p.test", "NSEC"],
     "NOERROR aa an: www.p.test NSEC \\000.www.p.test. A AAAA RRSIG NSEC, www.p.test RRSIG(NSEC)",
   ],
-  ["an RRSIG query returns only the signature of NSEC", ["www.p.test", "RRSIG"], "NOERROR aa an: www.p.test RRSIG(NSEC)"],
+  [
+    "an RRSIG query returns only the signature of NSEC",
+    ["www.p.test", "RRSIG"],
+    "NOERROR aa an: www.p.test RRSIG(NSEC)",
+  ],
   [
     "NSEC of a missing name",
     ["nx.p.test", "NSEC"],
@@ -410,7 +414,11 @@ test("a random subdomain flood is rate limited with truncated responses", () => 
     /RRSIG\(A\)$/,
     "existing names have a separate rate limit",
   );
-  assert.match(outline(askSigned(authority, ["f1.p.test", "A"])), /NXNAME/, "cached signatures are not rate limited");
+  assert.match(
+    outline(askSigned(authority, ["f1.p.test", "A"])),
+    /NXNAME/,
+    "cached signatures are not rate limited",
+  );
   assert.match(
     outline(askSigned(authority, ["f40.p.test", "A"], { client: { transport: "tcp" } })),
     /NXNAME/,

@@ -194,7 +194,9 @@ export class AnswerSigner {
   ): number {
     const owner = readFoldedName(output, nameAt);
     const types =
-      outcome === "nxdomain" ? [typeNxname] : typesOf(denialSigner, owner).filter((type) => type !== queryType);
+      outcome === "nxdomain"
+        ? [typeNxname]
+        : typesOf(denialSigner, owner).filter((type) => type !== queryType);
     const signatureOnly = outcome === "nodata" && queryType === typeRrsig;
     return this.#writeNsec({ owner, ownerAt: nameAt }, { zone: denialSigner, types, ttl, signatureOnly });
   }

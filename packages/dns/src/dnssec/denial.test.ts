@@ -56,7 +56,11 @@ for (const [what, name, expected] of [
     longName(254, Uint8Array.of(0x62)),
     longName(255, Uint8Array.of(0x62, 0)),
   ],
-  ["255 octets increment the last octet", longName(255, Uint8Array.of(0x62)), longName(255, Uint8Array.of(0x63))],
+  [
+    "255 octets increment the last octet",
+    longName(255, Uint8Array.of(0x62)),
+    longName(255, Uint8Array.of(0x63)),
+  ],
   ["no capital letter follows @", longName(255, Uint8Array.of(0x40)), longName(255, Uint8Array.of(0x5b))],
   [
     "a trailing 0xff is dropped",

@@ -142,7 +142,11 @@ export class KeyExchange {
     return sighting;
   }
 
-  #scheduleActivation(keys: SigningKeys, key: SigningKey, { publishedEverywhereAt, dsAt }: Sighting): SigningKeys {
+  #scheduleActivation(
+    keys: SigningKeys,
+    key: SigningKey,
+    { publishedEverywhereAt, dsAt }: Sighting,
+  ): SigningKeys {
     if (publishedEverywhereAt === undefined) return keys;
     const sightings = { publishedEverywhereAt, dsAt };
     const { delays } = this.#options;

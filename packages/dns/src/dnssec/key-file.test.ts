@@ -31,7 +31,11 @@ test("a key without times is active, and a key with only Publish is not", () => 
 });
 
 for (const [what, change, problem] of [
-  ["another zone's key", { publicText: files.publicText.replace("p.test", "q.test") }, /belongs to zone q\.test/],
+  [
+    "another zone's key",
+    { publicText: files.publicText.replace("p.test", "q.test") },
+    /belongs to zone q\.test/,
+  ],
   [
     "mismatched public and private keys",
     { publicText: keyToFiles("p.test", { ...key, publicKey: new Uint8Array(64) }).publicText },

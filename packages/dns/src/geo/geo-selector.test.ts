@@ -27,8 +27,14 @@ function addresses(...texts: readonly string[]): GeoSet {
   const octetCount = all[0]?.length === 16 ? 16 : 4;
   const octets = Uint8Array.from(all.flatMap((address) => [...Array<number>(12).fill(0), ...address]));
   return {
-    count: texts.length, byTag: false, tags: new Int32Array(), tagsAt: 0,
-    octets, addressAt: 12, stride: 12 + octetCount, octetCount,
+    count: texts.length,
+    byTag: false,
+    tags: new Int32Array(),
+    tagsAt: 0,
+    octets,
+    addressAt: 12,
+    stride: 12 + octetCount,
+    octetCount,
   };
 }
 
@@ -77,7 +83,13 @@ const kept: readonly (readonly [string, string, readonly string[], readonly numb
   ["the first field that any target matches decides", "1.2.3.4", fields, [0], 8],
   ["a target in the same country, though in another network", "4.1.1.1", fields, [2], 9],
   ["the second field where the first matches none", "2.6.0.0", ["datacenter", "continent.code"], [1, 2], 8],
-  ["fields are compared in the configured order", "1.2.3.4", ["continent.code", "country.iso_code"], [0, 3], 8],
+  [
+    "fields are compared in the configured order",
+    "1.2.3.4",
+    ["continent.code", "country.iso_code"],
+    [0, 3],
+    8,
+  ],
   ["all records for an unknown address", "8.8.8.8", fields, [0, 1, 2, 3, 4], 5],
   ["all records if none match", "2001:db8::7", fields, [0, 1, 2, 3, 4], 32],
   ["all records for fields that the database lacks", "1.2.3.4", ["city.names.en"], [0, 1, 2, 3, 4], 0],

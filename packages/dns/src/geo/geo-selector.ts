@@ -96,7 +96,9 @@ export class GeoSelector {
     return choice;
   }
 
-  /** Whether an address has a tag or a field value. A record whose address has none is never preferred for any client. */
+  /**
+   * Whether an address has a tag or a field value. A record whose address has none is never preferred for any client.
+   */
   isLocated({ octets, at, octetCount }: GeoAddress): boolean {
     const location = this.#locate(octets, at, octetCount);
     // Location 0 has the tags for unknown clients, which say nothing about this address.

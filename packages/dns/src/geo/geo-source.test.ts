@@ -70,8 +70,14 @@ function open(before?: Fixture): Fixture {
     },
   );
   const set = {
-    count: 2, byTag: true, tags: Int32Array.of(geoTagId("eu"), geoTagId("us")), tagsAt: 0,
-    octets: new Uint8Array(), addressAt: 0, stride: 0, octetCount: 0 as const,
+    count: 2,
+    byTag: true,
+    tags: Int32Array.of(geoTagId("eu"), geoTagId("us")),
+    tagsAt: 0,
+    octets: new Uint8Array(),
+    addressAt: 0,
+    stride: 0,
+    octetCount: 0 as const,
   };
   const client = { octets: Uint8Array.of(192, 0, 2, 1), at: 0, octetCount: 4 as const };
   const chosen = (): string => {

@@ -225,8 +225,7 @@ function corrupt(message: string): DnsError {
 function findMetadata(bytes: Uint8Array): number {
   const last = bytes.length - metadataMarker.length;
   for (let at = last; at >= Math.max(0, last - metadataBytesMax); at--)
-    if (metadataMarker.every((byte, index) => bytes[at + index] === byte))
-      return at + metadataMarker.length;
+    if (metadataMarker.every((byte, index) => bytes[at + index] === byte)) return at + metadataMarker.length;
   return -1;
 }
 

@@ -275,10 +275,7 @@ const whole = ["SOA11", "p.test NS ns.p.test.", "evil.p.test A 192.0.2.66", "SOA
 
 const badTransfers: readonly [string, Script][] = [
   ["an early close", async (c, q) => (await c.write(reply(q, whole.slice(0, 3))), c.end())],
-  [
-    "a connection reset",
-    async (c, q) => (await c.write(reply(q, whole.slice(0, 3))), c.destroy()),
-  ],
+  ["a connection reset", async (c, q) => (await c.write(reply(q, whole.slice(0, 3))), c.destroy())],
   ["a stalled connection", async (c, q) => c.write(reply(q, whole.slice(0, 3)))],
   ["another id", async (c, q) => c.write(reply(q, whole, { id: q.id ^ 1 }))],
   ["QR=0", async (c, q) => c.write(reply(q, whole, { response: false }))],
@@ -413,7 +410,10 @@ test("without copyFolder, an idle zone sets no extra timers", async () => {
   const runtime = { ...node.runtime, clock: counted };
   const [client, transfers] = [new DnsClient(node.runtime), new ZoneTransferClient(node.runtime)];
   const secondary = await SecondaryZone.open(runtime, {
-    origin: "p.test", primaries: [at(2)], client, transfers,
+    origin: "p.test",
+    primaries: [at(2)],
+    client,
+    transfers,
   });
   await sim.run({ until: () => secondary.zone.ready, untilMs: 5_000 });
   timers = 0;
@@ -450,7 +450,9 @@ test("adopting a very different zone swaps its memory and notifies observers and
   assert.equal(shared, 1, "threads are notified of the new memory");
   assert.deepEqual(
     deltas.map(({ fromSerial, toSerial, isAnew, removed, added }) => ({
-      fromSerial, toSerial, isAnew,
+      fromSerial,
+      toSerial,
+      isAnew,
       records: [removed.length, added.length],
     })),
     [{ fromSerial: 10, toSerial: 7, isAnew: true, records: [1, 1] }],

@@ -194,7 +194,10 @@ export class SecondaryZone implements AsyncDisposable {
       const now = clock.monotonicMs();
       for (const primary of notifiers) this.#notifyHandledMs.set(primary, now);
       try {
-        await this.#check([...notifiers, ...this.#options.primaries.filter((primary) => !notifiers.includes(primary))]);
+        await this.#check([
+          ...notifiers,
+          ...this.#options.primaries.filter((primary) => !notifiers.includes(primary)),
+        ]);
       } catch (error) {
         if (signal.aborted) return;
         // #check should not throw, but a bug there must not stop future refreshes.
@@ -211,7 +214,8 @@ export class SecondaryZone implements AsyncDisposable {
     const { signal } = this.#stop;
     for (;;) {
       const now = clock.monotonicMs();
-      const notBefore = (primary: Primary): number => (this.#notifyHandledMs.get(primary) ?? -Infinity) + notifyIntervalMs;
+      const notBefore = (primary: Primary): number =>
+        (this.#notifyHandledMs.get(primary) ?? -Infinity) + notifyIntervalMs;
       const notifiers = [...this.#notified].filter((primary) => notBefore(primary) <= now);
       if (signal.aborted || notifiers.length > 0 || this.#dueMs <= now) return notifiers;
       const copyDueMs = this.#copy?.dueMs ?? Infinity;
@@ -252,7 +256,7 @@ export class SecondaryZone implements AsyncDisposable {
       deadlineMs: serialDeadlineMs,
       key: primary.key,
       transport: primary.tls === undefined ? "udp" : "tls",
-tls: primary.tls,
+      tls: primary.tls,
       signal: this.#stop.signal,
     });
     if (verdict.state === "unreachable") return { problem: verdict.reason };
@@ -337,8 +341,11 @@ tls: primary.tls,
       apex.filter((set) => set.type !== "NS"),
     );
     zone.replace(changes, {
-      serial, soa, signedElsewhere: true,
-      nameServers: nameServers.data, nameServerTtl: nameServers.ttl,
+      serial,
+      soa,
+      signedElsewhere: true,
+      nameServers: nameServers.data,
+      nameServerTtl: nameServers.ttl,
     });
   }
 

@@ -65,7 +65,10 @@ export type TransferOutcome =
  *
  * @throws DnsError `BadName` if the zone name is invalid
  */
-export async function exchangeTransfer(runtime: Runtime, transfer: TransferOptions): Promise<TransferOutcome> {
+export async function exchangeTransfer(
+  runtime: Runtime,
+  transfer: TransferOptions,
+): Promise<TransferOutcome> {
   const first = await exchangeOnce(runtime, transfer, 0);
   if (first.kind !== "badTime") return first;
   // The primary sent a signed BADTIME error. Retry once with its clock offset (RFC 8945 §5.2.3).
@@ -78,7 +81,11 @@ export async function exchangeTransfer(runtime: Runtime, transfer: TransferOptio
 
 type Attempt = TransferOutcome | { readonly kind: "badTime"; readonly serverSeconds: number };
 
-async function exchangeOnce(runtime: Runtime, transfer: TransferOptions, offsetSeconds: number): Promise<Attempt> {
+async function exchangeOnce(
+  runtime: Runtime,
+  transfer: TransferOptions,
+  offsetSeconds: number,
+): Promise<Attempt> {
   const { primary, from, limits, signal } = transfer;
   signal?.throwIfAborted();
   const message = composeRequest(transfer, runtime.random.uint32() & 0xffff);

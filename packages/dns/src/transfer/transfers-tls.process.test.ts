@@ -53,7 +53,10 @@ before(async () => {
   const policy = new TransferPolicy([{ zone: ".", allow: [{ key: "k" }] }]);
   transfers = new TransferServer({ clock, zones: authority, policy });
   authority.requests = createRequestPipeline({
-    clock, log: silentLogger, authority, keyring: new TsigKeyring([key]),
+    clock,
+    log: silentLogger,
+    authority,
+    keyring: new TsigKeyring([key]),
     transfer: transfers.answer,
   });
   const listen = [{ address, port: 0 }];
@@ -67,7 +70,9 @@ after(async () => {
 
 const follow = (tls: DnsTlsOptions, client: DnsClient): Promise<SecondaryZone> =>
   SecondaryZone.open(runtime, {
-    origin: "p.test", client, transfers: new ZoneTransferClient(runtime),
+    origin: "p.test",
+    client,
+    transfers: new ZoneTransferClient(runtime),
     primaries: [{ ...(server.localTls[0] as Endpoint), key, tls }],
   });
 

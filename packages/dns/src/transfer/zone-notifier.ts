@@ -104,11 +104,14 @@ export class ZoneNotifier implements AsyncDisposable {
     const { clock } = this.#runtime;
     notification.state = "delayed";
     // Use a timer even for no delay, so that a change to many zones completes before the first message.
-    notification.cancel = clock.after(Math.max(0, notification.sentMs + notifyIntervalMs - clock.monotonicMs()), () => {
-      notification.state = "queued";
-      this.#queue.add(notification);
-      this.#pump();
-    });
+    notification.cancel = clock.after(
+      Math.max(0, notification.sentMs + notifyIntervalMs - clock.monotonicMs()),
+      () => {
+        notification.state = "queued";
+        this.#queue.add(notification);
+        this.#pump();
+      },
+    );
   }
 
   #pump(): void {

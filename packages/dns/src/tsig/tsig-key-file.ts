@@ -8,12 +8,12 @@ interface Token {
 }
 
 /**
- * Reads the keys of a file in BIND's form, as `tsig-keygen` writes it: `key "x" { algorithm hmac-sha256; secret "…"; };`,
- * any number of them, with `#`, `//` and `/* *\/` comments.
+ * Parses a key file in BIND's format, as written by `tsig-keygen`:
+ * `key "x" { algorithm hmac-sha256; secret "…"; };`. It may have any number of keys and `#`, `//` or `/* *\/` comments.
  *
  * @param content the text, or the bytes of the file
  * @param onWarning called for a key that sets a field twice; the last value is used
- * @throws DnsError `BadKey`, with the line and without the secret
+ * @throws DnsError `BadKey`. The error has the line number and never contains the secret.
  */
 export function parseTsigKeyFile(
   content: string | Uint8Array,

@@ -34,7 +34,10 @@ async function serve(
   const zones = [{ zone, journal: "u.test", rules }];
   const updates = await UpdateServer.open(runtime, { authority, zones });
   const pipeline = createRequestPipeline({
-    clock, log: silentLogger, authority, keyring: new TsigKeyring([key]),
+    clock,
+    log: silentLogger,
+    authority,
+    keyring: new TsigKeyring([key]),
     update: updates.handle,
   });
   const send = async (message: Uint8Array): Promise<Uint8Array> => {

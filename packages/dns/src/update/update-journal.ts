@@ -84,7 +84,9 @@ export class UpdateJournal implements AsyncDisposable {
     } = await replayJournal(runtime, reading);
     if (octets > 0) {
       runtime.log.warn("removed an incomplete, unacknowledged record from the end of the update journal", {
-        path, zone: zone.origin, octets,
+        path,
+        zone: zone.origin,
+        octets,
       });
     }
     if (!hasChanges) {

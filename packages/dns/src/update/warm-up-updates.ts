@@ -52,7 +52,11 @@ export async function warmUpUpdates(
     zones: [{ zone, journal: "none", rules }],
   });
   const pipeline = createRequestPipeline({
-    clock, log: silentLogger, authority, keyring: new TsigKeyring([key]), update: updates.handle,
+    clock,
+    log: silentLogger,
+    authority,
+    keyring: new TsigKeyring([key]),
+    update: updates.handle,
   });
   const client = new ReusedClient("udp", { address: "192.0.2.200", port: 53_000 });
   const slices = new WorkSlices(clock);
