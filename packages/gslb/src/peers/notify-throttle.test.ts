@@ -8,11 +8,11 @@ test("the first hint acts at once, then at most one a second, and the last is ne
   const { clock } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
   const acted: number[] = [];
   const gate = new NotifyThrottle(clock, () => acted.push(Math.round(simulation.nowMs)));
-  for (const at of [0, 10, 20, 990, 1500, 1700, 5000]) simulation.schedule(at, () => gate.open());
+  for (const at of [0, 10, 20, 990, 1500, 1700, 5000]) simulation.schedule(at, () => gate.trigger());
   await simulation.run({ untilMs: 10_000 });
   assert.deepEqual(acted, [0, 1000, 2000, 5000]);
-  gate.open();
-  gate.open();
+  gate.trigger();
+  gate.trigger();
   gate.close();
   await simulation.run({ untilMs: 20_000 });
   assert.deepEqual(acted, [0, 1000, 2000, 5000, 10_000]);
@@ -23,8 +23,9 @@ test("hints with proof act ten times a second, and one that waits for its second
   const { clock } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
   const acted: number[] = [];
   const gate = new NotifyThrottle(clock, () => acted.push(Math.round(simulation.nowMs)));
-  for (const at of [0, 10, 350]) simulation.schedule(at, () => gate.open());
-  for (const at of [320, 330, 340, 360]) simulation.schedule(at, () => gate.open({ isAuthenticated: true }));
+  for (const at of [0, 10, 350]) simulation.schedule(at, () => gate.trigger());
+  for (const at of [320, 330, 340, 360])
+    simulation.schedule(at, () => gate.trigger({ isAuthenticated: true }));
   await simulation.run({ untilMs: 10_000 });
   assert.deepEqual(acted, [0, 320, 420]);
 });

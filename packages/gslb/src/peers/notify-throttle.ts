@@ -1,27 +1,27 @@
 import type { Clock } from "@meridian/runtime";
 
 const intervalMs = 1000;
-/** Of hints that are proved to come from a cluster of the fleet, which floods nobody. */
-const provedIntervalMs = 100;
+/** The shorter interval for authenticated NOTIFYs, which come from trusted clusters. */
+const authenticatedIntervalMs = 100;
 
 /**
- * Lets the first of a burst of hints through at once, and then one per second, or ten where they are proved to be meant, for
- * all that came since: whatever is hinted is looked at, and a flood costs one check a second.
+ * Runs the action at once for the first NOTIFY of a burst, then at most once per interval. NOTIFYs are coalesced but
+ * never dropped, so a flood costs one check per second, or ten if it is authenticated.
  */
 export class NotifyThrottle {
   readonly #clock: Clock;
-  readonly #act: () => void;
+  readonly #action: () => void;
   #lastMs = Number.NEGATIVE_INFINITY;
   #due: { readonly atMs: number; readonly cancel: () => void } | undefined;
   #isClosed = false;
 
-  constructor(clock: Clock, act: () => void) {
+  constructor(clock: Clock, action: () => void) {
     this.#clock = clock;
-    this.#act = act;
+    this.#action = action;
   }
 
-  open({ isAuthenticated = false }: { readonly isAuthenticated?: boolean } = {}): void {
-    const atMs = this.#lastMs + (isAuthenticated ? provedIntervalMs : intervalMs);
+  trigger({ isAuthenticated = false }: { readonly isAuthenticated?: boolean } = {}): void {
+    const atMs = this.#lastMs + (isAuthenticated ? authenticatedIntervalMs : intervalMs);
     if (this.#isClosed || (this.#due !== undefined && this.#due.atMs <= atMs)) return;
     this.#due?.cancel();
     const wait = atMs - this.#clock.monotonicMs();
@@ -37,6 +37,6 @@ export class NotifyThrottle {
   #fire(): void {
     this.#due = undefined;
     this.#lastMs = this.#clock.monotonicMs();
-    this.#act();
+    this.#action();
   }
 }

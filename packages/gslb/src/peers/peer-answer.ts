@@ -4,15 +4,15 @@ import { isUnconnectable, type AddressFamily } from "../decide/address-family.ts
 import type { PeerAnswer } from "../decide/peer-view.ts";
 
 /**
- * What a DNS verdict says about a peer's targets. NXDOMAIN and NODATA are answers: it has none. A refusal, a failure, a
- * referral and silence say nothing. AA is not asked for, since k8gb never sets it.
+ * Converts a query result into the peer's targets. NXDOMAIN and NODATA mean that it has none. An error rcode, a
+ * referral or a timeout is a failure. The AA bit is not required, because k8gb never sets it.
  */
 export function peerAnswer(verdict: Verdict, family: AddressFamily): PeerAnswer {
   switch (verdict.state) {
     case "answered": {
       if (verdict.outcome === "referral")
         return { kind: "failed", verdict: `unexpected referral from ${formatEndpoint(verdict.server)}` };
-      // k8gb's plugin may answer 0.0.0.0 for a target that is no IPv4 address.
+      // k8gb's CoreDNS plugin may answer 0.0.0.0 for a target that is not an IPv4 address.
       const targets = verdict.records
         .filter((record) => record.type === family && !isUnconnectable(record.data))
         .map((record) => record.data);
@@ -34,7 +34,7 @@ export function peerAnswer(verdict: Verdict, family: AddressFamily): PeerAnswer 
   }
 }
 
-/** `1 A record`, `2 AAAA records` */
+/** Formats a count, for example `1 A record` or `2 AAAA records`. */
 export function recordCountText(count: number, family: AddressFamily): string {
   return `${count} ${family} ${count === 1 ? "record" : "records"}`;
 }

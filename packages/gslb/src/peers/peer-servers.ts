@@ -1,10 +1,10 @@
 import type { Endpoint } from "@meridian/runtime";
 
 /**
- * Where a peer's DNS server is asked: every address on the first edge server's port, then on every other edge server's
- * port that is not 53, then on 53. So a fleet on another port needs no setting of its own, as in k8gb.
+ * The endpoints at which to query a peer: every address on the first edge server's port, then on the other edge
+ * servers' ports, with 53 last. As in k8gb, a fleet on a non-standard port therefore needs no extra setting.
  *
- * All addresses of a port come before the next port, since a peer listens on one port at all of its addresses.
+ * All addresses are tried before the next port, because a peer listens on the same port at every address.
  */
 export function peerServers(addresses: readonly string[], edgePorts: readonly number[]): readonly Endpoint[] {
   const first = edgePorts[0] ?? 53;

@@ -53,7 +53,7 @@ for (const [what, theirs] of [
     ] as const) {
       await world.pass(1_100);
       peer.publish(new Map([[app, targets]]));
-      world.session.hint();
+      world.session.handleNotify();
       await world.pass(40);
       assert.equal(world.seen(app), seen);
     }
@@ -85,7 +85,7 @@ test("a host that joins between rounds is asked within a period, as all others a
   await world.pass(2.3 * periodMs);
   for (const host of ["x1", "x2", "x3", "x4"].map((label) => `${label}.${zoneName}`)) {
     world.views.add(host, { zone: zoneName, thresholdSeconds: 0 });
-    world.session.ask(host);
+    world.session.fetchHost(host);
     await world.pass(100);
     assert.equal(world.seen(host), "empty");
     peer.publish(new Map([[host, ["192.0.2.1"]]]));
@@ -124,7 +124,8 @@ for (const [how, key] of [
     peer.publish(new Map([[app, ["192.0.2.1"]]]));
     world.session.setServers([peerServer]);
     await world.pass(deadlineMs + 1_500);
-    const look = (): void => (key === undefined ? world.session.ask(app) : world.session.hint());
+    const look = (): void =>
+      key === undefined ? world.session.fetchHost(app) : world.session.handleNotify();
 
     world.simulation.partition("us", "eu", "one");
     look();
@@ -176,19 +177,19 @@ test("a peer whose view cannot be transferred is asked host by host, and proves 
 
 test("C-03: a hint from a proved peer whose view cannot be transferred has its hosts asked at once, and once for each serial", async () => {
   const { world, peer } = await openUntransferable();
-  world.session.hint();
+  world.session.handleNotify();
   await world.pass(1_100);
   for (const [targets, seen] of [
     [["192.0.2.2"], "fresh 192.0.2.2"],
     [[], "empty"],
   ] as const) {
     peer.publish(new Map([[app, targets]]));
-    world.session.hint();
+    world.session.handleNotify();
     await world.pass(1_100);
     assert.equal(world.seen(app), seen);
   }
   world.packets.length = 0;
-  world.session.hint();
+  world.session.handleNotify();
   await world.pass(1_100);
   const sent = world.packets.filter((line) => line.includes("datagram 10.0.0.1"));
   assert.equal(sent.length, 1, "the serial is the same");

@@ -35,7 +35,7 @@ test("C-02: a peer with 10,000 hosts costs one question and its reply in a perio
 
   world.packets.length = 0;
   peer.publish(new Map([[hosts[7]!, ["198.51.100.7"]]]));
-  world.session.hint();
+  world.session.handleNotify();
   await world.pass(50);
   assert.equal(world.seen(hosts[7]!), "fresh 198.51.100.7");
   assert.deepEqual([world.changed, peer.transfers.counters.incremental], [[hosts[7]], 1]);
@@ -64,11 +64,11 @@ test("a peer that gets the key later is copied from its first proved hint on, an
   assert.deepEqual([world.session.contact.mode, world.proofs.count], ["questions", 0]);
 
   peer.keyring.replace([fleetKey()]);
-  world.session.hint({ isAuthenticated: true });
+  world.session.handleNotify({ isAuthenticated: true });
   await world.pass(50);
   assert.deepEqual([world.session.contact.mode, world.proofs.count], ["copy", 1]);
   assert.equal(world.session.notifyKey?.name, "meridian-peers");
-  world.session.hint({ isAuthenticated: true });
+  world.session.handleNotify({ isAuthenticated: true });
   await world.pass(2 * periodMs);
   assert.equal(world.proofs.count, 1);
 });
@@ -86,7 +86,7 @@ test("a peer that was starting when the key was tried is copied from its first h
   peer.keyring.replace([fleetKey()]);
   peer.isViewReady = true;
   world.packets.length = 0;
-  world.session.hint();
+  world.session.handleNotify();
   await world.pass(1_000);
   assert.equal(world.session.contact.mode, "copy");
   assert.ok(world.packets.length < 2 * hosts.length, "the questions that were begun are broken off");
@@ -113,7 +113,7 @@ for (const key of [fleetKey(), undefined])
     world.session.setServers([peerServer]);
     await world.pass(3 * deadlineMs);
     world.views.add(`new.${zoneName}`, { zone: zoneName, thresholdSeconds: 0 });
-    world.session.ask(`new.${zoneName}`);
+    world.session.fetchHost(`new.${zoneName}`);
     assert.equal(world.seen(`new.${zoneName}`), "unreachable");
   });
 
@@ -123,7 +123,7 @@ test("hints of a peer that stays silent cost nothing for each host", async () =>
   await world.pass(2 * deadlineMs);
   const before = world.views.of(`h0.${zoneName}`)[0];
   assert.equal(before?.state, "unreachable");
-  world.session.hint();
+  world.session.handleNotify();
   await world.pass(2 * deadlineMs);
   assert.equal(world.views.of(`h0.${zoneName}`)[0], before, "the view was not made anew");
 });
@@ -145,7 +145,7 @@ test("a new host is asked for at once of a peer without a view that is back from
   await world.pass(2 * deadlineMs);
   (await startPeer(world, { hasView: false })).publish(new Map([[app, ["192.0.2.1"]]]));
   world.views.add(app, { zone: zoneName, thresholdSeconds: 0 });
-  world.session.ask(app);
+  world.session.fetchHost(app);
   await world.pass(100);
   assert.equal(world.seen(app), "fresh 192.0.2.1");
 });
@@ -173,7 +173,7 @@ test("C-03: a hint brings a change over within a few round trips, and does not w
   for (const [index, targets] of [["192.0.2.2"], [], ["192.0.2.3"]].entries()) {
     await world.pass(1_100);
     peer.publish(new Map([[app, targets]]));
-    world.session.hint();
+    world.session.handleNotify();
     await world.pass(40);
     assert.equal(
       world.seen(app),
@@ -224,7 +224,7 @@ test("a host that is new is known from the copy, without a packet", async () => 
   await world.pass(1_000);
   world.packets.length = 0;
   world.views.add(app, { zone: zoneName, thresholdSeconds: 0 });
-  world.session.ask(app);
+  world.session.fetchHost(app);
   await world.pass(1);
   assert.deepEqual([world.seen(app), world.packets.length], ["fresh 192.0.2.1", 0]);
   peer.publish(new Map([[app, ["192.0.2.2"]]]));
@@ -298,7 +298,7 @@ test("two replicas behind one address: one that lags takes nothing back, and the
   ahead.publish(new Map([[app, ["192.0.2.2"]]]));
   const seen: string[] = [];
   for (let step = 0; step < 40; step++) {
-    world.session.hint();
+    world.session.handleNotify();
     await world.pass(1_500);
     seen.push(world.seen(app));
   }
@@ -408,12 +408,12 @@ test("a host for whose name the view has no room is copied as all others, and it
       [wildcard, undefined],
     ]),
   );
-  world.session.hint();
+  world.session.handleNotify();
   await world.pass(1_000);
   assert.deepEqual(seen(), ["empty", "fresh 192.0.2.3", "empty"]);
   assert.equal(peer.transfers.counters.incremental, 1);
   peer.publish(new Map([[long, undefined]]));
-  world.session.hint();
+  world.session.handleNotify();
   await world.pass(1_000);
   assert.deepEqual(
     [long, other, wildcard].map((host) => world.session.copy.carries(host)),

@@ -37,13 +37,13 @@ async function openImpostor(
 }
 
 for (const [what, act] of [
-  ["a hint", ({ session }: PeerWorld) => session.hint()],
-  ["a host that is wanted", ({ session }: PeerWorld) => session.ask(hosts[0]!)],
+  ["a hint", ({ session }: PeerWorld) => session.handleNotify()],
+  ["a host that is wanted", ({ session }: PeerWorld) => session.fetchHost(hosts[0]!)],
 ] as const)
   test(`D47: ${what} while a proved peer is asked the second time has nobody asked without proof`, async () => {
     const world = await openImpostor(fleetKey());
     world.impersonate();
-    world.session.hint();
+    world.session.handleNotify();
     await world.pass(deadlineMs + 500);
     assert.equal(world.session.notifyKey, undefined, "the second look is under way");
     act(world);
@@ -59,7 +59,8 @@ for (const [what, key] of [
     test(`D47: what is asked about the time when ${what} comes, by ${act}, does not count without proof by that`, async () => {
       const world = await openImpostor(key);
       world.impersonate();
-      const start = (): void => (act === "hint" ? world.session.hint() : world.session.ask(hosts[0]!));
+      const start = (): void =>
+        act === "hint" ? world.session.handleNotify() : world.session.fetchHost(hosts[0]!);
       start();
       await world.pass(0);
       world.session.setKey(fleetKey("B"));
@@ -72,10 +73,10 @@ test("D47: a host that is wanted while a proved peer is asked the second time is
   const world = await openImpostor(fleetKey());
   const added = `new.${zoneName}`;
   world.simulation.partition("us", "eu", "one");
-  world.session.hint();
+  world.session.handleNotify();
   await world.pass(deadlineMs + 100);
   world.views.add(added, { zone: zoneName, thresholdSeconds: 0 });
-  world.session.ask(added);
+  world.session.fetchHost(added);
   world.simulation.heal();
   await world.pass(2 * deadlineMs);
   assert.equal(world.seen(added), "empty");

@@ -120,21 +120,21 @@ test("a hint costs one serial check, and the hosts are asked only where the seri
   const { simulation, peer, session, changed, states } = talk(["a.x"]);
   session.setServers([server]);
   await simulation.run({ untilMs: 100 });
-  session.hint();
+  session.handleNotify();
   await simulation.run({ untilMs: 200 });
   assert.equal(peer.asked.at(2), "_localtargets.x SOA");
   changed.length = 0;
   peer.asked.length = 0;
 
-  session.hint();
-  session.hint();
+  session.handleNotify();
+  session.handleNotify();
   await simulation.run({ untilMs: 3000 });
   assert.deepEqual(peer.asked, ["_localtargets.x SOA"]);
 
   peer.asked.length = 0;
   peer.serial = 2;
   peer.targets.set("localtargets-a.x", ["192.0.2.1"]);
-  session.hint();
+  session.handleNotify();
   await simulation.run({ untilMs: 3003 });
   assert.equal(states(), "fresh");
   assert.deepEqual(changed, ["a.x"]);
@@ -144,14 +144,14 @@ test("a hint from a peer that was unreachable asks it again although its serial 
   const { simulation, peer, session, states } = talk(["a.x"]);
   peer.targets.set("localtargets-a.x", ["192.0.2.1"]);
   session.setServers([server]);
-  session.hint();
+  session.handleNotify();
   await simulation.run({ untilMs: 100 });
   peer.isSilent = true;
-  session.ask("a.x");
+  session.fetchHost("a.x");
   await simulation.run({ untilMs: 5000 });
   assert.equal(states(), "unreachable");
   peer.isSilent = false;
-  session.hint();
+  session.handleNotify();
   await simulation.run({ untilMs: 5010 });
   assert.equal(states(), "fresh");
 });
@@ -162,7 +162,7 @@ test("a closed session asks nobody", async () => {
   await simulation.run({ untilMs: 100 });
   session.close();
   peer.asked.length = 0;
-  session.hint();
+  session.handleNotify();
   session.setServers([server, { address: "10.0.0.3", port: 53 }]);
   await simulation.run({ untilMs: 100_000 });
   assert.deepEqual(peer.asked, []);
@@ -173,7 +173,7 @@ test("hosts that are added while the peer's address becomes known are not all qu
   const { simulation, peer, session, views } = talk(hosts);
   for (const host of hosts) peer.targets.set(`localtargets-${host}`, ["192.0.2.1"]);
   session.setServers([server]);
-  for (const host of hosts) session.ask(host);
+  for (const host of hosts) session.fetchHost(host);
   await simulation.run({ untilMs: 100 });
   assert.equal(new Set(peer.asked).size, 2 * hosts.length);
   assert.ok(hosts.every((host) => views.of(host)[0]?.state === "fresh"));

@@ -6,28 +6,27 @@ import type { PeerMemoryEntry } from "../decide/peer-view.ts";
 import { textHash } from "../decide/text-hash.ts";
 import { zoneObjectName } from "../decide/zone-names.ts";
 
-/** Keeps what was last believed of peers over restarts of the operator. */
+/** Persists the peers' last known targets across operator restarts. */
 export interface PeerViewStore {
-  get(key: MemoryKey): PeerMemoryEntry | undefined;
-  /** Forgets every host that is not kept any more. */
+  get(key: StoreKey): PeerMemoryEntry | undefined;
+  /** Deletes the entries of every host for which `isKept` returns false. */
   retain(isKept: (host: string) => boolean): void;
-  /** Remembers, or with `undefined` forgets. Stored soon after, and only where it differs. */
-  set(key: MemoryKey, entry: PeerMemoryEntry | undefined): void;
+  /** Sets an entry, or deletes it if `undefined`. Changes are written asynchronously. */
+  set(key: StoreKey, entry: PeerMemoryEntry | undefined): void;
 }
 
-/** What one entry is about: a peer's targets of one host and family. */
-export interface MemoryKey {
+/** Identifies one peer's targets for one host and address family. */
+export interface StoreKey {
   readonly zone: string;
   readonly geoTag: string;
   readonly host: string;
   readonly family: AddressFamily;
 }
 
-/** What of a client it takes to keep objects. */
 type ObjectClient = Pick<KubeClient, "get" | "list" | "create" | "update" | "delete">;
 
 const shards = 16;
-const retryMsMax = 15_000;
+const maxRetryMs = 15_000;
 const labels = { "app.kubernetes.io/managed-by": "meridian", "app.kubernetes.io/component": "peer-views" };
 const contentKey = "views.json";
 
@@ -38,8 +37,8 @@ interface Shard {
 }
 
 /**
- * Peer memory in ConfigMaps: one per zone, peer and sixteenth of the hosts, so that 10,000 hosts fit and a change writes
- * little. Only hosts with a threshold are in it, and it is written when something changes, never by the clock.
+ * Persists peer views in ConfigMaps, 16 shards per zone and peer, so that 10,000 hosts fit and each write is small.
+ * Only hosts with a split-brain threshold are stored. Shards are written on change, never periodically.
  */
 export class ConfigMapPeerViewStore implements PeerViewStore {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
@@ -58,7 +57,7 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
     this.#namespace = options.namespace;
   }
 
-  /** Reads what an earlier run stored; call it before the first `get`. A map that cannot be read is skipped and logged. */
+  /** Loads the persisted state. Call it before the first `get`. An invalid ConfigMap is logged and skipped. */
   async load(signal: AbortSignal): Promise<void> {
     const selector = Object.entries(labels)
       .map(([key, value]) => `${key}=${value}`)
@@ -76,11 +75,11 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
     }
   }
 
-  get(key: MemoryKey): PeerMemoryEntry | undefined {
+  get(key: StoreKey): PeerMemoryEntry | undefined {
     return this.#shards.get(shardName(key))?.hosts.get(key.host)?.get(key.family);
   }
 
-  set(key: MemoryKey, entry: PeerMemoryEntry | undefined): void {
+  set(key: StoreKey, entry: PeerMemoryEntry | undefined): void {
     if (sameEntry(this.get(key), entry)) return;
     const name = shardName(key);
     const shard = this.#shards.get(name) ?? { zone: key.zone, geoTag: key.geoTag, hosts: new Map() };
@@ -104,7 +103,7 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
     }
   }
 
-  /** Forgets what clusters said that are no peers of their zone any more. */
+  /** Deletes the entries of clusters that are no longer peers of their zone. */
   retainPeers(peersOf: (zone: string) => readonly string[]): void {
     for (const [name, { zone, geoTag, hosts }] of this.#shards) {
       if (peersOf(zone).includes(geoTag)) continue;
@@ -114,7 +113,7 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
     }
   }
 
-  /** Stores changes as they come until the signal aborts. One write at a time; a failed one is tried again. */
+  /** Writes changed shards one at a time until the signal aborts. Failed writes are retried with backoff. */
   async run(signal: AbortSignal): Promise<void> {
     let failures = 0;
     while (!signal.aborted) {
@@ -135,7 +134,7 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
           configMap: name,
           error,
         });
-        await this.#runtime.clock.sleep(Math.min(retryMsMax, 250 * 2 ** failures), signal).catch(() => {});
+        await this.#runtime.clock.sleep(Math.min(maxRetryMs, 250 * 2 ** failures), signal).catch(() => {});
       }
     }
   }
@@ -144,7 +143,7 @@ export class ConfigMapPeerViewStore implements PeerViewStore {
     const shard = this.#shards.get(name);
     if (shard === undefined) return;
     if (shard.hosts.size === 0 && (await this.#delete(name, signal))) {
-      // Not before: a deletion that failed is tried again. What came meanwhile is stored next.
+      // Drop the shard only now, so that a failed delete is retried. Entries added meanwhile are written next.
       if (shard.hosts.size === 0) this.#shards.delete(name);
       return;
     }
@@ -178,7 +177,7 @@ function sameEntry(a: PeerMemoryEntry | undefined, b: PeerMemoryEntry | undefine
   return a.unreachableSince === b.unreachableSince && a.targets.join(" ") === b.targets.join(" ");
 }
 
-function shardName({ zone, geoTag, host }: MemoryKey): string {
+function shardName({ zone, geoTag, host }: StoreKey): string {
   return `meridian-peer-${geoTag.toLowerCase()}-${zoneObjectName(zone)}-${textHash(host) % shards}`;
 }
 
@@ -205,10 +204,10 @@ function decodeShard(text: string): Shard | undefined {
       ([host, families]) =>
         [host, new Map(Object.entries(families) as [AddressFamily, PeerMemoryEntry][])] as const,
     );
-    const isWhole = decoded.every(([, families]) =>
+    const isValid = decoded.every(([, families]) =>
       [...families.values()].every(({ targets }) => Array.isArray(targets)),
     );
-    return isWhole && typeof zone === "string" ? { zone, geoTag, hosts: new Map(decoded) } : undefined;
+    return isValid && typeof zone === "string" ? { zone, geoTag, hosts: new Map(decoded) } : undefined;
   } catch {
     return undefined;
   }

@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PeerMemoryEntry } from "../decide/peer-view.ts";
-import type { MemoryKey, PeerViewStore } from "./peer-view-store.ts";
+import type { StoreKey, PeerViewStore } from "./peer-view-store.ts";
 import { PeerViews, type ViewKey } from "./peer-views.ts";
 
 /** Peer memory in a map. */
 class MapMemory implements PeerViewStore {
   readonly entries = new Map<string, PeerMemoryEntry>();
-  get(key: MemoryKey): PeerMemoryEntry | undefined {
+  get(key: StoreKey): PeerMemoryEntry | undefined {
     return this.entries.get(text(key));
   }
-  set(key: MemoryKey, entry: PeerMemoryEntry | undefined): void {
+  set(key: StoreKey, entry: PeerMemoryEntry | undefined): void {
     if (entry === undefined) this.entries.delete(text(key));
     else this.entries.set(text(key), entry);
   }
   retain(): void {}
 }
 
-const text = ({ zone, geoTag, host, family }: MemoryKey): string => `${zone} ${geoTag} ${host} ${family}`;
+const text = ({ zone, geoTag, host, family }: StoreKey): string => `${zone} ${geoTag} ${host} ${family}`;
 
 /** A clock that is set by hand: time that passes moves both, a jump the wall clock only. */
 class HandClock {

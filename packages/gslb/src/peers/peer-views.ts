@@ -12,7 +12,7 @@ import {
 } from "../decide/peer-view.ts";
 import type { PeerViewStore } from "./peer-view-store.ts";
 
-/** Which view: a peer's of one host and family. The host alone names the zone. */
+/** Identifies one peer's view of one host and address family. */
 export interface ViewKey {
   readonly zone: string;
   readonly geoTag: string;
@@ -23,19 +23,20 @@ export interface ViewKey {
 interface HostViews {
   readonly zone: string;
   readonly thresholdSeconds: number;
-  /** By geo tag and family; `order` is that of the question whose answer was applied last. */
-  readonly views: Map<string, HeldView>;
+  /** Keyed by geo tag and address family. */
+  readonly views: Map<string, ViewEntry>;
 }
 
-interface HeldView {
+interface ViewEntry {
   readonly view: PeerView;
+  /** The sequence number of the query whose answer was applied last. */
   readonly order: number;
-  /** `unreachableSince` on the clock that only rises: the wall clock may jump, and the bound must not jump with it. */
+  /** `unreachableSince` on the monotonic clock, so that a wall clock jump does not move the split-brain threshold. */
   readonly unreachableAtMs?: number | undefined;
 }
 
-/** From here on the wall clock has jumped; below it is rounding, or a clock that is being adjusted. */
-const jumpMs = 1000;
+/** A difference of this size is a wall clock jump. Anything smaller is rounding or slewing. */
+const clockJumpMs = 1000;
 
 type ViewsClock = Pick<Clock, "now" | "monotonicMs">;
 
@@ -47,24 +48,24 @@ interface PeerViewsEvents {
 /**
  * Every peer's view of every host that this cluster balances.
  *
- * Answers may arrive out of order: one applies only if its question was asked after that of the answer in place. So a
- * slow failure never hides a newer success.
+ * Answers may arrive out of order. An answer is applied only if its query was sent after that of the current answer, so
+ * a slow failure never hides a newer success.
  */
 export class PeerViews extends EventEmitter<PeerViewsEvents> {
   readonly #hosts = new Map<string, HostViews>();
   readonly #peers = new Map<string, readonly string[]>();
-  /** When a peer last said that all it had said of a zone still holds, by zone and geo tag. */
+  /** When each peer's transferred view was last confirmed to be current, by zone and geo tag. */
   readonly #confirmedAt = new Map<string, number>();
   readonly #clock: ViewsClock;
-  readonly #memory: PeerViewStore;
+  readonly #store: PeerViewStore;
 
-  constructor(clock: ViewsClock, memory: PeerViewStore) {
+  constructor(clock: ViewsClock, store: PeerViewStore) {
     super();
     this.#clock = clock;
-    this.#memory = memory;
+    this.#store = store;
   }
 
-  /** Says which peers a zone has. Views of others are dropped, and what was remembered of them. */
+  /** Sets a zone's peers. The views of all other clusters are dropped, including their persisted state. */
   setPeers(zone: string, geoTags: readonly string[]): void {
     this.#peers.set(zone, geoTags);
     for (const [host, entry] of this.#hosts) {
@@ -72,9 +73,9 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
       const stale = [...entry.views].filter(([, { view }]) => !geoTags.includes(view.geoTag));
       for (const [id, { view }] of stale) {
         entry.views.delete(id);
-        this.#forget(host, entry, view);
+        this.#deletePersisted(host, entry, view);
       }
-      this.#fill(host, entry);
+      this.#addMissingViews(host, entry);
       if (stale.length > 0) this.emit("change", host);
     }
   }
@@ -85,9 +86,9 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
   }
 
   /**
-   * Starts to keep views of a host. With a threshold, what they hold is remembered over restarts.
+   * Starts to track a host. If it has a split-brain threshold, its views are persisted across restarts.
    *
-   * @returns whether the host is new here, so that its peers must be asked
+   * @returns whether the host is new, in which case the peers must be queried
    */
   add(host: string, of: { readonly zone: string; readonly thresholdSeconds: number }): boolean {
     const name = canonicalName(host);
@@ -97,8 +98,8 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     const views: HostViews["views"] = present?.zone === of.zone ? present.views : new Map();
     const entry = { views, ...of };
     this.#hosts.set(name, entry);
-    this.#fill(name, entry);
-    for (const { view } of views.values()) this.#remember(name, entry, view);
+    this.#addMissingViews(name, entry);
+    for (const { view } of views.values()) this.#persist(name, entry, view);
     return present?.zone !== of.zone;
   }
 
@@ -106,33 +107,35 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     const name = canonicalName(host);
     const entry = this.#hosts.get(name);
     if (entry === undefined || !this.#hosts.delete(name)) return;
-    for (const { view } of entry.views.values()) this.#forget(name, entry, view);
+    for (const { view } of entry.views.values()) this.#deletePersisted(name, entry, view);
   }
 
-  /** The hosts of a zone, canonical. */
+  /** The tracked hosts of a zone, in canonical form. */
   hosts(zone: string): readonly string[] {
     return [...this.#hosts].flatMap(([host, entry]) => (entry.zone === zone ? [host] : []));
   }
 
-  /** All views of a host, by geo tag and family; none for a host that is not kept. Their times are the wall clock's of now. */
+  /** All views of a host, or none if it is not tracked. Timestamps are corrected for wall clock jumps. */
   of(host: string): readonly PeerView[] {
     const entry = this.#hosts.get(canonicalName(host));
     if (entry === undefined) return [];
-    return [...entry.views.values()].map((each) => this.#confirmed(entry.zone, this.#byWallClock(each)));
+    return [...entry.views.values()].map((each) =>
+      this.#confirmed(entry.zone, this.#correctForClockJump(each)),
+    );
   }
 
-  /** Takes note that all that a peer has answered about a zone was just said to hold still. */
+  /** Records that all of a peer's answers for a zone are still current. */
   confirm(zone: string, geoTag: string): void {
     this.#confirmedAt.set(`${zone} ${geoTag}`, this.#clock.now());
   }
 
-  /** Applies the answer to a question. `order` rises with the moment of asking. */
+  /** Applies an answer. `order` is the query's sequence number, which increases with the time it was sent. */
   record(key: ViewKey, answer: PeerAnswer, order: number): void {
     const entry = this.#hosts.get(key.host);
     const current = entry?.views.get(viewId(key.geoTag, key.family));
     if (entry === undefined || entry.zone !== key.zone || current === undefined || order <= current.order)
       return;
-    const view = afterAnswer(this.#byWallClock(current), answer, this.#clock.now());
+    const view = afterAnswer(this.#correctForClockJump(current), answer, this.#clock.now());
     const isSame = sameView(current.view, view);
     const unreachableAtMs =
       view.unreachableSince === undefined
@@ -140,21 +143,21 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
         : (current.unreachableAtMs ?? this.#clock.monotonicMs());
     entry.views.set(viewId(key.geoTag, key.family), { view, order, unreachableAtMs });
     if (isSame) return;
-    this.#remember(key.host, entry, view);
+    this.#persist(key.host, entry, view);
     this.emit("change", key.host);
   }
 
-  #fill(host: string, entry: HostViews): void {
+  #addMissingViews(host: string, entry: HostViews): void {
     for (const geoTag of this.#peers.get(entry.zone) ?? []) {
       for (const family of addressFamilies) {
         const id = viewId(geoTag, family);
         if (entry.views.has(id)) continue;
-        const memory = this.#memory.get({ zone: entry.zone, geoTag, host, family });
+        const stored = this.#store.get({ zone: entry.zone, geoTag, host, family });
         const unknown = unknownView(geoTag, family);
         entry.views.set(id, {
-          view: memory === undefined ? unknown : rememberedView(unknown, memory),
+          view: stored === undefined ? unknown : rememberedView(unknown, stored),
           order: -1,
-          unreachableAtMs: this.#monotonicOf(memory?.unreachableSince),
+          unreachableAtMs: this.#monotonicOf(stored?.unreachableSince),
         });
       }
     }
@@ -166,31 +169,33 @@ export class PeerViews extends EventEmitter<PeerViewsEvents> {
     return isLater && (view.state === "fresh" || view.state === "empty") ? { ...view, asOf: at } : view;
   }
 
-  /** The view with the moment of silence as the wall clock would have told it if it had always been as it is now. */
-  #byWallClock({ view, unreachableAtMs }: HeldView): PeerView {
+  /** Returns the view with `unreachableSince` corrected for any wall clock jump since then. */
+  #correctForClockJump({ view, unreachableAtMs }: ViewEntry): PeerView {
     if (view.unreachableSince === undefined || unreachableAtMs === undefined) return view;
-    const silentMs = this.#clock.monotonicMs() - unreachableAtMs;
-    const unreachableSince = Math.round(this.#clock.now() - silentMs);
-    return Math.abs(unreachableSince - view.unreachableSince) < jumpMs ? view : { ...view, unreachableSince };
+    const unreachableForMs = this.#clock.monotonicMs() - unreachableAtMs;
+    const unreachableSince = Math.round(this.#clock.now() - unreachableForMs);
+    return Math.abs(unreachableSince - view.unreachableSince) < clockJumpMs
+      ? view
+      : { ...view, unreachableSince };
   }
 
-  /** A moment before the start; one that the wall clock has not reached is taken for now. */
+  /** Converts a persisted timestamp to monotonic time. A timestamp in the future counts as now. */
   #monotonicOf(wallMs: number | undefined): number | undefined {
     if (wallMs === undefined) return undefined;
     return this.#clock.monotonicMs() - Math.max(0, this.#clock.now() - wallMs);
   }
 
-  #remember(host: string, entry: HostViews, view: PeerView): void {
+  #persist(host: string, entry: HostViews, view: PeerView): void {
     const { geoTag, family, targets, unreachableSince } = view;
-    const isWorthIt = entry.thresholdSeconds > 0 && targets.length > 0;
-    const memory = isWorthIt
+    const shouldPersist = entry.thresholdSeconds > 0 && targets.length > 0;
+    const stored = shouldPersist
       ? { targets, ...(unreachableSince === undefined ? {} : { unreachableSince }) }
       : undefined;
-    this.#memory.set({ zone: entry.zone, geoTag, host, family }, memory);
+    this.#store.set({ zone: entry.zone, geoTag, host, family }, stored);
   }
 
-  #forget(host: string, { zone }: HostViews, { geoTag, family }: PeerView): void {
-    this.#memory.set({ zone, geoTag, host, family }, undefined);
+  #deletePersisted(host: string, { zone }: HostViews, { geoTag, family }: PeerView): void {
+    this.#store.set({ zone, geoTag, host, family }, undefined);
   }
 }
 

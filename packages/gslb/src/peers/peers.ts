@@ -1,11 +1,5 @@
 import { EventEmitter } from "node:events";
-import {
-  foldNameText,
-  type DnsClient,
-  type NotifyHint,
-  type TsigKey,
-  type ZoneTransferClient,
-} from "@meridian/dns";
+import { foldNameText, type DnsClient, type TsigKey, type ZoneTransferClient } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 import { canonicalName, zoneOf } from "../decide/dns-name.ts";
 import { geoTagOfNameServer, zoneOfLocalTargetsZone, type ZonePair } from "../decide/zone-names.ts";
@@ -13,22 +7,20 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 import { peerKey, peerKeyName } from "../keys/peer-key.ts";
 import { PeerSession } from "./peer-session.ts";
 import type { PeerViews } from "./peer-views.ts";
+import type { PeerTimeouts } from "./timeouts.ts";
 
-/** Which peers there are, and how they are asked. */
-export interface PeersOptions {
+export interface PeersOptions extends PeerTimeouts {
   readonly dnsClient: Pick<DnsClient, "query">;
-  /** Fetches the views of peers that share the fleet's key. Absent: every peer is asked host by host. */
+  /** Transfers the views of peers that share the TSIG key. Without it, every peer is polled per host. */
   readonly transfers?: Pick<ZoneTransferClient, "fetchZone"> | undefined;
-  /** Where there is a key, who cannot prove itself by it counts as silent. */
+  /** If a TSIG key is set, treat peers that do not authenticate as unreachable. */
   readonly requiresAuthentication?: boolean;
   readonly views: PeerViews;
   readonly tasks: TaskScope;
-  /** The own geo tag, and those of all peers. */
+  /** This cluster's geo tag. */
   readonly geoTag: string;
   readonly peerGeoTags: readonly string[];
   readonly nameServerPrefix: string;
-  readonly deadlineMs: number;
-  readonly periodMs: number;
 }
 
 interface PeersEvents {
@@ -59,7 +51,7 @@ export class Peers extends EventEmitter<PeersEvents> {
     this.#options = options;
   }
 
-  /** Starts to talk with every peer about a zone; where they are comes by `setServers`. */
+  /** Opens a session with every peer of a zone. Their addresses are supplied later by `setServers`. */
   addZone(pair: ZonePair, peerGeoTags: readonly string[] = this.#options.peerGeoTags): void {
     const zone = canonicalName(pair.loadBalancedZone);
     if (this.#zones.has(zone)) return;
@@ -68,7 +60,7 @@ export class Peers extends EventEmitter<PeersEvents> {
     this.#zones.set(zone, { pair, sessions: new Map(sessions) });
   }
 
-  /** Talks with exactly these peers about a zone from now on. */
+  /** Opens and closes sessions so that the zone has exactly these peers. */
   setPeers(zone: string, peerGeoTags: readonly string[]): void {
     const name = canonicalName(zone);
     const sessions = this.#zones.get(name)?.sessions;
@@ -86,11 +78,18 @@ export class Peers extends EventEmitter<PeersEvents> {
   }
 
   #open(zone: string, geoTag: string): PeerSession {
-    const { dnsClient, transfers, requiresAuthentication = false } = this.#options;
+    const { dnsClient, transfers, requiresAuthentication } = this.#options;
     const { views, tasks, deadlineMs, periodMs } = this.#options;
     const session = new PeerSession(this.#runtime, {
-      ...{ zone, geoTag, dnsClient, requiresAuthentication, views, tasks, deadlineMs, periodMs },
-      ...(transfers === undefined ? {} : { transfers }),
+      zone,
+      geoTag,
+      dnsClient,
+      transfers,
+      requiresAuthentication,
+      views,
+      tasks,
+      deadlineMs,
+      periodMs,
       onDeclaredHostsChange: () => this.emit("declaredHostsChange", zone),
       onAuthenticated: () => this.emit("authenticated", session),
       onTransferChange: () => this.emit("transferChange"),
@@ -106,7 +105,7 @@ export class Peers extends EventEmitter<PeersEvents> {
     this.#options.views.removeZone(name);
   }
 
-  /** Says where a zone's peer is asked; empty where nobody knows. */
+  /** Sets a peer's DNS servers. An empty list means that discovery found none. */
   setServers(zone: string, geoTag: string, servers: readonly Endpoint[]): void {
     this.#zones.get(canonicalName(zone))?.sessions.get(geoTag)?.setServers(servers);
   }
@@ -115,31 +114,31 @@ export class Peers extends EventEmitter<PeersEvents> {
     return [...(this.#zones.get(canonicalName(zone))?.sessions.values() ?? [])];
   }
 
-  /** The key of the fleet; absent where there is none. */
+  /** The TSIG key that the fleet's clusters share, if one is configured. */
   get key(): TsigKey | undefined {
     return this.#key;
   }
 
-  /** Takes all TSIG keys that there are: by `meridian-peers` clusters of one fleet prove to each other who they are. */
+  /** Selects the `meridian-peers` key from all configured TSIG keys and passes it to the sessions. */
   setKeys(keys: readonly TsigKey[]): void {
     this.#key = peerKey(keys);
     for (const { sessions } of this.#zones.values())
       for (const session of sessions.values()) session.setKey(this.#key);
   }
 
-  /** Where there is a key: resolves once each peer's view is copied, or is known not to be had. */
+  /** Resolves once every peer's view has been transferred or found not to be transferable; at once without a key. */
   async heard(): Promise<void> {
     if (this.#key === undefined) return;
     const sessions = [...this.#zones.values()].flatMap((zone) => [...zone.sessions.values()]);
     await Promise.all(sessions.map((session) => session.heard));
   }
 
-  /** Keeps views of a host from now on, and asks for them at once where it is new. */
+  /** Tracks a host, and fetches it from all peers at once if it is new. */
   addHost(host: string, thresholdSeconds: number): void {
     const zone = zoneOf(host, this.#zones.keys());
     if (zone === undefined) return;
     const isNew = this.#options.views.add(host, { zone, thresholdSeconds });
-    if (isNew) for (const session of this.sessions(zone)) session.ask(canonicalName(host));
+    if (isNew) for (const session of this.sessions(zone)) session.fetchHost(canonicalName(host));
   }
 
   removeHost(host: string): void {
@@ -147,27 +146,33 @@ export class Peers extends EventEmitter<PeersEvents> {
   }
 
   /**
-   * Takes a peer's NOTIFY. Its MNAME names the sender; without one (or with one that is nobody's) every peer of the zone
-   * may have sent it. Nothing in it is believed: it only makes us look.
+   * Handles a NOTIFY. The SOA MNAME identifies the sender; if it is missing or unknown, every peer of the zone is
+   * checked. The content is not trusted and only triggers a serial check.
    *
-   * @returns the geo tag of the sender, `*` where it may be any; `undefined` where it concerns no peer
+   * @returns the sender's geo tag, `*` if the sender is unknown, or `undefined` if the NOTIFY concerns no peer
    */
-  hint(hint: Pick<NotifyHint, "zone" | "mname" | "key">): string | undefined {
-    const zone = zoneOfLocalTargetsZone(hint.zone);
+  handleNotify(notify: {
+    readonly zone: string;
+    readonly mname?: string | undefined;
+    readonly key?: string | undefined;
+  }): string | undefined {
+    const zone = zoneOfLocalTargetsZone(notify.zone);
     const known = zone === undefined ? undefined : this.#zones.get(zone);
     if (known === undefined) return undefined;
     const tag =
-      hint.mname === undefined
+      notify.mname === undefined
         ? undefined
-        : geoTagOfNameServer(known.pair, hint.mname, this.#options.nameServerPrefix);
+        : geoTagOfNameServer(known.pair, notify.mname, this.#options.nameServerPrefix);
     if (tag === canonicalName(this.#options.geoTag)) return undefined;
     const sender = [...known.sessions.values()].find((session) => canonicalName(session.geoTag) === tag);
     if (sender !== undefined) {
-      sender.hint({ isAuthenticated: hint.key !== undefined && hint.key === foldNameText(peerKeyName) });
+      sender.handleNotify({
+        isAuthenticated: notify.key !== undefined && notify.key === foldNameText(peerKeyName),
+      });
       return sender.geoTag;
     }
-    if (hint.mname !== undefined) this.emit("unknownPeer", known.pair.loadBalancedZone, hint.mname);
-    for (const session of known.sessions.values()) session.hint();
+    if (notify.mname !== undefined) this.emit("unknownPeer", known.pair.loadBalancedZone, notify.mname);
+    for (const session of known.sessions.values()) session.handleNotify();
     return "*";
   }
 }

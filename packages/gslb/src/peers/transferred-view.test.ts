@@ -46,7 +46,7 @@ test("a whole view says which hosts a peer carries, how it balances them and whe
     ),
   );
   assert.deepEqual([...change!.hosts].sort(), [`*.x.${zone}`, app]);
-  assert.equal(change!.isCarriageChanged, true);
+  assert.equal(change!.declaredHostsChanged, true);
   assert.deepEqual([copy.serial, copy.size], [7, 2]);
   assert.deepEqual(
     [copy.targets(app, "A"), copy.targets(app, "AAAA")],
@@ -66,17 +66,17 @@ test("differences change only the hosts that they name, and say whether what is 
   const copy = new TransferredView(zone);
   copy.apply(whole(7, `app TXT 5 ${failover}`, "app A 5 192.0.2.1", `b TXT 5 ${failover}`));
   const moved = copy.apply(changes(8, ["app A 5 192.0.2.1"], ["app A 5 192.0.2.9"]));
-  assert.deepEqual([[...moved!.hosts], moved!.isCarriageChanged, copy.serial], [[app], false, 8]);
+  assert.deepEqual([[...moved!.hosts], moved!.declaredHostsChanged, copy.serial], [[app], false, 8]);
   assert.deepEqual(copy.targets(app, "A"), ["192.0.2.9"]);
   const emptied = copy.apply(changes(9, ["app A 5 192.0.2.9"], []));
   assert.deepEqual(
-    [emptied!.isCarriageChanged, copy.carries(app), copy.targets(app, "A")],
+    [emptied!.declaredHostsChanged, copy.carries(app), copy.targets(app, "A")],
     [false, true, []],
   );
   const gone = copy.apply(changes(10, [`app TXT 5 ${failover}`], []));
-  assert.deepEqual([gone!.isCarriageChanged, copy.carries(app), copy.size], [true, false, 1]);
+  assert.deepEqual([gone!.declaredHostsChanged, copy.carries(app), copy.size], [true, false, 1]);
   const later = copy.apply(changes(11, [`b TXT 5 ${failover}`], [`b TXT 6 ${failover}`]));
-  assert.deepEqual([later!.isCarriageChanged, copy.policy(`b.${zone}`)?.ttlSeconds], [true, 6]);
+  assert.deepEqual([later!.declaredHostsChanged, copy.policy(`b.${zone}`)?.ttlSeconds], [true, 6]);
 });
 
 test("a whole view in place of another names the hosts that differ", () => {

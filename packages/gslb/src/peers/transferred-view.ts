@@ -8,41 +8,41 @@ import {
   type PublishedPolicy,
 } from "../decide/published-host.ts";
 
-/** What a peer says of one host. */
-interface CopiedHost {
+/** A peer's records for one host. */
+interface HostRecords {
   readonly A: readonly string[];
   readonly AAAA: readonly string[];
-  /** TXT data and TTL; absent where it serves the host and says nothing of how it is balanced. */
+  /** The TXT record's data and TTL. Absent if the peer publishes no policy for the host. */
   readonly policyText?: string;
   readonly ttl?: number;
 }
 
-/** What a transfer changed in a copy. */
+/** What a transfer changed in the view. */
 export interface ViewChange {
-  /** The hosts of which the peer says something else now. */
+  /** The hosts whose records changed. */
   readonly hosts: ReadonlySet<string>;
-  /** Whether it carries other hosts now, or balances one otherwise. */
-  readonly isCarriageChanged: boolean;
+  /** Whether a host was added or removed, or its policy changed. */
+  readonly declaredHostsChanged: boolean;
 }
 
-/** A transfer with content. */
+/** An AXFR or IXFR that returned records. */
 export type ViewTransferContent = Extract<ZoneTransfer, { readonly kind: "whole" | "changes" }>;
 
-const nothing: CopiedHost = { A: [], AAAA: [] };
+const noRecords: HostRecords = { A: [], AAAA: [] };
 
 /** One peer's view of one zone as it was last transferred, with its serial. */
 export class TransferredView {
   readonly #zone: string;
-  #hosts = new Map<string, CopiedHost>();
-  /** Those of them whose names are too long to stand in the view, by those that do. */
-  readonly #spelled = new Map<string, string>();
+  #hosts = new Map<string, HostRecords>();
+  /** Hosts that are too long to be owner names in the view, keyed by the shortened name that replaces them. */
+  readonly #longHosts = new Map<string, string>();
   #serial: number | undefined;
 
   constructor(zone: string) {
     this.#zone = zone;
   }
 
-  /** `undefined` until there was a transfer. */
+  /** `undefined` before the first transfer. */
   get serial(): number | undefined {
     return this.#serial;
   }
@@ -60,32 +60,32 @@ export class TransferredView {
     return this.#hosts.get(host)?.[family] ?? [];
   }
 
-  /** The hosts that the peer carries. */
+  /** The peer's declared hosts. */
   hosts(): IterableIterator<string> {
     return this.#hosts.keys();
   }
 
-  /** How the peer balances a host; `undefined` where it does not tell. */
+  /** The peer's policy for a host, if it publishes one. */
   policy(host: string): PublishedPolicy | undefined {
-    const { policyText, ttl = 0 } = this.#hosts.get(host) ?? nothing;
+    const { policyText, ttl = 0 } = this.#hosts.get(host) ?? noRecords;
     return policyText === undefined ? undefined : parsePublishedPolicy(policyText, ttl);
   }
 
   /**
-   * Takes a transfer over.
+   * Applies a transfer.
    *
-   * @returns what it changed, or `undefined` where its differences are not from what is here; then nothing is changed, and
-   *   the whole is to be fetched
+   * @returns the changes, or `undefined` if an IXFR does not match this view. The view is then unchanged and needs an
+   *   AXFR.
    */
   apply(transfer: ViewTransferContent): ViewChange | undefined {
     const added = transfer.kind === "whole" ? transfer.sets : transfer.added;
-    const spelled = this.#spelledIn(added);
-    // Most hosts of a fleet are balanced in a few ways: each text of a transfer is kept once.
+    const longHosts = this.#longHostsIn(added);
+    // Most hosts share a few policies, so intern the policy strings within a transfer.
     const texts = new Map<string, string>();
     const before = this.#hosts;
     const drafts = new Map<string, Draft>();
     const draftOf = (name: string): Draft | undefined => {
-      const host = this.#hostOf(name, spelled);
+      const host = this.#hostOf(name, longHosts);
       if (host === undefined) return undefined;
       const known = drafts.get(host) ?? draft(transfer.kind === "whole" ? undefined : before.get(host));
       drafts.set(host, known);
@@ -95,65 +95,65 @@ export class TransferredView {
       for (const set of transfer.removed) if (draftOf(set.name)?.remove(set) === false) return undefined;
     for (const set of added) if (draftOf(set.name)?.add(set) === false) return undefined;
 
-    // Differences cost by what differs, not by how many hosts there are.
-    const after = transfer.kind === "whole" ? new Map<string, CopiedHost>() : before;
-    const gone = transfer.kind === "whole" ? [...before.keys()].filter((host) => !drafts.has(host)) : [];
-    const hosts = new Set(gone);
-    for (const host of gone) this.#spelled.delete(publishedName(host, this.#zone));
-    for (const [name, host] of spelled) this.#spelled.set(name, host);
-    let isCarriageChanged = gone.length > 0;
+    // Apply an IXFR in place, so that its cost depends on the size of the change and not of the view.
+    const after = transfer.kind === "whole" ? new Map<string, HostRecords>() : before;
+    const removed = transfer.kind === "whole" ? [...before.keys()].filter((host) => !drafts.has(host)) : [];
+    const hosts = new Set(removed);
+    for (const host of removed) this.#longHosts.delete(publishedName(host, this.#zone));
+    for (const [name, host] of longHosts) this.#longHosts.set(name, host);
+    let declaredHostsChanged = removed.length > 0;
     for (const [host, each] of drafts) {
-      const had = before.get(host);
-      const said = each.finish(texts);
-      if (!isSame(had, said)) hosts.add(host);
-      if (!isSameCarriage(had, said)) isCarriageChanged = true;
-      if (said !== undefined) after.set(host, said);
+      const previous = before.get(host);
+      const records = each.finish(texts);
+      if (!isSame(previous, records)) hosts.add(host);
+      if (!isSameDeclaration(previous, records)) declaredHostsChanged = true;
+      if (records !== undefined) after.set(host, records);
       else {
         after.delete(host);
-        this.#spelled.delete(publishedName(host, this.#zone));
+        this.#longHosts.delete(publishedName(host, this.#zone));
       }
     }
     this.#hosts = after;
     this.#serial = transfer.soa.serial;
-    return { hosts, isCarriageChanged };
+    return { hosts, declaredHostsChanged };
   }
 
-  #hostOf(name: string, spelled: ReadonlyMap<string, string>): string | undefined {
+  #hostOf(name: string, longHosts: ReadonlyMap<string, string>): string | undefined {
     const canonical = canonicalName(name);
-    return publishedHost(name, this.#zone) ?? spelled.get(canonical) ?? this.#spelled.get(canonical);
+    return publishedHost(name, this.#zone) ?? longHosts.get(canonical) ?? this.#longHosts.get(canonical);
   }
 
-  #spelledIn(added: readonly RecordSet[]): ReadonlyMap<string, string> {
-    const spelled = new Map<string, string>();
+  #longHostsIn(added: readonly RecordSet[]): ReadonlyMap<string, string> {
+    const longHosts = new Map<string, string>();
     for (const { name, type, data } of added) {
       if (type !== "TXT" || publishedHost(name, this.#zone) !== undefined) continue;
       const host = publishedHost(name, this.#zone, data[0]);
-      if (host !== undefined) spelled.set(canonicalName(name), host);
+      if (host !== undefined) longHosts.set(canonicalName(name), host);
     }
-    return spelled;
+    return longHosts;
   }
 }
 
-/** A host's records while differences are applied. */
+/** A host's records while a transfer is being applied. */
 interface Draft {
-  /** @returns false for a record that is not there */
+  /** @returns false if a record does not exist */
   remove(set: RecordSet): boolean;
-  /** @returns false for a record that is there already */
+  /** @returns false if a record already exists */
   add(set: RecordSet): boolean;
-  /** What is said of the host then; `undefined`: nothing. A text that is among `texts` is not kept again. */
-  finish(texts: Map<string, string>): CopiedHost | undefined;
+  /** Returns the resulting records, or `undefined` if none remain. The policy string is interned in `texts`. */
+  finish(texts: Map<string, string>): HostRecords | undefined;
 }
 
-function draft(said: CopiedHost | undefined): Draft {
+function draft(records: HostRecords | undefined): Draft {
   const data = new Map<string, Set<string>>([
-    ["A", new Set(said?.A)],
-    ["AAAA", new Set(said?.AAAA)],
-    ["TXT", new Set(said?.policyText === undefined ? [] : [said.policyText])],
+    ["A", new Set(records?.A)],
+    ["AAAA", new Set(records?.AAAA)],
+    ["TXT", new Set(records?.policyText === undefined ? [] : [records.policyText])],
   ]);
-  let ttl = said?.ttl;
+  let ttl = records?.ttl;
   const every = (set: RecordSet, take: (of: Set<string>, text: string) => boolean): boolean => {
     const of = data.get(set.type);
-    // Types of a later version say nothing to this one.
+    // Ignore record types that a newer version may publish.
     return of === undefined || set.data.map((text) => take(of, text)).every((isTaken) => isTaken);
   };
   return {
@@ -174,11 +174,11 @@ function draft(said: CopiedHost | undefined): Draft {
   };
 }
 
-function isSame(a: CopiedHost | undefined, b: CopiedHost | undefined): boolean {
+function isSame(a: HostRecords | undefined, b: HostRecords | undefined): boolean {
   const isAlike = (family: AddressFamily): boolean => a?.[family].join() === b?.[family].join();
-  return isSameCarriage(a, b) && isAlike("A") && isAlike("AAAA");
+  return isSameDeclaration(a, b) && isAlike("A") && isAlike("AAAA");
 }
 
-function isSameCarriage(a: CopiedHost | undefined, b: CopiedHost | undefined): boolean {
+function isSameDeclaration(a: HostRecords | undefined, b: HostRecords | undefined): boolean {
   return (a === undefined) === (b === undefined) && a?.policyText === b?.policyText && a?.ttl === b?.ttl;
 }

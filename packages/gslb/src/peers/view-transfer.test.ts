@@ -42,7 +42,10 @@ test("a view that comes in drops is given up after a period, and its peer is ask
   const startMs = clock.monotonicMs();
   const question = { servers: [peerServer], signal: new AbortController().signal };
   const check = await simulation.complete(transfer.check(question));
-  assert.deepEqual([check.kind, check.kind === "foreign" && check.isAuthenticated], ["foreign", true]);
+  assert.deepEqual(
+    [check.kind, check.kind === "not transferable" && check.isAuthenticated],
+    ["foreign", true],
+  );
   assert.deepEqual([clock.monotonicMs() - startMs, transfers], [periodMs, 1]);
 
   const ending = new AbortController();
@@ -76,7 +79,7 @@ test("while TCP is blocked, changes do not wait for the transfer, and transfers 
 
   for (const address of ["192.0.2.1", "192.0.2.2", "192.0.2.3"]) {
     peer.publish(new Map([[host, [address]]]));
-    session.hint({ isAuthenticated: true });
+    session.handleNotify({ isAuthenticated: true });
     await pass(200);
     assert.equal(seen(host), `fresh ${address}`);
   }

@@ -11,84 +11,81 @@ import { formatEndpoint, type Clock, type Endpoint } from "@meridian/runtime";
 import { localTargetsZone } from "../decide/zone-names.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
+import type { PeerTimeouts } from "./timeouts.ts";
 import { TransferredView, type ViewChange } from "./transferred-view.ts";
 
-/** Whose view is transferred, and by what means. */
-export interface ViewTransferOptions {
+export interface ViewTransferOptions extends PeerTimeouts {
   readonly zone: string;
   readonly dnsClient: Pick<DnsClient, "query">;
-  /** Absent: nothing is transferred. */
-  readonly transfers?: Pick<ZoneTransferClient, "fetchZone">;
+  /** Without it, only the serial is checked. */
+  readonly transfers?: Pick<ZoneTransferClient, "fetchZone"> | undefined;
   readonly clock: Pick<Clock, "monotonicMs" | "after">;
-  readonly deadlineMs: number;
-  /** Also the longest that a transfer may take: what is believed meanwhile is older than that. */
-  readonly periodMs: number;
   /** Owns the transfers that are retried in the background. */
   readonly tasks: Pick<TaskScope, "start">;
   /** Called with the reason when transfers start to fail, and with `undefined` when they work again. */
   readonly onFailureChange: (failure: string | undefined) => void;
 }
 
-/** What a check of a peer's view came to. */
+/** The result of a serial check. */
 export type ViewCheck =
-  /** The copy is as the peer says, proved by the fleet's key. */
+  /** The peer authenticated with TSIG and the transferred view is usable. */
   | {
-      readonly kind: "copied";
+      readonly kind: "transferred";
       readonly change: ViewChange | undefined;
       readonly verdict: string;
       readonly server: Endpoint;
-      /** A replica of the peer has more to tell than the one that was reached. */
+      /** The transfer reached a replica that does not have the reported serial yet. */
       readonly isBehind: boolean;
     }
-  /** The peer is there and cannot be copied from: it is to be asked for each host. */
+  /** The peer responded, but must be polled per host. */
   | {
-      readonly kind: "foreign";
-      /** The serial of its view, where it told one: with proof if `isAuthenticated`. */
+      readonly kind: "not transferable";
+      /** The serial of the peer's view, if it reported one. Trustworthy only if `isAuthenticated`. */
       readonly serial: number | undefined;
-      /** It proved who it is, so it can prove its answers. */
+      /** The peer authenticated with TSIG, so per-host queries can be signed. */
       readonly isAuthenticated: boolean;
       readonly server: Endpoint | undefined;
     }
-  /** Nobody is there. */
-  | { readonly kind: "silent"; readonly verdict: string };
+  /** The peer did not respond. */
+  | { readonly kind: "unreachable"; readonly verdict: string };
 
-/** Where to ask, and until when. */
-export interface ViewQuestion {
+/** The servers to send the SOA query to, in order of preference. */
+export interface SerialQuery {
   readonly servers: readonly Endpoint[];
   readonly signal: AbortSignal;
 }
 
 /**
- * A peer whose view was newer, and which tells an older serial for so many checks, over as many periods, with never a newer
- * one between, has lost its serials: it is not a replica that lags.
+ * A peer that reports only serials older than the transferred one for this many checks, spanning as many polls, has
+ * reset its serial. Before that, the older serial is attributed to a lagging replica.
  */
-const olderChecksMax = 3;
+const maxOlderSerialChecks = 3;
 
 /**
- * Keeps a copy of a peer's view of a zone: one signed question for its serial, and a transfer where that is newer.
+ * Keeps a peer's view of a zone up to date with a signed SOA query, followed by a zone transfer if the serial is newer.
  *
- * A peer that never proved itself is asked for its serial without a signature, too: one that has no such view, as a k8gb,
- * or does not know the key, says so at once, where the signed question would wait for its deadline. A peer that did prove
- * itself is believed no less again until it answers without proof.
+ * Until the peer has authenticated, an unsigned SOA query is sent as well. A peer that has no view (such as k8gb) or
+ * lacks the key answers that one at once, whereas the signed query would time out. An authenticated peer gets only
+ * signed queries, until one of them gets no signed response.
  */
 export class ViewTransfer {
-  /** Empty, and without a serial, where nothing is known of what the peer carries. */
-  copy: TransferredView;
+  /** Empty and without a serial while the peer's declared hosts are unknown. */
+  view: TransferredView;
   readonly #options: ViewTransferOptions;
   readonly #name: string;
   #key: TsigKey | undefined;
   #isAuthenticated = false;
-  #older: { readonly sinceMs: number; checks: number } | undefined;
+  #olderSerial: { readonly sinceMs: number; checks: number } | undefined;
   #failure: string | undefined;
   #isRetrying = false;
 
   constructor(options: ViewTransferOptions) {
     this.#options = options;
     this.#name = localTargetsZone(options.zone);
-    this.copy = new TransferredView(options.zone);
+    this.view = new TransferredView(options.zone);
   }
 
-  /** The key that proves questions and answers; `undefined`: nothing is transferred. */
+  /** The TSIG key for queries and transfers. Without it, nothing is transferred. */
   get key(): TsigKey | undefined {
     return this.#key;
   }
@@ -96,12 +93,12 @@ export class ViewTransfer {
   setKey(key: TsigKey | undefined): void {
     if (key === undefined || this.#key === undefined || !isSameKey(key, this.#key))
       this.#isAuthenticated = false;
-    // Nothing would keep it up to date.
-    if (key === undefined) this.copy = new TransferredView(this.#options.zone);
+    // Without a key, the view could not be kept up to date.
+    if (key === undefined) this.view = new TransferredView(this.#options.zone);
     this.#key = key;
   }
 
-  /** Whether the peer's answers are proved by the key, so that those without proof do not count. */
+  /** Whether the peer signs its responses with the key. If so, unsigned responses are ignored. */
   get isAuthenticated(): boolean {
     return this.#isAuthenticated;
   }
@@ -111,93 +108,101 @@ export class ViewTransfer {
     return this.#isAuthenticated ? this.#failure : undefined;
   }
 
-  /** Asks for the serial and fetches what is newer. Rejects only with the signal's reason. */
-  async check(question: ViewQuestion): Promise<ViewCheck> {
+  /** Queries the serial and transfers the view if it is newer. Rejects only with the signal's reason. */
+  async check(query: SerialQuery): Promise<ViewCheck> {
     if (this.#key === undefined || this.#options.transfers === undefined)
-      return foreign(await this.#ask(question, undefined));
+      return classifyResponses(await this.#querySerial(query, undefined));
     const verdict = this.#isAuthenticated
-      ? await this.#ask(question, this.#key)
-      : await this.#introduce(question, this.#key);
+      ? await this.#querySerial(query, this.#key)
+      : await this.#queryBothWays(query, this.#key);
     const serial = serialIn(verdict.signed);
     if (serial !== undefined && verdict.signed?.state === "answered") {
       this.#isAuthenticated = true;
-      return this.#follow(serial, verdict.signed.server, question);
+      return this.#syncTo(serial, verdict.signed.server, query);
     }
-    // What is signed proves who is there, whatever it says. Who comes after a silence proves itself anew.
+    // Any signed response authenticates the peer, whatever its rcode. After a timeout it must authenticate again.
     this.#isAuthenticated = isSigned(verdict);
-    const check = foreign(verdict);
-    // Somebody else is there now, who does not tell what it carries.
-    if (check.kind === "foreign" && !check.isAuthenticated && this.copy.serial !== undefined)
-      this.copy = new TransferredView(this.#options.zone);
+    const check = classifyResponses(verdict);
+    // The server no longer authenticates, so its declared hosts are unknown.
+    if (check.kind === "not transferable" && !check.isAuthenticated && this.view.serial !== undefined)
+      this.view = new TransferredView(this.#options.zone);
     return check;
   }
 
-  /** Asks only whether there is news, without proof: of a peer that is asked host by host nothing more is believed anyway. */
-  async look(question: ViewQuestion): Promise<ViewCheck> {
-    return foreign(await this.#ask(question, undefined));
+  /** Queries the serial without TSIG. That is enough for a peer whose per-host answers are unauthenticated too. */
+  async checkUnsigned(query: SerialQuery): Promise<ViewCheck> {
+    return classifyResponses(await this.#querySerial(query, undefined));
   }
 
-  async #ask({ servers, signal }: ViewQuestion, key: TsigKey | undefined): Promise<Told> {
+  async #querySerial({ servers, signal }: SerialQuery, key: TsigKey | undefined): Promise<SerialResponses> {
     const { dnsClient, deadlineMs } = this.#options;
     const verdict = await dnsClient.query({
-      ...{ name: this.#name, type: "SOA", servers, deadlineMs, recursionDesired: true, signal },
+      name: this.#name,
+      type: "SOA",
+      servers,
+      deadlineMs,
+      recursionDesired: true,
+      signal,
       ...(key === undefined ? {} : { key }),
     });
-    return key === undefined ? { plain: verdict } : { signed: verdict };
+    return key === undefined ? { unsigned: verdict } : { signed: verdict };
   }
 
-  /** Both questions at once; the first answer that settles it counts. */
-  async #introduce({ servers, signal }: ViewQuestion, key: TsigKey): Promise<Told> {
-    using ending = new ChildAbort(signal);
-    const both = { servers, signal: ending.signal };
-    const orNothing = (told: Promise<Told>): Promise<Told> =>
-      told.catch(() => {
+  /** Sends a signed and an unsigned query in parallel, and returns early if the first response is conclusive. */
+  async #queryBothWays({ servers, signal }: SerialQuery, key: TsigKey): Promise<SerialResponses> {
+    using abort = new ChildAbort(signal);
+    const both = { servers, signal: abort.signal };
+    const orNothing = (responses: Promise<SerialResponses>): Promise<SerialResponses> =>
+      responses.catch(() => {
         signal.throwIfAborted();
         return {};
       });
-    const signed = orNothing(this.#ask(both, key));
-    const plain = orNothing(this.#ask(both, undefined));
-    const first = await Promise.race([signed, plain]);
-    if (serialIn(first.signed) !== undefined || isWithoutView(first.plain)) return first;
-    return { ...(await signed), ...(await plain) };
+    const signed = orNothing(this.#querySerial(both, key));
+    const unsigned = orNothing(this.#querySerial(both, undefined));
+    const first = await Promise.race([signed, unsigned]);
+    if (serialIn(first.signed) !== undefined || isWithoutView(first.unsigned)) return first;
+    return { ...(await signed), ...(await unsigned) };
   }
 
-  async #follow(serial: number, server: Endpoint, question: ViewQuestion): Promise<ViewCheck> {
+  async #syncTo(serial: number, server: Endpoint, query: SerialQuery): Promise<ViewCheck> {
     if (this.#failure !== undefined) this.#retryInBackground(server);
-    const have = this.copy.serial;
+    const fromSerial = this.view.serial;
     const verdict = `serial ${serial} from ${formatEndpoint(server)}`;
-    if (have === serial) {
-      this.#older = undefined;
-      return { kind: "copied", change: undefined, verdict, server, isBehind: false };
+    if (fromSerial === serial) {
+      this.#olderSerial = undefined;
+      return { kind: "transferred", change: undefined, verdict, server, isBehind: false };
     }
-    if (have === undefined || isNewerSerial(serial, have)) {
-      this.#older = undefined;
-      return this.#fetch({ serial, server, have, verdict }, question);
+    if (fromSerial === undefined || isNewerSerial(serial, fromSerial)) {
+      this.#olderSerial = undefined;
+      return this.#fetch({ serial, server, fromSerial, verdict }, query);
     }
-    if (this.#isLost()) return this.#fetch({ serial, server, have: undefined, verdict }, question);
-    return { kind: "copied", change: undefined, verdict, server, isBehind: false };
+    if (this.#isSerialReset()) return this.#fetch({ serial, server, fromSerial: undefined, verdict }, query);
+    return { kind: "transferred", change: undefined, verdict, server, isBehind: false };
   }
 
-  /** Counts a serial that is older than the copy's. */
-  #isLost(): boolean {
+  /** Counts a check that returned an older serial. @returns whether the peer's serial must have been reset */
+  #isSerialReset(): boolean {
     const nowMs = this.#options.clock.monotonicMs();
-    this.#older ??= { sinceMs: nowMs, checks: 0 };
-    this.#older.checks += 1;
+    this.#olderSerial ??= { sinceMs: nowMs, checks: 0 };
+    this.#olderSerial.checks += 1;
     return (
-      this.#older.checks >= olderChecksMax &&
-      nowMs - this.#older.sinceMs >= (olderChecksMax - 1) * this.#options.periodMs
+      this.#olderSerial.checks >= maxOlderSerialChecks &&
+      nowMs - this.#olderSerial.sinceMs >= (maxOlderSerialChecks - 1) * this.#options.periodMs
     );
   }
 
   async #fetch(
-    { serial, server, have, verdict }: SerialToFetch,
-    { signal }: ViewQuestion,
+    { serial, server, fromSerial, verdict }: SerialToFetch,
+    { signal }: SerialQuery,
   ): Promise<ViewCheck> {
-    if (this.#failure !== undefined) return { kind: "foreign", serial, isAuthenticated: true, server };
+    if (this.#failure !== undefined)
+      return { kind: "not transferable", serial, isAuthenticated: true, server };
     const primaries = this.#primaries(server);
-    for (const haveSerial of have === undefined ? [undefined] : [have, undefined]) {
-      const transfer = await this.#fetchInTime({
-        ...{ zone: this.#name, primaries, signal },
+    for (const haveSerial of fromSerial === undefined ? [undefined] : [fromSerial, undefined]) {
+      const transfer = await this.#fetchWithTimeout({
+        zone: this.#name,
+        primaries,
+        signal,
         ...(haveSerial === undefined ? {} : { haveSerial }),
       });
       switch (transfer.kind) {
@@ -206,20 +211,20 @@ export class ViewTransfer {
           this.#setFailure(
             `TCP ${formatEndpoint(server)}: ${transfer.kind === "refused" ? transfer.rcode : transfer.reason}`,
           );
-          return { kind: "foreign", serial, isAuthenticated: true, server };
+          return { kind: "not transferable", serial, isAuthenticated: true, server };
         case "current":
-          return { kind: "copied", change: undefined, verdict, server, isBehind: true };
+          return { kind: "transferred", change: undefined, verdict, server, isBehind: true };
         case "whole":
         case "changes": {
-          const change = this.copy.apply(transfer);
-          // Differences that do not fit: once more, and whole.
+          const change = this.view.apply(transfer);
+          // The IXFR does not apply to this view, so retry with AXFR.
           if (change === undefined) continue;
-          this.#older = undefined;
-          return { kind: "copied", change, verdict, server, isBehind: false };
+          this.#olderSerial = undefined;
+          return { kind: "transferred", change, verdict, server, isBehind: false };
         }
       }
     }
-    return { kind: "foreign", serial, isAuthenticated: true, server };
+    return { kind: "not transferable", serial, isAuthenticated: true, server };
   }
 
   /**
@@ -231,7 +236,7 @@ export class ViewTransfer {
     this.#isRetrying = true;
     this.#options.tasks.start("peer transfer retry", async (signal) => {
       try {
-        const { kind } = await this.#fetchInTime({
+        const { kind } = await this.#fetchWithTimeout({
           zone: this.#name,
           primaries: this.#primaries(server),
           signal,
@@ -252,16 +257,18 @@ export class ViewTransfer {
     this.#options.onFailureChange(failure);
   }
 
-  /** A view that comes in drops would be believed as it was for as long as they fall. */
-  async #fetchInTime(asked: ZoneTransferQuestion & { readonly signal: AbortSignal }): Promise<ZoneTransfer> {
+  /** Limits a transfer to one polling interval. Otherwise a slow one would keep the old view in use indefinitely. */
+  async #fetchWithTimeout(
+    request: ZoneTransferQuestion & { readonly signal: AbortSignal },
+  ): Promise<ZoneTransfer> {
     const { clock, periodMs, transfers } = this.#options;
-    using ending = new ChildAbort(asked.signal);
-    const cancel = clock.after(periodMs, () => ending.end());
+    using abort = new ChildAbort(request.signal);
+    const cancel = clock.after(periodMs, () => abort.end());
     try {
-      return await transfers!.fetchZone({ ...asked, signal: ending.signal });
+      return await transfers!.fetchZone({ ...request, signal: abort.signal });
     } catch (error) {
-      asked.signal.throwIfAborted();
-      if (!ending.signal.aborted) throw error;
+      request.signal.throwIfAborted();
+      if (!abort.signal.aborted) throw error;
       return { kind: "unreachable", reason: `the transfer timed out after ${periodMs / 1000} s` };
     } finally {
       cancel();
@@ -269,43 +276,45 @@ export class ViewTransfer {
   }
 }
 
-/** A serial that is told by a server, what is here, and how the first is shown. */
 interface SerialToFetch {
   readonly serial: number;
   readonly server: Endpoint;
-  /** `undefined`: the whole is fetched. */
-  readonly have: number | undefined;
+  /** The serial to request an IXFR from, or `undefined` for an AXFR. */
+  readonly fromSerial: number | undefined;
   readonly verdict: string;
 }
 
-/** What the questions for a serial came to, each where it was asked. */
-interface Told {
+/** The outcomes of the signed and the unsigned SOA query, whichever were sent. */
+interface SerialResponses {
   readonly signed?: Verdict;
-  readonly plain?: Verdict;
+  readonly unsigned?: Verdict;
 }
 
-/** What answers that are no view's serial with proof say about who is there. */
-function foreign(told: Told): ViewCheck {
-  const { signed, plain } = told;
-  const isThere = plain?.state === "answered" || plain?.state === "refused";
-  const isProvedThere = isSigned(told);
-  const isUnproved = signed?.state === "unreachable" && signed.unproved === true;
-  if (isThere || isProvedThere || isUnproved) {
-    const server = plain?.state === "answered" ? plain.server : undefined;
-    return { kind: "foreign", serial: serialIn(plain), isAuthenticated: isProvedThere, server };
+/** Classifies responses that contain no authenticated serial. */
+function classifyResponses(responses: SerialResponses): ViewCheck {
+  const { signed, unsigned } = responses;
+  const hasUnsignedResponse = unsigned?.state === "answered" || unsigned?.state === "refused";
+  const isAuthenticated = isSigned(responses);
+  const hasUnverifiedResponse = signed?.state === "unreachable" && signed.unproved === true;
+  if (hasUnsignedResponse || isAuthenticated || hasUnverifiedResponse) {
+    const server = unsigned?.state === "answered" ? unsigned.server : undefined;
+    return { kind: "not transferable", serial: serialIn(unsigned), isAuthenticated, server };
   }
-  const silent = signed ?? plain;
-  return { kind: "silent", verdict: silent?.state === "unreachable" ? silent.reason : "query timed out" };
+  const failed = signed ?? unsigned;
+  return {
+    kind: "unreachable",
+    verdict: failed?.state === "unreachable" ? failed.reason : "query timed out",
+  };
 }
 
-function isSigned({ signed }: Told): boolean {
+function isSigned({ signed }: SerialResponses): boolean {
   return signed?.state === "answered" || signed?.state === "refused";
 }
 
-/** Whether somebody says that there is no such view. */
-function isWithoutView(plain: Verdict | undefined): boolean {
-  if (plain?.state === "answered") return serialIn(plain) === undefined;
-  return plain?.state === "refused";
+/** Whether the response shows that the peer serves no view. */
+function isWithoutView(unsigned: Verdict | undefined): boolean {
+  if (unsigned?.state === "answered") return serialIn(unsigned) === undefined;
+  return unsigned?.state === "refused";
 }
 
 function isSameKey(a: TsigKey, b: TsigKey): boolean {

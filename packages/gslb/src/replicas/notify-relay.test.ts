@@ -29,7 +29,7 @@ function open(replicas: readonly Endpoint[] = both): {
   const relay = new NotifyRelay(runtime, {
     peers: {
       key,
-      hint({ mname }) {
+      handleNotify({ mname }) {
         hinted.push(mname);
         return mname === "gslb-ns-eu-cloud.example.com" ? undefined : mname === usName ? "us" : "*";
       },

@@ -6,7 +6,7 @@ import type { Peers } from "../peers/peers.ts";
 
 /** Who takes hints, and whom else they are for. */
 export interface NotifyRelayOptions {
-  readonly peers: Pick<Peers, "hint" | "key">;
+  readonly peers: Pick<Peers, "handleNotify" | "key">;
   readonly dnsClient: Pick<DnsClient, "notify">;
   readonly tasks: TaskScope;
   /** The DNS servers of all replicas of the own cluster; this one's may be among them. */
@@ -44,7 +44,7 @@ export class NotifyRelay {
   take({ zone, serial, mname, key }: Pick<NotifyHint, "zone" | "mname" | "serial" | "key">): void {
     if (serial === this.#mark) return;
     const { peers } = this.#options;
-    const sender = peers.hint({
+    const sender = peers.handleNotify({
       zone,
       ...(isName(mname) ? { mname } : {}),
       ...(key === undefined ? {} : { key }),
@@ -64,7 +64,7 @@ export class NotifyRelay {
     relay.mname = isName(mname) ? mname : rootName;
     relay.signedBy = isAuthenticated ? peers.key : undefined;
     this.#relays.set(about, relay);
-    relay.gate.open({ isAuthenticated });
+    relay.gate.trigger({ isAuthenticated });
   }
 
   #tell(relay: Relay): void {

@@ -38,7 +38,7 @@ export class UnknownPeers {
     members.hear(pair, [nameServer]);
     if (members.candidates(zone).length === members.of(zone).length) return;
     this.#zones.add(canonicalName(zone));
-    this.#gate.open();
+    this.#gate.trigger();
   }
 
   close(): void {

@@ -1,0 +1,226 @@
+import type { Endpoint } from "@meridian/runtime";
+import type { HostAnswer } from "./host-poller.ts";
+import { reachabilityStep, unknownReachability, type Reachability } from "./reachability.ts";
+import type { ViewCheck } from "./view-transfer.ts";
+
+/**
+ * How a session fetches the peer's view.
+ *
+ *     from               to          when
+ *     any                transfer    a serial check finds the transferred view up to date, or updates it
+ *     any                polling     a poll finds that the view cannot be transferred
+ *     transfer           undecided   a serial check finds that the view can no longer be transferred
+ *     transfer, polling  undecided   the TSIG key is removed, the peer has no address, or a signed check gets no response
+ */
+export type FetchState =
+  /** `areHostsFailed`: every host is already marked as failed, so further failures before the next poll skip that work. */
+  | { readonly mode: "undecided"; readonly areHostsFailed: boolean }
+  /** Zone transfers. `source` names the serial and the server of the last check, for status messages. */
+  | { readonly mode: "transfer"; readonly source: string }
+  /** An A and an AAAA query per host. */
+  | { readonly mode: "polling" };
+
+/** The state of a peer session. Immutable: each step returns the next one. */
+export interface PeerSessionState {
+  readonly reachability: Reachability;
+  readonly fetch: FetchState;
+  /** The peer's DNS servers: `undefined` until discovery has run, and empty if it found none. */
+  readonly servers: readonly Endpoint[] | undefined;
+  /** The server that responded last. It is queried first. */
+  readonly preferredServer: Endpoint | undefined;
+  /** The servers or the key changed since the last poll, so the next one queries all hosts at once. */
+  readonly isReconfigured: boolean;
+  /** A TSIG-signed NOTIFY is waiting for its serial check. */
+  readonly hasSignedNotify: boolean;
+  /** Whether the last serial check found a view. A k8gb peer has none, and neither has a peer that is starting. */
+  readonly servesView: boolean;
+  /** The last serial for which a NOTIFY led to an answer for every host. It survives changes of the fetch mode. */
+  readonly polledSerial: number | undefined;
+}
+
+/** What happened. Times are monotonic, and `order` is the sequence number of the query (see `PeerViews.record`). */
+export type PeerSessionInput =
+  | { readonly seen: "servers"; readonly servers: readonly Endpoint[] }
+  | { readonly seen: "key changed"; readonly hasKey: boolean }
+  | { readonly seen: "poll started"; readonly order: number; readonly atMs: number }
+  /** A poll found that the view cannot be transferred. */
+  | { readonly seen: "transfer unavailable" }
+  | { readonly seen: "signed notify" }
+  | { readonly seen: "notify check started" }
+  | {
+      readonly seen: "serial check";
+      readonly check: ViewCheck;
+      /** Whether this cluster has a TSIG key and a transfer client. */
+      readonly canTransfer: boolean;
+      /** The check dropped the transferred view, because the peer no longer authenticates. */
+      readonly isViewDropped: boolean;
+      readonly order: number;
+      readonly atMs: number;
+    }
+  | { readonly seen: "server responded"; readonly server: Endpoint }
+  | {
+      readonly seen: "host answer";
+      readonly result: HostAnswer;
+      /** False if authentication is required and the query was not signed with the current key. */
+      readonly isTrusted: boolean;
+      readonly atMs: number;
+    }
+  | { readonly seen: "all hosts polled"; readonly serial: number };
+
+/** What the session must do after a step. */
+export type PeerSessionEffect =
+  | { readonly do: "poll now" }
+  | { readonly do: "stop host polling" }
+  | { readonly do: "record answer"; readonly result: HostAnswer }
+  | { readonly do: "record transferred"; readonly hosts: Iterable<string> | "all"; readonly source: string }
+  | { readonly do: "fail all hosts"; readonly reason: string; readonly order: number }
+  | { readonly do: "report declared hosts" }
+  | { readonly do: "check again soon" };
+
+/** The result of a step. The effects are performed in order, after the state is stored. */
+export interface PeerSessionStep {
+  readonly state: PeerSessionState;
+  readonly effects: readonly PeerSessionEffect[];
+}
+
+/** The failure reason for the hosts of a peer for which discovery found no server. */
+export const noAddressReason = "the address of its DNS server is unknown";
+
+const undecided: FetchState = { mode: "undecided", areHostsFailed: false };
+
+/** The state of a new session. */
+export const initialPeerSessionState: PeerSessionState = {
+  reachability: unknownReachability,
+  fetch: undecided,
+  servers: undefined,
+  preferredServer: undefined,
+  isReconfigured: false,
+  hasSignedNotify: false,
+  servesView: false,
+  polledSerial: undefined,
+};
+
+/** Returns the next state and the effects to perform. Pure. */
+export function peerSessionStep(state: PeerSessionState, input: PeerSessionInput): PeerSessionStep {
+  switch (input.seen) {
+    case "servers":
+      if (state.servers !== undefined && areSameServers(state.servers, input.servers)) return step(state);
+      return step({ ...state, servers: input.servers, isReconfigured: true }, { do: "poll now" });
+    case "key changed": {
+      const fetch = input.hasKey || state.fetch.mode === "undecided" ? state.fetch : undecided;
+      return step({ ...state, fetch, isReconfigured: true }, { do: "poll now" });
+    }
+    case "poll started": {
+      const next = { ...clearHostsFailed(state), isReconfigured: false };
+      if (state.servers?.length !== 0) return step(next);
+      return failAllHosts(afterFailure(next, input.atMs), noAddressReason, input.order);
+    }
+    case "transfer unavailable":
+      if (state.fetch.mode === "polling") return step(state);
+      return step({ ...state, fetch: { mode: "polling" } }, { do: "report declared hosts" });
+    case "signed notify":
+      return step({ ...state, hasSignedNotify: true });
+    case "notify check started":
+      return step({ ...state, hasSignedNotify: false });
+    case "serial check":
+      return afterSerialCheck(state, input);
+    case "server responded":
+      return step({ ...state, preferredServer: input.server });
+    case "host answer":
+      return afterHostAnswer(state, input);
+    case "all hosts polled":
+      return step({ ...state, polledSerial: input.serial });
+  }
+}
+
+/** The servers in the order in which to query them: the preferred one, then the others in their original order. */
+export function orderedServers({ servers = [], preferredServer }: PeerSessionState): readonly Endpoint[] {
+  const isPreferred = (server: Endpoint): boolean => isSameServer(server, preferredServer);
+  return [...servers.filter(isPreferred), ...servers.filter((server) => !isPreferred(server))];
+}
+
+type Seen<S extends PeerSessionInput["seen"]> = Extract<PeerSessionInput, { readonly seen: S }>;
+
+function afterSerialCheck(state: PeerSessionState, input: Seen<"serial check">): PeerSessionStep {
+  const { check, atMs } = input;
+  switch (check.kind) {
+    case "transferred":
+      return afterTransfer(afterResponse(state, atMs), check);
+    case "not transferable": {
+      const next = {
+        ...afterResponse(state, atMs),
+        fetch: state.fetch.mode === "polling" ? state.fetch : undecided,
+        preferredServer: check.server ?? state.preferredServer,
+        servesView: check.serial !== undefined,
+      };
+      return input.isViewDropped ? step(next, { do: "report declared hosts" }) : step(next);
+    }
+    case "unreachable": {
+      const next = { ...afterFailure(state, atMs), servesView: false };
+      // Without a key, the peer may never answer the SOA query. The per-host queries decide whether its hosts fail.
+      return input.canTransfer ? failAllHosts(next, check.verdict, input.order) : step(next);
+    }
+  }
+}
+
+function afterTransfer(
+  state: PeerSessionState,
+  { change, verdict: source, server, isBehind }: Extract<ViewCheck, { readonly kind: "transferred" }>,
+): PeerSessionStep {
+  const isFirst = state.fetch.mode !== "transfer";
+  const effects: PeerSessionEffect[] = [
+    { do: "stop host polling" },
+    { do: "record transferred", hosts: isFirst ? "all" : (change?.hosts ?? []), source },
+  ];
+  if (isFirst || change?.declaredHostsChanged === true) effects.push({ do: "report declared hosts" });
+  // The transfer reached a replica that lags behind the one that reported the serial.
+  if (isBehind) effects.push({ do: "check again soon" });
+  const fetch: FetchState = { mode: "transfer", source };
+  return { state: { ...state, fetch, preferredServer: server, servesView: true }, effects };
+}
+
+function afterHostAnswer(
+  state: PeerSessionState,
+  { result, isTrusted, atMs }: Seen<"host answer">,
+): PeerSessionStep {
+  // The query predates the first transfer. Later transfers are incremental and would never correct a stale answer.
+  if (state.fetch.mode === "transfer") return step(state);
+  const isAnswered = result.answer.kind === "answered";
+  if (isAnswered && !isTrusted) return step(state);
+  const record = { do: "record answer", result } as const;
+  // Only A queries count towards reachability, because some peers never answer AAAA.
+  if (result.family !== "A") return step(isAnswered ? clearHostsFailed(state) : state, record);
+  return step(isAnswered ? afterResponse(state, atMs) : afterFailure(state, atMs), record);
+}
+
+function failAllHosts(state: PeerSessionState, reason: string, order: number): PeerSessionStep {
+  const stop = { do: "stop host polling" } as const;
+  if (state.fetch.mode === "undecided" && state.fetch.areHostsFailed) return step(state, stop);
+  const fetch: FetchState = { mode: "undecided", areHostsFailed: true };
+  return step({ ...state, fetch }, stop, { do: "fail all hosts", reason, order });
+}
+
+function afterResponse(state: PeerSessionState, atMs: number): PeerSessionState {
+  const reachability = reachabilityStep(state.reachability, { seen: "response", atMs });
+  return { ...clearHostsFailed(state), reachability };
+}
+
+function afterFailure(state: PeerSessionState, atMs: number): PeerSessionState {
+  return { ...state, reachability: reachabilityStep(state.reachability, { seen: "failure", atMs }) };
+}
+
+function clearHostsFailed(state: PeerSessionState): PeerSessionState {
+  return state.fetch.mode === "undecided" ? { ...state, fetch: undecided } : state;
+}
+
+function step(state: PeerSessionState, ...effects: readonly PeerSessionEffect[]): PeerSessionStep {
+  return { state, effects };
+}
+
+function areSameServers(a: readonly Endpoint[], b: readonly Endpoint[]): boolean {
+  return a.length === b.length && a.every((server, index) => isSameServer(server, b[index]));
+}
+
+function isSameServer(a: Endpoint, b: Endpoint | undefined): boolean {
+  return a.address === b?.address && a.port === b.port;
+}
