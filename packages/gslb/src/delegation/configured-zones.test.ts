@@ -13,8 +13,8 @@ function zonesOf(text: string): NonNullable<ReturnType<typeof parseOperatorConfi
     .config!.zones;
 }
 
-/** An API server that has some ZoneDelegations, and is brought in line with settings. */
-async function world(...given: readonly ZoneDelegation[]): Promise<{
+/** A fake API server with these ZoneDelegations, to which `DNS_ZONES` can be applied. */
+async function harness(...given: readonly ZoneDelegation[]): Promise<{
   readonly store: FakeObjects;
   readonly present: () => readonly ZoneDelegation[];
   readonly apply: (text: string) => Promise<void>;
@@ -28,8 +28,11 @@ async function world(...given: readonly ZoneDelegation[]): Promise<{
     present,
     apply: (text) =>
       applyConfiguredZones({
-        ...{ client: store.client, zones: zonesOf(text), present },
-        ...{ log: silentLogger, signal: new AbortController().signal },
+        client: store.client,
+        zones: zonesOf(text),
+        present,
+        log: silentLogger,
+        signal: new AbortController().signal,
       }),
     specs: () =>
       present().map(
@@ -49,8 +52,8 @@ const made = (name: string, text: string): ZoneDelegation => {
   };
 };
 
-test("ZD merge: an object that was made otherwise wins, is told so, and a missing one is created", async () => {
-  const { present, apply, specs } = await world(
+test("ZD merge: an existing object overrides DNS_ZONES with a warning, and a missing one is created", async () => {
+  const { present, apply, specs } = await harness(
     made("cloud-example-com", "example.com:cloud.example.com:30"),
     made("cloud-example-org", "example.org:cloud.example.org:30"),
   );
@@ -70,8 +73,8 @@ test("ZD merge: an object that was made otherwise wins, is told so, and a missin
   assert.equal(present()[2]?.spec?.doFinalize, false);
 });
 
-test("D35: what DNS_ZONES changes is changed in the object, and what a person changed there stays", async () => {
-  const { store, apply, specs, present } = await world();
+test("D35: changes of DNS_ZONES are applied to the object, and manual edits are kept", async () => {
+  const { store, apply, specs, present } = await harness();
   await apply("example.com:cloud.example.com:30");
   await apply("example.com:cloud.example.com:30");
   assert.equal(store.writes, 1);
@@ -92,15 +95,15 @@ test("D35: what DNS_ZONES changes is changed in the object, and what a person ch
   assert.equal(present().length, 1, "a zone that left DNS_ZONES stays");
 });
 
-test("D35: an object that k8gb made is followed once it says what DNS_ZONES says", async () => {
-  const { apply, specs } = await world(made("cloud-example-com", "example.com:cloud.example.com:30"));
+test("D35: an object created by k8gb is adopted once it matches DNS_ZONES", async () => {
+  const { apply, specs } = await harness(made("cloud-example-com", "example.com:cloud.example.com:30"));
   await apply("example.com:cloud.example.com:30");
   await apply("example.com:cloud.example.com:60");
   assert.deepEqual(specs(), ["cloud-example-com example.com:cloud.example.com:60"]);
 });
 
-test("D16: two configured zones that differ in dots and dashes only have objects and keys of their own", async () => {
-  const { apply, specs } = await world();
+test("D16: zones that differ only in dots and dashes get separate objects and keys", async () => {
+  const { apply, specs } = await harness();
   await apply("example.com:a.b.example.com:30;example.com:a-b.example.com:30");
   assert.equal(specs()[0], "a-b-example-com example.com:a.b.example.com:30");
   assert.match(specs()[1]!, /^a-b-example-com-[0-9a-f]{8} example\.com:a-b\.example\.com:30$/);

@@ -10,24 +10,23 @@ import { zoneDelegationType } from "../resources/resource-types.ts";
 import type { ZoneDelegation, ZoneDelegationSpec } from "../resources/zone-delegation.ts";
 
 /**
- * The annotation of a ZoneDelegation that says which entry of `DNS_ZONES` it was last brought in line with. What the settings
- * change after that is changed in the object; what a person changed in the object stays.
+ * The annotation that records the `DNS_ZONES` entry last applied to a ZoneDelegation. It allows a three-way merge:
+ * later changes of the setting are applied, and manual edits of other fields are kept.
  */
 export const configuredZoneAnnotation = "meridian/configured-zone";
 
-/** What the objects are brought in line with. */
 export interface ConfiguredZonesOptions {
   readonly client: Pick<KubeClient, "create" | "update">;
   readonly zones: readonly ConfiguredZone[];
-  /** The ZoneDelegations that there are. */
+  /** Lists the existing ZoneDelegations. */
   readonly present: () => readonly ZoneDelegation[];
   readonly log: Logger;
   readonly signal: AbortSignal;
 }
 
 /**
- * Creates the ZoneDelegations of configured zones that are not there, and brings those in line whose settings changed. An
- * object that was made otherwise wins over the settings, and is followed once it says the same.
+ * Creates a ZoneDelegation for each configured zone that lacks one, and updates those whose setting changed. An object
+ * created by someone else overrides the setting, and is adopted once the two match.
  */
 export async function applyConfiguredZones(options: ConfiguredZonesOptions): Promise<void> {
   for (const zone of options.zones) {
@@ -38,20 +37,20 @@ export async function applyConfiguredZones(options: ConfiguredZonesOptions): Pro
       );
     try {
       if (present === undefined) await create(zone, options);
-      else await bringInLine(present, zone, options);
+      else await update(present, zone, options);
     } catch (error) {
-      // Somebody else was first: what is there now is seen the next time.
+      // Another writer was faster. The next call sees its result.
       if (!isAlreadyExists(error) && !isConflict(error) && !isNotFound(error)) throw error;
     }
   }
 }
 
-/** What works in a ZoneDelegation but probably not as meant; `undefined` where nothing is. */
+/** A warning about a ZoneDelegation that works but is probably misconfigured, or `undefined`. */
 export function zoneWarning(zone: ZoneDelegation, zones: readonly ConfiguredZone[]): string | undefined {
   const ttl = zone.spec?.dnsZoneNegTTL ?? 0;
-  const isTaken = ttl >= 0 && ttl <= ttlSecondsMax;
+  const isInRange = ttl >= 0 && ttl <= ttlSecondsMax;
   const warnings = [
-    isTaken
+    isInRange
       ? undefined
       : `spec.dnsZoneNegTTL is ${ttl}; it must be from 0 to ${ttlSecondsMax}, so the nearest valid value is used`,
     configurationDifference(zone, zones),
@@ -59,7 +58,7 @@ export function zoneWarning(zone: ZoneDelegation, zones: readonly ConfiguredZone
   return warnings.length === 0 ? undefined : warnings.join("; ");
 }
 
-/** Why a ZoneDelegation is not what `DNS_ZONES` says, `undefined` where it is or where `DNS_ZONES` says nothing of it. */
+/** Describes how a ZoneDelegation differs from its `DNS_ZONES` entry; `undefined` if it matches or has no entry. */
 export function configurationDifference(
   { spec }: ZoneDelegation,
   zones: readonly ConfiguredZone[],
@@ -94,7 +93,7 @@ async function create(
   log.info("ZoneDelegation saved", { zone: zone.loadBalancedZone });
 }
 
-async function bringInLine(
+async function update(
   present: ZoneDelegation,
   zone: ConfiguredZone,
   { client, log, signal }: ConfiguredZonesOptions,

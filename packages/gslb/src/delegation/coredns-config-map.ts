@@ -6,46 +6,45 @@ import { zoneObjectName } from "../decide/zone-names.ts";
 import { hashedZoneObjectName } from "./hashed-zone-object-name.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
 
-/** Where the ConfigMap is, and what it is made from. */
 export interface CoreDnsConfigMapOptions {
   readonly client: CollectionClient & Pick<KubeClient, "get" | "create" | "update">;
   readonly namespace: string;
-  /** The zones that are answered now. */
+  /** The zones that are currently served. */
   readonly zones: () => readonly string[];
 }
 
 /** The ConfigMap that a CoreDNS with k8gb's plugin reads its zones from. */
 const configMapName = "k8gb-zone-delegation";
-const retryMsMax = 30_000;
+const maxRetryMs = 30_000;
 
-/** Keeps the server blocks of all zones in a ConfigMap, for clusters where CoreDNS answers. It has nothing else in it. */
+/** Maintains a ConfigMap that holds exactly one server block per zone, for clusters in which CoreDNS serves DNS. */
 export class CoreDnsConfigMap {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: CoreDnsConfigMapOptions;
-  readonly #copy: Informer<ConfigMap>;
+  readonly #informer: Informer<ConfigMap>;
   readonly #changed = new Wakeup();
 
   constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: CoreDnsConfigMapOptions) {
     this.#runtime = runtime;
     this.#options = options;
-    this.#copy = new Informer<ConfigMap>(runtime, {
+    this.#informer = new Informer<ConfigMap>(runtime, {
       client: options.client,
       type: configMapType,
       namespace: options.namespace,
       fieldSelector: `metadata.name=${configMapName}`,
     });
     const touch = (): void => this.touch();
-    this.#copy.addHandler({ onAdd: touch, onUpdate: touch, onDelete: touch });
+    this.#informer.addHandler({ onAdd: touch, onUpdate: touch, onDelete: touch });
   }
 
-  /** The set of zones may be another. */
+  /** Schedules a write. Call it when the set of zones may have changed. */
   touch(): void {
     this.#changed.wake();
   }
 
-  /** Keeps the ConfigMap right until the signal aborts; also where somebody changes or deletes it. */
+  /** Reconciles the ConfigMap until the signal aborts, reverting external edits and deletion. */
   async run(signal: AbortSignal, tasks: TaskScope): Promise<void> {
-    tasks.start("informer for the CoreDNS zone ConfigMap", (ending) => this.#copy.run(ending));
+    tasks.start("informer for the CoreDNS zone ConfigMap", (taskSignal) => this.#informer.run(taskSignal));
     this.touch();
     let failures = 0;
     while (true) {
@@ -61,7 +60,7 @@ export class CoreDnsConfigMap {
           configMap: `${this.#options.namespace}/${configMapName}`,
           error,
         });
-        await this.#runtime.clock.sleep(Math.min(retryMsMax, 500 * 2 ** failures), signal).catch(() => {});
+        await this.#runtime.clock.sleep(Math.min(maxRetryMs, 500 * 2 ** failures), signal).catch(() => {});
         this.touch();
       }
     }
@@ -73,15 +72,15 @@ export class CoreDnsConfigMap {
     await createOrUpdate<ConfigMap>(client, configMapType, {
       desired: { apiVersion: "v1", kind: "ConfigMap", metadata: { name: configMapName, namespace }, data },
       mutate: (current) => (deepEqual(current.data ?? {}, data) ? current : { ...current, data }),
-      current: this.#copy.lister.get(`${namespace}/${configMapName}`),
+      current: this.#informer.lister.get(`${namespace}/${configMapName}`),
       signal,
     });
   }
 }
 
 /**
- * CoreDNS' server block of each zone by its key in the ConfigMap. Of zones that would have one key the name with the fewest
- * labels has it, and the others have one of their own.
+ * The CoreDNS server block of each zone, by ConfigMap key. If keys collide, the zone with the fewest labels keeps the
+ * plain key and the others get hashed ones.
  */
 export function zoneBlocks(zones: Iterable<string>): Readonly<Record<string, string>> {
   const blocks: Record<string, string> = {};

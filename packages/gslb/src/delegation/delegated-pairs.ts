@@ -3,13 +3,13 @@ import { zonePairProblem, type ZonePair } from "../decide/zone-names.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 
 /**
- * The annotation of a ZoneDelegation that names what was delegated for it, as `parent:zone` joined by `;`. It stands before the
- * delegation is written and until it is withdrawn, so a zone or parent that was renamed, even while no operator ran,
- * leaves nothing behind.
+ * The annotation that lists the delegations written for a ZoneDelegation, as `parent:zone` separated by `;`. An entry
+ * is added before the delegation is written and removed after it is withdrawn. Renaming a zone or its parent therefore
+ * leaves no records behind, even if the operator was not running.
  */
 export const delegatedAnnotation = "meridian/delegated";
 
-/** The pairs in a ZoneDelegation's annotation, the latest at the end; what cannot be read or names no zone is left out. */
+/** Parses the annotation, oldest entry first. Invalid entries are skipped. */
 export function delegatedPairs(zone: ZoneDelegation): readonly ZonePair[] {
   const text = zone.metadata.annotations?.[delegatedAnnotation] ?? "";
   return text.split(";").flatMap((entry) => {
@@ -19,7 +19,7 @@ export function delegatedPairs(zone: ZoneDelegation): readonly ZonePair[] {
   });
 }
 
-/** The text of the annotation; `undefined` where nothing is delegated. */
+/** Formats the annotation's value, or returns `undefined` for an empty list. */
 export function delegatedText(pairs: readonly ZonePair[]): string | undefined {
   const texts = pairs.map(
     (pair) => `${canonicalName(pair.parentZone)}:${canonicalName(pair.loadBalancedZone)}`,
@@ -27,7 +27,7 @@ export function delegatedText(pairs: readonly ZonePair[]): string | undefined {
   return texts.length === 0 ? undefined : [...new Set(texts)].join(";");
 }
 
-/** Whether two pairs are of the same zone and parent. */
+/** Whether two pairs name the same zone and parent. */
 export function samePair(a: ZonePair, b: ZonePair): boolean {
   return delegatedText([a]) === delegatedText([b]);
 }

@@ -7,23 +7,24 @@ import { addressesOf, type ServerLookup } from "./discovery/dns-server-entries.t
 import type { OwnAddresses } from "./discovery/own-dns-addresses.ts";
 import type { DnsServerEntry } from "../resources/zone-delegation.ts";
 
-/** Where the clusters of a zone are, as far as that could be found out. */
+/** The result of looking up the DNS servers of a zone's clusters. */
 export interface FoundFleet {
   readonly own: OwnAddresses;
   /** By geo tag. */
   readonly lookups: ReadonlyMap<string, ServerLookup>;
-  /** What they come to, with what is kept of those that nobody could tell of. */
+  /** The resulting addresses, including the previous ones of clusters whose lookup failed. */
   readonly entries: readonly DnsServerEntry[];
 }
 
-/** What a delegation is made of. */
 export interface DelegatedZoneFacts extends FoundFleet {
   readonly config: Pick<OperatorConfig, "geoTag" | "nameServerPrefix" | "nameServerTtlSeconds">;
   readonly peerGeoTags: readonly string[];
   readonly isNameServerShared: boolean;
 }
 
-/** A delegation as a provider is to write or to withdraw it: the own server, and every peer's that has an address. */
+/**
+ * Builds the delegation for a provider to write or withdraw: this cluster's server and every peer that has an address.
+ */
 export function delegatedZone(pair: ZonePair, facts: DelegatedZoneFacts): DelegatedZone {
   const { config, own, entries, peerGeoTags, isNameServerShared } = facts;
   const nameOf = (tag: string): string => canonicalName(nameServerName(pair, tag, config.nameServerPrefix));
@@ -43,8 +44,8 @@ export function delegatedZone(pair: ZonePair, facts: DelegatedZoneFacts): Delega
 }
 
 /**
- * Whether no other cluster is left. One that nobody could tell of is no evidence: with it, the delegation of all would be
- * taken away.
+ * Whether this is the last cluster. A failed lookup does not prove that a peer is gone, and assuming so could remove
+ * the delegation for all clusters.
  */
 function isLastOf({ lookups, entries }: Pick<FoundFleet, "lookups" | "entries">): boolean {
   return [...lookups.values()].every(
@@ -55,7 +56,7 @@ function isLastOf({ lookups, entries }: Pick<FoundFleet, "lookups" | "entries">)
   );
 }
 
-/** The clusters among those looked for that have an address, or had one and nobody could tell. */
+/** The geo tags of the looked-up clusters that have an address, including a previous one if the lookup failed. */
 export function geoTagsWithAddress(
   pair: ZonePair,
   prefix: string,

@@ -3,8 +3,8 @@ import { canonicalName } from "../decide/dns-name.ts";
 import { zoneObjectName } from "../decide/zone-names.ts";
 
 /**
- * The name of an object about a zone whose `zoneObjectName` another zone has already, as `a.b.example.com` beside
- * `a-b.example.com`: with a digest of the zone's name at the end, so that no third zone has it.
+ * An object name with a hash suffix, for a zone whose `zoneObjectName` collides with another's, as those of
+ * `a.b.example.com` and `a-b.example.com` do.
  */
 export function hashedZoneObjectName(zone: string): string {
   const digest = createHash("sha256").update(canonicalName(zone)).digest("hex");

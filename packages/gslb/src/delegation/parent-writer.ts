@@ -12,9 +12,8 @@ import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 import { delegatedZone, type FoundFleet } from "./delegated-zone.ts";
 import type { ServedZones } from "./served-zones.ts";
 
-/** Who writes into parent zones, and what it is told from. */
 export interface ParentWriterOptions {
-  /** Absent: delegations are kept by hand. */
+  /** `undefined` if delegations are managed manually. */
   readonly provider: DelegationProvider | undefined;
   readonly fleet: Pick<FleetLookup, "delegation" | "peers">;
   readonly members: ZoneMembers;
@@ -22,24 +21,27 @@ export interface ParentWriterOptions {
   readonly config: Pick<OperatorConfig, "geoTag" | "nameServerPrefix" | "nameServerTtlSeconds">;
 }
 
-/** A delegation whose withdrawal has to be waited for. */
+/** A delegation whose withdrawal is still in progress. */
 export interface WaitingWithdrawal {
   readonly pair: ZonePair;
   readonly afterMs: number;
   readonly message: string;
 }
 
-/** How soon to try again what failed or has to be waited for elsewhere. */
+/** The delay before retrying a withdrawal that failed or is waiting for the provider. */
 const retryMs = 15_000;
-/** For so long after an unsettled write another cluster may write over it from what it read before. */
+/** For this long after an unsettled write, another cluster may overwrite it based on an earlier read. */
 export const settleMs = 5000;
 
-/** Has the delegation of ZoneDelegations written and withdrawn, and tells what became of it. Rejects with its signal's reason only. */
+/** Writes and withdraws delegations through the provider. Failures are returned as outcomes; only an abort rejects. */
 export class ParentWriter {
   readonly #options: ParentWriterOptions;
   readonly #withdrawal: ZoneWithdrawal | undefined;
   readonly #clock: Pick<Clock, "monotonicMs">;
-  /** A look that begins before this proves nothing. One time for all zones: that costs a read at most. */
+  /**
+   * A read that starts before this time cannot confirm a write. Shared by all zones, which costs at most one extra
+   * read.
+   */
   #settledAtMs = -Infinity;
 
   constructor(clock: Pick<Clock, "monotonicMs">, options: ParentWriterOptions) {
@@ -49,22 +51,22 @@ export class ParentWriter {
     if (provider !== undefined) this.#withdrawal = new ZoneWithdrawal(clock, { provider, fleet });
   }
 
-  /** Whether the delegation of an object is withdrawn before it goes (`doFinalize`). */
+  /** Whether the object's delegation is withdrawn before it is deleted (`doFinalize`). */
   isWithdrawing({ spec }: ZoneDelegation): boolean {
     return this.#withdrawal !== undefined && spec?.doFinalize === true;
   }
 
-  /** What was delegated for an object under other names than its present ones. */
-  left(zone: ZoneDelegation): readonly ZonePair[] {
+  /** The delegations that were written for an object under a previous zone or parent name. */
+  former(zone: ZoneDelegation): readonly ZonePair[] {
     return delegatedPairs(zone).filter((pair) => zone.spec === undefined || !samePair(pair, zone.spec));
   }
 
-  /** Everything that was delegated for an object: as noted, and as it says itself. */
+  /** The object's former delegations, followed by the one in its spec. */
   all(zone: ZoneDelegation): readonly ZonePair[] {
-    return [...this.left(zone), ...(zone.spec === undefined ? [] : [zone.spec])];
+    return [...this.former(zone), ...(zone.spec === undefined ? [] : [zone.spec])];
   }
 
-  /** Has a delegation written; where nobody writes it, looks whether it is there. */
+  /** Writes a delegation or, without a provider, checks whether it exists. */
   async ensure(pair: ZonePair, found: FoundFleet, signal: AbortSignal): Promise<DelegationOutcome> {
     const { provider, fleet } = this.#options;
     const zone = this.#delegated(pair, found);
@@ -74,7 +76,7 @@ export class ParentWriter {
       const isDelegated = seen.state === "known" && seen.nameServers.includes(zone.ownNameServer);
       return { kind: "noProvider", isDelegated, zone };
     }
-    // What is there stays while nobody knows where the own server is.
+    // Leave the parent zone unchanged while this cluster's address is unknown.
     const { problem } = found.own;
     if (problem !== undefined) return { kind: "ownAddressUnknown", message: problem };
     const startMs = this.#clock.monotonicMs();
@@ -94,9 +96,9 @@ export class ParentWriter {
   }
 
   /**
-   * Goes on with withdrawing some of what was delegated for an object, but nothing that is another object's by now.
+   * Advances the withdrawal of the given delegations, except for zones that another object now serves.
    *
-   * @returns those that still have to be waited for
+   * @returns the withdrawals that are still in progress
    */
   async withdraw(
     zone: ZoneDelegation,
@@ -108,7 +110,7 @@ export class ParentWriter {
     );
     const steps = await Promise.all(
       own.map(async (pair) => {
-        const delegated = await this.#asLeft(zone, pair, { found, signal });
+        const delegated = await this.#toWithdraw(zone, pair, { found, signal });
         return { pair, ...(await this.#step(zone, delegated, signal)) };
       }),
     );
@@ -125,7 +127,7 @@ export class ParentWriter {
       return { state: "done" };
     try {
       if (!hasOtherParent) return await this.#withdrawal.step(delegated, signal);
-      // A zone that only has another parent now is answered on, so nothing has to be waited for.
+      // If only the parent changed, the zone is still served, so there is no need to wait for caches to expire.
       const outcome = await provider?.withdraw({ ...delegated, isLast: false }, signal);
       return outcome === "waiting"
         ? waiting("waiting for the previous parent zone to remove the delegation")
@@ -136,8 +138,8 @@ export class ParentWriter {
     }
   }
 
-  /** A delegation to withdraw. Whether others stand in one of a former name, the lookups of the present name do not tell. */
-  async #asLeft(
+  /** Builds the delegation to withdraw. A former name needs its own peer lookups, because its name servers differ. */
+  async #toWithdraw(
     { spec }: ZoneDelegation,
     pair: ZonePair,
     { found, signal }: { readonly found: FoundFleet; readonly signal: AbortSignal },

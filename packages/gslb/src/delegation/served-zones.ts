@@ -8,7 +8,6 @@ import type { Peers } from "../peers/peers.ts";
 import type { DnsServerEntry, ZoneDelegationSpec } from "../resources/zone-delegation.ts";
 import type { ServedZone } from "../publish/zone-publisher.ts";
 
-/** Who serves zones and asks peers about them. */
 export interface ServedZonesOptions {
   readonly peers: Pick<Peers, "addZone" | "removeZone" | "setPeers">;
   readonly members: ZoneMembers;
@@ -17,7 +16,7 @@ export interface ServedZonesOptions {
 
 interface Served {
   readonly spec: ZoneDelegationSpec;
-  /** Zones that the object named before, answered until their delegation is withdrawn. */
+  /** Zones that the object named earlier. They are served until their delegation is withdrawn. */
   readonly leaving: readonly ZonePair[];
 }
 
@@ -42,7 +41,7 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
     this.#options = options;
   }
 
-  /** The zones as their objects spell them, those that are leaving too. */
+  /** All served zones as spelled in their objects, including those being withdrawn. */
   get zones(): readonly string[] {
     const zones = [...this.#byName.values()].flatMap(({ spec, leaving }) => [spec, ...leaving]);
     return zones.map(({ loadBalancedZone }) => loadBalancedZone);
@@ -52,7 +51,7 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
     return this.#byName.has(name);
   }
 
-  /** The ZoneDelegation that a zone is served for. */
+  /** The name of the ZoneDelegation that owns a zone. */
   holder(loadBalancedZone: string): string | undefined {
     const zone = canonicalName(loadBalancedZone);
     for (const [name, { spec, leaving }] of this.#byName)
@@ -61,8 +60,8 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
   }
 
   /**
-   * Whether another zone's server has the same name, as those of `a.b.example.com` and `a-b.example.com`. It is the same
-   * server, so that does no harm, as long as one zone does not take the other's addresses away with its own.
+   * Whether another zone has the same name server name, as `a.b.example.com` and `a-b.example.com` do. That is harmless
+   * as long as withdrawing one zone does not remove the shared glue records.
    */
   isNameServerShared(pair: ZonePair): boolean {
     const { geoTag, nameServerPrefix } = this.#options.config;
@@ -71,7 +70,7 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
     return others.some((spec) => nameOf(spec) === nameOf(pair));
   }
 
-  /** Serves what an object names. @returns whether the set of zones is another */
+  /** Serves an object's zones. @returns whether the set of zones changed */
   set(
     name: string,
     spec: ZoneDelegationSpec,
@@ -98,7 +97,7 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
     return isNew;
   }
 
-  /** Serves an object's zones no more. @returns whether any was */
+  /** Stops serving an object's zones. @returns whether it had any */
   remove(name: string): boolean {
     const served = this.#byName.get(name);
     if (served === undefined) return false;
@@ -108,7 +107,7 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
     return true;
   }
 
-  /** Asks the members of a zone and answers their names as its NS set; `withOwn` false while the own server leaves. */
+  /** Updates a zone's peer sessions and NS set from its members. `withOwn` is false while this cluster withdraws. */
   setMembers(loadBalancedZone: string, { withOwn }: { readonly withOwn: boolean }): void {
     const { peers, members, config } = this.#options;
     const pair = this.pair(loadBalancedZone);
@@ -123,7 +122,7 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
   #serve(pair: ZonePair, negativeTtlSeconds: number, entries: readonly DnsServerEntry[]): void {
     const { peers, members, config } = this.#options;
     const { loadBalancedZone, parentZone } = pair;
-    // Who took part before the start does until something else is found.
+    // After a restart, the clusters in the status remain members until a lookup shows otherwise.
     if (entries.length > 0)
       members.confirm(
         loadBalancedZone,
@@ -143,7 +142,7 @@ export class ServedZones extends EventEmitter<ServedZonesEvents> {
     this.#options.members.forget(loadBalancedZone);
   }
 
-  /** The zone with its parent, where it is served. */
+  /** The zone and its parent, if the zone is served. */
   pair(loadBalancedZone: string): ZonePair | undefined {
     const zone = canonicalName(loadBalancedZone);
     const all = [...this.#byName.values()].flatMap(({ spec, leaving }) => [spec, ...leaving]);

@@ -96,7 +96,7 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
   const unknownPeers = new UnknownPeers(runtime.clock, {
     members,
     pair: (zone) => servedZones.pair(zone),
-    look(zone) {
+    discover(zone) {
       const name = servedZones.holder(zone);
       if (name !== undefined) zones.controller.enqueue(name);
     },
@@ -112,7 +112,7 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
   });
 
   servedZones.on("change", () => configMap.touch());
-  peers.on("unknownPeer", (zone, nameServer) => unknownPeers.meet(zone, nameServer));
+  peers.on("unknownPeer", (zone, nameServer) => unknownPeers.handle(zone, nameServer));
   peers.on("transferChange", () => zones.enqueueAll());
   addresses.on("change", (key) => {
     if (key === ownAddressKey) zones.enqueueAll();
@@ -138,7 +138,7 @@ export function assembleDelegation(runtime: Runtime, options: Options, inputs: I
   };
 }
 
-/** Logs in k8gb's words where the own DNS server is, whenever that is another. */
+/** Logs this cluster's DNS addresses whenever they change, with the same messages as k8gb. */
 function loggingChanges(log: Runtime["log"], look: () => OwnAddresses): () => OwnAddresses {
   let last: OwnAddresses | undefined;
   return () => {
@@ -152,7 +152,7 @@ function loggingChanges(log: Runtime["log"], look: () => OwnAddresses): () => Ow
   };
 }
 
-/** A delegation that somebody changed or deleted is put right at once. */
+/** Reconciles at once when a delegation's DNSEndpoint is edited or deleted. */
 function watchDelegations(cache: ClusterCache, zones: ZoneDelegationController, namespace: string): void {
   const wake = ({ metadata }: DnsEndpoint): void => {
     const isOurs =
@@ -167,7 +167,7 @@ function watchDelegations(cache: ClusterCache, zones: ZoneDelegationController, 
   });
 }
 
-/** Tells a peer that does not know this cluster that there is one: by a NOTIFY about its own view, which names its server. */
+/** Announces this cluster to a peer that does not know it, with a NOTIFY whose MNAME is this cluster's name server. */
 function announce(
   { authority, dnsClient, config, tasks }: Options & Pick<Inputs, "tasks">,
   zone: ZonePair,

@@ -5,12 +5,12 @@ import { conditionOf, peersKnown, serversOf, withPeers, zoneDelegation } from ".
 import { FakeProvider, openZoneWorld } from "../testdata/zone-world.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 
-/** A controller of some ZoneDelegations, in a cluster that has nothing else. */
+/** A controller for these ZoneDelegations in an otherwise empty cluster. */
 function controlled(...given: readonly ZoneDelegation[]): ReturnType<typeof openZoneWorld> {
   return openZoneWorld({ zones: given });
 }
 
-test("a ZoneDelegation that was refused for another's sake is served once that one is gone", async () => {
+test("a conflicting ZoneDelegation is served once the other is deleted", async () => {
   const { controller, objects, settle } = controlled(
     zoneDelegation("first", "a.x"),
     zoneDelegation("second", "A.x"),
@@ -29,7 +29,7 @@ test("a ZoneDelegation that was refused for another's sake is served once that o
   assert.equal(objects.get("second")!.status!.conditions![0]!.status, "True");
 });
 
-test("a served one gets the finalizer and the own address", async () => {
+test("a served ZoneDelegation gets the finalizer and this cluster's address", async () => {
   const zone = zoneDelegation("first", "a.x");
   const { objects, settle } = controlled({
     ...zone,
@@ -41,14 +41,14 @@ test("a served one gets the finalizer and the own address", async () => {
   assert.deepEqual(served.status!.dnsServers, [{ name: "gslb-ns-eu-a.x", address: "192.0.2.1" }]);
 });
 
-test("the zone of what clusters say of themselves cannot be delegated", async () => {
+test("the localtargets zone cannot be delegated", async () => {
   const { controller, objects, settle } = controlled(zoneDelegation("view", "_localtargets.a.x"));
   await settle();
   assert.deepEqual(controller.zones, []);
   assert.match(objects.get("view")!.status!.conditions![0]!.message, /reserved for the peer protocol/);
 });
 
-test("ZD status: a zone for which the name of a cluster's server would be too long is refused with the reason", async () => {
+test("ZD status: a zone whose name server name would be too long is rejected with the reason", async () => {
   const label = "a".repeat(54);
   const { controller, objects, settle } = openZoneWorld({
     zones: [zoneDelegation("long", `${label}.x`), zoneDelegation("short", "b.x")],
@@ -59,7 +59,7 @@ test("ZD status: a zone for which the name of a cluster's server would be too lo
   assert.match(conditionOf(objects.get("long"), "Accepted"), /^False \w+: .*gslb-ns-eu-a{54}\.x.*63/);
 });
 
-test("ZD status: a cluster more and another address are taken up, and nothing is written where all is the same", async () => {
+test("ZD status: a new cluster and a changed address are recorded, and nothing is written otherwise", async () => {
   const answers: ZoneAnswers = new Map(peersKnown);
   answers.delete("gslb-ns-za-a.x A");
   const { objects, settle, writes } = openZoneWorld({
@@ -103,7 +103,7 @@ test("Peers' glue, ZD status: every address of every cluster, and no write when 
   assert.equal(writes.length, before);
 });
 
-test("D3: peers that nobody can tell of stay in the status and in the delegation; those that are gone leave", async () => {
+test("D3: peers whose lookup fails stay in the status and the delegation, and peers without an address are removed", async () => {
   const provider = new FakeProvider();
   const answers: ZoneAnswers = new Map(peersKnown);
   const { objects, settle, change } = openZoneWorld({
@@ -132,7 +132,7 @@ test("D3: peers that nobody can tell of stay in the status and in the delegation
   assert.match(conditionOf(objects.get("a-x"), "PeersReachable"), /^False ServersUnknown: .*gslb-ns-us-a.x/);
 });
 
-test("Peers' glue: a peer that is silent is told in the condition and by an event, and is asked again until it answers", async () => {
+test("Peers' glue: an unreachable peer is reported in the condition and an Event, and is retried until it answers", async () => {
   const answers: ZoneAnswers = new Map<string, readonly string[] | "fail">([
     ...peersKnown,
     ["a.x NS", "fail"],
@@ -156,7 +156,7 @@ test("Peers' glue: a peer that is silent is told in the condition and by an even
   );
 });
 
-test("events tell what k8gb's own CRD prunes, once, and it is written once", async () => {
+test("conditions that k8gb's CRD prunes are written once and reported once as Events", async () => {
   const provider = new FakeProvider();
   provider.failure = new Error("the API server refuses the DNSEndpoint");
   const { settle, notes, writes } = openZoneWorld({
@@ -178,7 +178,7 @@ test("events tell what k8gb's own CRD prunes, once, and it is written once", asy
   );
 });
 
-test("D36: another own address is delegated at once, and an unknown one leaves what is there", async () => {
+test("D36: a changed local address is delegated at once, and an unknown one changes nothing", async () => {
   const provider = new FakeProvider();
   const { objects, own, controller, settle } = openZoneWorld({
     zones: [zoneDelegation("a-x", "a.x")],
@@ -201,7 +201,7 @@ test("D36: another own address is delegated at once, and an unknown one leaves w
   assert.deepEqual(serversOf(objects.get("a-x")), ["gslb-ns-eu-a.x 192.0.2.7", "gslb-ns-eu-a.x 2001:db8::7"]);
 });
 
-test("addresses of a family that nobody could tell of stay as they were, the own ones too, and are told apart to the provider", async () => {
+test("addresses of a family whose lookup failed are kept for all clusters, and the provider gets the unknown family", async () => {
   const provider = new FakeProvider();
   const answers: ZoneAnswers = new Map([
     ["gslb-ns-us-a.x A", ["198.51.100.1"]],
@@ -246,7 +246,7 @@ test("addresses of a family that nobody could tell of stay as they were, the own
   assert.equal(provider.delegated.get("x a.x")?.unknownFamily, undefined);
 });
 
-test("without a provider the condition tells which records are missing in the parent", async () => {
+test("without a provider, the condition lists the records that the parent lacks", async () => {
   const answers: ZoneAnswers = new Map([["x NS", ["ns.x."]]]);
   const { objects, settle } = openZoneWorld({
     zones: [zoneDelegation("a-x", "a.x")],
@@ -259,7 +259,7 @@ test("without a provider the condition tells which records are missing in the pa
   );
 });
 
-test("M-02: the parent sends nobody to a cluster before it answers", async () => {
+test("M-02: a cluster is not delegated to before it answers", async () => {
   const provider = new FakeProvider();
   const { own, controller, objects, settle } = openZoneWorld({ provider });
   own.isAnswering = false;
@@ -275,7 +275,7 @@ test("M-02: the parent sends nobody to a cluster before it answers", async () =>
   assert.match(conditionOf(objects.get("a-x"), "Programmed"), /^True/);
 });
 
-test("a negative TTL that is none is used as the nearest, and told", async () => {
+test("an out-of-range negative TTL is clamped with a warning", async () => {
   const zone = zoneDelegation("a-x", "a.x");
   const { objects, settle, notes } = openZoneWorld({
     zones: [{ ...zone, spec: { ...zone.spec!, dnsZoneNegTTL: -5 } }],
@@ -288,23 +288,23 @@ test("a negative TTL that is none is used as the nearest, and told", async () =>
   assert.ok(notes.some(({ type, reason }) => `${type} ${reason}` === "Warning AcceptedWithWarnings"));
 });
 
-test("a copy that lags for minutes has nobody asked many times a second, and its end is noticed", async () => {
+test("a cache that is stale for minutes causes no query storm, and its recovery is noticed", async () => {
   const provider = new FakeProvider();
-  const world = openZoneWorld({ zones: [zoneDelegation("a-x", "a.x")], provider });
-  world.copy.isBehind = true;
-  await world.settle(300_000);
+  const harness = openZoneWorld({ zones: [zoneDelegation("a-x", "a.x")], provider });
+  harness.informer.isBehind = true;
+  await harness.settle(300_000);
   const tries = provider.calls.length;
   assert.ok(tries > 10 && tries < 40, `${tries} tries in five minutes`);
-  world.copy.isBehind = false;
-  await world.settle(16_000);
-  assert.match(conditionOf(world.objects.get("a-x"), "Programmed"), /^True/);
+  harness.informer.isBehind = false;
+  await harness.settle(16_000);
+  assert.match(conditionOf(harness.objects.get("a-x"), "Programmed"), /^True/);
 });
 
-test("a ZoneDelegation that cannot be served is told so also where somebody else wrote it first", async () => {
-  const world = openZoneWorld({ zones: [zoneDelegation("a-x", "a.elsewhere")] });
-  world.copy.isBehind = true;
-  await world.settle();
-  world.copy.isBehind = false;
-  await world.settle(5_000);
-  assert.match(conditionOf(world.objects.get("a-x"), "Accepted"), /^False InvalidZone/);
+test("an invalid ZoneDelegation gets its status even after a write conflict", async () => {
+  const harness = openZoneWorld({ zones: [zoneDelegation("a-x", "a.elsewhere")] });
+  harness.informer.isBehind = true;
+  await harness.settle();
+  harness.informer.isBehind = false;
+  await harness.settle(5_000);
+  assert.match(conditionOf(harness.objects.get("a-x"), "Accepted"), /^False InvalidZone/);
 });

@@ -26,7 +26,6 @@ import { zoneWarning } from "./configured-zones.ts";
 import { PeerDiscovery, type PeerDiscoveryOptions } from "./discovery/peer-discovery.ts";
 import { ZoneDelegationWriter } from "./zone-delegation-writer.ts";
 
-/** What zones are served by, and how clusters are found. */
 export interface ZoneDelegationControllerOptions extends PeerDiscoveryOptions {
   readonly client: Pick<KubeClient, "update" | "updateStatus">;
   readonly cache: { readonly zones: { readonly lister: Pick<Lister<ZoneDelegation>, "get" | "list"> } };
@@ -35,40 +34,41 @@ export interface ZoneDelegationControllerOptions extends PeerDiscoveryOptions {
   readonly meter?: ControllerMeter | undefined;
   readonly config: OperatorConfig;
   readonly fleet: PeerDiscoveryOptions["fleet"] & Pick<FleetLookup, "delegation">;
-  /** Absent: the delegation is kept by hand. */
+  /** `undefined` if delegations are managed manually. */
   readonly provider: DelegationProvider | undefined;
-  /** Whether the own DNS server answers for its zones already; `enqueueAll` is called when it does. */
+  /** Whether this cluster's DNS server is serving its zones yet. Call `enqueueAll` when that becomes true. */
   readonly isAnswering: () => boolean;
 }
 
-/** When to look again. `lagging`: when the copy shows what was written. */
-type Again = { readonly requeueAfterMs: number } | "lagging";
+/** When to reconcile again. `lagging` means once the informer cache has caught up with a write. */
+type Requeue = { readonly requeueAfterMs: number } | "lagging";
 
-/** How soon to look again for a cluster that was not found; sooner where peers are asked more often than that. */
+/** The longest delay before retrying an incomplete reconcile. A shorter polling or retry interval takes precedence. */
 const retryMsMax = 15_000;
-/** The TTL of negative answers, where an object that was delegated does not say it any more. */
+/** The negative TTL for a zone that is still delegated but whose object no longer specifies one. */
 const negativeTtlSeconds = 30;
-/** How soon to look for a cluster that somebody has just named. */
-const newsMs = 50;
+/** The delay before looking up a cluster that a peer has just reported. */
+const newPeerDelayMs = 50;
 
 /**
- * Brings a ZoneDelegation about: serves its zone, finds every cluster's DNS server for it, and has the provider write the
- * delegation into the parent. The found addresses stand in `status.dnsServers`, which is also where they are read from after a
- * start. When it goes, the delegation goes first.
+ * Reconciles ZoneDelegations: serves the zone, discovers every cluster's DNS server, and has the provider write the
+ * delegation to the parent zone. The addresses are stored in `status.dnsServers` and reused after a restart. With
+ * `doFinalize`, the delegation is withdrawn before the object is deleted.
  */
 export class ZoneDelegationController {
   readonly controller: Controller;
   readonly #options: ZoneDelegationControllerOptions;
   readonly #objects: ZoneDelegationWriter;
   readonly #parent: ParentWriter;
-  readonly #fleet: PeerDiscovery;
+  readonly #discovery: PeerDiscovery;
   readonly #lag = new CacheLag();
 
   constructor(runtime: Pick<Runtime, "clock" | "log">, options: ZoneDelegationControllerOptions) {
+    const { client, events, provider, fleet, members, served, config } = options;
     this.#options = options;
-    this.#objects = new ZoneDelegationWriter(runtime.clock, options);
-    this.#parent = new ParentWriter(runtime.clock, options);
-    this.#fleet = new PeerDiscovery(options);
+    this.#objects = new ZoneDelegationWriter(runtime.clock, { client, events });
+    this.#parent = new ParentWriter(runtime.clock, { provider, fleet, members, served, config });
+    this.#discovery = new PeerDiscovery(options);
     this.controller = new Controller(runtime, {
       name: "zone-delegation",
       concurrency: 4,
@@ -76,29 +76,31 @@ export class ZoneDelegationController {
       ...(options.meter === undefined ? {} : { meter: options.meter }),
       reconcile: async (zone, signal) => {
         runtime.log.debug("Reconciling ZoneDelegation", { zone });
-        const again = await this.#reconcile(zone, signal);
+        const requeue = await this.#reconcile(zone, signal);
         runtime.log.debug("Finished Reconciling zone delegation", { zone });
-        if (again === "lagging") return this.#lag.behind(zone);
+        if (requeue === "lagging") return this.#lag.behind(zone);
         this.#lag.caughtUp(zone);
-        return again;
+        return requeue;
       },
     });
   }
 
-  /** The load-balanced zones, as the objects spell them. */
+  /** The load-balanced zones, as spelled in their objects. */
   get zones(): readonly string[] {
     return this.#options.served.zones;
   }
 
-  /** Asks for a reconcile of every ZoneDelegation that there is. */
+  /** Enqueues every ZoneDelegation. */
   enqueueAll(): void {
     for (const zone of this.#options.cache.zones.lister.list())
       this.controller.enqueue(objectKey(zone.metadata));
   }
 
   /**
-   * Serves what a ZoneDelegation names, and asks peers where it last found them. Writes nothing and asks nobody where they
-   * are. @returns the problem that keeps it from being served
+   * Serves a ZoneDelegation's zone and points the peer sessions at the addresses in its status, without writes or
+   * lookups.
+   *
+   * @returns the reason if the zone cannot be served
    */
   observe(zone: ZoneDelegation): string | undefined {
     const name = zone.metadata.name ?? "";
@@ -108,34 +110,37 @@ export class ZoneDelegationController {
       return problem;
     }
     const entries = zone.status?.dnsServers ?? [];
-    const leaving = this.#parent.isWithdrawing(zone) ? this.#parent.left(zone) : [];
+    const leaving = this.#parent.isWithdrawing(zone) ? this.#parent.former(zone) : [];
     const isNew = this.#options.served.set(name, zone.spec, { leaving, entries });
     if (!isNew) return undefined;
-    this.#fleet.resume(zone.spec, entries);
+    this.#discovery.resume(zone.spec, entries);
     this.#enqueueUnserved();
     return undefined;
   }
 
-  /** What an object named before it was made invalid is answered as before, over restarts too: it is still delegated. */
+  /**
+   * Keeps serving the earlier zones of an object that became invalid, even after a restart, since they are still
+   * delegated.
+   */
   #serveDelegated(zone: ZoneDelegation): void {
     const { served } = this.#options;
     const { name = "" } = zone.metadata;
     const isFree = (pair: ZonePair): boolean =>
       this.#namesProblem(pair) === undefined && served.holder(pair.loadBalancedZone) === undefined;
-    const pairs = served.has(name) ? [] : this.#parent.left(zone).filter(isFree);
+    const pairs = served.has(name) ? [] : this.#parent.former(zone).filter(isFree);
     const last = pairs.at(-1);
     if (last === undefined) return;
     const entries = zone.status?.dnsServers ?? [];
     const dnsZoneNegTTL = zone.spec?.dnsZoneNegTTL ?? negativeTtlSeconds;
     served.set(name, { ...last, dnsZoneNegTTL }, { leaving: pairs, entries });
     served.setMembers(last.loadBalancedZone, { withOwn: true });
-    this.#fleet.resume(last, entries);
+    this.#discovery.resume(last, entries);
   }
 
-  async #reconcile(name: string, signal: AbortSignal): Promise<Again | undefined> {
+  async #reconcile(name: string, signal: AbortSignal): Promise<Requeue | undefined> {
     const zone = this.#options.cache.zones.lister.get(name);
     if (zone === undefined) {
-      // One that the settings name is made again, and its delegation stands unless it was withdrawn.
+      // An object from DNS_ZONES is recreated and may still be delegated, so keep serving its zone.
       if (!this.#isConfigured(name)) this.#stopServing(name);
       this.#objects.forget(name);
       return undefined;
@@ -149,73 +154,77 @@ export class ZoneDelegationController {
       const status = { dnsServers, conditions: refusedZone(problem ?? "") };
       return (await this.#objects.writeStatus(zone, status, signal)) ? undefined : "lagging";
     }
-    return this.#bringAbout(zone, zone.spec, signal);
+    return this.#reconcileValid(zone, zone.spec, signal);
   }
 
-  async #bringAbout(
+  async #reconcileValid(
     zone: ZoneDelegation,
     spec: ZoneDelegationSpec,
     signal: AbortSignal,
-  ): Promise<Again | undefined> {
+  ): Promise<Requeue | undefined> {
     const before = delegatedPairs(zone);
-    // What is delegated is noted before it is, so that it is known also to a process that finds the object changed.
-    const isNoted = this.#options.provider !== undefined;
-    const pairs = isNoted ? [...before.filter((pair) => !samePair(pair, spec)), spec] : before;
-    if (await this.#objects.writeMetadata(zone, notedAs(pairs), signal)) return "lagging";
+    // Record the delegation before writing it, so that it can be withdrawn even if the spec changes during a restart.
+    const isRecorded = this.#options.provider !== undefined;
+    const pairs = isRecorded ? [...before.filter((pair) => !samePair(pair, spec)), spec] : before;
+    if (await this.#objects.writeMetadata(zone, metadataFor(pairs), signal)) return "lagging";
 
-    const found = await this.#fleet.find(spec, zone.status?.dnsServers ?? [], signal);
+    const found = await this.#discovery.find(spec, zone.status?.dnsServers ?? [], signal);
     this.#options.served.setMembers(spec.loadBalancedZone, { withOwn: true });
-    const [heard, delegation] = await Promise.all([
-      this.#fleet.hear(spec, found.entries, signal),
-      // Nobody is to be sent here before there is an answer.
+    const [reports, delegation] = await Promise.all([
+      this.#discovery.queryPeers(spec, found.entries, signal),
+      // Do not direct resolvers to this cluster before it can answer them.
       this.#options.isAnswering() ? this.#parent.ensure(spec, found, signal) : undefined,
     ]);
-    if (delegation === undefined) return heard.hasNews ? { requeueAfterMs: newsMs } : undefined;
-    const left = await this.#leave(zone, found, signal);
-    const { unknown, silent, failedTransfers, hasNews, knowsUs } = heard;
+    if (delegation === undefined) return reports.hasNewPeers ? { requeueAfterMs: newPeerDelayMs } : undefined;
+    const left = await this.#withdrawFormer(zone, found, signal);
+    const { unknown, unreachable, failedTransfers, hasNewPeers, isListedByAll } = reports;
     const peerCount = this.#options.members.of(spec.loadBalancedZone).length;
     const status = {
       dnsServers: found.entries,
       conditions: zoneConditions({
-        ...{ delegation, unknown, silent, failedTransfers, peerCount },
+        delegation,
+        unknown,
+        silent: unreachable,
+        failedTransfers,
+        peerCount,
         warning: zoneWarning(zone, this.#options.config.zones),
       }),
     };
     if (!(await this.#objects.writeStatus(zone, status, signal)) || left === "changed") return "lagging";
     const isIncomplete =
       [...found.lookups.values()].some((lookup) => "failed" in lookup) ||
-      unknown.length + silent.length + failedTransfers.length > 0 ||
+      unknown.length + unreachable.length + failedTransfers.length > 0 ||
       found.lookups.size > peerCount ||
       delegation.kind === "failed" ||
       delegation.kind === "ownAddressUnknown" ||
-      !knowsUs;
+      !isListedByAll;
     const isUnsettled = delegation.kind === "delegated" && delegation.isUnsettled;
-    return this.#again({ isIncomplete, isUnsettled, hasNews, leftMs: left });
+    return this.#requeue({ isIncomplete, isUnsettled, hasNewPeers, leftMs: left });
   }
 
-  /** Takes the own server out of the parent, then lets the zone and its object go. */
-  async #finalize(zone: ZoneDelegation, signal: AbortSignal): Promise<Again | undefined> {
+  /** Withdraws this cluster from the parent zone, then stops serving the zone and removes the finalizer. */
+  async #finalize(zone: ZoneDelegation, signal: AbortSignal): Promise<Requeue | undefined> {
     const { spec } = zone;
-    const isHeldByOthers = !(zone.metadata.finalizers ?? []).includes(zoneDelegationFinalizer);
-    if (isHeldByOthers) {
+    const lacksFinalizer = !(zone.metadata.finalizers ?? []).includes(zoneDelegationFinalizer);
+    if (lacksFinalizer) {
       if (this.#parent.isWithdrawing(zone)) this.#stopServing(zone.metadata.name ?? "");
       return undefined;
     }
     if (!this.#parent.isWithdrawing(zone) || spec === undefined) {
-      // The parent is left as it is, so the zone is answered until its object is gone.
+      // The delegation stays in the parent, so serve the zone until the object is gone.
       return (await this.#objects.writeMetadata(zone, { hasFinalizer: false }, signal))
         ? "lagging"
         : undefined;
     }
     const problem = this.observe(zone);
-    // What an invalid object names now was never delegated.
-    const pairs = problem === undefined ? this.#parent.all(zone) : this.#parent.left(zone);
+    // The current spec of an invalid object was never delegated.
+    const pairs = problem === undefined ? this.#parent.all(zone) : this.#parent.former(zone);
     const pair = pairs.at(-1);
-    if (pair === undefined) return this.#letGo(zone, signal);
-    const found = await this.#fleet.find(pair, zone.status?.dnsServers ?? [], signal);
+    if (pair === undefined) return this.#removeFinalizer(zone, signal);
+    const found = await this.#discovery.find(pair, zone.status?.dnsServers ?? [], signal);
     this.#options.served.setMembers(pair.loadBalancedZone, { withOwn: false });
     const waiting = await this.#parent.withdraw(zone, pairs, { found, signal });
-    if (waiting.length === 0) return this.#letGo(zone, signal);
+    if (waiting.length === 0) return this.#removeFinalizer(zone, signal);
     const message = waiting.map((each) => each.message).join("; ");
     const peerCount = this.#options.members.of(pair.loadBalancedZone).length;
     const delegation: DelegationOutcome = { kind: "withdrawing", message };
@@ -227,40 +236,44 @@ export class ZoneDelegationController {
     return { requeueAfterMs: Math.min(...waiting.map(({ afterMs }) => afterMs)) };
   }
 
-  /** Nothing of it is delegated any more. */
-  async #letGo(zone: ZoneDelegation, signal: AbortSignal): Promise<Again | undefined> {
+  /** Stops serving the zone and removes the finalizer, once nothing is delegated any more. */
+  async #removeFinalizer(zone: ZoneDelegation, signal: AbortSignal): Promise<Requeue | undefined> {
     this.#stopServing(zone.metadata.name ?? "");
-    const metadata = { ...notedAs([]), hasFinalizer: false };
+    const metadata = { ...metadataFor([]), hasFinalizer: false };
     return (await this.#objects.writeMetadata(zone, metadata, signal)) ? "lagging" : undefined;
   }
 
-  /** Withdraws what was delegated under names that the object had before. @returns how long until the next look */
-  async #leave(
+  /**
+   * Withdraws delegations under the object's former names.
+   *
+   * @returns the milliseconds until the next attempt, or `changed` if the annotation was updated
+   */
+  async #withdrawFormer(
     zone: ZoneDelegation,
     found: FoundFleet,
     signal: AbortSignal,
   ): Promise<number | "changed" | undefined> {
-    const left = this.#parent.left(zone);
+    const left = this.#parent.former(zone);
     if (left.length === 0) return undefined;
     const waiting = await this.#parent.withdraw(zone, left, { found, signal });
     if (waiting.length === left.length) return Math.min(...waiting.map(({ afterMs }) => afterMs));
     const pairs = waiting.map(({ pair }) => pair);
-    const noted = notedAs(zone.spec === undefined ? pairs : [...pairs, zone.spec]);
-    await this.#objects.writeMetadata(zone, noted, signal);
+    const metadata = metadataFor(zone.spec === undefined ? pairs : [...pairs, zone.spec]);
+    await this.#objects.writeMetadata(zone, metadata, signal);
     return "changed";
   }
 
-  #again(of: {
+  #requeue(of: {
     readonly isIncomplete: boolean;
     readonly isUnsettled: boolean;
-    readonly hasNews: boolean;
+    readonly hasNewPeers: boolean;
     readonly leftMs: number | undefined;
-  }): Again | undefined {
+  }): Requeue | undefined {
     const { zonePeriodSeconds, periodSeconds, zoneRetrySeconds } = this.#options.config;
-    const bounds = [zoneRetrySeconds, ...(periodSeconds === 0 ? [] : [periodSeconds])];
-    const retryMs = Math.min(retryMsMax, ...bounds.map((seconds) => seconds * 1000));
+    const limits = [zoneRetrySeconds, ...(periodSeconds === 0 ? [] : [periodSeconds])];
+    const retryMs = Math.min(retryMsMax, ...limits.map((seconds) => seconds * 1000));
     const waits = [
-      ...(of.hasNews ? [newsMs] : []),
+      ...(of.hasNewPeers ? [newPeerDelayMs] : []),
       ...(of.isUnsettled ? [settleMs] : []),
       ...(of.isIncomplete ? [retryMs] : []),
       ...(of.leftMs === undefined ? [] : [of.leftMs]),
@@ -297,7 +310,7 @@ export class ZoneDelegationController {
     if (this.#options.served.remove(name)) this.#enqueueUnserved();
   }
 
-  /** One that was refused for another's sake may be served now. */
+  /** Enqueues the objects that are not served, because a conflict with another object may have ended. */
   #enqueueUnserved(): void {
     for (const { metadata } of this.#options.cache.zones.lister.list())
       if (metadata.name !== undefined && !this.#options.served.has(metadata.name))
@@ -305,7 +318,7 @@ export class ZoneDelegationController {
   }
 }
 
-function notedAs(pairs: readonly ZonePair[]): {
+function metadataFor(pairs: readonly ZonePair[]): {
   readonly hasFinalizer: true;
   readonly annotation: readonly [string, string | undefined];
 } {

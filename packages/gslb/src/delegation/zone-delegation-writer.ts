@@ -13,20 +13,19 @@ import {
 import { conditionNotes } from "../status/gslb-events.ts";
 import { WrittenStatuses } from "../status/written-statuses.ts";
 
-/** What ZoneDelegations are written with. */
 export interface ZoneDelegationWriterOptions {
   readonly client: Pick<KubeClient, "update" | "updateStatus">;
   readonly events: Pick<EventRecorder, "record">;
 }
 
 /**
- * Writes ZoneDelegations: their finalizer and annotations, and their status, only where something differs. A change of
- * conditions is an event, also where k8gb's own CRD prunes them.
+ * Updates the finalizer, annotations and status of ZoneDelegations, skipping writes that would change nothing.
+ * Condition changes are also recorded as Events, even if k8gb's CRD prunes the conditions.
  */
 export class ZoneDelegationWriter {
   readonly #clock: Pick<Clock, "now">;
   readonly #options: ZoneDelegationWriterOptions;
-  readonly #kept = new WrittenStatuses<ZoneDelegationStatus>();
+  readonly #written = new WrittenStatuses<ZoneDelegationStatus>();
 
   constructor(clock: Pick<Clock, "now">, options: ZoneDelegationWriterOptions) {
     this.#clock = clock;
@@ -34,9 +33,9 @@ export class ZoneDelegationWriter {
   }
 
   /**
-   * Adds or removes the finalizer, and sets an annotation, or removes it where it is `undefined`.
+   * Adds or removes the finalizer and sets an annotation. An `undefined` value removes the annotation.
    *
-   * @returns whether something was written, or somebody else wrote first: in both cases there is something newer to read
+   * @returns true after a write or a conflict, in which case the caller's object is stale
    */
   async writeMetadata(
     zone: ZoneDelegation,
@@ -67,15 +66,15 @@ export class ZoneDelegationWriter {
         { signal },
       );
     } catch (error) {
-      if (!isOvertaken(error)) throw error;
+      if (!isStaleWrite(error)) throw error;
     }
     return true;
   }
 
   /**
-   * Brings the status up to date and tells what changed in it by events.
+   * Updates the status and records Events for changed conditions.
    *
-   * @returns false where somebody else wrote first, so that it must be read again
+   * @returns false after a conflict, in which case the object must be read again
    */
   async writeStatus(
     zone: ZoneDelegation,
@@ -86,7 +85,7 @@ export class ZoneDelegationWriter {
     signal: AbortSignal,
   ): Promise<boolean> {
     const { name = "", generation } = zone.metadata;
-    const before = this.#kept.of(name, zone);
+    const before = this.#written.of(name, zone);
     const entries = before?.dnsServers ?? [];
     const wanted: ZoneDelegationStatus = {
       dnsServers: sameEntries(entries, found.dnsServers) ? entries : found.dnsServers,
@@ -103,21 +102,21 @@ export class ZoneDelegationWriter {
         { ...zone, status: wanted },
         { signal },
       );
-      this.#kept.set(name, wanted, stored);
+      this.#written.set(name, wanted, stored);
     } catch (error) {
-      if (!isOvertaken(error)) throw error;
+      if (!isStaleWrite(error)) throw error;
       return false;
     }
     for (const note of conditionNotes(before, wanted)) this.#options.events.record(zone, note);
     return true;
   }
 
-  /** The object is gone. */
+  /** Drops the cached status of a deleted object. */
   forget(name: string): void {
-    this.#kept.forget(name);
+    this.#written.forget(name);
   }
 }
 
-function isOvertaken(error: unknown): boolean {
+function isStaleWrite(error: unknown): boolean {
   return isConflict(error) || isNotFound(error);
 }

@@ -5,7 +5,7 @@ import { answersFrom, type ZoneAnswers } from "../testdata/zone-answers.ts";
 import { conditionOf, finalized, peersKnown, withPeers, zoneDelegation } from "../testdata/zone-samples.ts";
 import { FakeProvider, openZoneWorld, type ZoneWorld } from "../testdata/zone-world.ts";
 
-/** Has `a.x` delegated for an object, which is then changed; a second operator starts with what the first one left. */
+/** Delegates `a.x`, changes the object, and starts a second operator on the resulting state. */
 async function restartedWith(
   { provider, answers }: { readonly provider: FakeProvider; readonly answers: ZoneAnswers },
   changed: Partial<ZoneDelegationSpec>,
@@ -33,7 +33,7 @@ for (const { what, changed } of [
   { what: "zone", changed: { loadBalancedZone: "b_.-.x" } },
   { what: "parent", changed: { parentZone: "b_" } },
 ])
-  test(`an object whose ${what} was made invalid is served after a restart, and withdrawn when it goes`, async () => {
+  test(`an object whose ${what} became invalid is served after a restart, and withdrawn when deleted`, async () => {
     const provider = new FakeProvider();
     const answers: ZoneAnswers = new Map(peersKnown);
     const { objects, answered, members, settle, remove } = await restartedWith(
@@ -60,7 +60,7 @@ for (const { what, changed } of [
     assert.deepEqual([...new Set(provider.calls)], ["ensure x a.x", "withdraw x a.x last"]);
   });
 
-test("an object that is made right after a restart leaves what it had before", async () => {
+test("an object that is fixed after a restart withdraws its previous zone", async () => {
   const provider = new FakeProvider();
   const answers: ZoneAnswers = new Map(peersKnown);
   const { answered, settle, change } = await restartedWith(
@@ -76,13 +76,13 @@ test("an object that is made right after a restart leaves what it had before", a
   assert.deepEqual([...provider.delegated.keys()], ["x b.x"]);
 });
 
-test("an object that was made a second one of another's zone withdraws its own and nothing of the other", async () => {
+test("an object edited to conflict with another withdraws only its own previous zone", async () => {
   const provider = new FakeProvider();
   const answers: ZoneAnswers = new Map(peersKnown);
-  const world = await restartedWith({ provider, answers }, { loadBalancedZone: "b.x" }, [
+  const harness = await restartedWith({ provider, answers }, { loadBalancedZone: "b.x" }, [
     zoneDelegation("b", "b.x"),
   ]);
-  const { objects, answered, settle, remove } = world;
+  const { objects, answered, settle, remove } = harness;
   answers.set("a.x NS", []);
   remove("z");
   await settle(600_000);
@@ -92,7 +92,7 @@ test("an object that was made a second one of another's zone withdraws its own a
   assert.ok(!provider.calls.some((call) => call.startsWith("withdraw x b.x")));
 });
 
-test("what an annotation names that is no zone is neither served nor keeps its object", async () => {
+test("an invalid zone in the annotation is not served and does not block deletion", async () => {
   const provider = new FakeProvider();
   const zone = finalized(zoneDelegation("z", "-.x"));
   const annotations = { "meridian/delegated": "x:-b.x" };

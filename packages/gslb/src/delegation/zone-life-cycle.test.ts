@@ -11,19 +11,19 @@ import {
 } from "../testdata/zone-samples.ts";
 import { FakeProvider, openZoneWorld } from "../testdata/zone-world.ts";
 
-/** What a parent answers that delegates to nobody. */
+/** The answers of a parent that has no delegation. */
 const undelegated = answersFrom(new Map([["x NS", ["ns.x."]]]));
 
-test("D29: a zone is answered until its delegation is withdrawn, seen to be, and forgotten by caches", async () => {
+test("D29: a zone is served until its delegation is withdrawn, gone from the parent, and expired from caches", async () => {
   const provider = new FakeProvider();
   const answers: ZoneAnswers = new Map(peersKnown);
-  const world = openZoneWorld({
+  const harness = openZoneWorld({
     zones: [finalized(zoneDelegation("a-x", "a.x"))],
     settings: withPeers,
     answer: answersFrom(answers),
     provider,
   });
-  const { objects, answered, settle, remove } = world;
+  const { objects, answered, settle, remove } = harness;
   await settle();
   provider.waits = true;
   remove("a-x");
@@ -35,7 +35,7 @@ test("D29: a zone is answered until its delegation is withdrawn, seen to be, and
   assert.deepEqual(
     answered.get("a.x"),
     ["gslb-ns-us-a.x", "gslb-ns-za-a.x"],
-    "the own server has left the set",
+    "this cluster's server has left the NS set",
   );
 
   provider.waits = false;
@@ -52,7 +52,7 @@ test("D29: a zone is answered until its delegation is withdrawn, seen to be, and
   assert.ok(provider.calls.includes("withdraw x a.x"), "others are left, so it is not the last");
 });
 
-test("D30: no other cluster is waited for, and the last one takes the delegation as a whole", async () => {
+test("D30: a withdrawal waits for no other cluster, and the last cluster removes the whole delegation", async () => {
   for (const isLast of [false, true]) {
     const provider = new FakeProvider();
     const answers: ZoneAnswers = new Map([...peersKnown, ["a.x NS", ["gslb-ns-us-a.x."]]]);
@@ -71,7 +71,7 @@ test("D30: no other cluster is waited for, and the last one takes the delegation
   }
 });
 
-test("a peer that has IPv6 only stays where AAAA cannot be asked, and the delegation with it", async () => {
+test("an IPv6-only peer and the delegation are kept if AAAA lookups fail", async () => {
   const provider = new FakeProvider();
   const answers: ZoneAnswers = new Map([
     ["x NS", ["ns.x."]],
@@ -100,7 +100,7 @@ test("a peer that has IPv6 only stays where AAAA cannot be asked, and the delega
   );
 });
 
-test("a cluster that cannot ask for the others takes the delegation of nobody else away", async () => {
+test("a cluster whose peer lookups fail does not remove the peers' delegation", async () => {
   const provider = new FakeProvider();
   const { objects, settle, remove } = openZoneWorld({
     zones: [finalized(zoneDelegation("a-x", "a.x"))],
@@ -109,7 +109,7 @@ test("a cluster that cannot ask for the others takes the delegation of nobody el
   });
   await settle();
   remove("a-x");
-  // Nor can it ask for its parent, which may delegate for two minutes more, and caches keep that for half a minute.
+  // The parent is unreachable too, so it is assumed to delegate for two more minutes, plus 30 s for caches.
   await settle(145_000);
   assert.ok(objects.has("a-x"));
   await settle(15_000);
@@ -117,7 +117,7 @@ test("a cluster that cannot ask for the others takes the delegation of nobody el
   assert.ok(!provider.calls.some((call) => call.endsWith("last")));
 });
 
-test("a provider that fails keeps the object, and the zone answered, until it succeeds", async () => {
+test("the object is kept and the zone is served until a failing provider succeeds", async () => {
   const provider = new FakeProvider();
   const { objects, answered, settle, remove } = openZoneWorld({
     zones: [finalized(zoneDelegation("a-x", "a.x"))],
@@ -135,7 +135,7 @@ test("a provider that fails keeps the object, and the zone answered, until it su
   assert.equal(objects.has("a-x"), false);
 });
 
-test("D13: however long a provider failed, it is tried again after ZONE_DELEGATION_RECOVERY_SECONDS", async () => {
+test("D13: a failing provider is retried at least every ZONE_DELEGATION_RECOVERY_SECONDS", async () => {
   const provider = new FakeProvider();
   provider.failure = new Error("no route");
   const { settle } = openZoneWorld({
@@ -152,7 +152,7 @@ test("D13: however long a provider failed, it is tried again after ZONE_DELEGATI
   assert.deepEqual([...provider.delegated.keys()], ["x a.x"]);
 });
 
-test("without doFinalize the object goes at once, and the parent is left as it is", async () => {
+test("without doFinalize the object is deleted at once and the parent is unchanged", async () => {
   const provider = new FakeProvider();
   const { objects, answered, settle, remove } = openZoneWorld({
     zones: [finalized(zoneDelegation("a-x", "a.x"), false)],
@@ -166,13 +166,13 @@ test("without doFinalize the object goes at once, and the parent is left as it i
   assert.ok(provider.delegated.has("x a.x"));
 });
 
-test("D-09: an object that names another zone leaves nothing behind, also where it changed while nobody ran", async () => {
+test("D-09: renaming the zone leaves no records behind, even if the operator was not running", async () => {
   for (const isLast of [true, false]) {
     const provider = new FakeProvider();
     const first = openZoneWorld({ zones: [finalized(zoneDelegation("z", "a.x"))], provider });
     await first.settle();
     const changed = first.objects.get("z")!;
-    // Of the new zone nobody else knows yet.
+    // No other cluster serves the new zone yet.
     const answers: ZoneAnswers = new Map([["x NS", ["ns.x."]]]);
     if (!isLast) answers.set("gslb-ns-us-a.x A", ["198.51.100.1"]);
     const second = openZoneWorld({
@@ -191,7 +191,7 @@ test("D-09: an object that names another zone leaves nothing behind, also where 
   }
 });
 
-test("D35: a zone that gets another parent is taken out of the old one and never stops being answered", async () => {
+test("D35: a zone whose parent changes is withdrawn from the old parent and served throughout", async () => {
   const provider = new FakeProvider();
   const { objects, answered, settle, change } = openZoneWorld({
     zones: [zoneDelegation("z", "a.b.x")],
@@ -205,7 +205,7 @@ test("D35: a zone that gets another parent is taken out of the old one and never
   assert.deepEqual(serversOf(objects.get("z")), ["gslb-ns-eu-a.b.x 192.0.2.1"]);
 });
 
-test("D16: two zones whose server has one name are served side by side, and one keeps it when the other leaves", async () => {
+test("D16: two zones can share a name server name, and withdrawing one keeps it for the other", async () => {
   const provider = new FakeProvider();
   const { answered, settle, remove } = openZoneWorld({
     zones: [finalized(zoneDelegation("dots", "a.b.x")), finalized(zoneDelegation("dashes", "a-b.x"))],
@@ -222,7 +222,7 @@ test("D16: two zones whose server has one name are served side by side, and one 
   assert.deepEqual([...provider.delegated.keys()], ["x a-b.x"]);
 });
 
-test("an object that was refused withdraws nothing of the one that holds its zone", async () => {
+test("deleting a rejected object does not withdraw the delegation of the zone's owner", async () => {
   const provider = new FakeProvider();
   const second = finalized(zoneDelegation("second", "a.x"));
   const { objects, answered, settle } = openZoneWorld({
@@ -245,7 +245,7 @@ test("an object that was refused withdraws nothing of the one that holds its zon
   assert.ok(!provider.calls.some((call) => call.startsWith("withdraw")));
 });
 
-test("an object that is made invalid says so, and what it named before is answered until it is right or gone", async () => {
+test("an object that becomes invalid reports it, and its previous zone is served until it is fixed or deleted", async () => {
   const provider = new FakeProvider();
   const { objects, answered, settle, change, remove } = openZoneWorld({
     zones: [finalized(zoneDelegation("z", "a.x"))],
@@ -265,7 +265,7 @@ test("an object that is made invalid says so, and what it named before is answer
   assert.equal(answered.size, 0);
 });
 
-test("an object that another finalizer holds, after its delegation was withdrawn, is answered no more", async () => {
+test("a withdrawn zone is no longer served while another finalizer holds its object", async () => {
   const provider = new FakeProvider();
   const zone = finalized(zoneDelegation("a-x", "a.x"));
   const { objects, answered, settle, remove, writes } = openZoneWorld({
@@ -283,7 +283,7 @@ test("an object that another finalizer holds, after its delegation was withdrawn
   assert.equal(writes.length, before);
 });
 
-test("a configured zone whose object is deleted is answered until it is made again, and under another name too", async () => {
+test("a configured zone is served until its deleted object is recreated, even under another name", async () => {
   const provider = new FakeProvider();
   const { objects, answered, settle, remove, controller } = openZoneWorld({
     zones: [zoneDelegation("a-x", "a.x")],

@@ -5,34 +5,35 @@ import type { DelegatedZone, DelegationProvider } from "./providers/delegation-p
 import type { FleetLookup } from "./discovery/fleet-lookup.ts";
 import type { ParentDelegation } from "./discovery/parent-delegation.ts";
 
-/** How far a withdrawal has come. */
+/** The state of a withdrawal. */
 export type WithdrawalStep =
   | { readonly state: "done" }
-  /** Look again after so long; the zone is to be answered until then. */
+  /** Retry after `afterMs`, and keep serving the zone until then. */
   | { readonly state: "waiting"; readonly afterMs: number; readonly message: string };
 
-/** How soon to ask again for something that happens elsewhere. */
-const askAgainMs = 2000;
-/** For so long the parent is waited for to stop delegating, and caches to forget: whoever deletes a zone wants it gone. */
-const patienceMs = 600_000;
-/** For so long one that cannot be asked may still delegate: external-dns has run by then, which does so once a minute by default. */
-const blindPatienceMs = 120_000;
+/** How often to poll the provider or the parent zone. */
+const pollMs = 2000;
+/** Limit on each of the two waits, for the parent zone and for resolver caches, so that a deletion always completes. */
+const maxWaitMs = 600_000;
+/** How long to assume that an unreachable parent still delegates. external-dns syncs once a minute by default. */
+const maxUnreachableMs = 120_000;
 
 interface Progress {
   readonly startedMs: number;
-  /** When the parent was last seen to delegate here; else when it began. */
-  readonly heardMs: number;
+  /** When the parent last answered; initially `startedMs`. */
+  readonly lastAnswerMs: number;
   /** The longest TTL that was seen. */
   readonly seenTtlMs: number;
-  /** When caches have forgotten; absent while the parent may delegate. */
-  readonly overMs?: number;
+  /** When resolver caches will have expired. Absent while the parent may still delegate. */
+  readonly expiresMs?: number;
 }
 
 /**
- * Takes the own server out of a delegation so that no resolver is ever sent to a server that does not answer: first the
- * provider writes, then the parent is seen to delegate no more, then the TTL passes. Only then the zone may go.
+ * Removes this cluster from a delegation so that no resolver is sent to a server that has stopped answering. The
+ * provider removes the records, the parent is polled until they are gone, and their TTL is waited out. Only then may
+ * the zone stop being served.
  *
- * How far it came is kept in memory only; after a restart it begins again, which finds everything done but the TTL.
+ * Progress is kept in memory. After a restart the withdrawal starts over, which repeats only the TTL wait.
  */
 export class ZoneWithdrawal {
   readonly #clock: Pick<Clock, "monotonicMs">;
@@ -49,33 +50,36 @@ export class ZoneWithdrawal {
     this.#fleet = options.fleet;
   }
 
-  /** Goes as far as it can now. */
+  /** Advances the withdrawal as far as is possible now. */
   async step(zone: DelegatedZone, signal: AbortSignal): Promise<WithdrawalStep> {
     const key = keyOf(zone);
-    this.#forgetOld();
+    this.#expireOld();
     if ((await this.#provider.withdraw(zone, signal)) === "waiting")
       return {
         state: "waiting",
-        afterMs: askAgainMs,
+        afterMs: pollMs,
         message: `waiting for ${this.#provider.name} to remove ${zone.ownNameServer} from ${zone.parentZone}`,
       };
     const now = this.#clock.monotonicMs();
-    const before = this.#progress.get(key) ?? { startedMs: now, heardMs: now, seenTtlMs: 0 };
-    let untilMs = before.overMs;
+    const before = this.#progress.get(key) ?? { startedMs: now, lastAnswerMs: now, seenTtlMs: 0 };
+    let untilMs = before.expiresMs;
     if (untilMs === undefined) {
       const seen = await this.#fleet.delegation(zone, signal);
       const progress =
         seen.state === "failed"
           ? before
-          : { ...before, heardMs: now, seenTtlMs: Math.max(before.seenTtlMs, seen.ttlSeconds * 1000) };
-      const words = `${zone.parentZone} still delegates ${zone.loadBalancedZone} to ${zone.ownNameServer}`;
-      const message = delegatesStill(seen, zone.ownNameServer, { words, blindMs: now - progress.heardMs });
-      if (message !== undefined && now - progress.startedMs < patienceMs) {
+          : { ...before, lastAnswerMs: now, seenTtlMs: Math.max(before.seenTtlMs, seen.ttlSeconds * 1000) };
+      const description = `${zone.parentZone} still delegates ${zone.loadBalancedZone} to ${zone.ownNameServer}`;
+      const message = stillDelegatesMessage(seen, zone.ownNameServer, {
+        description,
+        unreachableMs: now - progress.lastAnswerMs,
+      });
+      if (message !== undefined && now - progress.startedMs < maxWaitMs) {
         this.#progress.set(key, progress);
-        return { state: "waiting", afterMs: askAgainMs, message };
+        return { state: "waiting", afterMs: pollMs, message };
       }
-      untilMs = now + Math.min(patienceMs, Math.max(zone.ttlSeconds * 1000, progress.seenTtlMs));
-      this.#progress.set(key, { ...progress, overMs: untilMs });
+      untilMs = now + Math.min(maxWaitMs, Math.max(zone.ttlSeconds * 1000, progress.seenTtlMs));
+      this.#progress.set(key, { ...progress, expiresMs: untilMs });
     }
     if (untilMs > now)
       return {
@@ -86,27 +90,35 @@ export class ZoneWithdrawal {
     return { state: "done" };
   }
 
-  /** The zone is delegated again. One that is done stays known for a while: its object may have to be let go more than once. */
+  /**
+   * Resets a zone that is delegated again. Completed withdrawals are kept for a while, as finalizer removal may be
+   * retried.
+   */
   forget(zone: ZonePair): void {
     this.#progress.delete(keyOf(zone));
   }
 
-  /** Zones come and go, and nobody tells of one whose object is gone. */
-  #forgetOld(): void {
+  /** Expires old entries, because nothing reports when a zone's object is gone. */
+  #expireOld(): void {
     const now = this.#clock.monotonicMs();
-    for (const [key, { startedMs, overMs = startedMs + patienceMs }] of this.#progress)
-      if (now - overMs > patienceMs) this.#progress.delete(key);
+    for (const [key, { startedMs, expiresMs = startedMs + maxWaitMs }] of this.#progress)
+      if (now - expiresMs > maxWaitMs) this.#progress.delete(key);
   }
 }
 
-/** In which words the parent delegates here or may do so; `undefined` where it does not, or could not be asked for too long. */
-function delegatesStill(
+/**
+ * A status message if the parent still delegates here or may do so; `undefined` if not, or if it was unreachable too
+ * long.
+ */
+function stillDelegatesMessage(
   seen: ParentDelegation,
   ownNameServer: string,
-  { words, blindMs }: { readonly words: string; readonly blindMs: number },
+  { description, unreachableMs }: { readonly description: string; readonly unreachableMs: number },
 ): string | undefined {
-  if (seen.state === "known") return seen.nameServers.includes(ownNameServer) ? words : undefined;
-  return blindMs < blindPatienceMs ? `failed to check whether ${words}: ${seen.verdict}` : undefined;
+  if (seen.state === "known") return seen.nameServers.includes(ownNameServer) ? description : undefined;
+  return unreachableMs < maxUnreachableMs
+    ? `failed to check whether ${description}: ${seen.verdict}`
+    : undefined;
 }
 
 function keyOf({ parentZone, loadBalancedZone }: ZonePair): string {

@@ -24,7 +24,7 @@ function configMap(version: number, text: string): ConfigMap {
   };
 }
 
-interface World {
+interface Harness {
   readonly simulation: Simulation;
   readonly publisher: GeoLoader;
   readonly states: GeoState[];
@@ -40,7 +40,7 @@ function open(
     openFile,
     lastGood,
   }: { lastGood?: LastGoodGeo; server?: FakeServer; openFile?: (path: string) => WatchedFile } = {},
-): World {
+): Harness {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const states: GeoState[] = [];
@@ -59,75 +59,75 @@ function open(
   return { simulation, publisher, states, server, changes: () => changes, stop: () => stop.abort() };
 }
 
-test("a map in a ConfigMap counts at once, and so does each change of it", async () => {
-  const world = open({}, { server: new FakeServer(configMap(1, "networks: { 10.0.0.0/8: eu }")) });
-  await world.simulation.complete(world.publisher.opened);
-  assert.deepEqual(world.publisher.knowledge, { isEmpty: false });
-  const before = world.states.length;
-  world.server.tell(configMap(2, "networks: { 10.0.0.0/8: us }"));
-  await world.simulation.run({ untilMs: 1000 });
-  assert.equal(world.states.length, before + 1);
-  world.server.tell(configMap(3, "networks: [10.0.0.0/8]"));
-  await world.simulation.run({ untilMs: 2000 });
-  assert.equal(world.states.length, before + 1);
-  assert.equal(world.publisher.knowledge?.problem?.reason, "MapUnusable");
+test("a geo map in a ConfigMap and its changes take effect at once", async () => {
+  const harness = open({}, { server: new FakeServer(configMap(1, "networks: { 10.0.0.0/8: eu }")) });
+  await harness.simulation.complete(harness.publisher.opened);
+  assert.deepEqual(harness.publisher.knowledge, { isEmpty: false });
+  const before = harness.states.length;
+  harness.server.tell(configMap(2, "networks: { 10.0.0.0/8: us }"));
+  await harness.simulation.run({ untilMs: 1000 });
+  assert.equal(harness.states.length, before + 1);
+  harness.server.tell(configMap(3, "networks: [10.0.0.0/8]"));
+  await harness.simulation.run({ untilMs: 2000 });
+  assert.equal(harness.states.length, before + 1);
+  assert.equal(harness.publisher.knowledge?.problem?.reason, "MapUnusable");
   assert.match(
-    world.publisher.knowledge.problem.message,
+    harness.publisher.knowledge.problem.message,
     /ConfigMap k8gb\/meridian-geo-map cannot be used: line 1/,
   );
-  world.server.tell(configMap(4, ""));
-  await world.simulation.run({ untilMs: 3000 });
-  assert.deepEqual(world.publisher.knowledge, { isEmpty: true });
-  world.stop();
+  harness.server.tell(configMap(4, ""));
+  await harness.simulation.run({ untilMs: 3000 });
+  assert.deepEqual(harness.publisher.knowledge, { isEmpty: true });
+  harness.stop();
 });
 
-test("where there is no ConfigMap nothing is wrong, only nothing known", async () => {
-  const world = open({});
-  assert.equal(world.publisher.knowledge, undefined);
-  await world.simulation.complete(world.publisher.opened);
-  assert.deepEqual(world.publisher.knowledge, { isEmpty: true });
-  world.stop();
+test("a missing ConfigMap is an empty map, not an error", async () => {
+  const harness = open({});
+  assert.equal(harness.publisher.knowledge, undefined);
+  await harness.simulation.complete(harness.publisher.opened);
+  assert.deepEqual(harness.publisher.knowledge, { isEmpty: true });
+  harness.stop();
 });
 
-test("a file that is missing is told, and counts once it is there", async () => {
+test("a missing file is reported, and is loaded once it exists", async () => {
   let text: string | undefined;
   const openFile = (path: string): WatchedFile => ({
     path,
     stamp: () => Promise.resolve(text),
     read: () => Promise.resolve(new TextEncoder().encode(text)),
   });
-  const world = open({ mapPath: "/etc/geo.yaml" }, { openFile });
-  await world.simulation.complete(world.publisher.opened);
-  assert.equal(world.publisher.knowledge?.problem?.reason, "MapMissing");
+  const harness = open({ mapPath: "/etc/geo.yaml" }, { openFile });
+  await harness.simulation.complete(harness.publisher.opened);
+  assert.equal(harness.publisher.knowledge?.problem?.reason, "MapMissing");
   text = "countries: { DE: eu }";
-  await world.simulation.run({ untilMs: 60_000 });
-  assert.deepEqual(world.publisher.knowledge, { isEmpty: false });
-  assert.equal(world.changes(), 2);
-  world.stop();
+  await harness.simulation.run({ untilMs: 60_000 });
+  assert.deepEqual(harness.publisher.knowledge, { isEmpty: false });
+  assert.equal(harness.changes(), 2);
+  harness.stop();
 });
 
-test("a process that reads no files says so", async () => {
-  const world = open({ databasePath: "/geoip.mmdb" });
-  await world.simulation.complete(world.publisher.opened);
+test("a process without file access reports that", async () => {
+  const harness = open({ databasePath: "/geoip.mmdb" });
+  await harness.simulation.complete(harness.publisher.opened);
   assert.match(
-    world.publisher.knowledge?.problem?.message ?? "",
+    harness.publisher.knowledge?.problem?.message ?? "",
     /\/geoip\.mmdb cannot be read \(this process has no file access\)/,
   );
-  world.stop();
+  harness.stop();
 });
 
-test("a ConfigMap without the key is told, and the last good map stays", async () => {
-  const world = open({}, { server: new FakeServer(configMap(1, "networks: { 10.0.0.0/8: eu }")) });
-  await world.simulation.complete(world.publisher.opened);
+test("a ConfigMap without the key is reported, and the last good map is kept", async () => {
+  const harness = open({}, { server: new FakeServer(configMap(1, "networks: { 10.0.0.0/8: eu }")) });
+  await harness.simulation.complete(harness.publisher.opened);
   const misnamed: ConfigMap = { ...configMap(2, ""), data: { "geo.yml": "" } };
-  world.server.tell(misnamed);
-  await world.simulation.run({ untilMs: 1000 });
-  assert.match(world.publisher.knowledge?.problem?.message ?? "", /key geo\.yaml not found/);
-  assert.equal(world.publisher.status.mapEntries, 1);
-  world.stop();
+  harness.server.tell(misnamed);
+  await harness.simulation.run({ untilMs: 1000 });
+  assert.match(harness.publisher.knowledge?.problem?.message ?? "", /key geo\.yaml not found/);
+  assert.equal(harness.publisher.status.mapEntries, 1);
+  harness.stop();
 });
 
-test("a list that is forbidden is told, and the map of the feeder before stands in", async () => {
+test("a forbidden list is reported, and the previous loader's map is used", async () => {
   const first = open({}, { server: new FakeServer(configMap(1, "networks: { 10.0.0.0/8: eu }")) });
   await first.simulation.complete(first.publisher.opened);
   first.stop();

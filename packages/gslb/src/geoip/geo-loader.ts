@@ -15,22 +15,21 @@ import { Wakeup, type Runtime } from "@meridian/runtime";
 import type { GeoConfig } from "../config/geo-config.ts";
 import type { GeoAvailability } from "../decide/geo-availability.ts";
 
-/** What geography is fed from, and who is told. */
 export interface GeoLoaderOptions {
   readonly config: GeoConfig;
   readonly client: CollectionClient;
-  /** Where the ConfigMap is. */
+  /** The namespace of the geo map ConfigMap. */
   readonly namespace: string;
   readonly authority: Pick<Authority, "setGeo">;
   readonly openFile?: ((path: string) => WatchedFile) | undefined;
-  /** What the feeder before this one went by. */
+  /** The previous loader's data, used while the sources fail to load. */
   readonly lastGood?: LastGoodGeo | undefined;
 }
 
-/** The key of the ConfigMap under which the map stands. */
+/** The ConfigMap key that holds the geo map. */
 const mapKey = "geo.yaml";
-/** How long the first look waits for the ConfigMap. */
-const copyWaitMs = 5000;
+/** How long the initial load waits for the ConfigMap informer to sync. */
+const syncTimeoutMs = 5000;
 
 interface GeoLoaderEvents {
   /** The database or the map was loaded, replaced or lost. */
@@ -38,11 +37,11 @@ interface GeoLoaderEvents {
 }
 
 /**
- * Tells the DNS server where clients and targets are: from a database, and a map in a file or a ConfigMap. Whatever is
- * missing or broken is told, and costs only what it would have told.
+ * Loads the locations of clients and targets into the DNS server, from a GeoIP database and from a geo map in a file or
+ * ConfigMap. A missing or invalid source is reported and does not affect the other.
  */
 export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
-  /** Resolves when everything was looked at once. */
+  /** Resolves after the first attempt to load every source. */
   readonly opened: Promise<void>;
   readonly #runtime: Pick<Runtime, "clock" | "log">;
   readonly #options: GeoLoaderOptions;
@@ -86,20 +85,20 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
         const tags = map === undefined ? [] : geoMapTags(map).filter((tag) => /[\s;]/.test(tag));
         if (tags.length > 0)
           runtime.log.warn("the geo map has tags that look like lists; use commas", { tags });
-        if (this.#knowledge !== undefined) this.#note({ hasNewData: true });
+        if (this.#knowledge !== undefined) this.#updateAvailability({ hasNewData: true });
       },
       onProblems: (problems) => {
         for (const { reason, message } of problems)
           runtime.log.error("failed to load the GeoIP database or geo map", { reason, problem: message });
         if (problems.length === 0) runtime.log.info("all geo sources are loaded");
-        if (this.#knowledge !== undefined) this.#note();
+        if (this.#knowledge !== undefined) this.#updateAvailability();
       },
     });
     const wake = (): void => this.#source.wake();
     this.#configMaps?.addHandler({ onAdd: wake, onUpdate: wake, onDelete: wake });
   }
 
-  /** Absent until everything was looked at once. */
+  /** Which geo data is available. `undefined` until `opened` resolves. */
   get knowledge(): GeoAvailability | undefined {
     return this.#knowledge;
   }
@@ -110,29 +109,29 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
     return typeof network !== "string" && this.#selector.isLocated({ ...network, at: 0 });
   }
 
-  /** For metrics and people. */
+  /** The state of the sources, for metrics and diagnostics. */
   get status(): GeoStatus {
     return this.#source.status;
   }
 
-  /** For the feeder after this one. */
+  /** The last data that loaded, to pass to the next loader. */
   get lastGood(): LastGoodGeo {
     return this.#source.lastGood;
   }
 
-  /** Follows the sources until the signal aborts. */
+  /** Watches the sources until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const copying = this.#configMaps?.run(signal);
-    // Where the API server forbids or is silent, the other sources count without it.
-    const waiting = this.#runtime.clock.sleep(copyWaitMs, signal).catch(() => {});
+    const informing = this.#configMaps?.run(signal);
+    // If the API server denies the request or does not respond, load the other sources without the ConfigMap.
+    const waiting = this.#runtime.clock.sleep(syncTimeoutMs, signal).catch(() => {});
     await Promise.race([this.#configMaps?.synced, this.#forbidden.wait(signal), waiting]);
     await this.#source.refresh();
-    this.#note();
+    this.#updateAvailability();
     this.#open();
-    await Promise.all([copying, this.#source.run(signal)]);
+    await Promise.all([informing, this.#source.run(signal)]);
   }
 
-  #note({ hasNewData = false } = {}): void {
+  #updateAvailability({ hasNewData = false } = {}): void {
     const { databaseType, mapEntries, problems } = this.#source.status;
     const [first] = problems;
     const message = problems.map((problem) => problem.message).join("; ");
@@ -160,7 +159,7 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
       },
       read: async () => {
         const map = stored();
-        // One that is not there says nothing: nobody need have it.
+        // The ConfigMap is optional, so a missing one is an empty map.
         const text = map === undefined ? "" : map.data?.[mapKey];
         if (text === undefined) throw new Error(`key ${mapKey} not found`);
         return new TextEncoder().encode(text);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { generateKey, keyToFiles } from "@meridian/dns";
 import type { Secret } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
-import { dnsKeysLabel, joinDnsKeys, readDnsSecret } from "./dns-secrets.ts";
+import { dnsKeysLabel, mergeDnsKeys, readDnsSecret } from "./dns-secrets.ts";
 
 function secret(kind: string, data: Readonly<Record<string, string>>): Secret {
   const encoded = Object.entries(data).map(([key, text]) => [key, Buffer.from(text).toString("base64")]);
@@ -29,7 +29,7 @@ test("each kind of Secret is read by its label", () => {
   );
   const parent = readDnsSecret(secret("parent", { "any.key": tsig }));
   assert.ok(typeof parent !== "string");
-  // A key that may change the parent zone must not open the own server to whoever has it there.
+  // A key for the parent zone must not also grant access to this cluster's DNS server.
   assert.deepEqual([parent.parent.map(({ name }) => name), parent.tsig], [["transfer"], []]);
   const cookies = readDnsSecret(
     secret("cookies", { active: `${digits}\n`, accepted: `${digits}\n${digits}` }),
@@ -47,7 +47,7 @@ test("each kind of Secret is read by its label", () => {
   assert.deepEqual([...signing.signing.keys()], ["cloud.example.com"]);
 });
 
-test("what cannot be used is told without its content", () => {
+test("errors for invalid Secrets contain no key material", () => {
   const bad: readonly (readonly [Secret, RegExp])[] = [
     [secret("other", {}), /must be tsig, parent, dnssec, unsigned or cookies/],
     [secret("cookies", {}), /active must be 32/],
@@ -68,8 +68,8 @@ test("what cannot be used is told without its content", () => {
   }
 });
 
-test("several Secrets join", () => {
+test("the keys of several Secrets are merged", () => {
   const parts = [secret("tsig", { a: tsig }), secret("cookies", { active: digits })].map(readDnsSecret);
-  const joined = joinDnsKeys(parts.filter((part) => typeof part !== "string"));
+  const joined = mergeDnsKeys(parts.filter((part) => typeof part !== "string"));
   assert.deepEqual([joined.tsig.length, joined.cookies?.active[15]], [1, 0xff]);
 });

@@ -10,18 +10,18 @@ import type { Secret } from "@meridian/kube";
 import { decodeText } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
 
-/** The label of Secrets in the operator's namespace that hold keys of the DNS server; its value says of which kind. */
+/** The label of Secrets in the operator's namespace that hold DNS keys. Its value is the kind of key. */
 export const dnsKeysLabel = "meridian/dns-keys";
 
-/** What one Secret, or several together, give the DNS server. */
+/** The DNS keys from one or more Secrets. */
 export interface DnsKeys {
   readonly tsig: readonly TsigKey[];
-  /** Sign updates of parent zones; the own DNS server does not know them. */
+  /** TSIG keys that sign updates of parent zones. This cluster's DNS server does not accept them. */
   readonly parent: readonly TsigKey[];
   readonly cookies: CookieSecretOctets | undefined;
-  /** By zone, folded. */
+  /** DNSSEC keys by lower-case zone name. */
   readonly signing: ReadonlyMap<string, readonly SigningKey[]>;
-  /** Zones, folded, that shall be signed no more, whatever keys there are. */
+  /** Lower-case names of zones that must not be signed, even if they have keys. */
   readonly unsigned: readonly string[];
 }
 
@@ -29,13 +29,13 @@ const acceptedMax = 2;
 const noKeys: DnsKeys = { tsig: [], parent: [], cookies: undefined, signing: new Map(), unsigned: [] };
 
 /**
- * Reads a Secret by its label.
+ * Parses a Secret according to the value of its label:
+ * - `tsig`, `parent`: each entry is a key file in `tsig-keygen` format.
+ * - `cookies`: `active` is 32 hexadecimal digits, and `accepted` has up to two more such secrets.
+ * - `dnssec`: pairs of `<name>.key` and `<name>.private` entries in BIND format. The DNSKEY's owner is the zone.
+ * - `unsigned`: `zones` lists the zones that must no longer be signed.
  *
- * `tsig`, `parent`: each entry is a file of keys as `tsig-keygen` writes it. `cookies`: `active` is 32 hexadecimal digits, `accepted`
- * any number of such lines. `dnssec`: pairs of entries `<any>.key` and `<any>.private` as BIND's tools write them; the zone
- * is the owner in the former. `unsigned`: `zones` has the names of zones that shall be signed no more.
- *
- * @returns what is wrong with it, as one line that tells nothing of the content, where it cannot be used
+ * @returns the keys, or a one-line error message that contains no key material
  */
 export function readDnsSecret(secret: Secret): DnsKeys | string {
   const kind = secret.metadata.labels?.[dnsKeysLabel];
@@ -67,8 +67,8 @@ export function readDnsSecret(secret: Secret): DnsKeys | string {
   }
 }
 
-/** What several Secrets give together; of several with cookie secrets the first counts. */
-export function joinDnsKeys(all: Iterable<DnsKeys>): DnsKeys {
+/** Merges the keys of several Secrets. If several have cookie secrets, the first wins. */
+export function mergeDnsKeys(all: Iterable<DnsKeys>): DnsKeys {
   const tsig: TsigKey[] = [];
   const parent: TsigKey[] = [];
   const signing = new Map<string, readonly SigningKey[]>();
@@ -97,9 +97,9 @@ function readTsigKeys([name, text]: readonly [string, string]): readonly TsigKey
 }
 
 function readCookieSecrets(texts: ReadonlyMap<string, string>): CookieSecretOctets {
-  const [active] = readDigits(texts.get("active"));
+  const [active] = readHexSecrets(texts.get("active"));
   if (active === undefined) throw new DnsError("BadKey", "the entry active must be 32 hexadecimal digits");
-  const accepted = readDigits(texts.get("accepted"));
+  const accepted = readHexSecrets(texts.get("accepted"));
   if (accepted.length > acceptedMax)
     throw new DnsError(
       "BadKey",
@@ -108,7 +108,7 @@ function readCookieSecrets(texts: ReadonlyMap<string, string>): CookieSecretOcte
   return { active, accepted };
 }
 
-function readDigits(text = ""): readonly Uint8Array[] {
+function readHexSecrets(text = ""): readonly Uint8Array[] {
   return text
     .split(/[\s,]+/)
     .filter((line) => line !== "")

@@ -26,15 +26,15 @@ const tsig = parseTsigKeyFile(
   'key "meridian-peers" { algorithm hmac-sha256; secret "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="; };',
 );
 
-/** One cluster's operator as far as keys go, its API server, which outlives it, and what others say. */
-class World {
+/** One cluster's key handling, with an API server that survives restarts and with fake peers. */
+class Harness {
   readonly simulation = new Simulation({ seed: 1 });
   readonly node: SimNode = this.simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   readonly objects = new FakeObjects();
   readonly asked: DnsQuestion[] = [];
-  /** Where each peer is asked: `peerServers` below, or nowhere. */
+  /** The endpoints of each peer: `peerServers` below, or none. */
   servers: ReadonlyMap<string, readonly Endpoint[]> = new Map();
-  /** The key of the peer at an address; a peer without one is silent. */
+  /** The key of the peer at each address. A peer without one is unreachable. */
   readonly peerKeys = new Map<string, SigningKey>();
   ds: readonly string[] = [];
   signed!: SignedZones;
@@ -45,19 +45,23 @@ class World {
     return generateKey(this.node.runtime.random, { secureEntryPoint: true, times });
   }
 
-  /** Starts the operator again, with these keys in Secrets. */
+  /** Restarts the operator with these keys in its Secrets. */
   async restart(own: readonly SigningKey[], keys = tsig): Promise<void> {
     this.#stop.abort();
     this.#stop = new AbortController();
     const { signal } = this.#stop;
     const { runtime } = this.node;
-    const memory = new KnownKeysStore(runtime.log, { client: this.objects.client, namespace: "k8gb" });
-    await memory.load(signal);
-    this.signed = new SignedZones(runtime, { answers: new AnswerSigner(runtime), memory });
+    const keyStore = new KnownKeysStore(runtime.log, { client: this.objects.client, namespace: "k8gb" });
+    await keyStore.load(signal);
+    this.signed = new SignedZones(runtime, { answers: new AnswerSigner(runtime), keyStore });
     this.exchanges = new KeyExchanges(runtime, {
       dnsClient: { query: (question) => Promise.resolve(this.#answer(question)) },
-      ...{ signed: this.signed, memory, peers: () => this.servers },
-      ...{ edgeServers: () => [{ address: "10.0.0.53", port: 53 }], deadlineMs: 1_000, periodMs },
+      signed: this.signed,
+      keyStore,
+      peers: () => this.servers,
+      edgeServers: () => [{ address: "10.0.0.53", port: 53 }],
+      deadlineMs: 1_000,
+      periodMs,
     });
     this.exchanges.setKeys(keys);
     this.signed.setKeys(new Map([[origin, own]]));
@@ -97,7 +101,7 @@ class World {
     const key = this.peerKeys.get(server?.address ?? "");
     if (key === undefined) return undefined;
     if (name !== origin) return [dnskeyText(dnskeyOf(key))];
-    // At the apex a peer has the keys of all.
+    // At the apex, a peer publishes the keys of all clusters.
     return [dnskeyOf(key), ...this.signed.signed.get(origin)!.keys.own.map(dnskeyOf)].map(dnskeyText);
   }
 }
@@ -110,8 +114,14 @@ function emptyZone(): Zone {
   return new Zone({
     origin,
     soa: {
-      ...{ mname: "ns.example.com", rname: "hostmaster.example.com", serial: 1 },
-      ...{ refresh: 7200, retry: 1800, expire: 86_400, minimum: 30, ttl: 30 },
+      mname: "ns.example.com",
+      rname: "hostmaster.example.com",
+      serial: 1,
+      refresh: 7200,
+      retry: 1800,
+      expire: 86_400,
+      minimum: 30,
+      ttl: 30,
     },
     nameServers: ["ns.example.com"],
     nameServerTtl: 300,
@@ -123,109 +133,109 @@ const peerServers = new Map([
   ["za", [{ address: "10.0.0.3", port: 53 }]],
 ]);
 
-function worldOfThree(): World {
-  const world = new World();
-  world.servers = peerServers;
-  for (const address of ["10.0.0.2", "10.0.0.3"]) world.peerKeys.set(address, world.key());
-  return world;
+function threeClusters(): Harness {
+  const harness = new Harness();
+  harness.servers = peerServers;
+  for (const address of ["10.0.0.2", "10.0.0.3"]) harness.peerKeys.set(address, harness.key());
+  return harness;
 }
 
-const foreignOf = ({ peerKeys }: World): readonly string[] =>
+const foreignOf = ({ peerKeys }: Harness): readonly string[] =>
   [...peerKeys.values()].map((key) => dnskeyOf(key).join()).toSorted();
 
-test("peers are asked only with the key that they share", async () => {
-  const world = worldOfThree();
-  await world.restart([world.key()], []);
-  assert.equal(world.asked.length, 0);
-  world.exchanges.setKeys(tsig);
-  await world.pass(periodMs);
-  const names = new Set(world.asked.map(({ name, key }) => `${name} ${key?.name}`));
+test("peers are queried only with the shared TSIG key", async () => {
+  const harness = threeClusters();
+  await harness.restart([harness.key()], []);
+  assert.equal(harness.asked.length, 0);
+  harness.exchanges.setKeys(tsig);
+  await harness.pass(periodMs);
+  const names = new Set(harness.asked.map(({ name, key }) => `${name} ${key?.name}`));
   assert.deepEqual([...names], ["_meridian-keys.cloud.example.com meridian-peers"]);
-  assert.deepEqual(world.foreign, foreignOf(world));
+  assert.deepEqual(harness.foreign, foreignOf(harness));
 });
 
-test("the union does not shrink while a peer is silent or nobody knows where it is, restarts included", async () => {
-  const world = worldOfThree();
-  const own = world.key();
-  await world.restart([own]);
-  const all = foreignOf(world);
-  assert.deepEqual(world.foreign, all);
-  world.peerKeys.delete("10.0.0.3");
-  await world.pass(periodMs);
-  assert.deepEqual(world.foreign, all);
-  await world.restart([own]);
-  await world.pass(2 * periodMs);
-  assert.deepEqual(world.foreign, all, "za is silent");
-  world.servers = new Map([...peerServers, ["za", []]]);
-  world.peerKeys.clear();
-  await world.restart([own]);
-  await world.pass(2 * periodMs);
-  assert.deepEqual(world.foreign, all, "nobody answers, and za has no address");
+test("a peer's keys stay published while it is unreachable or has no address, even across restarts", async () => {
+  const harness = threeClusters();
+  const own = harness.key();
+  await harness.restart([own]);
+  const all = foreignOf(harness);
+  assert.deepEqual(harness.foreign, all);
+  harness.peerKeys.delete("10.0.0.3");
+  await harness.pass(periodMs);
+  assert.deepEqual(harness.foreign, all);
+  await harness.restart([own]);
+  await harness.pass(2 * periodMs);
+  assert.deepEqual(harness.foreign, all, "za is unreachable");
+  harness.servers = new Map([...peerServers, ["za", []]]);
+  harness.peerKeys.clear();
+  await harness.restart([own]);
+  await harness.pass(2 * periodMs);
+  assert.deepEqual(harness.foreign, all, "no peer answers, and za has no address");
 });
 
-test("keys of peers are not published unless they are stored, and are when they can be", async () => {
-  const world = worldOfThree();
-  await world.restart([world.key()], []);
-  world.objects.failure = new Error("the disk is full");
-  world.exchanges.setKeys(tsig);
-  await world.pass(periodMs);
-  assert.deepEqual(world.foreign, []);
-  world.objects.failure = undefined;
-  await world.pass(periodMs);
-  assert.deepEqual(world.foreign, foreignOf(world));
+test("peers' keys are published only after they have been persisted", async () => {
+  const harness = threeClusters();
+  await harness.restart([harness.key()], []);
+  harness.objects.failure = new Error("the disk is full");
+  harness.exchanges.setKeys(tsig);
+  await harness.pass(periodMs);
+  assert.deepEqual(harness.foreign, []);
+  harness.objects.failure = undefined;
+  await harness.pass(periodMs);
+  assert.deepEqual(harness.foreign, foreignOf(harness));
 });
 
-test("keys that clusters share are own ones, and nothing is written for them", async () => {
-  const world = worldOfThree();
-  const own = world.key();
-  for (const address of world.peerKeys.keys()) world.peerKeys.set(address, own);
-  await world.restart([own]);
-  assert.deepEqual(world.foreign, []);
-  assert.equal(world.objects.writes, 0);
+test("keys that all clusters share count as local, and are not persisted", async () => {
+  const harness = threeClusters();
+  const own = harness.key();
+  for (const address of harness.peerKeys.keys()) harness.peerKeys.set(address, own);
+  await harness.restart([own]);
+  assert.deepEqual(harness.foreign, []);
+  assert.equal(harness.objects.writes, 0);
 });
 
-test("a key that waits takes over when all know it, and no restart takes that back", async () => {
-  const world = worldOfThree();
-  const old = world.key();
-  const fresh = world.key({ publish: 0 });
-  await world.restart([old, fresh]);
-  await world.pass(48 * hourMs);
+test("a pre-published key becomes active once all clusters publish it, and stays so after a restart", async () => {
+  const harness = threeClusters();
+  const old = harness.key();
+  const fresh = harness.key({ publish: 0 });
+  await harness.restart([old, fresh]);
+  await harness.pass(48 * hourMs);
   assert.deepEqual(
-    [old, fresh].map((key) => world.stateOf(key)),
+    [old, fresh].map((key) => harness.stateOf(key)),
     ["active", "published"],
     "the parent has no DS",
   );
-  world.ds = [dsToText(origin, fresh)];
-  await world.pass(20 * hourMs);
-  assert.equal(world.stateOf(fresh), "published", "caches may have the old DS set");
-  await world.pass(5 * hourMs);
+  harness.ds = [dsToText(origin, fresh)];
+  await harness.pass(20 * hourMs);
+  assert.equal(harness.stateOf(fresh), "published", "caches may have the old DS set");
+  await harness.pass(5 * hourMs);
   assert.deepEqual(
-    [old, fresh].map((key) => world.stateOf(key)),
+    [old, fresh].map((key) => harness.stateOf(key)),
     ["retired", "active"],
   );
-  world.peerKeys.clear();
-  await world.restart([old, fresh]);
+  harness.peerKeys.clear();
+  await harness.restart([old, fresh]);
   assert.deepEqual(
-    [old, fresh].map((key) => world.stateOf(key)),
+    [old, fresh].map((key) => harness.stateOf(key)),
     ["retired", "active"],
   );
-  await world.pass(25 * hourMs);
-  assert.equal(world.stateOf(old), "removed");
-  await world.restart([old, fresh]);
-  assert.equal(world.stateOf(old), "removed");
+  await harness.pass(25 * hourMs);
+  assert.equal(harness.stateOf(old), "removed");
+  await harness.restart([old, fresh]);
+  assert.equal(harness.stateOf(old), "removed");
 });
 
-test("keys that are changed during a round are not changed back by it", async () => {
-  const world = worldOfThree();
-  await world.restart([world.key()], []);
-  world.exchanges.setKeys(tsig);
-  const round = world.exchanges.round(new AbortController().signal);
-  const other = world.key();
-  world.signed.setKeys(new Map([[origin, [other]]]));
+test("a round does not revert keys that change while it runs", async () => {
+  const harness = threeClusters();
+  await harness.restart([harness.key()], []);
+  harness.exchanges.setKeys(tsig);
+  const round = harness.exchanges.round(new AbortController().signal);
+  const other = harness.key();
+  harness.signed.setKeys(new Map([[origin, [other]]]));
   await round;
-  assert.equal(world.stateOf(other), "active");
-  const removed = world.exchanges.round(new AbortController().signal);
-  world.signed.removeZone(origin);
+  assert.equal(harness.stateOf(other), "active");
+  const removed = harness.exchanges.round(new AbortController().signal);
+  harness.signed.removeZone(origin);
   await removed;
-  assert.equal(world.signed.signed.size, 0);
+  assert.equal(harness.signed.signed.size, 0);
 });

@@ -4,27 +4,27 @@ import { peerKey } from "./peer-key.ts";
 import type { KnownKeysStore } from "./known-keys-store.ts";
 import { keyTtlSeconds, ownKeysLabel, type SignedZones } from "./signed-zones.ts";
 
-/** Who is asked for keys, and who takes and keeps them. */
 export interface KeyExchangesOptions {
   readonly dnsClient: Pick<DnsClient, "query">;
   readonly signed: Pick<SignedZones, "signed" | "given">;
-  readonly memory: Pick<KnownKeysStore, "store">;
-  /** All other clusters that answer a zone by geo tag, and where each is asked; nowhere while that is not known. */
+  readonly keyStore: Pick<KnownKeysStore, "store">;
+  /** The DNS servers of a zone's peers, by geo tag. The list is empty while a peer's address is unknown. */
   readonly peers: (zone: string) => ReadonlyMap<string, readonly Endpoint[]>;
-  /** Who knows the DS records in the parents. */
+  /** The servers to query for the DS records in the parent zones. */
   readonly edgeServers: () => readonly Endpoint[];
   readonly deadlineMs: number;
   readonly periodMs: number;
 }
 
-/** The longest that resolvers may keep records of a zone, and DS records of its parent; both are waited for. */
+/** The maximum TTL assumed for a zone's records and for its DS records. A rollover waits for both. */
 const daySeconds = 86_400;
 
 /**
- * Runs the key exchange (RFC 8901 model 2) of every zone that is signed: answers of any cluster are valid by the DNSKEY
- * set of any other, and a key that waits signs when all know it.
+ * Runs the multi-signer key exchange (RFC 8901 model 2) for every signed zone, so that any cluster's answers validate
+ * against any other's DNSKEY set. A pre-published key starts to sign once all clusters publish it.
  *
- * Whoever could forge a peer's reply could sign for the zone. So peers are asked only with the TSIG key `meridian-peers`.
+ * Peers are queried only with the TSIG key `meridian-peers`, because an attacker who could forge a peer's response
+ * could sign for the zone.
  */
 export class KeyExchanges {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
@@ -37,17 +37,19 @@ export class KeyExchanges {
     this.#runtime = runtime;
     this.#options = options;
     this.#delays = {
-      ...{ dnskeyTtl: keyTtlSeconds, recordTtlMax: daySeconds, dsTtl: daySeconds },
+      dnskeyTtl: keyTtlSeconds,
+      recordTtlMax: daySeconds,
+      dsTtl: daySeconds,
       propagation: Math.ceil((2 * options.periodMs) / 1000),
     };
   }
 
-  /** Asks with these keys from now on. */
+  /** Selects the peer key from all configured TSIG keys. */
   setKeys(keys: readonly TsigKey[]): void {
     this.#key = peerKey(keys);
   }
 
-  /** Asks every period until the signal aborts. */
+  /** Runs a round every polling interval until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.round(signal);
@@ -56,8 +58,8 @@ export class KeyExchanges {
   }
 
   /**
-   * Asks every peer of every signed zone once. A cluster does so before it first answers: resolvers would keep a DNSKEY set
-   * that lacks a peer's keys for its TTL, and find that peer's answers bogus as long.
+   * Queries every peer of every signed zone once. This must happen before the cluster starts to answer. Otherwise
+   * resolvers would cache a DNSKEY set without a peer's keys, and treat that peer's answers as bogus for its TTL.
    */
   async round(signal: AbortSignal): Promise<void> {
     await Promise.all(
@@ -80,16 +82,20 @@ export class KeyExchanges {
   }
 
   #open(zone: string, zoneKeys: ZoneKeys, signal: AbortSignal): KeyExchange {
-    const { dnsClient, signed, memory, peers, edgeServers, deadlineMs } = this.#options;
+    const { dnsClient, signed, keyStore, peers, edgeServers, deadlineMs } = this.#options;
     return new KeyExchange({
-      ...{ clock: this.#runtime.clock, client: dnsClient, zoneKeys, ownKeysLabel, delays: this.#delays },
+      clock: this.#runtime.clock,
+      client: dnsClient,
+      zoneKeys,
+      ownKeysLabel,
+      delays: this.#delays,
       peers: () => {
         const key = this.#key === undefined ? {} : { key: this.#key };
-        const question = (servers: readonly Endpoint[]) => ({ servers, deadlineMs, signal, ...key });
-        return new Map([...peers(zone)].map(([geoTag, servers]) => [geoTag, question(servers)]));
+        const query = (servers: readonly Endpoint[]) => ({ servers, deadlineMs, signal, ...key });
+        return new Map([...peers(zone)].map(([geoTag, servers]) => [geoTag, query(servers)]));
       },
       parent: () => ({ servers: edgeServers(), deadlineMs, signal, recursionDesired: true }),
-      persist: (keys) => memory.store(zone, keys, { given: signed.given(zone), signal }),
+      persist: (keys) => keyStore.store(zone, keys, { given: signed.given(zone), signal }),
     });
   }
 }

@@ -12,14 +12,17 @@ function cookies(name: string, version: number, active: string): Secret {
     apiVersion: "v1",
     kind: "Secret",
     metadata: {
-      ...{ namespace: "k8gb", name, uid: name, resourceVersion: String(version) },
+      namespace: "k8gb",
+      name,
+      uid: name,
+      resourceVersion: String(version),
       labels: { [dnsKeysLabel]: "cookies" },
     },
     data: { active: Buffer.from(active).toString("base64") },
   };
 }
 
-test("keys are handed on whenever they change; a Secret that cannot be used leaves what it gave before", async () => {
+test("keys are emitted on every change, and an invalid Secret keeps its previous keys", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const server = new FakeServer(cookies("one", 1, "0".repeat(32)));
@@ -56,7 +59,7 @@ test("keys are handed on whenever they change; a Secret that cannot be used leav
   stop.abort();
 });
 
-test("a zone whose keys are gone stays signed with the last ones, until it is named as unsigned", async () => {
+test("a zone whose keys were removed stays signed with them until it is listed as unsigned", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const key = generateKey(runtime.random, { secureEntryPoint: true, times: { publish: 0, activate: 0 } });
@@ -65,7 +68,10 @@ test("a zone whose keys are gone stays signed with the last ones, until it is na
     apiVersion: "v1",
     kind: "Secret",
     metadata: {
-      ...{ namespace: "k8gb", name: kind, uid: kind, resourceVersion: String(version) },
+      namespace: "k8gb",
+      name: kind,
+      uid: kind,
+      resourceVersion: String(version),
       labels: { [dnsKeysLabel]: kind },
     },
     data: Object.fromEntries(

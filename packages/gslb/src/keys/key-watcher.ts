@@ -3,9 +3,8 @@ import type { SigningKey } from "@meridian/dns";
 import { Informer, type CollectionClient, type EventRecorder } from "@meridian/controller";
 import { isForbidden, objectKey, secretType, type Secret } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
-import { dnsKeysLabel, joinDnsKeys, readDnsSecret, type DnsKeys } from "./dns-secrets.ts";
+import { dnsKeysLabel, mergeDnsKeys, readDnsSecret, type DnsKeys } from "./dns-secrets.ts";
 
-/** Where keys come from and who takes them. */
 export interface KeyWatcherOptions {
   readonly client: CollectionClient;
   readonly namespace: string;
@@ -18,24 +17,24 @@ interface KeyWatcherEvents {
 }
 
 /**
- * Hands the DNS server the keys that stand in labelled Secrets. One that cannot be read is told by an event, without a
- * word of its content, and what it gave before stays.
+ * Watches the labelled Secrets and emits their keys. An invalid Secret is reported in an Event that contains no key
+ * material, and its previous keys stay in use.
  *
- * Without its keys a zone would be bogus for as long as its parent has a DS record. So the signing keys that a zone had last
- * stay while there are no others, told by an event, until a Secret of the kind `unsigned` names the zone.
+ * A zone that loses its keys would be bogus while its parent has a DS record. Its last signing keys therefore stay in
+ * use, with a warning Event, until new ones arrive or an `unsigned` Secret lists the zone.
  */
 export class KeyWatcher extends EventEmitter<KeyWatcherEvents> {
-  /** Resolves when the Secrets that there are at the start were handed on. */
+  /** Resolves once the keys of the initial list of Secrets have been emitted. */
   readonly synced: Promise<void>;
   /** Resolves if the API server denies a request for the Secrets. */
   readonly forbidden: Promise<void>;
   readonly #options: KeyWatcherOptions;
   readonly #secrets: Informer<Secret>;
   readonly #log: Runtime["log"];
-  readonly #good = new Map<string, DnsKeys>();
-  /** What each zone was signed with last. */
+  readonly #keysBySecret = new Map<string, DnsKeys>();
+  /** The latest signing keys of each zone. */
   readonly #signing = new Map<string, readonly SigningKey[]>();
-  /** Zones whose keys are no more there. */
+  /** Zones that are still signed with keys that were removed from the Secrets. */
   readonly #kept = new Set<string>();
 
   constructor(runtime: Pick<Runtime, "clock" | "log" | "random">, options: KeyWatcherOptions) {
@@ -55,25 +54,25 @@ export class KeyWatcher extends EventEmitter<KeyWatcherEvents> {
       },
     });
     const { synced } = this.#secrets.addHandler({
-      onAdd: (secret) => this.#take(secret),
-      onUpdate: (_old, secret) => this.#take(secret),
+      onAdd: (secret) => this.#load(secret),
+      onUpdate: (_old, secret) => this.#load(secret),
       onDelete: (secret) => {
-        if (this.#good.delete(objectKey(secret.metadata))) this.#hand(secret);
+        if (this.#keysBySecret.delete(objectKey(secret.metadata))) this.#emitKeys(secret);
       },
     });
     this.synced = synced;
   }
 
-  /** Follows the Secrets until the signal aborts. */
+  /** Watches the Secrets until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     await this.#secrets.run(signal);
   }
 
-  #take(secret: Secret): void {
+  #load(secret: Secret): void {
     const keys = readDnsSecret(secret);
     if (typeof keys !== "string") {
-      this.#good.set(objectKey(secret.metadata), keys);
-      this.#hand(secret);
+      this.#keysBySecret.set(objectKey(secret.metadata), keys);
+      this.#emitKeys(secret);
       return;
     }
     const message = `failed to load the keys in this Secret: ${keys}`;
@@ -84,8 +83,10 @@ export class KeyWatcher extends EventEmitter<KeyWatcherEvents> {
     this.#options.events.record(secret, { type: "Warning", reason: "KeysRefused", message });
   }
 
-  #hand(changed: Secret): void {
-    const keys = joinDnsKeys([...this.#good].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, each]) => each));
+  #emitKeys(changed: Secret): void {
+    const keys = mergeDnsKeys(
+      [...this.#keysBySecret].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, each]) => each),
+    );
     const signing = new Map(keys.signing);
     for (const zone of keys.unsigned) {
       signing.delete(zone);
@@ -98,14 +99,14 @@ export class KeyWatcher extends EventEmitter<KeyWatcherEvents> {
         continue;
       }
       signing.set(zone, last);
-      if (!this.#kept.has(zone)) this.#tellKept(changed, zone);
+      if (!this.#kept.has(zone)) this.#warnKeysKept(changed, zone);
       this.#kept.add(zone);
     }
     for (const [zone, own] of signing) this.#signing.set(zone, own);
     this.emit("change", { ...keys, signing });
   }
 
-  #tellKept(secret: Secret, zone: string): void {
+  #warnKeysKept(secret: Secret, zone: string): void {
     const message = `the DNSSEC keys of zone ${zone} were removed; it stays signed with them until the operator restarts; restore the keys, or remove the DS record and list the zone in a Secret labelled ${dnsKeysLabel}=unsigned`;
     this.#log.error("a zone's DNSSEC keys were removed; signing with them until the operator restarts", {
       secret: objectKey(secret.metadata),

@@ -4,9 +4,9 @@ import { isNotFound, secretType, type Secret } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
 import { canonicalName } from "../decide/dns-name.ts";
 
-/** What a zone's entry holds: nothing that is secret, but whoever could change it could sign for the zone. */
+/** The stored state of one zone. It is not confidential, but write access to it would allow signing for the zone. */
 interface StoredKeys {
-  /** The times of own keys that were decided on here and that no Secret gives, by DNSKEY rdata in base64. */
+  /** Rollover times that this cluster chose for its keys and that no Secret specifies, by base64 DNSKEY RDATA. */
   readonly own: Readonly<Record<string, Partial<KeyTimes>>>;
   readonly foreign: readonly { readonly dnskey: string; readonly wantsDs: boolean }[];
 }
@@ -14,8 +14,8 @@ interface StoredKeys {
 const secretName = "meridian-known-keys";
 
 /**
- * Keeps, in one Secret, what clusters learned of each other's signing keys: a cluster that starts while a peer is silent
- * publishes that peer's keys all the same (RFC 8901 model 2), and a takeover of keys that was decided on stays decided.
+ * Persists the DNSSEC key state in one Secret. A cluster that starts while a peer is unreachable then still publishes
+ * that peer's keys (RFC 8901 model 2), and a restart does not undo a rollover.
  */
 export class KnownKeysStore {
   readonly #client: Pick<KubeClient, "get" | "create" | "update">;
@@ -32,7 +32,7 @@ export class KnownKeysStore {
     this.#namespace = options.namespace;
   }
 
-  /** Reads what an earlier run stored; call it before the first `restore`. An entry that cannot be read is logged. */
+  /** Loads the persisted state. Call it before the first `restore`. An invalid entry is logged and skipped. */
   async load(signal: AbortSignal): Promise<void> {
     const ref = { namespace: this.#namespace, name: secretName };
     const secret = await this.#client.get<Secret>(secretType, ref, { signal }).catch((error: unknown) => {
@@ -46,7 +46,7 @@ export class KnownKeysStore {
     }
   }
 
-  /** All keys of a zone whose own ones are these: times that a Secret gives win over those that were decided on. */
+  /** Combines this cluster's keys with the stored state. Times from a Secret take precedence over stored ones. */
   restore(zone: string, own: readonly SigningKey[]): SigningKeys {
     const stored = this.#zones.get(canonicalName(zone));
     if (stored === undefined) return { own, foreign: [] };
@@ -63,10 +63,10 @@ export class KnownKeysStore {
   }
 
   /**
-   * Resolves when it is stored; only then may it be used.
+   * Persists a zone's key state. The keys must not be used before this resolves.
    *
-   * @param given the own keys as the Secrets have them: of those that are out of use the times are kept, since a key whose
-   *   end is forgotten would sign again
+   * @param given this cluster's keys as specified in the Secrets. The times of retired keys among them are kept,
+   *   because such a key would otherwise sign again.
    */
   async store(
     zone: string,
@@ -115,17 +115,17 @@ function textOf(key: SigningKey): string {
   return base64(dnskeyOf(key));
 }
 
-function base64(octets: Uint8Array): string {
-  return Buffer.from(octets).toString("base64");
+function base64(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("base64");
 }
 
 function decode(text: string): StoredKeys | undefined {
   try {
     const { own, foreign } = JSON.parse(Buffer.from(text, "base64").toString("utf8")) as StoredKeys;
-    const isWhole =
+    const isValid =
       Object.values(own).every((times) => Object.values(times).every(Number.isInteger)) &&
       foreign.every(({ dnskey, wantsDs }) => typeof dnskey === "string" && typeof wantsDs === "boolean");
-    return isWhole ? { own, foreign } : undefined;
+    return isValid ? { own, foreign } : undefined;
   } catch {
     return undefined;
   }

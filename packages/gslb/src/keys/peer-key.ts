@@ -1,9 +1,9 @@
 import type { TsigKey } from "@meridian/dns";
 
-/** The name of the TSIG key by which clusters of a fleet prove to each other who they are. */
+/** The name of the TSIG key with which the clusters of a fleet authenticate each other. */
 export const peerKeyName = "meridian-peers";
 
-/** That key among those that Secrets give: of several the last, by which a `TsigKeyring` checks, too. */
+/** Finds the peer key. If several keys have that name, the last one wins, as in `TsigKeyring`. */
 export function peerKey(keys: readonly TsigKey[]): TsigKey | undefined {
   return keys.findLast(({ name }) => name === peerKeyName);
 }

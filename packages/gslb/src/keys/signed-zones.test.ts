@@ -10,31 +10,37 @@ function open(): {
   signed: SignedZones;
   zone: Zone;
   keys: ReadonlyMap<string, readonly SigningKey[]>;
-  told: string[];
+  reported: string[];
 } {
   const { runtime } = new Simulation({ seed: 1 }).node({ name: "eu", addresses: ["10.0.0.1"] });
-  const told: string[] = [];
+  const reported: string[] = [];
   const signed = new SignedZones(runtime, {
     answers: new AnswerSigner({ clock: runtime.clock }),
-    memory: { restore: (_zone, own) => ({ own, foreign: [] }) },
+    keyStore: { restore: (_zone, own) => ({ own, foreign: [] }) },
     onSigning: (of, signing) =>
-      void told.push(`${of} ${signing === undefined ? "off" : signing.keys.own.length}`),
+      void reported.push(`${of} ${signing === undefined ? "off" : signing.keys.own.length}`),
   });
   const zone = new Zone({
     origin,
     soa: {
-      ...{ mname: "ns.example.com", rname: "hostmaster.example.com", serial: 1 },
-      ...{ refresh: 7200, retry: 1800, expire: 86_400, minimum: 30, ttl: 30 },
+      mname: "ns.example.com",
+      rname: "hostmaster.example.com",
+      serial: 1,
+      refresh: 7200,
+      retry: 1800,
+      expire: 86_400,
+      minimum: 30,
+      ttl: 30,
     },
     nameServers: ["ns.example.com"],
     nameServerTtl: 300,
   });
   const key = generateKey(runtime.random, { secureEntryPoint: true, times: { publish: 0, activate: 0 } });
-  return { signed, zone, keys: new Map([[origin, [key]]]), told };
+  return { signed, zone, keys: new Map([[origin, [key]]]), reported };
 }
 
-test("a zone is signed whether it or its keys came first, and no longer without either", () => {
-  const { signed, zone, keys, told } = open();
+test("a zone is signed whether it or its keys arrive first, until either is removed", () => {
+  const { signed, zone, keys, reported } = open();
   signed.addZone(zone);
   assert.equal(zone.signing, undefined);
   signed.setKeys(keys);
@@ -49,12 +55,12 @@ test("a zone is signed whether it or its keys came first, and no longer without 
   signed.close();
   assert.equal(zone.signing, undefined);
   assert.deepEqual(
-    told,
+    reported,
     ["1", "off", "1", "off", "1", "off"].map((what) => `${origin} ${what}`),
   );
 });
 
-test("keys of other zones sign nothing", () => {
+test("a zone is not signed with another zone's keys", () => {
   const { signed, zone, keys } = open();
   signed.setKeys(new Map([["example.org", keys.get(origin)!]]));
   signed.addZone(zone);

@@ -2,52 +2,51 @@ import { ZoneKeys, type AnswerSigner, type SigningKey, type Zone, type ZoneSigni
 import type { Runtime } from "@meridian/runtime";
 import type { KnownKeysStore } from "./known-keys-store.ts";
 
-/** What signs, and who else must know. */
+/** Connects DNSSEC signing to the DNS server. */
 export interface SignedZonesOptions {
-  /** Of the thread that changes the zones. */
+  /** The signer of the thread that updates the zones. */
   readonly answers: AnswerSigner;
-  /** Called with what other threads build their signers from; `undefined`: the zone is signed no more. */
+  /** Called with the data from which other threads build their signers, or `undefined` when signing stops. */
   readonly onSigning?: (origin: string, signing: ZoneSigning | undefined) => void;
 }
 
-/** The label, below a zone's apex, of the name at which each cluster has its own keys alone, for the others to find. */
+/** The label below a zone's apex at which each cluster publishes only its own keys, for its peers to fetch. */
 export const ownKeysLabel = "_meridian-keys";
 
 /** TTL of the key sets. */
 export const keyTtlSeconds = 3_600;
 
-/** Signs the zones that there are with the keys that there are, whichever came first. */
+/** Signs every served zone that has keys, whether the zone or its keys arrive first. */
 export class SignedZones {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
-  readonly #options: SignedZonesOptions & { readonly memory: Pick<KnownKeysStore, "restore"> };
+  readonly #options: SignedZonesOptions & { readonly keyStore: Pick<KnownKeysStore, "restore"> };
   readonly #zones = new Map<string, Zone>();
   readonly #signed = new Map<string, ZoneKeys>();
   #keys: ReadonlyMap<string, readonly SigningKey[]> = new Map();
 
-  /** `memory` has the keys of other clusters, and what was decided on own ones. */
+  /** `keyStore` supplies the peers' keys and the rollover times of this cluster's keys. */
   constructor(
     runtime: Pick<Runtime, "clock" | "log">,
-    options: SignedZonesOptions & { readonly memory: Pick<KnownKeysStore, "restore"> },
+    options: SignedZonesOptions & { readonly keyStore: Pick<KnownKeysStore, "restore"> },
   ) {
     this.#runtime = runtime;
     this.#options = options;
   }
 
-  /** A zone is served from now on. */
   addZone(zone: Zone): void {
     this.#zones.set(zone.origin, zone);
-    this.#follow(zone.origin);
+    this.#reconcile(zone.origin);
   }
 
   removeZone(origin: string): void {
     this.#zones.delete(origin);
-    this.#follow(origin);
+    this.#reconcile(origin);
   }
 
-  /** Takes all keys there are now, by zone. */
+  /** Replaces the signing keys of all zones. */
   setKeys(keys: ReadonlyMap<string, readonly SigningKey[]>): void {
     this.#keys = keys;
-    for (const origin of [...this.#zones.keys()]) this.#follow(origin);
+    for (const origin of [...this.#zones.keys()]) this.#reconcile(origin);
   }
 
   /** The zones that are signed now. */
@@ -55,7 +54,7 @@ export class SignedZones {
     return this.#signed;
   }
 
-  /** The own keys of a zone as they were given. */
+  /** This cluster's keys for a zone, as specified in the Secrets. */
   given(origin: string): readonly SigningKey[] {
     return this.#keys.get(origin) ?? [];
   }
@@ -65,7 +64,7 @@ export class SignedZones {
     for (const origin of [...this.#zones.keys()]) this.removeZone(origin);
   }
 
-  #follow(origin: string): void {
+  #reconcile(origin: string): void {
     const zone = this.#zones.get(origin);
     const own = zone === undefined ? [] : this.given(origin);
     const signed = this.#signed.get(origin);
@@ -79,18 +78,18 @@ export class SignedZones {
       });
       return;
     }
-    const keys = this.#options.memory.restore(origin, own);
+    const keys = this.#options.keyStore.restore(origin, own);
     if (signed !== undefined) {
       signed.set(keys);
       return;
     }
     const { answers, onSigning } = this.#options;
     const { clock, log } = this.#runtime;
-    const told =
+    const listener =
       onSigning === undefined ? {} : { onSigning: (signing: ZoneSigning) => onSigning(origin, signing) };
     this.#signed.set(
       origin,
-      new ZoneKeys(zone, { keys, ownKeysLabel, keyTtl: keyTtlSeconds }, { clock, log, answers, ...told }),
+      new ZoneKeys(zone, { keys, ownKeysLabel, keyTtl: keyTtlSeconds }, { clock, log, answers, ...listener }),
     );
   }
 }

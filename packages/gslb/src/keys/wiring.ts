@@ -27,11 +27,11 @@ export function assembleSigning(
   const knownKeys = new KnownKeysStore(runtime.log, { client, namespace: config.podNamespace });
   if (signing === undefined) return { knownKeys };
 
-  const signedZones = new SignedZones(runtime, { ...signing, memory: knownKeys });
+  const signedZones = new SignedZones(runtime, { ...signing, keyStore: knownKeys });
   const keyExchanges = new KeyExchanges(runtime, {
     dnsClient,
     signed: signedZones,
-    memory: knownKeys,
+    keyStore: knownKeys,
     deadlineMs: config.peerDeadlineMs,
     periodMs: pollingIntervalMs(config),
     edgeServers: () => edgeServers.endpoints,

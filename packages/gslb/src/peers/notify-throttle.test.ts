@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
 import { NotifyThrottle } from "./notify-throttle.ts";
 
-test("the first hint acts at once, then at most one a second, and the last is never lost", async () => {
+test("the first NOTIFY runs at once, later ones at most once per second, and the last is never lost", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { clock } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
   const acted: number[] = [];
@@ -18,7 +18,7 @@ test("the first hint acts at once, then at most one a second, and the last is ne
   assert.deepEqual(acted, [0, 1000, 2000, 5000, 10_000]);
 });
 
-test("hints with proof act ten times a second, and one that waits for its second goes with them", async () => {
+test("authenticated NOTIFYs run up to ten times per second, and absorb a pending unauthenticated one", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { clock } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
   const acted: number[] = [];

@@ -11,7 +11,13 @@ const record = (type: string, data: string): Answered["records"][number] => ({
   data,
 });
 const answered = (outcome: Answered["outcome"], ...records: Answered["records"]): Answered => ({
-  ...{ state: "answered", outcome, authoritative: false, records, authority: [], additional: [], server },
+  state: "answered",
+  outcome,
+  authoritative: false,
+  records,
+  authority: [],
+  additional: [],
+  server,
 });
 
 const cases: readonly {
@@ -27,13 +33,13 @@ const cases: readonly {
     targets: ["192.0.2.1", "192.0.2.2"],
   },
   {
-    name: "only the asked family counts",
+    name: "only the queried family counts",
     verdict: answered("data", record("CNAME", "x."), record("AAAA", "2001:db8::1"), record("A", "192.0.2.1")),
     kind: "answered",
     targets: ["192.0.2.1"],
   },
   {
-    name: "the unspecified address is no target",
+    name: "the unspecified address is not a target",
     verdict: answered("data", record("A", "0.0.0.0")),
     kind: "answered",
     targets: [],
@@ -44,7 +50,7 @@ const cases: readonly {
   { name: "SERVFAIL says nothing", verdict: { state: "refused", rcode: "SERVFAIL", server }, kind: "failed" },
   { name: "REFUSED says nothing", verdict: { state: "refused", rcode: "REFUSED", server }, kind: "failed" },
   {
-    name: "silence says nothing",
+    name: "a timeout is a failure",
     verdict: { state: "unreachable", reason: "no reply in 2000 ms" },
     kind: "failed",
   },

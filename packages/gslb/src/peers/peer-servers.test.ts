@@ -17,7 +17,7 @@ const cases: readonly {
 ];
 
 for (const { edge, addresses, expect } of cases) {
-  test(`edge ports ${edge.join() || "none"}: ${addresses.join() || "no address"} is asked at ${expect.join(" ") || "nothing"}`, () => {
+  test(`edge ports ${edge.join() || "none"}: ${addresses.join() || "no address"} is queried at ${expect.join(" ") || "nothing"}`, () => {
     assert.deepEqual(
       peerServers(addresses, edge).map(({ address, port }) => `${address}:${port}`),
       expect,

@@ -4,35 +4,35 @@ import {
   deadlineMs,
   fleetKey,
   hostNames,
-  openPeerWorld,
+  openPeerHarness,
   PeerReplica,
   peerServer,
   periodMs,
   startPeer,
   zoneName,
-  type PeerWorld,
+  type PeerHarness,
 } from "../testdata/peer-world.ts";
 
 const app = `app.${zoneName}`;
 
 for (const [what, ours, theirs] of [
-  ["that has no such view, as k8gb", { key: fleetKey() }, { hasView: false }],
+  ["that has no view, such as k8gb,", { key: fleetKey() }, { hasView: false }],
   ["that has no key", { key: fleetKey() }, {}],
   ["that has another key", { key: fleetKey() }, { key: fleetKey("B") }],
-  ["while we have no key", {}, { key: fleetKey() }],
+  ["of a cluster without a key", {}, { key: fleetKey() }],
 ] as const)
-  test(`a peer ${what} is asked host by host`, async () => {
+  test(`a peer ${what} is polled per host`, async () => {
     const hosts = hostNames(100);
-    const world = openPeerWorld(hosts, ours);
-    const peer = await startPeer(world, theirs);
+    const harness = openPeerHarness(hosts, ours);
+    const peer = await startPeer(harness, theirs);
     peer.publish(new Map(hosts.map((host) => [host, ["192.0.2.1"]])));
-    world.session.setServers([peerServer]);
-    await world.pass(deadlineMs + 500);
-    assert.deepEqual(new Set(hosts.map(world.seen)), new Set(["fresh 192.0.2.1"]));
-    assert.equal(world.views.of(hosts[0]!)[0]?.carried, undefined, "it does not tell");
+    harness.session.setServers([peerServer]);
+    await harness.advance(deadlineMs + 500);
+    assert.deepEqual(new Set(hosts.map(harness.seen)), new Set(["fresh 192.0.2.1"]));
+    assert.equal(harness.views.of(hosts[0]!)[0]?.carried, undefined, "the peer does not report its hosts");
     peer.publish(new Map([[hosts[5]!, []]]));
-    await world.pass(periodMs + deadlineMs);
-    assert.equal(world.seen(hosts[5]!), "empty");
+    await harness.advance(periodMs + deadlineMs);
+    assert.equal(harness.seen(hosts[5]!), "empty");
     assert.equal(peer.transfers.counters.whole, 0);
   });
 
@@ -40,240 +40,240 @@ for (const [what, theirs] of [
   ["no key", {}],
   ["another key", { key: fleetKey("B") }],
 ] as const)
-  test(`C-03: a hint from a peer with ${what} does not wait for a signed answer that will not come`, async () => {
-    const world = openPeerWorld([app], { key: fleetKey() });
-    const peer = await startPeer(world, theirs);
+  test(`C-03: a NOTIFY from a peer with ${what} does not wait for a signed query to time out`, async () => {
+    const harness = openPeerHarness([app], { key: fleetKey() });
+    const peer = await startPeer(harness, theirs);
     peer.publish(new Map([[app, ["192.0.2.1"]]]));
-    world.session.setServers([peerServer]);
-    await world.pass(deadlineMs + 500);
+    harness.session.setServers([peerServer]);
+    await harness.advance(deadlineMs + 500);
     for (const [targets, seen] of [
       [["192.0.2.2"], "fresh 192.0.2.2"],
       [[], "empty"],
       [["192.0.2.3"], "fresh 192.0.2.3"],
     ] as const) {
-      await world.pass(1_100);
+      await harness.advance(1_100);
       peer.publish(new Map([[app, targets]]));
-      world.session.handleNotify();
-      await world.pass(40);
-      assert.equal(world.seen(app), seen);
+      harness.session.handleNotify();
+      await harness.advance(40);
+      assert.equal(harness.seen(app), seen);
     }
   });
 
-test("C-02: questions about hosts are spread over the period, and each host is asked once in it", async () => {
+test("C-02: each host is queried once per interval, and the queries are spread over it", async () => {
   const hosts = hostNames(600);
-  const world = openPeerWorld(hosts);
-  const peer = await startPeer(world, { hasView: false });
+  const harness = openPeerHarness(hosts);
+  const peer = await startPeer(harness, { hasView: false });
   peer.publish(new Map(hosts.map((host) => [host, ["192.0.2.1"]])));
-  world.session.setServers([peerServer]);
-  await world.pass(2 * periodMs);
+  harness.session.setServers([peerServer]);
+  await harness.advance(2 * periodMs);
   const bySecond: number[] = [];
   for (let second = 0; second < 60; second++) {
-    world.packets.length = 0;
-    await world.pass(1_000);
-    bySecond.push(world.packets.length / 4);
+    harness.packets.length = 0;
+    await harness.advance(1_000);
+    bySecond.push(harness.packets.length / 4);
   }
   const asked = bySecond.reduce((sum, count) => sum + count, 0);
-  // Two rounds of each host's two questions and replies, and at most a tenth more since rounds begin a little early.
+  // Two rounds of two queries and responses per host, plus up to 10% because rounds start slightly early.
   assert.ok(asked >= 2 * 600 * 0.9 && asked <= 2 * 600 * 1.25, `${asked} hosts asked`);
   assert.ok(Math.max(...bySecond) <= 2 * (600 / 25.5), `${Math.max(...bySecond)} hosts in one second`);
 });
 
-test("a host that joins between rounds is asked within a period, as all others are", async () => {
-  const world = openPeerWorld(hostNames(20));
-  const peer = await startPeer(world, { hasView: false });
-  world.session.setServers([peerServer]);
-  await world.pass(2.3 * periodMs);
+test("a host added between rounds is queried within one interval", async () => {
+  const harness = openPeerHarness(hostNames(20));
+  const peer = await startPeer(harness, { hasView: false });
+  harness.session.setServers([peerServer]);
+  await harness.advance(2.3 * periodMs);
   for (const host of ["x1", "x2", "x3", "x4"].map((label) => `${label}.${zoneName}`)) {
-    world.views.add(host, { zone: zoneName, thresholdSeconds: 0 });
-    world.session.fetchHost(host);
-    await world.pass(100);
-    assert.equal(world.seen(host), "empty");
+    harness.views.add(host, { zone: zoneName, thresholdSeconds: 0 });
+    harness.session.fetchHost(host);
+    await harness.advance(100);
+    assert.equal(harness.seen(host), "empty");
     peer.publish(new Map([[host, ["192.0.2.1"]]]));
-    await world.pass(periodMs + 100);
-    assert.equal(world.seen(host), "fresh 192.0.2.1");
-    await world.pass(3_333);
+    await harness.advance(periodMs + 100);
+    assert.equal(harness.seen(host), "fresh 192.0.2.1");
+    await harness.advance(3_333);
   }
 });
 
-test("D20: a silent peer with 2,000 hosts is known as silent after two deadlines, costs little, and is found again soon", async () => {
+test("D20: a peer with 2,000 hosts is unreachable after two timeouts, gets few queries, and recovers quickly", async () => {
   const hosts = hostNames(2_000);
-  const world = openPeerWorld(hosts);
-  const peer = await startPeer(world, { hasView: false });
+  const harness = openPeerHarness(hosts);
+  const peer = await startPeer(harness, { hasView: false });
   peer.publish(new Map(hosts.map((host) => [host, ["192.0.2.1"]])));
-  world.session.setServers([peerServer]);
-  await world.pass(2 * periodMs);
-  world.simulation.partition("us", "eu", "one");
-  await world.pass(periodMs + deadlineMs);
-  const states = new Set(hosts.map((host) => world.seen(host).split(" ")[0]));
+  harness.session.setServers([peerServer]);
+  await harness.advance(2 * periodMs);
+  harness.simulation.partition("us", "eu", "one");
+  await harness.advance(periodMs + deadlineMs);
+  const states = new Set(hosts.map((host) => harness.seen(host).split(" ")[0]));
   assert.deepEqual(states, new Set(["unreachable"]));
-  world.packets.length = 0;
-  await world.pass(periodMs);
-  assert.ok(world.packets.length <= 120, `${world.packets.length} packets in a period`);
-  world.simulation.heal();
-  await world.pass(periodMs / 16 + deadlineMs + 1_000);
-  assert.deepEqual(new Set(hosts.map(world.seen)), new Set(["fresh 192.0.2.1"]));
+  harness.packets.length = 0;
+  await harness.advance(periodMs);
+  assert.ok(harness.packets.length <= 120, `${harness.packets.length} packets in a period`);
+  harness.simulation.heal();
+  await harness.advance(periodMs / 16 + deadlineMs + 1_000);
+  assert.deepEqual(new Set(hosts.map(harness.seen)), new Set(["fresh 192.0.2.1"]));
 });
 
 for (const [how, key] of [
-  ["is asked host by host", undefined],
-  ["is copied from", fleetKey()],
+  ["is polled per host", undefined],
+  ["uses zone transfers", fleetKey()],
 ] as const)
-  test(`D1: a peer that ${how} is not taken for silent before it was asked twice in vain`, async () => {
-    const world = openPeerWorld([app], { key });
-    const peer = await startPeer(world, { key });
+  test(`D1: a peer that ${how} is unreachable only after two failed queries`, async () => {
+    const harness = openPeerHarness([app], { key });
+    const peer = await startPeer(harness, { key });
     peer.publish(new Map([[app, ["192.0.2.1"]]]));
-    world.session.setServers([peerServer]);
-    await world.pass(deadlineMs + 1_500);
+    harness.session.setServers([peerServer]);
+    await harness.advance(deadlineMs + 1_500);
     const look = (): void =>
-      key === undefined ? world.session.fetchHost(app) : world.session.handleNotify();
+      key === undefined ? harness.session.fetchHost(app) : harness.session.handleNotify();
 
-    world.simulation.partition("us", "eu", "one");
+    harness.simulation.partition("us", "eu", "one");
     look();
-    await world.pass(deadlineMs + 100);
-    assert.equal(world.seen(app), "fresh 192.0.2.1");
-    world.simulation.heal();
-    await world.pass(deadlineMs);
-    assert.equal(world.seen(app), "fresh 192.0.2.1");
+    await harness.advance(deadlineMs + 100);
+    assert.equal(harness.seen(app), "fresh 192.0.2.1");
+    harness.simulation.heal();
+    await harness.advance(deadlineMs);
+    assert.equal(harness.seen(app), "fresh 192.0.2.1");
 
-    world.simulation.partition("us", "eu", "one");
+    harness.simulation.partition("us", "eu", "one");
     look();
-    await world.pass(2 * deadlineMs + 100);
-    assert.equal(world.seen(app), "unreachable 192.0.2.1");
+    await harness.advance(2 * deadlineMs + 100);
+    assert.equal(harness.seen(app), "unreachable 192.0.2.1");
   });
 
-test("D2: of a peer's addresses any that answers is enough", async () => {
+test("D2: one responding address of a peer is enough", async () => {
   for (const key of [undefined, fleetKey()]) {
-    const world = openPeerWorld([app], { key });
-    const peer = await startPeer(world, { key, addresses: ["10.0.0.3"] });
+    const harness = openPeerHarness([app], { key });
+    const peer = await startPeer(harness, { key, addresses: ["10.0.0.3"] });
     peer.publish(new Map([[app, ["192.0.2.1"]]]));
-    world.session.setServers([
+    harness.session.setServers([
       peerServer,
       { address: "10.0.0.4", port: 53 },
       { address: "10.0.0.3", port: 53 },
     ]);
-    await world.pass(deadlineMs);
-    assert.equal(world.seen(app), "fresh 192.0.2.1");
-    assert.deepEqual(world.session.notifyServers.length, 3);
+    await harness.advance(deadlineMs);
+    assert.equal(harness.seen(app), "fresh 192.0.2.1");
+    assert.deepEqual(harness.session.notifyServers.length, 3);
   }
 });
 
-/** A peer that proves itself and whose view cannot be transferred. */
-async function openUntransferable(): Promise<{ readonly world: PeerWorld; readonly peer: PeerReplica }> {
-  const world = openPeerWorld([app], { key: fleetKey() });
-  const peer = await startPeer(world, { key: fleetKey() });
+/** An authenticated peer whose view cannot be transferred. */
+async function openUntransferable(): Promise<{ readonly harness: PeerHarness; readonly peer: PeerReplica }> {
+  const harness = openPeerHarness([app], { key: fleetKey() });
+  const peer = await startPeer(harness, { key: fleetKey() });
   peer.publish(new Map([[app, ["192.0.2.1"]]]));
   peer.transfers.setPolicy({ allows: () => false });
-  world.session.setServers([peerServer]);
-  await world.pass(deadlineMs);
-  return { world, peer };
+  harness.session.setServers([peerServer]);
+  await harness.advance(deadlineMs);
+  return { harness, peer };
 }
 
-test("a peer whose view cannot be transferred is asked host by host, and proves its answers", async () => {
-  const { world } = await openUntransferable();
-  assert.equal(world.seen(app), "fresh 192.0.2.1");
-  const questions = world.packets.filter((line) => line.includes("datagram 10.0.0.1"));
+test("an authenticated peer whose view cannot be transferred is polled with signed queries", async () => {
+  const { harness } = await openUntransferable();
+  assert.equal(harness.seen(app), "fresh 192.0.2.1");
+  const questions = harness.packets.filter((line) => line.includes("datagram 10.0.0.1"));
   assert.ok(questions.length > 0);
 });
 
-test("C-03: a hint from a proved peer whose view cannot be transferred has its hosts asked at once, and once for each serial", async () => {
-  const { world, peer } = await openUntransferable();
-  world.session.handleNotify();
-  await world.pass(1_100);
+test("C-03: a NOTIFY from an authenticated, polled peer queries its hosts at once, and only once per serial", async () => {
+  const { harness, peer } = await openUntransferable();
+  harness.session.handleNotify();
+  await harness.advance(1_100);
   for (const [targets, seen] of [
     [["192.0.2.2"], "fresh 192.0.2.2"],
     [[], "empty"],
   ] as const) {
     peer.publish(new Map([[app, targets]]));
-    world.session.handleNotify();
-    await world.pass(1_100);
-    assert.equal(world.seen(app), seen);
+    harness.session.handleNotify();
+    await harness.advance(1_100);
+    assert.equal(harness.seen(app), seen);
   }
-  world.packets.length = 0;
-  world.session.handleNotify();
-  await world.pass(1_100);
-  const sent = world.packets.filter((line) => line.includes("datagram 10.0.0.1"));
+  harness.packets.length = 0;
+  harness.session.handleNotify();
+  await harness.advance(1_100);
+  const sent = harness.packets.filter((line) => line.includes("datagram 10.0.0.1"));
   assert.equal(sent.length, 1, "the serial is the same");
 });
 
-test("a peer that keeps its view back, since nobody vouches for it, is asked host by host and silent where those are kept back too", async () => {
-  const world = openPeerWorld([app], { key: fleetKey() });
-  const peer = await startPeer(world, { key: fleetKey() });
+test("a peer that withholds its view is polled per host, and is unreachable if it withholds those answers too", async () => {
+  const harness = openPeerHarness([app], { key: fleetKey() });
+  const peer = await startPeer(harness, { key: fleetKey() });
   peer.publish(new Map([[app, ["192.0.2.1"]]]));
-  world.session.setServers([peerServer]);
-  await world.pass(1_000);
+  harness.session.setServers([peerServer]);
+  await harness.advance(1_000);
   peer.isViewReady = false;
-  await world.pass(periodMs);
-  assert.equal(world.seen(app), "fresh 192.0.2.1");
+  await harness.advance(periodMs);
+  assert.equal(harness.seen(app), "fresh 192.0.2.1");
   peer.authority.lease?.renew(0);
-  await world.pass(periodMs + deadlineMs);
-  assert.equal(world.seen(app), "unreachable 192.0.2.1");
+  await harness.advance(periodMs + deadlineMs);
+  assert.equal(harness.seen(app), "unreachable 192.0.2.1");
   peer.authority.lease?.renew(1e9);
   peer.isViewReady = true;
-  await world.pass(periodMs + deadlineMs);
-  assert.equal(world.seen(app), "fresh 192.0.2.1");
+  await harness.advance(periodMs + deadlineMs);
+  assert.equal(harness.seen(app), "fresh 192.0.2.1");
 });
 
-test("a peer may become a k8gb and one of ours again: what it serves is known all the time", async () => {
-  const world = openPeerWorld([app], { key: fleetKey() });
-  const peer = await startPeer(world, { key: fleetKey() });
+test("a peer's targets stay known while it switches to k8gb and back", async () => {
+  const harness = openPeerHarness([app], { key: fleetKey() });
+  const peer = await startPeer(harness, { key: fleetKey() });
   peer.publish(new Map([[app, ["192.0.2.1"]]]));
-  world.session.setServers([peerServer]);
-  await world.pass(1_000);
+  harness.session.setServers([peerServer]);
+  await harness.advance(1_000);
   assert.equal(peer.transfers.counters.whole, 1);
   peer.keyring.replace([]);
   peer.authority.removeZone(`_localtargets.${zoneName}`);
-  world.changed.length = 0;
-  await world.pass(3 * periodMs);
-  assert.equal(world.seen(app), "fresh 192.0.2.1");
+  harness.changed.length = 0;
+  await harness.advance(3 * periodMs);
+  assert.equal(harness.seen(app), "fresh 192.0.2.1");
   assert.deepEqual(
-    world.changed.filter((_, index) => index > 1),
+    harness.changed.filter((_, index) => index > 1),
     [],
-    "nothing but that it does not tell any more whether it carries the host",
+    "the only change is that the peer no longer reports whether it declares the host",
   );
 });
 
-test("keys that come later are used at once, and keys that go are not", async () => {
-  const world = openPeerWorld([app]);
-  const peer = await startPeer(world, { key: fleetKey() });
+test("adding or removing the key takes effect at once", async () => {
+  const harness = openPeerHarness([app]);
+  const peer = await startPeer(harness, { key: fleetKey() });
   peer.publish(new Map([[app, ["192.0.2.1"]]]));
-  world.session.setServers([peerServer]);
-  await world.pass(1_000);
-  assert.deepEqual([world.seen(app), peer.transfers.counters.whole], ["fresh 192.0.2.1", 0]);
-  world.session.setKey(fleetKey());
-  await world.pass(1_000);
+  harness.session.setServers([peerServer]);
+  await harness.advance(1_000);
+  assert.deepEqual([harness.seen(app), peer.transfers.counters.whole], ["fresh 192.0.2.1", 0]);
+  harness.session.setKey(fleetKey());
+  await harness.advance(1_000);
   assert.equal(peer.transfers.counters.whole, 1);
-  world.session.setKey(undefined);
+  harness.session.setKey(undefined);
   peer.publish(new Map([[app, ["192.0.2.2"]]]));
-  await world.pass(periodMs);
-  assert.deepEqual([world.seen(app), peer.transfers.counters.whole], ["fresh 192.0.2.2", 1]);
+  await harness.advance(periodMs);
+  assert.deepEqual([harness.seen(app), peer.transfers.counters.whole], ["fresh 192.0.2.2", 1]);
 });
 
-test("D21: a server that refuses hides no good one behind it, and an answer that does not fit a datagram is whole", async () => {
+test("D21: a refusing server does not hide a working one, and a truncated answer is fetched in full", async () => {
   const many = Array.from({ length: 120 }, (_, index) => `192.0.2.${index + 1}`).sort();
   for (const key of [undefined, fleetKey()]) {
-    const world = openPeerWorld([app], { key });
-    const refusing = new PeerReplica(world.simulation.node({ name: "refusing", addresses: ["10.0.0.9"] }), {
+    const harness = openPeerHarness([app], { key });
+    const refusing = new PeerReplica(harness.simulation.node({ name: "refusing", addresses: ["10.0.0.9"] }), {
       key,
     });
     refusing.authority.removeZone(zoneName);
     refusing.authority.removeZone(`_localtargets.${zoneName}`);
-    await world.simulation.complete(refusing.serve("10.0.0.9"));
-    const peer = await startPeer(world, { key });
+    await harness.simulation.complete(refusing.serve("10.0.0.9"));
+    const peer = await startPeer(harness, { key });
     peer.publish(new Map([[app, many]]));
-    world.session.setServers([{ address: "10.0.0.9", port: 53 }, peerServer]);
-    await world.pass(2 * deadlineMs);
-    assert.deepEqual(world.seen(app), `fresh ${many.join(" ")}`);
+    harness.session.setServers([{ address: "10.0.0.9", port: 53 }, peerServer]);
+    await harness.advance(2 * deadlineMs);
+    assert.deepEqual(harness.seen(app), `fresh ${many.join(" ")}`);
   }
 });
 
-test("D20: a peer that is silent from the start is known as that after its deadline", async () => {
+test("D20: a peer that never responds is unreachable after one timeout", async () => {
   for (const key of [undefined, fleetKey()]) {
-    const world = openPeerWorld([app], { key });
-    world.simulation.node({ name: "us", addresses: ["10.0.0.2"] });
-    world.session.setServers([peerServer]);
-    await world.pass(deadlineMs - 100);
-    assert.equal(world.seen(app), "unknown");
-    await world.pass(200);
-    assert.equal(world.seen(app), "unreachable");
+    const harness = openPeerHarness([app], { key });
+    harness.simulation.node({ name: "us", addresses: ["10.0.0.2"] });
+    harness.session.setServers([peerServer]);
+    await harness.advance(deadlineMs - 100);
+    assert.equal(harness.seen(app), "unknown");
+    await harness.advance(200);
+    assert.equal(harness.seen(app), "unreachable");
   }
 });

@@ -11,7 +11,7 @@ import { PeerViews } from "./peer-views.ts";
 const server: Endpoint = { address: "10.0.0.2", port: 53 };
 const noMemory: PeerViewStore = { get: () => undefined, set() {}, retain() {} };
 
-/** A peer's DNS server: its targets by host, the serial of its view, and whether it answers at all. */
+/** A fake peer DNS server with targets per host and a view serial. It can be made unreachable. */
 class FakePeer {
   targets = new Map<string, readonly string[]>();
   serial = 1;
@@ -49,7 +49,7 @@ class FakePeer {
   };
 }
 
-function talk(hosts: readonly string[]): {
+function openSession(hosts: readonly string[]): {
   readonly simulation: Simulation;
   readonly peer: FakePeer;
   readonly session: PeerSession;
@@ -66,15 +66,20 @@ function talk(hosts: readonly string[]): {
   views.setPeers("x", ["us"]);
   for (const host of hosts) views.add(host, { zone: "x", thresholdSeconds: 0 });
   const session = new PeerSession(runtime, {
-    ...{ zone: "x", geoTag: "us", dnsClient: peer.client, deadlineMs: 2000, periodMs: 30_000, views },
+    zone: "x",
+    geoTag: "us",
+    dnsClient: peer.client,
+    deadlineMs: 2000,
+    periodMs: 30_000,
+    views,
     tasks: new TaskScope(silentLogger),
   });
   const states = (): string => hosts.map((host) => views.of(host)[0]?.state).join(" ");
   return { simulation, peer, session, views, changed, states };
 }
 
-test("a peer is asked as soon as its address is known, host by host at once", async () => {
-  const { simulation, peer, session, states } = talk(["a.x", "b.x"]);
+test("all hosts are queried as soon as the peer's address is known", async () => {
+  const { simulation, peer, session, states } = openSession(["a.x", "b.x"]);
   peer.targets.set("localtargets-a.x", ["192.0.2.1"]);
   await simulation.run({ untilMs: 1000 });
   assert.equal(states(), "unknown unknown");
@@ -83,15 +88,15 @@ test("a peer is asked as soon as its address is known, host by host at once", as
   assert.equal(states(), "fresh empty");
 });
 
-test("a peer whose address nobody knows is unreachable at once", async () => {
-  const { simulation, session, states } = talk(["a.x"]);
+test("a peer without an address is unreachable at once", async () => {
+  const { simulation, session, states } = openSession(["a.x"]);
   session.setServers([]);
   await simulation.run({ untilMs: 1 });
   assert.equal(states(), "unreachable");
 });
 
-test("a silent peer is unreachable after its deadline, is asked again each period, and is found again within one", async () => {
-  const { simulation, peer, session, states } = talk(["a.x"]);
+test("a peer is unreachable after the timeout, is retried at every poll, and recovers within one interval", async () => {
+  const { simulation, peer, session, states } = openSession(["a.x"]);
   peer.isSilent = true;
   session.setServers([server]);
   await simulation.run({ untilMs: 1999 });
@@ -106,9 +111,9 @@ test("a silent peer is unreachable after its deadline, is asked again each perio
   assert.equal(states(), "empty");
 });
 
-test("a round with a silent peer ends early, however many hosts there are", async () => {
+test("a round ends early if the peer is unreachable, regardless of the number of hosts", async () => {
   const hosts = Array.from({ length: 500 }, (_, n) => `h${n}.x`);
-  const { simulation, peer, session, states } = talk(hosts);
+  const { simulation, peer, session, states } = openSession(hosts);
   peer.isSilent = true;
   session.setServers([server]);
   await simulation.run({ untilMs: 4001 });
@@ -116,8 +121,8 @@ test("a round with a silent peer ends early, however many hosts there are", asyn
   assert.ok(peer.asked.length <= 2 * 2 * 64);
 });
 
-test("a hint costs one serial check, and the hosts are asked only where the serial moved", async () => {
-  const { simulation, peer, session, changed, states } = talk(["a.x"]);
+test("a NOTIFY causes one serial check, and hosts are queried only if the serial changed", async () => {
+  const { simulation, peer, session, changed, states } = openSession(["a.x"]);
   session.setServers([server]);
   await simulation.run({ untilMs: 100 });
   session.handleNotify();
@@ -140,8 +145,8 @@ test("a hint costs one serial check, and the hosts are asked only where the seri
   assert.deepEqual(changed, ["a.x"]);
 });
 
-test("a hint from a peer that was unreachable asks it again although its serial is the same", async () => {
-  const { simulation, peer, session, states } = talk(["a.x"]);
+test("a NOTIFY from an unreachable peer refreshes its hosts even if the serial is unchanged", async () => {
+  const { simulation, peer, session, states } = openSession(["a.x"]);
   peer.targets.set("localtargets-a.x", ["192.0.2.1"]);
   session.setServers([server]);
   session.handleNotify();
@@ -156,8 +161,8 @@ test("a hint from a peer that was unreachable asks it again although its serial 
   assert.equal(states(), "fresh");
 });
 
-test("a closed session asks nobody", async () => {
-  const { simulation, peer, session } = talk(["a.x"]);
+test("a closed session sends no queries", async () => {
+  const { simulation, peer, session } = openSession(["a.x"]);
   session.setServers([server]);
   await simulation.run({ untilMs: 100 });
   session.close();
@@ -170,7 +175,7 @@ test("a closed session asks nobody", async () => {
 
 test("hosts that are added while the peer's address becomes known are not all queried twice", async () => {
   const hosts = Array.from({ length: 1_000 }, (_, index) => `h${index}.x`);
-  const { simulation, peer, session, views } = talk(hosts);
+  const { simulation, peer, session, views } = openSession(hosts);
   for (const host of hosts) peer.targets.set(`localtargets-${host}`, ["192.0.2.1"]);
   session.setServers([server]);
   for (const host of hosts) session.fetchHost(host);

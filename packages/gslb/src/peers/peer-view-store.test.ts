@@ -17,7 +17,7 @@ function open(
   return { memory, stop: () => stopping.abort() };
 }
 
-test("what is remembered is there after a restart, and nothing is written twice", async () => {
+test("entries survive a restart, and unchanged ones are not written again", async () => {
   const simulation = new Simulation({ seed: 1 });
   const server = new FakeObjects();
   const { memory, stop } = open(simulation, server);
@@ -36,7 +36,7 @@ test("what is remembered is there after a restart, and nothing is written twice"
   second.stop();
 });
 
-test("hosts that are not kept any more are forgotten, and an empty map is deleted", async () => {
+test("untracked hosts are removed, and an empty ConfigMap is deleted", async () => {
   const simulation = new Simulation({ seed: 1 });
   const server = new FakeObjects();
   const { memory, stop } = open(simulation, server);
@@ -52,7 +52,7 @@ test("hosts that are not kept any more are forgotten, and an empty map is delete
   stop();
 });
 
-test("a write that fails is tried again until it succeeds", async () => {
+test("a failed write is retried until it succeeds", async () => {
   const simulation = new Simulation({ seed: 1 });
   const server = new FakeObjects();
   const { memory, stop } = open(simulation, server);
@@ -65,7 +65,7 @@ test("a write that fails is tried again until it succeeds", async () => {
   stop();
 });
 
-test("a map whose deletion fails is deleted later: a restart would believe what is in it", async () => {
+test("a failed delete is retried, so that a restart does not load stale targets", async () => {
   const simulation = new Simulation({ seed: 1 });
   const server = new FakeObjects();
   const { memory, stop } = open(simulation, server);
@@ -80,7 +80,7 @@ test("a map whose deletion fails is deleted later: a restart would believe what 
   stop();
 });
 
-test("a stored map that cannot be read is skipped", async () => {
+test("an invalid ConfigMap is skipped", async () => {
   const simulation = new Simulation({ seed: 1 });
   const server = new FakeObjects();
   const labels = { "app.kubernetes.io/managed-by": "meridian", "app.kubernetes.io/component": "peer-views" };
@@ -101,7 +101,7 @@ test("a stored map that cannot be read is skipped", async () => {
   stop();
 });
 
-test("a cluster that is no peer any more is forgotten, in the store too", async () => {
+test("the entries of a former peer are deleted from the store", async () => {
   const simulation = new Simulation({ seed: 1 });
   const server = new FakeObjects();
   const { memory, stop } = open(simulation, server);

@@ -4,8 +4,8 @@ import type { PeerMemoryEntry } from "../decide/peer-view.ts";
 import type { StoreKey, PeerViewStore } from "./peer-view-store.ts";
 import { PeerViews, type ViewKey } from "./peer-views.ts";
 
-/** Peer memory in a map. */
-class MapMemory implements PeerViewStore {
+/** An in-memory store. */
+class MapStore implements PeerViewStore {
   readonly entries = new Map<string, PeerMemoryEntry>();
   get(key: StoreKey): PeerMemoryEntry | undefined {
     return this.entries.get(text(key));
@@ -19,8 +19,8 @@ class MapMemory implements PeerViewStore {
 
 const text = ({ zone, geoTag, host, family }: StoreKey): string => `${zone} ${geoTag} ${host} ${family}`;
 
-/** A clock that is set by hand: time that passes moves both, a jump the wall clock only. */
-class HandClock {
+/** A manual clock. Passing time moves both clocks; a jump moves only the wall clock. */
+class ManualClock {
   wallMs = 0;
   risingMs = 7;
   now(): number {
@@ -29,19 +29,19 @@ class HandClock {
   monotonicMs(): number {
     return this.risingMs;
   }
-  pass(ms: number): void {
+  advance(ms: number): void {
     this.wallMs += ms;
     this.risingMs += ms;
   }
 }
 
 function views(
-  memory = new MapMemory(),
-  clock = new HandClock(),
+  memory = new MapStore(),
+  clock = new ManualClock(),
 ): {
   readonly views: PeerViews;
   readonly changed: string[];
-  readonly memory: MapMemory;
+  readonly memory: MapStore;
 } {
   const changed: string[] = [];
   const made = new PeerViews(clock, memory);
@@ -56,7 +56,7 @@ const failed = { kind: "failed", verdict: "silence" } as const;
 const stateOf = (made: PeerViews): readonly string[] =>
   made.of("App.x").map(({ family, state, targets }) => `${family} ${state} ${targets.join()}`);
 
-test("a new host has unknown views of every peer and family, and says that it is new once", () => {
+test("a new host has an unknown view per peer and family, and is reported as new once", () => {
   const { views: made } = views();
   assert.equal(made.add("App.x", { zone: "x", thresholdSeconds: 0 }), true);
   assert.equal(made.add("app.x", { zone: "x", thresholdSeconds: 0 }), false);
@@ -65,7 +65,7 @@ test("a new host has unknown views of every peer and family, and says that it is
   assert.deepEqual(made.of("other.x"), []);
 });
 
-test("a change that counts is told, and an answer that says the same is not", () => {
+test("a changed answer emits a change, and an identical one does not", () => {
   const { views: made, changed } = views();
   made.add("app.x", { zone: "x", thresholdSeconds: 0 });
   made.record(key, fresh, 1);
@@ -75,7 +75,7 @@ test("a change that counts is told, and an answer that says the same is not", ()
   assert.deepEqual(changed, ["app.x", "app.x"]);
 });
 
-test("an answer to an earlier question does not hide that to a later one", () => {
+test("an answer to an earlier query does not replace the answer to a later one", () => {
   const { views: made } = views();
   made.add("app.x", { zone: "x", thresholdSeconds: 0 });
   made.record(key, fresh, 2);
@@ -83,20 +83,20 @@ test("an answer to an earlier question does not hide that to a later one", () =>
   assert.deepEqual(stateOf(made)[0], "A fresh 192.0.2.1");
 });
 
-test("with a threshold targets and the moment of silence are remembered, without one nothing is", () => {
-  const memory = new MapMemory();
-  const clock = new HandClock();
+test("targets and unreachableSince are persisted only for hosts with a threshold", () => {
+  const memory = new MapStore();
+  const clock = new ManualClock();
   const { views: made } = views(memory, clock);
   made.add("app.x", { zone: "x", thresholdSeconds: 0 });
   made.record(key, fresh, 1);
   assert.equal(memory.entries.size, 0);
   made.add("app.x", { zone: "x", thresholdSeconds: 60 });
   assert.deepEqual([...memory.entries], [["x us app.x A", { targets: ["192.0.2.1"] }]]);
-  clock.pass(5000);
+  clock.advance(5000);
   made.record(key, failed, 2);
   assert.deepEqual(memory.get(key), { targets: ["192.0.2.1"], unreachableSince: 5000 });
 
-  clock.pass(4000);
+  clock.advance(4000);
   const restarted = views(memory, clock).views;
   restarted.add("app.x", { zone: "x", thresholdSeconds: 60 });
   restarted.record(key, failed, 1);
@@ -107,29 +107,29 @@ test("with a threshold targets and the moment of silence are remembered, without
   assert.equal(memory.entries.size, 0);
 });
 
-test("a jump of the wall clock neither lengthens nor shortens how long a peer is silent", () => {
+test("a wall clock jump does not change how long a peer has been unreachable", () => {
   for (const jumpMs of [-3_600_000, 3_600_000]) {
-    const memory = new MapMemory();
-    const clock = new HandClock();
+    const memory = new MapStore();
+    const clock = new ManualClock();
     const { views: made } = views(memory, clock);
     made.add("app.x", { zone: "x", thresholdSeconds: 60 });
     made.record(key, fresh, 1);
-    clock.pass(5000);
+    clock.advance(5000);
     made.record(key, failed, 2);
-    clock.pass(10_000);
+    clock.advance(10_000);
     clock.wallMs += jumpMs;
     assert.equal(clock.now() - made.of("app.x")[0]!.unreachableSince!, 10_000);
     made.record(key, failed, 3);
     assert.equal(clock.now() - memory.get(key)!.unreachableSince!, 10_000);
 
-    clock.pass(1000);
+    clock.advance(1000);
     const restarted = views(memory, clock).views;
     restarted.add("app.x", { zone: "x", thresholdSeconds: 60 });
     assert.equal(clock.now() - restarted.of("app.x")[0]!.unreachableSince!, 11_000);
   }
 });
 
-test("peers that leave the fleet leave the views", () => {
+test("the views of a removed peer are dropped", () => {
   const { views: made, changed } = views();
   made.add("app.x", { zone: "x", thresholdSeconds: 0 });
   made.setPeers("x", ["za"]);
@@ -141,7 +141,7 @@ test("peers that leave the fleet leave the views", () => {
   assert.deepEqual(made.of("app.x"), []);
 });
 
-test("what a peer said before it left the fleet is forgotten, and does not count when it returns", () => {
+test("a removed peer's persisted targets are not used when it returns", () => {
   const { views: made, memory } = views();
   made.add("app.x", { zone: "x", thresholdSeconds: 60 });
   made.record(key, fresh, 1);

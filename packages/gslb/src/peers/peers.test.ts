@@ -8,17 +8,22 @@ import { PeerViews } from "./peer-views.ts";
 
 const zone = "cloud.example.com";
 
-test("who follows what peers carry is told when a peer leaves the fleet, and not when one joins", () => {
+test("declaredHostsChange is emitted when a peer leaves, but not when one joins", () => {
   const { runtime } = new Simulation({ seed: 1 }).node({ name: "eu", addresses: ["10.0.0.1"] });
   const views = new PeerViews(runtime.clock, { get: () => undefined, set() {}, retain() {} });
-  const told: string[] = [];
+  const reported: string[] = [];
   const peers: Peers = new Peers(runtime, {
-    ...{ views, geoTag: "eu", peerGeoTags: ["us", "za"], nameServerPrefix: "gslb-ns-" },
-    ...{ deadlineMs: 2_000, periodMs: 30_000, tasks: new TaskScope(silentLogger) },
+    views,
+    geoTag: "eu",
+    peerGeoTags: ["us", "za"],
+    nameServerPrefix: "gslb-ns-",
+    deadlineMs: 2_000,
+    periodMs: 30_000,
+    tasks: new TaskScope(silentLogger),
     dnsClient: { query: () => Promise.resolve({ state: "unreachable", reason: "nobody" }) },
   });
   peers.on("declaredHostsChange", (of) =>
-    told.push(
+    reported.push(
       `${of} ${peers
         .sessions(of)
         .map(({ geoTag }) => geoTag)
@@ -27,7 +32,7 @@ test("who follows what peers carry is told when a peer leaves the fleet, and not
   );
   peers.addZone({ loadBalancedZone: zone, parentZone: "example.com" });
   peers.setPeers(zone, ["us", "za", "au"]);
-  assert.deepEqual(told, []);
+  assert.deepEqual(reported, []);
   peers.setPeers("Cloud.Example.com", ["au", "za"]);
-  assert.deepEqual(told, [`${zone} za,au`]);
+  assert.deepEqual(reported, [`${zone} za,au`]);
 });

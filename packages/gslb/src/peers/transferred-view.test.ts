@@ -7,10 +7,17 @@ import { TransferredView, type ViewTransferContent } from "./transferred-view.ts
 const zone = "cloud.example.com";
 const server = { address: "10.0.0.2", port: 53 };
 const soa = (serial: number): ZoneSoa => ({
-  ...{ mname: "ns.x", rname: "host.x", serial, refresh: 1, retry: 1, expire: 1, minimum: 1, ttl: 1 },
+  mname: "ns.x",
+  rname: "host.x",
+  serial,
+  refresh: 1,
+  retry: 1,
+  expire: 1,
+  minimum: 1,
+  ttl: 1,
 });
 
-/** `a A 5 192.0.2.1 192.0.2.2`, with `_` for the blanks in TXT data. */
+/** Parses lines such as `a A 5 192.0.2.1 192.0.2.2`. In TXT data, `_` is a space. */
 function sets(...lines: readonly string[]): readonly RecordSet[] {
   return lines.map((line) => {
     const [label, type, ttl, ...data] = line.split(" ");
@@ -20,19 +27,26 @@ function sets(...lines: readonly string[]): readonly RecordSet[] {
 }
 
 const whole = (serial: number, ...lines: readonly string[]): ViewTransferContent => ({
-  ...{ kind: "whole", soa: soa(serial), sets: sets(...lines), server },
+  kind: "whole",
+  soa: soa(serial),
+  sets: sets(...lines),
+  server,
 });
 const changes = (
   serial: number,
   removed: readonly string[],
   added: readonly string[],
 ): ViewTransferContent => ({
-  ...{ kind: "changes", soa: soa(serial), removed: sets(...removed), added: sets(...added), server },
+  kind: "changes",
+  soa: soa(serial),
+  removed: sets(...removed),
+  added: sets(...added),
+  server,
 });
 const failover = '"v=1"_"strategy=failover"_"primary=eu"';
 const app = `app.${zone}`;
 
-test("a whole view says which hosts a peer carries, how it balances them and where it serves them", () => {
+test("an AXFR gives the peer's hosts, policies and targets", () => {
   const copy = new TransferredView(zone);
   assert.deepEqual([copy.serial, copy.carries(app)], [undefined, false]);
   const change = copy.apply(
@@ -62,7 +76,7 @@ test("a whole view says which hosts a peer carries, how it balances them and whe
   assert.deepEqual([copy.carries(`other.${zone}`), copy.policy(`other.${zone}`)], [false, undefined]);
 });
 
-test("differences change only the hosts that they name, and say whether what is carried changed", () => {
+test("an IXFR changes only the hosts that it names, and reports whether the declared hosts changed", () => {
   const copy = new TransferredView(zone);
   copy.apply(whole(7, `app TXT 5 ${failover}`, "app A 5 192.0.2.1", `b TXT 5 ${failover}`));
   const moved = copy.apply(changes(8, ["app A 5 192.0.2.1"], ["app A 5 192.0.2.9"]));
@@ -79,7 +93,7 @@ test("differences change only the hosts that they name, and say whether what is 
   assert.deepEqual([later!.declaredHostsChanged, copy.policy(`b.${zone}`)?.ttlSeconds], [true, 6]);
 });
 
-test("a whole view in place of another names the hosts that differ", () => {
+test("a second AXFR reports the hosts that differ", () => {
   const copy = new TransferredView(zone);
   copy.apply(whole(7, `app TXT 5 ${failover}`, "app A 5 192.0.2.1", "b A 5 192.0.2.2", "c A 5 192.0.2.3"));
   const change = copy.apply(whole(9, `app TXT 5 ${failover}`, "app A 5 192.0.2.1", "b A 5 192.0.2.7"));
@@ -91,14 +105,14 @@ for (const [what, removed, added] of [
   ["a record that is there is added", [], ["app A 5 192.0.2.1"]],
   ["a host that is not there loses one", ["z A 5 192.0.2.1"], []],
 ] as const)
-  test(`differences in which ${what} change nothing: the whole is to be fetched`, () => {
+  test(`an IXFR in which ${what} is rejected and changes nothing`, () => {
     const copy = new TransferredView(zone);
     copy.apply(whole(7, "app A 5 192.0.2.1"));
     assert.equal(copy.apply(changes(8, removed, added)), undefined);
     assert.deepEqual([copy.serial, copy.targets(app, "A")], [7, ["192.0.2.1"]]);
   });
 
-test("what a name stands for that is too short for its host is forgotten with the host", () => {
+test("the shortened name of a long host is dropped with the host", () => {
   const label = "a".repeat(58);
   const host = `${[label, label, label, label].join(".")}.${zone}`;
   const name = publishedName(host, zone).split(".")[0]!;
@@ -117,7 +131,7 @@ test("what a name stands for that is too short for its host is forgotten with th
   assert.equal(isKnownAfter(13), false);
 });
 
-test("records of types that are not known here say nothing", () => {
+test("unknown record types are ignored", () => {
   const copy = new TransferredView(zone);
   copy.apply(whole(7, "app HTTPS 5 1_."));
   assert.equal(copy.carries(app), false);

@@ -5,7 +5,7 @@ import { Simulation } from "@meridian/runtime/sim";
 import { TaskScope } from "../tasks/task-scope.ts";
 import {
   fleetKey,
-  openPeerWorld,
+  openPeerHarness,
   PeerReplica,
   peerServer,
   periodMs,
@@ -13,19 +13,26 @@ import {
 } from "../testdata/peer-world.ts";
 import { ViewTransfer, type ViewTransferOptions } from "./view-transfer.ts";
 
-test("a view that comes in drops is given up after a period, and its peer is asked host by host", async () => {
+test("a slow transfer times out after one polling interval, and the peer is polled per host", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { clock, log } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] }).runtime;
   let transfers = 0;
   const options: ViewTransferOptions = {
     tasks: new TaskScope(log),
     onFailureChange() {},
-    ...{ zone: zoneName, clock, deadlineMs: 2_000, periodMs },
+    zone: zoneName,
+    clock,
+    deadlineMs: 2_000,
+    periodMs,
     dnsClient: {
       query: ({ name, type }) =>
         Promise.resolve({
-          ...{ state: "answered", outcome: "data", server: peerServer, authoritative: true },
-          ...{ authority: [], additional: [] },
+          state: "answered",
+          outcome: "data",
+          server: peerServer,
+          authoritative: true,
+          authority: [],
+          additional: [],
           records: [{ name, type, class: 1, ttl: 30, data: "ns.example.com. h.example.com. 7 1 1 1 1" }],
         }),
     },
@@ -44,7 +51,7 @@ test("a view that comes in drops is given up after a period, and its peer is ask
   const check = await simulation.complete(transfer.check(question));
   assert.deepEqual(
     [check.kind, check.kind === "not transferable" && check.isAuthenticated],
-    ["foreign", true],
+    ["not transferable", true],
   );
   assert.deepEqual([clock.monotonicMs() - startMs, transfers], [periodMs, 1]);
 
@@ -58,7 +65,7 @@ test("a view that comes in drops is given up after a period, and its peer is ask
 
 test("while TCP is blocked, changes do not wait for the transfer, and transfers resume when it opens", async () => {
   const host = `app.${zoneName}`;
-  const { simulation, session, pass, seen } = openPeerWorld([host], { key: fleetKey() });
+  const { simulation, session, advance, seen } = openPeerHarness([host], { key: fleetKey() });
   const node = simulation.node({ name: "us", addresses: [peerServer.address] });
   const peer = new PeerReplica(node, { key: fleetKey() });
   let isBlocked = true;
@@ -74,18 +81,18 @@ test("while TCP is blocked, changes do not wait for the transfer, and transfers 
     });
   await simulation.complete(serveDns(runtime, { authority: peer.authority, listen: [peerServer] }));
   session.setServers([peerServer]);
-  await pass(5_000);
+  await advance(5_000);
   assert.match(session.transferFailure ?? "", /^TCP 10\.0\.0\.2:53: /);
 
   for (const address of ["192.0.2.1", "192.0.2.2", "192.0.2.3"]) {
     peer.publish(new Map([[host, [address]]]));
     session.handleNotify({ isAuthenticated: true });
-    await pass(200);
+    await advance(200);
     assert.equal(seen(host), `fresh ${address}`);
   }
 
   isBlocked = false;
-  await pass(periodMs);
+  await advance(periodMs);
   assert.deepEqual([session.transferFailure, session.contact.mode], [undefined, "copy"]);
   assert.equal(seen(host), "fresh 192.0.2.3");
 });

@@ -11,12 +11,16 @@ const ports: NonNullable<EndpointSlice["ports"]> = [
 
 function slice(addressType: "IPv4" | "IPv6" | "FQDN", ...addresses: readonly string[]): EndpointSlice {
   return {
-    ...{ apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", metadata: {}, addressType, ports },
+    apiVersion: "discovery.k8s.io/v1",
+    kind: "EndpointSlice",
+    metadata: {},
+    addressType,
+    ports,
     endpoints: addresses.map((address) => ({ addresses: [address], conditions: { ready: true } })),
   };
 }
 
-test("the replicas are all endpoints, ready or not, at the ports for UDP, each once and in one family", () => {
+test("the replicas are the distinct UDP endpoints of one address family, ready or not", () => {
   const unready: EndpointSlice = {
     ...slice("IPv4"),
     endpoints: [{ addresses: ["10.0.0.9"], conditions: { ready: false } }, { addresses: ["10.0.0.3"] }],

@@ -4,11 +4,11 @@ import type { ClusterCache } from "../cache/cluster-cache.ts";
 import { isDnsService } from "../delegation/discovery/own-dns-addresses.ts";
 
 /**
- * Where the replicas of a DNS server are, by the slices of its Service: the endpoints, at the ports for UDP, each once. Of a
- * cluster of two families the addresses of the first slice's family: a replica with both needs to be told once.
+ * The distinct UDP endpoints in the EndpointSlices of the DNS Service. In a dual-stack cluster only the first slice's
+ * address family is used, so that each replica is notified once.
  *
- * Endpoints that are not ready count too. During a rollout, a starting replica has already queried its peers and a terminating
- * one still answers, so either would serve stale targets if it missed a NOTIFY.
+ * Endpoints that are not ready count too. During a rollout, a starting replica has already queried its peers and a
+ * terminating one still answers, so either would serve stale targets if it missed a NOTIFY.
  */
 export function dnsReplicas(slices: readonly EndpointSlice[]): readonly Endpoint[] {
   const family = slices.find(({ addressType }) => addressType !== "FQDN")?.addressType;

@@ -1,23 +1,22 @@
 import { EventEmitter } from "node:events";
 import { LeaderElector, type KubeClient, type LeaderTerm } from "@meridian/controller";
-import type { Runtime } from "@meridian/runtime";
+import { untilAborted, type Runtime } from "@meridian/runtime";
 
-/** Among which replicas one is to lead. */
 export interface LeadershipOptions {
-  /** Absent: there is one replica, and it leads. */
+  /** Without it, this is the only replica and always leads. */
   readonly election?:
     | {
         readonly client: Pick<KubeClient, "get" | "create" | "update">;
         readonly namespace: string;
-        /** For people. */
+        /** A human-readable name for this replica in the Lease. */
         readonly candidate: string;
       }
     | undefined;
 }
 
 const leaseName = "meridian-operator";
-/** Before this replica stands again after it has lost the lead. */
-const againMs = 2_000;
+/** The delay before this replica rejoins the election after losing leadership. */
+const rejoinDelayMs = 2_000;
 
 interface LeadershipEvents {
   /** This replica has become the leader, and must finish what the previous one left unwritten. */
@@ -25,11 +24,11 @@ interface LeadershipEvents {
 }
 
 /**
- * Which of several replicas of a cluster's operator writes what is decided. All of them follow the cluster, ask peers and
- * answer DNS, so that one takes over without asking anybody; with two writers whose peers told them at different moments
- * they would write over each other.
+ * Elects the operator replica that writes to the API server. Every replica watches the cluster, polls peers and answers
+ * DNS, so a new leader needs no warm-up. Only one may write, because replicas learn of peer changes at different times
+ * and would overwrite each other.
  *
- * That nobody leads, since the API server is away, withdraws nothing: nothing could be written anyway.
+ * Having no leader during an API server outage withdraws no records, since nothing could be written anyway.
  */
 export class Leadership extends EventEmitter<LeadershipEvents> {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
@@ -46,7 +45,7 @@ export class Leadership extends EventEmitter<LeadershipEvents> {
     return this.#elector === undefined || this.#term?.leading === true;
   }
 
-  /** Stands for election until the signal aborts, and gives the lead back then. */
+  /** Takes part in the election until the signal aborts, then releases the Lease. */
   async run(signal: AbortSignal): Promise<void> {
     while (this.#elector !== undefined && !signal.aborted) {
       try {
@@ -55,7 +54,7 @@ export class Leadership extends EventEmitter<LeadershipEvents> {
         if (!signal.aborted) this.#runtime.log.warn("lost leadership", { error });
       }
       this.#term = undefined;
-      await this.#runtime.clock.sleep(againMs, signal).catch(() => {});
+      await this.#runtime.clock.sleep(rejoinDelayMs, signal).catch(() => {});
     }
   }
 
@@ -63,9 +62,6 @@ export class Leadership extends EventEmitter<LeadershipEvents> {
     this.#term = term;
     this.#runtime.log.info("acquired leadership");
     this.emit("elected");
-    if (!term.signal.aborted)
-      await new Promise<void>((resolve) =>
-        term.signal.addEventListener("abort", () => resolve(), { once: true }),
-      );
+    await untilAborted(term.signal);
   }
 }

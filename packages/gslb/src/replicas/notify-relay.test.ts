@@ -18,96 +18,96 @@ const both: readonly Endpoint[] = [
 function open(replicas: readonly Endpoint[] = both): {
   readonly relay: NotifyRelay;
   readonly pass: (ms: number) => Promise<void>;
-  /** Who was hinted at, and what was told to the replicas. */
-  readonly hinted: (string | undefined)[];
-  readonly told: NotifyOptions[];
+  /** The NOTIFYs that were handled locally and those that were relayed. */
+  readonly handled: (string | undefined)[];
+  readonly relayed: NotifyOptions[];
 } {
   const simulation = new Simulation({ seed: 3 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
-  const hinted: (string | undefined)[] = [];
-  const told: NotifyOptions[] = [];
+  const handled: (string | undefined)[] = [];
+  const relayed: NotifyOptions[] = [];
   const relay = new NotifyRelay(runtime, {
     peers: {
       key,
       handleNotify({ mname }) {
-        hinted.push(mname);
+        handled.push(mname);
         return mname === "gslb-ns-eu-cloud.example.com" ? undefined : mname === usName ? "us" : "*";
       },
     },
     dnsClient: {
       notify: (options) => {
-        told.push(options);
+        relayed.push(options);
         return Promise.resolve([]);
       },
     },
     tasks: new TaskScope(runtime.log),
     replicas: () => replicas,
   });
-  return { relay, hinted, told, pass: (ms) => simulation.run({ untilMs: simulation.nowMs + ms }) };
+  return { relay, handled, relayed, pass: (ms) => simulation.run({ untilMs: simulation.nowMs + ms }) };
 }
 
-test("a hint is passed on to the other replicas with a mark in place of the serial", async () => {
-  const { relay, hinted, told, pass } = open();
+test("a NOTIFY is relayed with the replica ID in place of the serial", async () => {
+  const { relay, handled, relayed, pass } = open();
   relay.take({ zone, mname: usName, serial });
   await pass(10);
-  assert.deepEqual(hinted, [usName]);
-  assert.equal(told.length, 1);
-  assert.deepEqual([told[0]!.zone, told[0]!.servers, told[0]!.soa?.mname], [zone, both, usName]);
-  assert.ok(told[0]!.soa!.serial < 2 ** 20);
+  assert.deepEqual(handled, [usName]);
+  assert.equal(relayed.length, 1);
+  assert.deepEqual([relayed[0]!.zone, relayed[0]!.servers, relayed[0]!.soa?.mname], [zone, both, usName]);
+  assert.ok(relayed[0]!.soa!.serial < 2 ** 20);
 });
 
-test("what bears a mark is taken and told to nobody, and what bears the own one is not even taken", async () => {
-  const { relay, hinted, told, pass } = open();
+test("a relayed NOTIFY is handled but not relayed again, and a replica ignores its own", async () => {
+  const { relay, handled, relayed, pass } = open();
   relay.take({ zone, mname: usName, serial });
   await pass(2_000);
-  const own = told[0]!.soa!.serial;
+  const own = relayed[0]!.soa!.serial;
   relay.take({ zone, mname: usName, serial: own });
   relay.take({ zone, mname: usName, serial: own === 7 ? 8 : 7 });
   await pass(5_000);
-  assert.equal(hinted.length, 2);
-  assert.equal(told.length, 1);
+  assert.equal(handled.length, 2);
+  assert.equal(relayed.length, 1);
 });
 
-test("a hint that names nobody is passed on as one, a stranger's with its name", async () => {
-  const { relay, hinted, told, pass } = open();
+test("a relayed NOTIFY keeps an unknown sender's name, or has none if the original had none", async () => {
+  const { relay, handled, relayed, pass } = open();
   relay.take({ zone });
   await pass(2_000);
   relay.take({ zone, mname: "", serial: 5 });
   relay.take({ zone, mname: "gslb-ns-za-cloud.example.com", serial });
   await pass(2_000);
-  assert.deepEqual(hinted, [undefined, undefined, "gslb-ns-za-cloud.example.com"]);
+  assert.deepEqual(handled, [undefined, undefined, "gslb-ns-za-cloud.example.com"]);
   assert.deepEqual(
-    told.map(({ soa }) => soa?.mname),
+    relayed.map(({ soa }) => soa?.mname),
     [".", "gslb-ns-za-cloud.example.com"],
   );
 });
 
-test("a flood of hints costs one a second and sender, and what concerns no peer nothing", async () => {
-  const { relay, told, pass } = open();
+test("a flood is relayed once per second and sender, and NOTIFYs that concern no peer are dropped", async () => {
+  const { relay, relayed, pass } = open();
   for (let count = 0; count < 1_000; count++) {
     relay.take({ zone, mname: usName, serial });
     relay.take({ zone, mname: "gslb-ns-eu-cloud.example.com", serial });
     relay.take({ zone, mname: `x${count}.example.net`, serial });
   }
   await pass(3_000);
-  assert.equal(told.length, 4, "the first and the last of us, and of strangers");
+  assert.equal(relayed.length, 4, "the first and the last of us, and of strangers");
 });
 
-test("one replica has nobody to tell", async () => {
-  const { relay, hinted, told, pass } = open(both.slice(0, 1));
+test("a single replica relays nothing", async () => {
+  const { relay, handled, relayed, pass } = open(both.slice(0, 1));
   relay.take({ zone, mname: usName, serial });
   await pass(10);
-  assert.deepEqual([hinted.length, told.length], [1, 0]);
+  assert.deepEqual([handled.length, relayed.length], [1, 0]);
 });
 
-test("a hint with proof is passed on with proof, ten times a second at most; one by another key without", async () => {
-  const { relay, told, pass } = open();
+test("an authenticated NOTIFY is relayed signed, up to ten times per second; one with another key is relayed unsigned", async () => {
+  const { relay, relayed, pass } = open();
   relay.take({ zone, mname: usName, serial, key: "other" });
   await pass(1_000);
   for (let count = 0; count < 100; count++) {
     relay.take({ zone, mname: usName, serial, key: key.name });
     await pass(10);
   }
-  assert.deepEqual([told[0]!.key, told[1]!.key], [undefined, key]);
-  assert.ok(told.length >= 10 && told.length <= 12, `${told.length}`);
+  assert.deepEqual([relayed[0]!.key, relayed[1]!.key], [undefined, key]);
+  assert.ok(relayed.length >= 10 && relayed.length <= 12, `${relayed.length}`);
 });

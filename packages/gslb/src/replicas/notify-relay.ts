@@ -4,31 +4,30 @@ import type { TaskScope } from "../tasks/task-scope.ts";
 import { NotifyThrottle } from "../peers/notify-throttle.ts";
 import type { Peers } from "../peers/peers.ts";
 
-/** Who takes hints, and whom else they are for. */
 export interface NotifyRelayOptions {
   readonly peers: Pick<Peers, "handleNotify" | "key">;
   readonly dnsClient: Pick<DnsClient, "notify">;
   readonly tasks: TaskScope;
-  /** The DNS servers of all replicas of the own cluster; this one's may be among them. */
+  /** The DNS endpoints of all replicas in this cluster, possibly including this one. */
   readonly replicas: () => readonly Endpoint[];
 }
 
 /**
- * A serial up to this is the mark of a replica and no serial: that of a view is at least the time in seconds, so it was past
- * this in January 1970.
+ * Serials up to this value are replica IDs. A view's real serial is at least the Unix time in seconds, which passed
+ * this value in January 1970.
  */
-const markMax = 0xf_ffff;
+const maxReplicaId = 0xf_ffff;
 /**
- * Takes the NOTIFYs of peers. Several replicas of a cluster's DNS server stand behind one address, so a NOTIFY reaches one of them,
- * which tells the others, by a NOTIFY with the same SOA but for the serial: that is a random mark of its own. What bears a
- * mark is told to nobody else, and what bears the own one is not taken.
+ * Handles NOTIFYs from peers. The DNS replicas share one address, so a NOTIFY reaches only one of them, which relays it
+ * to the others with its random replica ID in place of the serial. A relayed NOTIFY is not relayed again, and a replica
+ * ignores its own.
  *
- * Of each peer at most one hint a second is passed on, or ten that are proved.
+ * At most one NOTIFY per second and peer is relayed, or ten if they are authenticated.
  */
 export class NotifyRelay {
   readonly #clock: Clock;
   readonly #options: NotifyRelayOptions;
-  readonly #mark: number;
+  readonly #replicaId: number;
   readonly #relays = new Map<string, Relay>();
 
   constructor(
@@ -37,64 +36,62 @@ export class NotifyRelay {
   ) {
     this.#clock = clock;
     this.#options = options;
-    this.#mark = Math.floor(random.float() * (markMax + 1));
+    this.#replicaId = Math.floor(random.float() * (maxReplicaId + 1));
   }
 
-  /** Takes a NOTIFY. */
   take({ zone, serial, mname, key }: Pick<NotifyHint, "zone" | "mname" | "serial" | "key">): void {
-    if (serial === this.#mark) return;
+    if (serial === this.#replicaId) return;
     const { peers } = this.#options;
-    const sender = peers.handleNotify({
-      zone,
-      ...(isName(mname) ? { mname } : {}),
-      ...(key === undefined ? {} : { key }),
-    });
-    const isRelayed = serial !== undefined && serial <= markMax;
+    const sender = peers.handleNotify({ zone, mname: isName(mname) ? mname : undefined, key });
+    const isRelayed = serial !== undefined && serial <= maxReplicaId;
     if (sender === undefined || isRelayed) return;
-    const about = `${zone} ${sender}`;
-    const relay: Relay = this.#relays.get(about) ?? {
-      gate: new NotifyThrottle(this.#clock, () => this.#tell(relay)),
+    const relayKey = `${zone} ${sender}`;
+    const relay: Relay = this.#relays.get(relayKey) ?? {
+      throttle: new NotifyThrottle(this.#clock, () => this.#send(relay)),
       zone,
       mname: rootName,
       signedBy: undefined,
-      telling: undefined,
+      sending: undefined,
     };
-    // What is proved is passed on with proof.
+    // Sign the relayed NOTIFY only if the original was authenticated.
     const isAuthenticated = key !== undefined && key === peers.key?.name;
     relay.mname = isName(mname) ? mname : rootName;
     relay.signedBy = isAuthenticated ? peers.key : undefined;
-    this.#relays.set(about, relay);
-    relay.gate.trigger({ isAuthenticated });
+    this.#relays.set(relayKey, relay);
+    relay.throttle.trigger({ isAuthenticated });
   }
 
-  #tell(relay: Relay): void {
+  #send(relay: Relay): void {
     const { dnsClient, tasks, replicas } = this.#options;
     const servers = replicas();
     if (servers.length < 2) return;
     const { zone, mname, signedBy } = relay;
     const times = { refresh: 0, retry: 0, expire: 0, minimum: 0, ttl: 0 };
-    const soa = { mname, rname: rootName, serial: this.#mark, ...times };
-    relay.telling?.abort(new Error("superseded by a newer NOTIFY"));
-    relay.telling = tasks.child();
-    relay.telling.start("relayed notify", async (signal) => {
+    const soa = { mname, rname: rootName, serial: this.#replicaId, ...times };
+    relay.sending?.abort(new Error("superseded by a newer NOTIFY"));
+    relay.sending = tasks.child();
+    relay.sending.start("relayed notify", async (signal) => {
       await dnsClient.notify({
-        ...{ zone, soa, servers, signal },
+        zone,
+        soa,
+        servers,
+        signal,
         ...(signedBy === undefined ? {} : { key: signedBy }),
       });
     });
   }
 }
 
-/** The latest hint of one sender about one zone, and its way to the other replicas. */
+/** The latest NOTIFY from one sender for one zone, and the state of relaying it. */
 interface Relay {
-  readonly gate: NotifyThrottle;
+  readonly throttle: NotifyThrottle;
   readonly zone: string;
   mname: string;
   signedBy: TsigKey | undefined;
-  telling: TaskScope | undefined;
+  sending: TaskScope | undefined;
 }
 
-/** Stands for a sender that nobody named. */
+/** The MNAME that is relayed if the NOTIFY did not name its sender. */
 const rootName = ".";
 
 function isName(mname: string | undefined): mname is string {

@@ -9,7 +9,7 @@ function open(): {
   readonly pass: (ms: number) => Promise<void>;
   readonly work: { ended: number; isDue: boolean };
   readonly tasks: TaskScope;
-  /** Until when local targets are answered, from the start; and whether the views are kept back. */
+  /** When the lease expires, relative to the start, and whether the views are withheld. */
   readonly state: { leftMs: () => number; isWithheld: boolean };
 } {
   const simulation = new Simulation({ seed: 1 });
@@ -28,18 +28,20 @@ function open(): {
   return { lease, work, tasks, state, pass: (ms) => simulation.run({ untilMs: simulation.nowMs + ms }) };
 }
 
-test("an operator that has not begun to vouch has no problem, however long the machine runs", async () => {
+test("no problem is reported before the lease loop starts, regardless of uptime", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   await simulation.run({ untilMs: 10_000_000 });
   const lease = new OperatorLease(runtime, {
-    ...{ publication: undefined, leaseMs: 30_000, withhold() {} },
+    publication: undefined,
+    leaseMs: 30_000,
+    withhold() {},
     progress: () => ({ ended: 0, isDue: true }),
   });
   assert.equal(lease.problem, undefined);
 });
 
-test("an operator that has nothing to do holds its lease, and one that is stopped gives it up by its time", async () => {
+test("an idle operator holds its lease, and a stopped one lets it expire", async () => {
   const { pass, state, tasks } = open();
   for (let minutes = 0; minutes < 20; minutes++) {
     await pass(60_000);
@@ -50,7 +52,7 @@ test("an operator that has nothing to do holds its lease, and one that is stoppe
   assert.ok(state.leftMs() <= 0);
 });
 
-test("a loop that ends ends the lease; one that is told to end does not", async () => {
+test("the lease expires if a vital task exits, unless the task was aborted", async () => {
   const { lease, pass, state, tasks } = open();
   let finish = (): void => {};
   const ended = new Promise<void>((resolve) => (finish = resolve));
@@ -68,7 +70,7 @@ test("a loop that ends ends the lease; one that is told to end does not", async 
   assert.deepEqual([state.isWithheld, state.leftMs() <= 0], [true, true]);
 });
 
-test("work of which nothing ends is stuck after five minutes; failures are progress, so an API server's outage is not", async () => {
+test("work is stuck after five minutes without progress, and failed reconciles count as progress", async () => {
   const { lease, work, pass, state } = open();
   work.isDue = true;
   for (let request = 0; request < 40; request++) {

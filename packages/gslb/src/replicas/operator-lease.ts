@@ -1,48 +1,47 @@
 import type { PublicationLease } from "@meridian/dns";
 import type { Clock, Logger } from "@meridian/runtime";
 
-/** How far some work has come. */
+/** The progress of the operator's work queue. */
 export interface WorkProgress {
-  /** How much has ended, well or not. */
+  /** How many reconciles have finished, including failed ones. */
   readonly ended: number;
-  /** Whether any waits or runs. */
+  /** Whether any reconcile is queued or running. */
   readonly isDue: boolean;
 }
 
-/** What the operator vouches for, and by what signs it is known to live. */
 export interface OperatorLeaseOptions {
-  /** The DNS server's lease on `localtargets-` names; absent where there is none. */
+  /** The DNS server's lease on the `localtargets-` names, if it has one. */
   readonly publication: Pick<PublicationLease, "renew"> | undefined;
   readonly leaseMs: number;
-  /** Work of which something must end now and then while any is due. */
+  /** While work is queued, some of it must finish within `stuckMs`. */
   readonly progress: () => WorkProgress;
-  /** Gives the own views away, or keeps them back. */
+  /** Stops or resumes serving this cluster's views to peers. */
   readonly withhold: (isWithheld: boolean) => void;
 }
 
-/** It is renewed so often in its time: one renewal that is late ends nothing. */
+/** Several renewals per lease duration, so that a single late one does not let it expire. */
 const renewalsPerLease = 6;
 /**
- * Work that is due and of which nothing has ended for so long is stuck. An API server that does not answer makes each
- * request fail at its deadline, which is progress: its outage withdraws nothing.
+ * Queued work counts as stuck if none of it finishes for this long. During an API server outage requests time out,
+ * which counts as progress, so an outage withdraws nothing.
  */
 const stuckMs = 300_000;
 
 /**
- * The operator's word that what its DNS server says of the cluster is true. It is given within the process: by a loop that
- * shares the thread with all of the operator's work, while that work goes on. Nothing of it goes through the API server.
+ * A watchdog that lets the DNS server publish this cluster's state only while the operator is working. The lease is
+ * in-process and does not involve the API server: a loop on the operator's thread renews it.
  *
- * When it is not given any more, because the thread hangs, a loop has ended or the work is stuck, the DNS server stops
- * saying what it says of itself after the time of the lease: `localtargets-` names and views are answered SERVFAIL, so that
- * peers of every kind see that nobody knows. What it answers for hosts stays.
+ * If the thread hangs, a vital task exits or the work queue is stuck, the lease expires. The DNS server then answers
+ * `localtargets-` names and views with SERVFAIL, so that both Meridian and k8gb peers see the state as unknown. Answers
+ * for the hosts themselves are unaffected.
  */
 export class OperatorLease {
   readonly #clock: Pick<Clock, "monotonicMs" | "sleep">;
   readonly #log: Logger;
   readonly #options: OperatorLeaseOptions;
-  readonly #ended = new Set<string>();
+  readonly #exitedTasks = new Set<string>();
   #lastEnded = -1;
-  /** Not before it is held: a start may take its time. */
+  /** Infinite until `run` is called, so that a slow start-up does not count as stuck. */
   #progressAtMs = Number.POSITIVE_INFINITY;
   #untilMs = Number.POSITIVE_INFINITY;
   #isWithheld = false;
@@ -56,32 +55,34 @@ export class OperatorLease {
     this.#options = options;
   }
 
-  /** A task without which the operator does not live: that it ended, while nobody told it to, is the end of the lease. */
+  /**
+   * Wraps a task that the operator depends on. If it exits before its signal aborts, the lease is no longer renewed.
+   */
   vital(name: string, task: (signal: AbortSignal) => Promise<void>): (signal: AbortSignal) => Promise<void> {
     return async (signal) => {
       try {
         await task(signal);
       } finally {
-        if (!signal.aborted) this.#ended.add(name);
+        if (!signal.aborted) this.#exitedTasks.add(name);
       }
     };
   }
 
-  /** Whether what is said of the cluster is kept back, since nobody vouches for it. */
+  /** Whether the lease has expired, so that this cluster's state is withheld from peers. */
   get isWithheld(): boolean {
     return this.#isWithheld;
   }
 
-  /** Why the operator does not do its work, `undefined` while it does. */
+  /** Why the operator is unhealthy, or `undefined` if it is healthy. */
   get problem(): string | undefined {
-    if (this.#ended.size > 0) return `${[...this.#ended].join(", ")} stopped unexpectedly`;
-    const silentMs = this.#clock.monotonicMs() - this.#progressAtMs;
-    return silentMs >= stuckMs && this.#options.progress().isDue
-      ? `no reconcile has finished for ${Math.round(silentMs / 1000)} s although work is queued`
+    if (this.#exitedTasks.size > 0) return `${[...this.#exitedTasks].join(", ")} stopped unexpectedly`;
+    const stalledMs = this.#clock.monotonicMs() - this.#progressAtMs;
+    return stalledMs >= stuckMs && this.#options.progress().isDue
+      ? `no reconcile has finished for ${Math.round(stalledMs / 1000)} s although work is queued`
       : undefined;
   }
 
-  /** Holds the lease from now on, while the operator lives, until the signal aborts. */
+  /** Renews the lease while the operator is healthy, until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     this.#progressAtMs = this.#clock.monotonicMs();
     while (!signal.aborted) {

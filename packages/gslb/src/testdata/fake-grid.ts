@@ -10,8 +10,9 @@ export interface GridZone {
 }
 
 /**
- * An Infoblox grid as far as delegated zones go, answering as the WAPI of a real one does: sessions by cookie, whose quoted
- * value has commas and must come back whole, objects by reference, one list per query, errors with `Error`, `code` and `text`.
+ * A fake of the Infoblox WAPI for delegated zones. Like a real grid, it has session cookies whose quoted value contains
+ * commas and must be returned verbatim, object references, list responses to queries, and errors with `Error`, `code`
+ * and `text` fields.
  */
 export class FakeGrid {
   readonly zones: Map<string, GridZone> = new Map();
@@ -23,7 +24,7 @@ export class FakeGrid {
   logins = 0;
   /** When set, answers in place of the grid. */
   override: ((request: HttpRequest) => HttpResponse | undefined) | undefined;
-  /** Runs after each write that succeeded: another cluster's write may come in. */
+  /** Runs after each successful write, to inject a concurrent write by another cluster. */
   onWrite: () => void = () => {};
   #next = 1;
   readonly #sessions = new Set<string>();
@@ -51,7 +52,7 @@ export class FakeGrid {
       request: async ({ method, target, headers = {}, body = new Uint8Array(), signal }) => {
         signal?.throwIfAborted();
         const response = await this.handler({
-          ...{ method, target, body, headers: headers as Record<string, string> },
+          method, target, body, headers: headers as Record<string, string>,
           client: { address: "192.0.2.1", port: 1 },
           signal: signal ?? new AbortController().signal,
         });

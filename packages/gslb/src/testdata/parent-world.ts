@@ -19,12 +19,12 @@ import { Rfc2136Provider, type Rfc2136ProviderOptions } from "../delegation/prov
 const parentAddress = "10.0.0.53";
 const child = "cloud.example.com";
 
-/** The zone of a cluster that is reached at an address of either family, or of both. */
+/** The delegation for one cluster, by default with a single IPv4 address. */
 export function delegated(geoTag: string, own: Partial<DelegatedZone> = {}): DelegatedZone {
   const ownNameServer = `gslb-ns-${geoTag}-${child.split(".")[0]}.example.com`;
   return {
-    ...{ loadBalancedZone: child, parentZone: "example.com", ttlSeconds: 30 },
-    ...{ ownNameServer, nameServers: [ownNameServer], isLast: false },
+    loadBalancedZone: child, parentZone: "example.com", ttlSeconds: 30,
+    ownNameServer, nameServers: [ownNameServer], isLast: false,
     ownAddresses: { A: ["192.0.2.1"], AAAA: [] },
     ...own,
   };
@@ -34,25 +34,25 @@ export function delegated(geoTag: string, own: Partial<DelegatedZone> = {}): Del
 export const keyOf = (name: string): TsigKey =>
   parseTsigKey({ name, algorithm: "hmac-sha256", secret: "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE=" });
 
-/** A parent zone that takes updates, and the clusters that write into it. */
-export interface ParentWorld {
+/** A parent zone that accepts updates, and the clusters that write to it. */
+export interface ParentHarness {
   readonly sim: Simulation;
   readonly parent: SimNode;
   readonly zone: Zone;
-  /** The data of a set of the parent zone, with its TTL in front. */
+  /** A record set of the parent zone: its TTL, followed by its sorted data. */
   readonly setOf: (name: string, type: string) => readonly string[];
-  /** Has the parent's server serve another zone. */
+  /** Adds another zone to the parent's server. */
   readonly serve: (zoneText: string) => void;
-  /** A client at a cluster, to which the parent tells nothing where it is `blind`. */
+  /** A cluster's DNS client. With `blind`, all of its queries are refused. */
   readonly client: (geoTag: string, options?: { readonly blind: boolean }) => DnsClient;
-  /** What writes for one cluster, with a key `k` unless told otherwise. */
+  /** A cluster's provider, which uses the key `k` by default. */
   readonly provider: (geoTag: string, options?: Partial<Rfc2136ProviderOptions>) => Rfc2136Provider;
 }
 
-/** Opens one with further records in it, in the form of a zone file. */
+/** Starts a parent zone. `records` are additional lines of its zone file. */
 export async function openParent(
   options: { readonly records?: string; readonly rules?: readonly UpdateRule[] } = {},
-): Promise<ParentWorld> {
+): Promise<ParentHarness> {
   const sim = new Simulation({ seed: 1 });
   const parent = sim.node({ name: "parent", addresses: [parentAddress] });
   const { zone, problems } = parseZoneFile(`$ORIGIN example.com.
@@ -71,12 +71,12 @@ ${options.records ?? ""}
     UpdateServer.open(runtime, { authority, zones: [{ zone, journal: "example.com", rules }] }),
   );
   authority.requests = createRequestPipeline({
-    ...{ clock: runtime.clock, log: silentLogger, authority, update: updates.handle },
+    clock: runtime.clock, log: silentLogger, authority, update: updates.handle,
     keyring: new TsigKeyring(["k", "other"].map(keyOf)),
   });
   await sim.complete(serveDns(runtime, { authority, listen: [{ address: parentAddress, port: 53 }] }));
   let clusters = 0;
-  const client: ParentWorld["client"] = (geoTag, { blind } = { blind: false }) => {
+  const client: ParentHarness["client"] = (geoTag, { blind } = { blind: false }) => {
     const node = sim.node({ name: geoTag, addresses: [`10.0.0.${++clusters}`] });
     const own = new DnsClient(node.runtime);
     const server = { address: parentAddress, port: 53 };
@@ -84,7 +84,7 @@ ${options.records ?? ""}
     return own;
   };
   return {
-    ...{ sim, parent, zone },
+    sim, parent, zone,
     setOf: (name, type) => {
       const set = zone.recordSetsOf(name).find((each) => each.type === type);
       return set === undefined ? [] : [String(set.ttl), ...set.data.toSorted()];

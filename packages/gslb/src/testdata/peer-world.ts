@@ -25,7 +25,7 @@ export const zoneName = "cloud.example.com";
 export const periodMs = 30_000;
 export const deadlineMs = 2_000;
 
-/** The fleet's key, or one of the same name with another secret. */
+/** The fleet's TSIG key. Another letter gives a key with the same name and a different secret. */
 export function fleetKey(letter = "A"): TsigKey {
   const secret = Buffer.alloc(32, letter).toString("base64");
   return parseTsigKeyFile(`key "meridian-peers" { algorithm hmac-sha256; secret "${secret}"; };`)[0]!;
@@ -34,7 +34,7 @@ export function fleetKey(letter = "A"): TsigKey {
 const soaTimes = { refresh: 30, retry: 5, expire: 86_400, minimum: 30, ttl: 30 };
 const policyText = '"v=1" "strategy=roundRobin"';
 
-/** One replica of a peer: a real DNS server in the simulated network, with what it publishes set by hand. */
+/** One replica of a peer: a real DNS server on the simulated network, whose records the test sets. */
 export class PeerReplica {
   readonly node: SimNode;
   readonly #zone: Zone;
@@ -55,7 +55,7 @@ export class PeerReplica {
     this.keyring.replace(options.key === undefined ? [] : [options.key]);
     const zone = (origin: string, serial: number): Zone =>
       new Zone({
-        ...{ origin, nameServers: ["ns.example.com"], nameServerTtl: 30 },
+        origin, nameServers: ["ns.example.com"], nameServerTtl: 30,
         soa: { mname: "ns.example.com", rname: "h.example.com", serial, ...soaTimes },
       });
     this.#zone = zone(zoneName, 1);
@@ -64,7 +64,7 @@ export class PeerReplica {
     if (this.#hasView) this.authority.setZone(this.#view);
     this.transfers = viewTransferServer({ clock: runtime.clock, authority: this.authority });
     this.authority.requests = createRequestPipeline({
-      ...{ clock: runtime.clock, log: silentLogger, keyring: this.keyring, authority: this.authority },
+      clock: runtime.clock, log: silentLogger, keyring: this.keyring, authority: this.authority,
       transfer: this.transfers.answer,
     });
   }
@@ -73,15 +73,15 @@ export class PeerReplica {
     return this.#view.serial;
   }
 
-  /** Starts or stops giving the view away. */
+  /** Starts or stops serving the view. */
   set isViewReady(isReady: boolean) {
     this.#view.setReady(isReady);
   }
 
-  /** Publishes these targets of hosts, in one step; `undefined`: the host is not carried any more. */
+  /** Publishes the hosts' targets atomically. `undefined` removes a host. */
   publish(targets: ReadonlyMap<string, readonly string[] | undefined>): void {
     const own = new Map<string, readonly RecordSet[]>();
-    const told = new Map<string, readonly RecordSet[]>();
+    const viewRecords = new Map<string, readonly RecordSet[]>();
     for (const [host, addresses] of targets) {
       const local = localTargetsName(host);
       const name = publishedName(host, zoneName);
@@ -94,13 +94,13 @@ export class PeerReplica {
       const isServed = addresses !== undefined && addresses.length > 0;
       own.set(local, isServed ? [set(local, "A", addresses)] : []);
       const served = isServed ? [set(name, "A", addresses)] : [];
-      told.set(name, addresses === undefined ? [] : [...served, set(name, "TXT", [publishedText(host, zoneName, policyText)])]);
+      viewRecords.set(name, addresses === undefined ? [] : [...served, set(name, "TXT", [publishedText(host, zoneName, policyText)])]);
     }
     this.#zone.replace(own);
-    this.#view.replace(told);
+    this.#view.replace(viewRecords);
   }
 
-  /** Serves on the addresses given, which are the node's own. */
+  /** Listens on the given addresses, which must belong to the node. */
   async serve(...addresses: readonly string[]): Promise<void> {
     await serveDns(this.node.runtime, {
       authority: this.authority,
@@ -109,31 +109,31 @@ export class PeerReplica {
   }
 }
 
-/** A session with one peer, and a count of what crosses the network. */
-export interface PeerWorld {
+/** A session with one peer, and a record of its network traffic and callbacks. */
+export interface PeerHarness {
   readonly simulation: Simulation;
   readonly session: PeerSession;
   readonly views: PeerViews;
   /** Hosts whose views changed, in order. */
   readonly changed: string[];
-  /** Each datagram and each message of a connection since it was last emptied. */
+  /** Every datagram and TCP message since the test last cleared this list. */
   readonly packets: string[];
-  /** For each time that the peer's carriage was told to be another: whether it was known. */
-  readonly carriages: boolean[];
-  /** How often the peer newly proved itself. */
-  readonly proofs: { count: number };
+  /** The value of `areDeclaredHostsKnown` at each `onDeclaredHostsChange` call. */
+  readonly declaredHostsChanges: boolean[];
+  /** The number of `onAuthenticated` calls. */
+  readonly authentications: { count: number };
   /** `state targets` of a host's A view. */
   readonly seen: (host: string) => string;
-  readonly pass: (ms: number) => Promise<void>;
+  readonly advance: (ms: number) => Promise<void>;
 }
 
 export const peerAddress = "10.0.0.2";
 
-/** Opens a session that keeps views of these hosts. */
-export function openPeerWorld(
+/** Opens a session that tracks these hosts. */
+export function openPeerHarness(
   hosts: readonly string[],
   options: { readonly key?: TsigKey | undefined; readonly requiresAuthentication?: boolean; readonly periodMs?: number } = {},
-): PeerWorld {
+): PeerHarness {
   const packets: string[] = [];
   const simulation = new Simulation({
     seed: 1,
@@ -144,8 +144,8 @@ export function openPeerWorld(
   });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   const changed: string[] = [];
-  const carriages: boolean[] = [];
-  const proofs = { count: 0 };
+  const declaredHostsChanges: boolean[] = [];
+  const authentications = { count: 0 };
   const views = new PeerViews(runtime.clock, { get: () => undefined, set() {}, retain() {} });
   views.on("change", (host) =>
     changed.push(host));
@@ -153,29 +153,28 @@ export function openPeerWorld(
   for (const host of hosts) views.add(host, { zone: zoneName, thresholdSeconds: 0 });
   const from = "10.0.0.1";
   const session: PeerSession = new PeerSession(runtime, {
-    ...{ zone: zoneName, geoTag: "us", deadlineMs, periodMs: options.periodMs ?? periodMs, views },
+    zone: zoneName, geoTag: "us", deadlineMs, periodMs: options.periodMs ?? periodMs, views,
     dnsClient: new DnsClient(runtime, { from }),
     transfers: new ZoneTransferClient(runtime, { from, idleMs: deadlineMs }),
     tasks: new TaskScope(silentLogger),
     requiresAuthentication: options.requiresAuthentication ?? false,
-    onDeclaredHostsChange: () => carriages.push(session.areDeclaredHostsKnown),
-    onAuthenticated: () => (proofs.count += 1),
+    onDeclaredHostsChange: () => declaredHostsChanges.push(session.areDeclaredHostsKnown),
+    onAuthenticated: () => (authentications.count += 1),
   });
   session.setKey(options.key);
   const seen = (host: string): string => {
     const view = views.of(host).find(({ family }) => family === "A");
     return `${view?.state} ${view?.targets.join(" ")}`.trim();
   };
-  const pass = (ms: number): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });
-  return { simulation, session, views, changed, packets, carriages, proofs, seen, pass };
+  const advance = (ms: number): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });
+  return { simulation, session, views, changed, packets, declaredHostsChanges, authentications, seen, advance };
 }
 
-/** Where the peer is asked. */
 export const peerServer: Endpoint = { address: peerAddress, port: 53 };
 
 /** Starts the peer's only replica. */
 export async function startPeer(
-  { simulation }: PeerWorld,
+  { simulation }: PeerHarness,
   options: ConstructorParameters<typeof PeerReplica>[1] & { readonly addresses?: readonly string[] },
 ): Promise<PeerReplica> {
   const { addresses = [peerAddress] } = options;
@@ -184,9 +183,9 @@ export async function startPeer(
   return replica;
 }
 
-/** Serves replicas behind one address: each message goes to the one that is picked. */
+/** Serves several replicas behind one address. `pick` selects the replica for each message. */
 export async function startReplicas(
-  { simulation }: PeerWorld,
+  { simulation }: PeerHarness,
   replicas: readonly PeerReplica[],
   pick: () => PeerReplica,
 ): Promise<void> {

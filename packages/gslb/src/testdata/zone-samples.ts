@@ -10,12 +10,12 @@ export function zoneDelegation(name: string, loadBalancedZone: string): ZoneDele
   };
 }
 
-/** The same with `doFinalize`. */
+/** Returns the object with `doFinalize` set. */
 export function finalized(zone: ZoneDelegation, doFinalize = true): ZoneDelegation {
   return { ...zone, spec: { ...zone.spec!, doFinalize } };
 }
 
-/** What DNS says of the zone `a.x` and its clusters `us` and `za`, which the parent delegates to beside `eu`. */
+/** DNS records for the zone `a.x`, which the parent delegates to `eu` and its peers `us` and `za`. */
 export const peersKnown: readonly (readonly [string, readonly string[]])[] = [
   ["x NS", ["ns.x."]],
   ["ns.x A", ["192.0.2.53"]],
@@ -24,7 +24,7 @@ export const peersKnown: readonly (readonly [string, readonly string[]])[] = [
   ["a.x NS", ["gslb-ns-eu-a.x.", "gslb-ns-us-a.x.", "gslb-ns-za-a.x."]],
 ];
 
-/** The settings that name them. */
+/** Settings that configure those peers. */
 export const withPeers: Readonly<Record<string, string>> = { EXT_GSLB_CLUSTERS_GEO_TAGS: "us,za" };
 
 /** `status.dnsServers` as `name address`. */

@@ -14,18 +14,17 @@ import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import { zoneDelegationType } from "../resources/resource-types.ts";
 import type { ZoneDelegation, ZoneDelegationStatus } from "../resources/zone-delegation.ts";
 
-/** What the world of some ZoneDelegations has beside them. */
 export interface ZoneWorldOptions {
   readonly zones?: readonly ZoneDelegation[];
   readonly settings?: Readonly<Record<string, string>>;
   readonly provider?: DelegationProvider;
-  /** Answers what is asked of edge servers and peers; nobody by default. */
+  /** Answers queries to edge servers and peers. By default they are unreachable. */
   readonly answer?: (question: { readonly name: string; readonly type: string; readonly servers: readonly Endpoint[] }) => Verdict;
-  /** What the server keeps of a status that is written. */
+  /** Prunes a written status, as the API server would. */
   readonly keep?: (status: ZoneDelegationStatus | undefined) => ZoneDelegationStatus | undefined;
 }
 
-/** A controller of ZoneDelegations in simulated time, with everything around it in memory. */
+/** A ZoneDelegation controller in simulated time, with in-memory dependencies. */
 export interface ZoneWorld {
   readonly controller: ZoneDelegationController;
   readonly members: ZoneMembers;
@@ -33,22 +32,22 @@ export interface ZoneWorld {
   /** Every write, as `update name` or `status name`. */
   readonly writes: string[];
   readonly notes: EventNote[];
-  /** The zones that are answered, with their NS sets. */
+  /** The served zones and their NS sets. */
   readonly answered: Map<string, readonly string[]>;
-  /** Peers that were told of this cluster. */
-  readonly greeted: string[];
+  /** The addresses to which this cluster announced itself. */
+  readonly announcedTo: string[];
   readonly own: { addresses: OwnAddresses; isAnswering: boolean };
-  /** Whether the copy, and so what is written, is behind the server. */
-  readonly copy: { isBehind: boolean };
-  /** Lets time pass. */
+  /** While `isBehind` is set, the informer cache is stale and status writes conflict. */
+  readonly informer: { isBehind: boolean };
+  /** Advances simulated time. */
   readonly settle: (ms?: number) => Promise<void>;
-  /** Changes an object as a person would, and wakes the controller. */
+  /** Edits an object as a user would, and enqueues it. */
   readonly change: (name: string, change: (zone: ZoneDelegation) => ZoneDelegation | undefined) => void;
-  /** Begins deleting. */
+  /** Requests deletion of an object. */
   readonly remove: (name: string) => void;
 }
 
-/** Opens such a world and starts its controller. */
+/** Creates the harness and starts its controller. */
 export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
   const { zones = [], settings = {}, provider, keep = (status) => status } = options;
   const config = parseOperatorConfig({
@@ -62,9 +61,9 @@ export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
   const writes: string[] = [];
   const notes: EventNote[] = [];
   const answered = new Map<string, readonly string[]>();
-  const greeted: string[] = [];
+  const announcedTo: string[] = [];
   const own: ZoneWorld["own"] = { addresses: { addresses: ["192.0.2.1"] }, isAnswering: true };
-  const copy = { isBehind: false };
+  const informer = { isBehind: false };
   const lister = { get: (name: string) => objects.get(name), list: () => [...objects.values()] };
   const { geoTag, peerGeoTags, nameServerPrefix, areGeoTagsDynamic: areDynamic } = config;
   const members = new ZoneMembers({ geoTag, peerGeoTags, nameServerPrefix, areDynamic });
@@ -77,7 +76,7 @@ export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
   };
   const fleet = new FleetLookup({
     edgeServers: () => [{ address: "192.0.2.53", port: 53 }],
-    ...{ config, dnsClient, members, provider },
+    config, dnsClient, members, provider,
   });
   const put = (kind: string, zone: ZoneDelegation): void => {
     const name = zone.metadata.name!;
@@ -100,7 +99,7 @@ export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
         const kept = keep(zone.status);
         const stored = kept === undefined ? rest : { ...rest, status: kept };
         writes.push(`status ${zone.metadata.name}`);
-        if (copy.isBehind) throw conflict(zoneDelegationType, zone.metadata.name!, "it was changed");
+        if (informer.isBehind) throw conflict(zoneDelegationType, zone.metadata.name!, "it was changed");
         objects.set(zone.metadata.name!, stored);
         return stored as T;
       },
@@ -108,10 +107,10 @@ export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
     cache: { zones: { lister } },
     peers: { setServers() {}, sessions: () => [] },
     events: { record: (_about, note) => void notes.push(note) },
-    ...{ served, config, dnsClient, members, fleet, provider },
+    served, config, dnsClient, members, fleet, provider,
     ownAddresses: () => own.addresses,
     isAnswering: () => own.isAnswering,
-    announce: (_zone: ZonePair, servers) => void greeted.push(...servers.map(({ address }) => address)),
+    announce: (_zone: ZonePair, servers) => void announcedTo.push(...servers.map(({ address }) => address)),
   });
   void controller.controller.run(new AbortController().signal);
   for (const name of objects.keys()) controller.controller.enqueue(name);
@@ -125,7 +124,7 @@ export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
     controller.controller.enqueue(name);
   };
   return {
-    ...{ controller, members, objects, writes, notes, answered, greeted, own, copy, change },
+    controller, members, objects, writes, notes, answered, announcedTo, own, informer, change,
     settle: (ms = 1000) => simulation.complete(runtime.clock.sleep(ms), { untilMs: simulation.nowMs + ms + 1000 }),
     remove: (name) =>
       change(name, (zone) => {
@@ -136,7 +135,7 @@ export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
   };
 }
 
-/** A provider that remembers what it was told, and can be made to fail. */
+/** A provider that records its calls and can be made to fail. */
 export class FakeProvider implements DelegationProvider {
   readonly name: string = "fake";
   /** What is delegated, by zone. */

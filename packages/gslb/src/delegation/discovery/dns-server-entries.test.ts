@@ -22,7 +22,7 @@ test("every address of every cluster is an entry, sorted by name and then addres
   ]);
 });
 
-test("a name that the parent says has no address leaves; one that nobody could tell of stays as it was", () => {
+test("a name without addresses is removed, and one whose lookup failed is kept", () => {
   const before = dnsServerEntries(found, []);
   const lookups: readonly ServerLookup[] = [
     own,
@@ -45,7 +45,7 @@ test("entries are compared as a multiset", () => {
   assert.ok(!sameEntries([entries[0]!, entries[0]!], [entries[0]!, entries[1]!]));
 });
 
-test("all addresses of a name are found, in any case", () => {
+test("the addresses of a name are matched case-insensitively", () => {
   assert.deepEqual(addressesOf("GSLB-NS-EU-cloud.example.com.", dnsServerEntries(found, [])), [
     "10.0.2.1",
     "10.0.2.2",

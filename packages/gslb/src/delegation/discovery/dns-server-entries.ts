@@ -2,21 +2,21 @@ import { isUntold, type AddressFamily } from "../../decide/address-family.ts";
 import { canonicalName } from "../../decide/dns-name.ts";
 import type { DnsServerEntry } from "../../resources/zone-delegation.ts";
 
-/** What a look for one cluster's DNS server came to. */
+/** The result of looking up one cluster's DNS server. */
 export type ServerLookup =
-  /** The addresses; none where the parent says that the name has none. */
+  /** The lookup succeeded. `addresses` is empty if the name has no address records. */
   | {
       readonly name: string;
       readonly addresses: readonly string[];
-      /** Of this family nobody could say: what was known of it stays. */
+      /** The lookup failed for this family, so its previous addresses are kept. */
       readonly unknownFamily?: AddressFamily;
     }
-  /** Nobody could say: what was known stays. */
+  /** The lookup failed, so the previous addresses are kept. */
   | { readonly name: string; readonly failed: true };
 
 /**
- * The entries of `status.dnsServers`, sorted by name and then address as text. A failed lookup keeps the entries that
- * the cluster had, of each family apart: that a parent cannot be asked never makes a cluster disappear.
+ * The entries of `status.dnsServers`, sorted by name and then by address as text. A failed lookup keeps the cluster's
+ * previous entries, per address family, so an unreachable parent never makes a cluster disappear.
  */
 export function dnsServerEntries(
   lookups: readonly ServerLookup[],
@@ -32,7 +32,7 @@ export function dnsServerEntries(
   return entries.sort((a, b) => compare(a.name, b.name) || compare(a.address, b.address));
 }
 
-/** Whether two lists hold the same entries, each as often. Order does not matter. */
+/** Whether two lists have the same entries, ignoring order but not duplicates. */
 export function sameEntries(a: readonly DnsServerEntry[], b: readonly DnsServerEntry[]): boolean {
   const texts = (entries: readonly DnsServerEntry[]): string =>
     entries
@@ -42,7 +42,7 @@ export function sameEntries(a: readonly DnsServerEntry[], b: readonly DnsServerE
   return a.length === b.length && texts(a) === texts(b);
 }
 
-/** The addresses that entries have for one name server. */
+/** The addresses of one name server. */
 export function addressesOf(name: string, entries: readonly DnsServerEntry[]): readonly string[] {
   return entries
     .filter((entry) => canonicalName(entry.name) === canonicalName(name))

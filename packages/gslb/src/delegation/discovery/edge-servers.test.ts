@@ -10,7 +10,7 @@ const servers = [
 const texts = (edge: EdgeServers): readonly string[] =>
   edge.endpoints.map(({ address, port }) => `${address}:${port}`);
 
-test("an edge server that is given by name is asked at its addresses, which are kept while they cannot be looked up", async () => {
+test("an edge server's host name is resolved, and its addresses are kept while resolution fails", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
   let answer: readonly string[] | Error = new Error("EAI_AGAIN");

@@ -2,23 +2,22 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import type { ServerAddress } from "../../config/environment-reader.ts";
 import { familyOf } from "../../decide/address-family.ts";
 
-/** The addresses of a host name as the machine knows them. */
+/** Resolves a host name to its addresses with the system resolver. */
 export type ResolveHost = (name: string, signal: AbortSignal) => Promise<readonly string[]>;
 
-/** Which servers, and how those that are given by name are found. */
 export interface EdgeServersOptions {
   readonly servers: readonly ServerAddress[];
-  /** Absent, as in the simulator: servers given by name are left out. */
+  /** Without it, as in the simulator, servers configured by host name are ignored. */
   readonly resolveHost: ResolveHost | undefined;
   readonly periodMs: number;
 }
 
-/** How soon to look again for a name that has no known address. */
+/** The retry interval while any name is unresolved. */
 const retryMs = 5000;
 
 /**
- * The edge servers, in the order of the settings. Those given by name are looked up by the machine's own resolver and again
- * each period; the last addresses stand while that fails.
+ * The edge DNS servers, in configured order. Host names are resolved with the system resolver every polling interval.
+ * If that fails, the previous addresses are kept.
  */
 export class EdgeServers {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
@@ -35,7 +34,7 @@ export class EdgeServers {
       );
   }
 
-  /** Where to ask now; less than configured while a name has no known address. */
+  /** The current endpoints. Servers whose names are unresolved are omitted. */
   get endpoints(): readonly Endpoint[] {
     return this.#options.servers.flatMap(({ host, port }) =>
       (familyOf(host) === undefined ? (this.#addresses.get(host) ?? []) : [host]).map((address) => ({
@@ -45,17 +44,19 @@ export class EdgeServers {
     );
   }
 
-  /** Looks every name up once; a name that cannot be is tried again by `run`. */
+  /** Resolves every name once. `run` retries failures. */
   async open(signal: AbortSignal): Promise<void> {
     await Promise.all(this.#names.map((name) => this.#lookUp(name, signal)));
   }
 
-  /** Keeps looking names up until the signal aborts. */
+  /** Resolves the names periodically until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     if (this.#names.length === 0 || this.#options.resolveHost === undefined) return;
     while (!signal.aborted) {
-      const isWhole = this.#names.every((name) => this.#addresses.has(name));
-      await this.#runtime.clock.sleep(isWhole ? this.#options.periodMs : retryMs, signal).catch(() => {});
+      const areAllResolved = this.#names.every((name) => this.#addresses.has(name));
+      await this.#runtime.clock
+        .sleep(areAllResolved ? this.#options.periodMs : retryMs, signal)
+        .catch(() => {});
       if (!signal.aborted) await this.open(signal);
     }
   }

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { FleetLookup } from "./fleet-lookup.ts";
 import { ZoneMembers } from "./zone-members.ts";
 
-test("peers of a large fleet that are asked at once leave one listener on the signal, of which Node warns from 11 on", async () => {
+test("parallel queries to a large fleet add one abort listener, staying below Node's warning limit", async () => {
   const peers = Array.from({ length: 20 }, (_, index) => `c${index}`);
   const zone = { loadBalancedZone: "cloud.example.com", parentZone: "example.com" };
   const abort = new AbortController();
@@ -20,17 +20,22 @@ test("peers of a large fleet that are asked at once leave one listener on the si
       },
     },
     config: {
-      ...{ geoTag: "eu", nameServerPrefix: "gslb-ns-", peerDeadlineMs: 2_000, edgeDnsServers: [] },
+      geoTag: "eu",
+      nameServerPrefix: "gslb-ns-",
+      peerDeadlineMs: 2_000,
+      edgeDnsServers: [],
       peers: new Map(peers.map((tag, index) => [tag, [{ address: `192.0.2.${index}`, port: 53 }]])),
     },
     edgeServers: () => [],
     members: new ZoneMembers({
-      ...{ geoTag: "eu", peerGeoTags: peers, nameServerPrefix: "gslb-ns-" },
-      ...{ areDynamic: false },
+      geoTag: "eu",
+      peerGeoTags: peers,
+      nameServerPrefix: "gslb-ns-",
+      areDynamic: false,
     }),
     provider: undefined,
   });
-  await lookup.words(zone, [], abort.signal);
+  await lookup.queryNameServers(zone, [], abort.signal);
   assert.equal(asked, peers.length);
   assert.equal(listenersMax, 1);
   assert.equal(getEventListeners(abort.signal, "abort").length, 0);

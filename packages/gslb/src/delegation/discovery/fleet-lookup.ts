@@ -13,7 +13,6 @@ import { addressesOf, type ServerLookup } from "./dns-server-entries.ts";
 import { lookUpDelegation, type ParentDelegation } from "./parent-delegation.ts";
 import type { ZoneMembers } from "./zone-members.ts";
 
-/** Who is asked where the clusters are. */
 export interface FleetLookupOptions {
   readonly dnsClient: Pick<DnsClient, "query">;
   readonly config: Pick<
@@ -25,15 +24,15 @@ export interface FleetLookupOptions {
   readonly provider: DelegationProvider | undefined;
 }
 
-/** What a peer said of a zone itself. */
+/** A peer's response to an NS query for the zone. */
 export interface PeerReport {
   readonly geoTag: string;
   readonly isReachable: boolean;
-  /** The NS set of the zone as it answers it; empty where it did not answer. */
+  /** The zone's NS set according to the peer; empty if it did not answer. */
   readonly nameServers: readonly string[];
 }
 
-/** Looks for the clusters of a zone: their names in the parent, their addresses, and whether they answer. */
+/** DNS lookups for a zone's clusters: their names in the parent zone, their addresses, and their NS sets. */
 export class FleetLookup {
   readonly #options: FleetLookupOptions;
 
@@ -45,24 +44,27 @@ export class FleetLookup {
     return nameServerName(zone, geoTag, this.#options.config.nameServerPrefix);
   }
 
-  /** Whom the parent delegates to now, by DNS. */
+  /** Queries the parent zone for the current delegation. */
   delegation(zone: ZonePair, signal: AbortSignal): Promise<ParentDelegation> {
     const { dnsClient, edgeServers, config } = this.#options;
     return lookUpDelegation(zone, {
-      ...{ dnsClient, edgeServers: edgeServers(), deadlineMs: config.peerDeadlineMs, signal },
+      dnsClient,
+      edgeServers: edgeServers(),
+      deadlineMs: config.peerDeadlineMs,
+      signal,
     });
   }
 
   /**
-   * The addresses of every cluster that takes part or may. In a dynamic fleet the parent is asked first who that is; its
-   * glue stands in where the edge servers do not answer for a name.
+   * Looks up the addresses of all members and candidates. In a dynamic fleet, candidates are first read from the
+   * parent's delegation, whose glue is the fallback for names that the edge servers do not resolve.
    */
   async peers(zone: ZonePair, signal: AbortSignal): Promise<ReadonlyMap<string, ServerLookup>> {
     const { members } = this.#options;
     const glue = members.areDynamic ? await this.#discover(zone, signal) : undefined;
     const tags = members.candidates(zone.loadBalancedZone);
-    using asking = new ChildAbort(signal);
-    const found = await Promise.all(tags.map((tag) => this.#peer(zone, tag, asking.signal)));
+    using abort = new ChildAbort(signal);
+    const found = await Promise.all(tags.map((tag) => this.#peer(zone, tag, abort.signal)));
     return new Map(
       tags.map((tag, index) => {
         const lookup = found[index]!;
@@ -73,26 +75,29 @@ export class FleetLookup {
     );
   }
 
-  /** Asks each peer for the zone's NS set: all at once, so a silent one costs no more than its deadline. */
-  async words(
+  /** Queries all peers for the zone's NS set in parallel, so that unreachable ones cost a single timeout. */
+  async queryNameServers(
     zone: ZonePair,
     entries: readonly DnsServerEntry[],
     signal: AbortSignal,
   ): Promise<readonly PeerReport[]> {
     const { members, dnsClient, config } = this.#options;
-    const asked = members
+    const targets = members
       .of(zone.loadBalancedZone)
       .map((geoTag) => ({ geoTag, servers: this.servers(zone, geoTag, entries) }))
       .filter(({ servers }) => servers.length > 0);
     const name = canonicalName(zone.loadBalancedZone);
-    using asking = new ChildAbort(signal);
+    using abort = new ChildAbort(signal);
     return await Promise.all(
-      asked.map(async ({ geoTag, servers }) => {
-        const question = {
-          ...{ name, type: "NS", servers },
-          ...{ deadlineMs: config.peerDeadlineMs, signal: asking.signal },
+      targets.map(async ({ geoTag, servers }) => {
+        const query = {
+          name,
+          type: "NS",
+          servers,
+          deadlineMs: config.peerDeadlineMs,
+          signal: abort.signal,
         };
-        const verdict = await dnsClient.query(question);
+        const verdict = await dnsClient.query(query);
         const isReachable = verdict.state === "answered";
         const records = isReachable && verdict.outcome === "data" ? verdict.records : [];
         const nameServers = records
@@ -103,7 +108,7 @@ export class FleetLookup {
     );
   }
 
-  /** Where a peer is asked: where the settings say, else at the addresses of its name. */
+  /** A peer's endpoints: the configured ones if there are any, otherwise the addresses of its name server. */
   servers(zone: ZonePair, geoTag: string, entries: readonly DnsServerEntry[]): readonly Endpoint[] {
     const { config } = this.#options;
     return (
@@ -117,14 +122,14 @@ export class FleetLookup {
 
   async #discover(zone: ZonePair, signal: AbortSignal): Promise<ReadonlyMap<string, readonly string[]>> {
     const { members, provider } = this.#options;
-    const [delegation, told] = await Promise.all([
+    const [delegation, fromProvider] = await Promise.all([
       this.delegation(zone, signal),
-      // What the provider cannot tell now, DNS or a peer may; it is asked again the next time.
+      // Ignore a provider failure. DNS or a peer may supply the names, and the next reconcile tries again.
       provider?.members?.(zone, signal).catch(() => []) ?? [],
     ]);
     signal.throwIfAborted();
     const isKnown = delegation.state === "known";
-    members.suggest(zone, [...told, ...(isKnown ? delegation.nameServers : [])]);
+    members.setDelegated(zone, [...fromProvider, ...(isKnown ? delegation.nameServers : [])]);
     if (!isKnown) return new Map();
     return new Map([...delegation.glue].map(([name, { A, AAAA }]) => [name, [...A, ...AAAA]]));
   }
@@ -136,7 +141,10 @@ export class FleetLookup {
     if (configured !== undefined)
       return { name, addresses: [...new Set(configured.map(({ address }) => address))] };
     const found = await lookUpAddresses(name, {
-      ...{ dnsClient, servers: edgeServers(), deadlineMs: config.peerDeadlineMs, signal },
+      dnsClient,
+      servers: edgeServers(),
+      deadlineMs: config.peerDeadlineMs,
+      signal,
     });
     return found.state === "known" ? { name, ...knownAddresses(found) } : { name, failed: true };
   }

@@ -8,15 +8,15 @@ export interface JoiningCluster {
   readonly geoTag: string;
   /** The name of its DNS server. */
   readonly name: string;
-  /** Where that is reached. */
+  /** The endpoints of that server. */
   readonly servers: readonly Endpoint[];
 }
 
 /**
- * The geo tags of those whose own server answers a zone with authority and names itself in the zone's NS set. The servers of
- * another cluster, to which a wildcard in the parent may lead, answer with authority too, but do not name it.
+ * The geo tags of the clusters whose server is authoritative for the zone and lists itself in the NS set. The second
+ * test is needed because a wildcard in the parent may lead to another cluster's server, which is authoritative too.
  */
-export async function clustersThatAnswer(
+export async function authoritativeClusters(
   loadBalancedZone: string,
   clusters: readonly JoiningCluster[],
   of: {
@@ -26,15 +26,19 @@ export async function clustersThatAnswer(
   },
 ): Promise<readonly string[]> {
   const zone = canonicalName(loadBalancedZone);
-  using asking = new ChildAbort(of.signal);
+  using abort = new ChildAbort(of.signal);
   const found = await Promise.all(
     clusters.map(async ({ geoTag, name, servers }) => {
       if (servers.length === 0) return [];
       const { deadlineMs, dnsClient } = of;
       const verdict = await dnsClient.query({
-        ...{ name: zone, type: "NS", servers, deadlineMs, signal: asking.signal },
+        name: zone,
+        type: "NS",
+        servers,
+        deadlineMs,
+        signal: abort.signal,
       });
-      const isThere =
+      const listsItself =
         verdict.state === "answered" &&
         verdict.authoritative &&
         verdict.records.some(
@@ -43,7 +47,7 @@ export async function clustersThatAnswer(
             canonicalName(record.name) === zone &&
             canonicalName(record.data) === canonicalName(name),
         );
-      return isThere ? [geoTag] : [];
+      return listsItself ? [geoTag] : [];
     }),
   );
   return found.flat();

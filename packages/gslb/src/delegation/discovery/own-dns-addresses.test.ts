@@ -46,12 +46,12 @@ const balanced = { type: "LoadBalancer" } as const;
 const cases: readonly Case[] = [
   { name: "nothing at all", expect: /no Ingress is labelled/ },
   {
-    name: "the own setting before the override",
+    name: "MERIDIAN_DNS_ADDRESSES wins over CLUSTER_EXPOSED_IPS",
     config: { dnsAddresses: ["10.0.0.1"], exposedAddresses: ["10.0.0.2"] },
     expect: ["10.0.0.1"],
   },
   {
-    name: "the override before everything found",
+    name: "CLUSTER_EXPOSED_IPS wins over discovered addresses",
     config: { exposedAddresses: ["10.0.0.2"], dnsServiceType: "LoadBalancer" },
     services: [service(balanced, [{ ip: "10.0.0.3" }])],
     expect: ["10.0.0.2"],
@@ -153,7 +153,7 @@ for (const { name, config = {}, services = [], ingresses = [], lookedUp = pendin
   });
 }
 
-test("own DNS addresses: a host name of which only IPv4 is known is reached there, and IPv6 is not known to be absent", () => {
+test("own DNS addresses: if only the A lookup succeeds, IPv4 is used and IPv6 is marked unknown", () => {
   const found = ownDnsAddresses(
     { dnsAddresses: [], exposedAddresses: [], dnsServiceType: "LoadBalancer", podNamespace: "k8gb" },
     {

@@ -6,32 +6,33 @@ import { knownAddresses, type LookedUp } from "../../references/addresses/expose
 /** The `AddressCache` key for this cluster's DNS server. It has no slash, so it cannot collide with a Gslb's key. */
 export const ownAddressKey = "own DNS server";
 
-/** The settings that say where the own DNS server is reached. */
+/** The settings that determine the external addresses of this cluster's DNS server. */
 export type OwnAddressConfig = Pick<
   OperatorConfig,
   "dnsAddresses" | "exposedAddresses" | "dnsServiceType" | "podNamespace"
 >;
 
-/** The objects of the cluster that can tell where its DNS server is reached. */
+/** The cluster objects from which those addresses can be derived. */
 export interface OwnAddressSources {
   readonly services: (namespace: string) => readonly Service[];
   readonly ingresses: () => readonly Ingress[];
   readonly lookUp: (hostname: string) => LookedUp;
 }
 
-/** The addresses, at least one, those of IPv4 first; or why there is none. IPv4 alone is enough where IPv6 cannot be asked for. */
+/** At least one address, IPv4 first, or the reason why there is none. IPv4 alone suffices if the AAAA lookup fails. */
 export type OwnAddresses =
   | {
       readonly addresses: readonly string[];
-      /** A family that nobody could tell of, so that there may be more addresses of it. */
+      /** The lookup failed for this family, so it may have more addresses. */
       readonly unknownFamily?: AddressFamily;
       readonly problem?: undefined;
     }
   | { readonly addresses?: undefined; readonly unknownFamily?: undefined; readonly problem: string };
 
 /**
- * Where the own DNS server is reached from outside: what the configuration says, else the load balancer in front of the
- * DNS Service, else the first Ingress labelled `k8gb.io/ip-source=true`. Both families: their glue is A and AAAA records.
+ * The external IPv4 and IPv6 addresses of this cluster's DNS server, for its glue records. Configured addresses take
+ * precedence. Otherwise they come from the DNS Service's load balancer or, for other Service types, from the first
+ * Ingress labelled `k8gb.io/ip-source=true`.
  */
 export function ownDnsAddresses(config: OwnAddressConfig, sources: OwnAddressSources): OwnAddresses {
   if (config.dnsAddresses.length > 0) return found(config.dnsAddresses);
@@ -53,7 +54,7 @@ function ofDnsService(namespace: string, sources: OwnAddressSources): OwnAddress
   return ofLoadBalancer(service.status?.loadBalancer?.ingress ?? [], sources.lookUp);
 }
 
-/** Whether a Service in the operator's namespace is the one of the DNS server. */
+/** Whether a Service in the operator's namespace is the DNS Service. */
 export function isDnsService({ metadata: { labels } }: Service): boolean {
   return (
     labels?.["app.kubernetes.io/name"] === "coredns" && labels["app.kubernetes.io/component"] !== "metrics"

@@ -30,16 +30,16 @@ const answered = (server: Endpoint, reply: Reply): Verdict => ({
   server,
 });
 
-/** A world of servers by `address:port`, each with replies by `name type`. */
+/** Looks up the delegation against fake servers, keyed by `address:port`, with replies keyed by `name type`. */
 async function lookUp(
-  world: Readonly<Record<string, Readonly<Record<string, Reply | "SERVFAIL">>>>,
+  servers: Readonly<Record<string, Readonly<Record<string, Reply | "SERVFAIL">>>>,
 ): Promise<ParentDelegation> {
   return lookUpDelegation(pair, {
     dnsClient: {
       query: async ({ name, type, servers }) => {
         let refused: Verdict = { state: "unreachable", reason: "no reply in time" };
         for (const server of servers) {
-          const reply = world[`${server.address}:${server.port}`]?.[`${name} ${type}`];
+          const reply = servers[`${server.address}:${server.port}`]?.[`${name} ${type}`];
           if (reply === "SERVFAIL") refused = { state: "refused", rcode: reply, server };
           else if (reply !== undefined) return answered(server, reply);
         }
@@ -64,12 +64,12 @@ const found = ["gslb-ns-eu-cloud.example.com", "gslb-ns-us-cloud.example.com"];
 
 const cases: readonly {
   readonly name: string;
-  readonly world: Parameters<typeof lookUp>[0];
+  readonly servers: Parameters<typeof lookUp>[0];
   readonly expect: readonly string[] | RegExp;
 }[] = [
   {
     name: "a referral of the parent's server, on the port of the edge server",
-    world: {
+    servers: {
       "192.0.2.53:1053": { "example.com NS": toParent },
       "192.0.2.9:1053": { "cloud.example.com NS": { outcome: "referral", authority: servers } },
     },
@@ -77,7 +77,7 @@ const cases: readonly {
   },
   {
     name: "D38: NS records in the answer section",
-    world: {
+    servers: {
       "192.0.2.53:1053": { "example.com NS": toParent },
       "192.0.2.9:1053": { "cloud.example.com NS": { answer: servers } },
     },
@@ -85,7 +85,7 @@ const cases: readonly {
   },
   {
     name: "D38: the parent's servers without an address in the answer, and the first of them dead",
-    world: {
+    servers: {
       "192.0.2.53:1053": {
         "example.com NS": {
           answer: ["example.com 30 NS ns1.example.net.", "example.com 30 NS ns2.example.net."],
@@ -101,7 +101,7 @@ const cases: readonly {
   },
   {
     name: "an edge server that is the parent's own server",
-    world: {
+    servers: {
       "192.0.2.53:1053": {
         "example.com NS": { ...toParent, aa: true },
         "cloud.example.com NS": { outcome: "referral", authority: servers },
@@ -111,7 +111,7 @@ const cases: readonly {
   },
   {
     name: "a zone that is not delegated",
-    world: {
+    servers: {
       "192.0.2.53:1053": { "example.com NS": toParent },
       "192.0.2.9:1053": { "cloud.example.com NS": { outcome: "nxdomain" } },
     },
@@ -119,7 +119,7 @@ const cases: readonly {
   },
   {
     name: "a parent's server that refers to others",
-    world: {
+    servers: {
       "192.0.2.53:1053": { "example.com NS": toParent },
       "192.0.2.9:1053": {
         "cloud.example.com NS": { outcome: "referral", authority: ["com 30 NS a.gtld.test."] },
@@ -129,23 +129,23 @@ const cases: readonly {
   },
   {
     name: "a parent's server that fails",
-    world: {
+    servers: {
       "192.0.2.53:1053": { "example.com NS": toParent },
       "192.0.2.9:1053": { "cloud.example.com NS": "SERVFAIL" },
     },
     expect: /SERVFAIL/,
   },
-  { name: "an edge server that nobody reaches", world: {}, expect: /no reply in time/ },
+  { name: "an unreachable edge server", servers: {}, expect: /no reply in time/ },
   {
-    name: "a parent zone that nobody serves",
-    world: { "192.0.2.53:1053": { "example.com NS": { outcome: "nxdomain" } } },
+    name: "a parent zone without servers",
+    servers: { "192.0.2.53:1053": { "example.com NS": { outcome: "nxdomain" } } },
     expect: /no NS records for parent zone/,
   },
 ];
 
-for (const { name, world, expect } of cases) {
+for (const { name, servers, expect } of cases) {
   test(`the delegation is found: ${name}`, async () => {
-    const delegation = await lookUp(world);
+    const delegation = await lookUp(servers);
     if (expect instanceof RegExp) {
       assert.equal(delegation.state, "failed");
       assert.match(delegation.verdict, expect);

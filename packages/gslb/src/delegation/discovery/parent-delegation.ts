@@ -5,20 +5,19 @@ import { canonicalName } from "../../decide/dns-name.ts";
 import type { ZonePair } from "../../decide/zone-names.ts";
 import { lookUpAddresses } from "../../references/addresses/address-cache.ts";
 
-/** Whom the parent zone delegates to, or why nobody could say. */
+/** The delegation in the parent zone, or the reason why the lookup failed. */
 export type ParentDelegation =
   | {
       readonly state: "known";
-      /** Canonical, sorted; none where the zone is not delegated. */
+      /** Canonical and sorted; empty if the zone is not delegated. */
       readonly nameServers: readonly string[];
-      /** How long resolvers may keep it. */
+      /** The TTL of the NS records. */
       readonly ttlSeconds: number;
-      /** The glue that came along, by name. */
+      /** The glue records in the response, by name. */
       readonly glue: ReadonlyMap<string, FamilyTargets>;
     }
   | { readonly state: "failed"; readonly verdict: string };
 
-/** Whom to ask, and for how long each question may take. */
 export interface DelegationLookup {
   readonly dnsClient: Pick<DnsClient, "query">;
   readonly edgeServers: readonly Endpoint[];
@@ -29,9 +28,9 @@ export interface DelegationLookup {
 type Answer = Extract<Verdict, { state: "answered" }>;
 
 /**
- * Asks the servers of the parent zone whom they delegate a load-balanced zone to. Who they are, the edge servers tell:
- * one that is itself among them is asked first, then each by all addresses that came along with the NS set, or that are
- * looked up where none came. An answer counts whether its NS records stand in the authority or in the answer section.
+ * Queries the parent zone's servers for the delegation of a load-balanced zone. The edge servers supply the parent's NS
+ * set. An edge server that is itself authoritative is tried first, then the glue addresses, or resolved addresses if
+ * there is no glue. NS records are accepted in both the authority and the answer section.
  */
 export async function lookUpDelegation(zone: ZonePair, lookup: DelegationLookup): Promise<ParentDelegation> {
   const { dnsClient, deadlineMs, signal } = lookup;
@@ -60,7 +59,11 @@ async function parentServers(
   const { dnsClient, edgeServers, deadlineMs, signal } = lookup;
   if (edgeServers.length === 0) return "no edge DNS server is configured; set EDGE_DNS_SERVERS";
   const verdict = await dnsClient.query({
-    ...{ name: parentZone, type: "NS", servers: edgeServers, deadlineMs, signal },
+    name: parentZone,
+    type: "NS",
+    servers: edgeServers,
+    deadlineMs,
+    signal,
     recursionDesired: true,
   });
   if (verdict.state !== "answered") return failureText(verdict);

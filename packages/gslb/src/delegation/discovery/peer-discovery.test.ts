@@ -6,7 +6,7 @@ import { openZoneWorld } from "../../testdata/zone-world.ts";
 
 const dynamic = { MERIDIAN_GEO_TAGS: "dynamic" };
 
-test("Geo tag mode: clusters are discovered in the parent, those with dashes in their tags too", async () => {
+test("Geo tag mode: clusters are discovered in the parent, including those with dashes in their tags", async () => {
   const answers: ZoneAnswers = new Map([
     ["x NS", ["ns.x."]],
     ["a.x NS", ["gslb-ns-us-test-1-a.x.", "gslb-ns-eu-test-1-a.x.", "ns.elsewhere.net."]],
@@ -27,7 +27,7 @@ test("Geo tag mode: clusters are discovered in the parent, those with dashes in 
   assert.deepEqual(answered.get("a.x"), ["gslb-ns-eu-test-1-a.x", "gslb-ns-us-test-1-a.x"]);
 });
 
-test("P-07: who was found stays while nobody can be asked, over restarts too, and leaves when its address is gone", async () => {
+test("P-07: a discovered cluster survives failed lookups and restarts, and leaves when its address is gone", async () => {
   const answers: ZoneAnswers = new Map(peersKnown);
   const first = openZoneWorld({
     zones: [zoneDelegation("a-x", "a.x")],
@@ -52,28 +52,28 @@ test("P-07: who was found stays while nobody can be asked, over restarts too, an
   assert.deepEqual(second.members.of("a.x"), ["za"]);
 });
 
-test("P-07: a peer that knows others tells them, and one that does not know this cluster is told of it", async () => {
+test("P-07: clusters are learned from peers, and this cluster announces itself to a peer that does not list it", async () => {
   const answers: ZoneAnswers = new Map([
     ["gslb-ns-us-a.x A", ["198.51.100.1"]],
     ["gslb-ns-za-a.x A", ["203.0.113.1"]],
     ["a.x NS", ["gslb-ns-us-a.x.", "gslb-ns-za-a.x."]],
   ]);
-  const { members, greeted, settle } = openZoneWorld({
+  const { members, announcedTo, settle } = openZoneWorld({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: { ...dynamic, EXT_GSLB_CLUSTERS_GEO_TAGS: "us" },
     answer: answersFrom(answers),
   });
   await settle();
   assert.deepEqual(members.of("a.x"), ["us", "za"]);
-  assert.ok(greeted.includes("198.51.100.1") && greeted.includes("203.0.113.1"));
+  assert.ok(announcedTo.includes("198.51.100.1") && announcedTo.includes("203.0.113.1"));
   answers.set("a.x NS", ["gslb-ns-eu-a.x.", "gslb-ns-us-a.x.", "gslb-ns-za-a.x."]);
   await settle(60_000);
-  const before = greeted.length;
+  const before = announcedTo.length;
   await settle(3_600_000);
-  assert.equal(greeted.length, before);
+  assert.equal(announcedTo.length, before);
 });
 
-test("Geo tag mode: a static fleet takes in nobody", async () => {
+test("Geo tag mode: no cluster joins a static fleet", async () => {
   const { members, settle } = openZoneWorld({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: { EXT_GSLB_CLUSTERS_GEO_TAGS: "us" },
@@ -83,16 +83,16 @@ test("Geo tag mode: a static fleet takes in nobody", async () => {
   assert.deepEqual(members.of("a.x"), ["us"]);
 });
 
-test("a k8gb peer, whose NS set names no cluster, is not greeted over and over", async () => {
+test("a k8gb peer, whose NS set names no cluster, gets no repeated announcements", async () => {
   const answers: ZoneAnswers = new Map([
     ["gslb-ns-us-a.x A", ["198.51.100.1"]],
     ["a.x NS", ["ns1.dns.a.x."]],
   ]);
-  const { greeted, settle } = openZoneWorld({
+  const { announcedTo, settle } = openZoneWorld({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: { ...dynamic, EXT_GSLB_CLUSTERS_GEO_TAGS: "us" },
     answer: answersFrom(answers),
   });
   await settle(60_000);
-  assert.deepEqual(greeted, []);
+  assert.deepEqual(announcedTo, []);
 });

@@ -4,44 +4,44 @@ import type { ZonePair } from "../../decide/zone-names.ts";
 import { NotifyThrottle } from "../../peers/notify-throttle.ts";
 import type { ZoneMembers } from "./zone-members.ts";
 
-/** Who is looked for, and how. */
 export interface UnknownPeersOptions {
-  readonly members: Pick<ZoneMembers, "hear" | "candidates" | "of">;
-  /** The zone with its parent, where it is served. */
+  readonly members: Pick<ZoneMembers, "addReported" | "candidates" | "of">;
+  /** Returns the zone and its parent, if the zone is served. */
   readonly pair: (zone: string) => ZonePair | undefined;
-  /** Looks for the clusters of a zone. */
-  readonly look: (zone: string) => void;
+  /** Starts peer discovery for a zone. */
+  readonly discover: (zone: string) => void;
 }
 
 /**
- * Has a zone's clusters looked for when a NOTIFY names a server that is no member's: at once, then once a second for all that
- * came since, since anybody may send one. A cluster that joins sends them until it is known; so it is looked for each time.
+ * Triggers peer discovery when a NOTIFY names a server that is not a member. NOTIFYs can be forged, so discovery runs
+ * at once for the first and then at most once per second. A joining cluster keeps sending them until it is known, and
+ * each one triggers discovery again.
  */
 export class UnknownPeers {
   readonly #options: UnknownPeersOptions;
-  readonly #gate: NotifyThrottle;
+  readonly #throttle: NotifyThrottle;
   readonly #zones = new Set<string>();
 
   constructor(clock: Clock, options: UnknownPeersOptions) {
     this.#options = options;
-    this.#gate = new NotifyThrottle(clock, () => {
+    this.#throttle = new NotifyThrottle(clock, () => {
       const zones = [...this.#zones];
       this.#zones.clear();
-      for (const zone of zones) options.look(zone);
+      for (const zone of zones) options.discover(zone);
     });
   }
 
-  meet(zone: string, nameServer: string): void {
+  handle(zone: string, nameServer: string): void {
     const { members } = this.#options;
     const pair = this.#options.pair(zone);
     if (pair === undefined) return;
-    members.hear(pair, [nameServer]);
+    members.addReported(pair, [nameServer]);
     if (members.candidates(zone).length === members.of(zone).length) return;
     this.#zones.add(canonicalName(zone));
-    this.#gate.trigger();
+    this.#throttle.trigger();
   }
 
   close(): void {
-    this.#gate.close();
+    this.#throttle.close();
   }
 }

@@ -2,22 +2,23 @@ import { EventEmitter } from "node:events";
 import { canonicalName } from "../../decide/dns-name.ts";
 import { geoTagsOfNameServers, type ZonePair } from "../../decide/zone-names.ts";
 
-/** What the settings say of the fleet. */
 export interface ZoneMembersOptions {
   readonly geoTag: string;
-  /** The peers that the settings name: they are members always. */
+  /** The configured peers, which are always members. */
   readonly peerGeoTags: readonly string[];
   readonly nameServerPrefix: string;
-  /** Whether other clusters than those that the settings name may join. */
+  /** Whether clusters other than the configured ones may join. */
   readonly areDynamic: boolean;
 }
 
-/** Tags that were only talked of and that nobody has confirmed yet; a sender of NOTIFYs can make up any number. */
-const heardMax = 16;
-/** For so often one of them is looked for in vain; whoever is there says so again. */
-const looksMax = 3;
-/** Clusters that are only talked of join a fleet of fewer than these; those that the parent names always do. */
-const joiningMax = 32;
+/** Limit on reported but unconfirmed geo tags, because forged NOTIFYs can name any number of them. */
+const maxReported = 16;
+/** A reported cluster is dropped after this many unsuccessful lookups. A real one announces itself again. */
+const maxLookups = 3;
+/**
+ * Reported clusters may join only while a zone has fewer peers than this. Those in the parent's delegation always may.
+ */
+const maxPeers = 32;
 
 interface ZoneMembersEvents {
   /** A cluster has joined or left the zone. */
@@ -25,18 +26,18 @@ interface ZoneMembersEvents {
 }
 
 /**
- * Which other clusters take part in each zone. With a static fleet those are the configured ones. With a dynamic one
- * clusters also join as they are found in the parent's delegation, in a peer's NS set, or by their own NOTIFY; each is a
- * member once the parent zone has an address for its name, and until it has none any more. Where the parent has a wildcard it
- * has an address for any name, so one that it does not name itself must answer for itself first.
+ * Tracks the peers of each zone. In a static fleet these are the configured ones. In a dynamic fleet, candidates also
+ * come from the parent's delegation, from peers' NS sets and from NOTIFYs. A candidate is a member for as long as its
+ * name server has an address in the parent zone. A wildcard gives every name an address, so a candidate that is not in
+ * the delegation must first answer for the zone itself.
  */
 export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
   readonly #options: ZoneMembersOptions;
   readonly #found = new Map<string, ReadonlySet<string>>();
-  /** Whom the parent names, as it was last asked. */
-  readonly #named = new Map<string, ReadonlySet<string>>();
-  /** Whom somebody talks of, and how often they were looked for. */
-  readonly #heard = new Map<string, Map<string, number>>();
+  /** The geo tags in the parent's delegation at the last lookup. */
+  readonly #delegated = new Map<string, ReadonlySet<string>>();
+  /** The geo tags reported by peers or NOTIFYs, each with its number of unsuccessful lookups. */
+  readonly #reported = new Map<string, Map<string, number>>();
 
   constructor(options: ZoneMembersOptions) {
     super();
@@ -54,7 +55,7 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
     ].sort();
   }
 
-  /** Every cluster of every zone, the own one included, sorted. */
+  /** The geo tags of all zones' clusters, including this one, sorted. */
   get geoTags(): readonly string[] {
     const { geoTag, peerGeoTags } = this.#options;
     return [
@@ -62,47 +63,48 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
     ].sort();
   }
 
-  /** Members, and those who may be: whom to look for. */
+  /** The clusters to look up: members and candidates. */
   candidates(zone: string): readonly string[] {
     const key = canonicalName(zone);
-    const maybe = [...(this.#named.get(key) ?? []), ...(this.#heard.get(key)?.keys() ?? [])];
+    const maybe = [...(this.#delegated.get(key) ?? []), ...(this.#reported.get(key)?.keys() ?? [])];
     return [...new Set([...this.of(zone), ...maybe])].sort();
   }
 
-  /** Whether a cluster takes part, or may because the parent names it; who is only talked of has to answer for itself. */
+  /** Whether a cluster is a member or is in the parent's delegation, as opposed to merely reported. */
   isConfirmed(zone: string, geoTag: string): boolean {
-    return this.of(zone).includes(geoTag) || this.#named.get(canonicalName(zone))?.has(geoTag) === true;
+    return this.of(zone).includes(geoTag) || this.#delegated.get(canonicalName(zone))?.has(geoTag) === true;
   }
 
-  /** How many clusters that are only talked of may join yet. */
-  room(zone: string): number {
-    return Math.max(0, joiningMax - this.of(zone).length);
+  /** How many more reported clusters may join. */
+  remainingCapacity(zone: string): number {
+    return Math.max(0, maxPeers - this.of(zone).length);
   }
 
-  /** These servers are all that the parent names. */
-  suggest(zone: ZonePair, nameServers: Iterable<string>): void {
+  /** Sets the name servers in the parent's delegation. */
+  setDelegated(zone: ZonePair, nameServers: Iterable<string>): void {
     if (this.areDynamic)
-      this.#named.set(canonicalName(zone.loadBalancedZone), new Set(this.#tagsOf(zone, nameServers)));
+      this.#delegated.set(canonicalName(zone.loadBalancedZone), new Set(this.#tagsOf(zone, nameServers)));
   }
 
   /**
-   * A peer or a NOTIFY named these servers.
+   * Adds the name servers that a peer or a NOTIFY reported.
    *
-   * @returns whether to look at once for one that is not known yet: not where there are so many that they drive each other out
+   * @returns whether to start discovery at once: true if one is new, unless there are so many that they evict each
+   *   other
    */
-  hear(zone: ZonePair, nameServers: Iterable<string>): boolean {
+  addReported(zone: ZonePair, nameServers: Iterable<string>): boolean {
     if (!this.areDynamic) return false;
     const key = canonicalName(zone.loadBalancedZone);
     const known = new Set(this.candidates(key));
-    const news = this.#tagsOf(zone, nameServers).filter((tag) => !known.has(tag));
-    const heard = this.#heard.get(key) ?? new Map<string, number>();
-    const isRoom = heard.size + news.length <= heardMax;
-    for (const tag of news) {
-      if (heard.size >= heardMax) heard.delete([...heard.keys()][0]!);
-      heard.set(tag, 0);
+    const newTags = this.#tagsOf(zone, nameServers).filter((tag) => !known.has(tag));
+    const reported = this.#reported.get(key) ?? new Map<string, number>();
+    const fits = reported.size + newTags.length <= maxReported;
+    for (const tag of newTags) {
+      if (reported.size >= maxReported) reported.delete([...reported.keys()][0]!);
+      reported.set(tag, 0);
     }
-    if (news.length > 0) this.#heard.set(key, heard);
-    return news.length > 0 && isRoom;
+    if (newTags.length > 0) this.#reported.set(key, reported);
+    return newTags.length > 0 && fits;
   }
 
   #tagsOf(zone: ZonePair, nameServers: Iterable<string>): readonly string[] {
@@ -111,22 +113,22 @@ export class ZoneMembers extends EventEmitter<ZoneMembersEvents> {
     return geoTagsOfNameServers(zone, nameServers, nameServerPrefix).filter((tag) => !configured.has(tag));
   }
 
-  /** These have an address; those who are neither among them nor configured are no members. */
+  /** Sets the discovered members to these clusters, which have an address. Configured peers are unaffected. */
   confirm(zone: string, geoTags: Iterable<string>): void {
     if (!this.areDynamic) return;
     const key = canonicalName(zone);
     const before = this.of(key).join();
     const found = new Set(geoTags);
     this.#found.set(key, found);
-    const heard = this.#heard.get(key) ?? new Map<string, number>();
-    for (const [tag, looks] of heard)
-      if (found.has(tag) || looks + 1 >= looksMax) heard.delete(tag);
-      else heard.set(tag, looks + 1);
+    const reported = this.#reported.get(key) ?? new Map<string, number>();
+    for (const [tag, lookups] of reported)
+      if (found.has(tag) || lookups + 1 >= maxLookups) reported.delete(tag);
+      else reported.set(tag, lookups + 1);
     if (this.of(key).join() !== before) this.emit("change", key);
   }
 
-  /** The zone is served no more. */
+  /** Drops the state of a zone that is no longer served. */
   forget(zone: string): void {
-    for (const tags of [this.#found, this.#named, this.#heard]) tags.delete(canonicalName(zone));
+    for (const tags of [this.#found, this.#delegated, this.#reported]) tags.delete(canonicalName(zone));
   }
 }

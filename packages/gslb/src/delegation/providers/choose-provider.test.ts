@@ -25,7 +25,10 @@ for (const [environment, name] of cases)
     const { runtime } = new Simulation({ seed: 1 }).node({ name: "eu", addresses: ["10.0.0.1"] });
     await using dnsClient = new DnsClient(runtime);
     const provider = chooseProvider({
-      ...{ runtime, config, dnsClient, client: new FakeObjects().client },
+      runtime,
+      config,
+      dnsClient,
+      client: new FakeObjects().client,
       endpoints: { get: () => undefined },
       edgeServers: () => [],
       updateKeys: new UpdateKeys(runtime, {

@@ -10,7 +10,7 @@ import { Rfc2136Provider } from "./rfc2136/rfc2136-provider.ts";
 import type { UpdateKeys } from "./rfc2136/update-keys.ts";
 import { WapiClient, type WapiCall, type WapiClientOptions } from "./infoblox/wapi-client.ts";
 
-/** What providers are made from. */
+/** The dependencies of all providers. */
 export interface ProviderParts {
   readonly config: Pick<
     OperatorConfig,
@@ -23,13 +23,13 @@ export interface ProviderParts {
   readonly runtime: Pick<Runtime, "clock" | "network" | "log">;
   readonly openFile?: ((path: string) => WatchedFile) | undefined;
   readonly proxyFor?: WapiClientOptions["proxyFor"] | undefined;
-  /** Told of each call to an Infoblox grid. */
+  /** Called after each request to an Infoblox grid. */
   readonly onWapiCall?: (call: WapiCall) => void;
-  /** The keys of parent zones. */
+  /** The TSIG keys for updates of parent zones. */
   readonly updateKeys: UpdateKeys;
 }
 
-/** The provider that the settings choose; none where delegations are kept by hand. */
+/** Creates the configured provider, or returns `undefined` if delegations are managed manually. */
 export function chooseProvider(parts: ProviderParts): DelegationProvider | undefined {
   const { config, client, endpoints, dnsClient, edgeServers, updateKeys } = parts;
   switch (config.provider.kind) {
@@ -39,7 +39,10 @@ export function chooseProvider(parts: ProviderParts): DelegationProvider | undef
       return new ExternalDnsProvider({ client, endpoints, namespace: config.podNamespace });
     case "rfc2136":
       return new Rfc2136Provider({
-        ...{ dnsClient, edgeServers, keys: updateKeys, servers: config.provider.rfc2136.servers },
+        dnsClient,
+        edgeServers,
+        keys: updateKeys,
+        servers: config.provider.rfc2136.servers,
       });
     case "infoblox": {
       const { infoblox } = config.provider;
@@ -49,7 +52,7 @@ export function chooseProvider(parts: ProviderParts): DelegationProvider | undef
         config: infoblox,
         proxyFor: parts.proxyFor,
         readCa: caReader(parts, infoblox.caFile),
-        ...(parts.onWapiCall === undefined ? {} : { onCall: parts.onWapiCall }),
+        onCall: parts.onWapiCall,
       });
       return new InfobloxProvider({
         client: wapi,
@@ -62,7 +65,7 @@ export function chooseProvider(parts: ProviderParts): DelegationProvider | undef
   }
 }
 
-/** Reads the file of CAs anew for each session, so that another one is taken up without a restart. */
+/** Rereads the CA file for each session, so that a rotated CA takes effect without a restart. */
 function caReader({ openFile }: ProviderParts, path: string | undefined): () => Promise<string | undefined> {
   if (path === undefined) return async () => undefined;
   return async () => {

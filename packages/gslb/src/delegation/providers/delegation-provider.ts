@@ -1,52 +1,52 @@
 import type { AddressFamily, FamilyTargets } from "../../decide/address-family.ts";
 import type { ZonePair } from "../../decide/zone-names.ts";
 
-/** What one cluster wants the parent zone to say of a load-balanced zone. All names in canonical form, without a dot at the end. */
+/** The delegation that this cluster wants in the parent zone. All names are canonical, without a trailing dot. */
 export interface DelegatedZone extends ZonePair {
   /** TTL of the NS and address records, in seconds (`NS_RECORD_TTL`). */
   readonly ttlSeconds: number;
-  /** The name of the own DNS server, in the parent zone. */
+  /** The name of this cluster's DNS server in the parent zone. */
   readonly ownNameServer: string;
-  /** Where the own DNS server is reached, the glue of its name; both families empty while nobody knows. */
+  /** The glue addresses of that name. Both families are empty while they are unknown. */
   readonly ownAddresses: FamilyTargets;
-  /** A family of own addresses that nobody could tell of: what the parent has of it stays. */
+  /** The lookup of this cluster's addresses failed for this family, so the parent's existing records must be kept. */
   readonly unknownFamily?: AddressFamily;
-  /** The names of the clusters' servers that take part, sorted: the own one, and each peer's whose address is known. */
+  /** The sorted NS set: this cluster's server and every peer whose address is known. */
   readonly nameServers: readonly string[];
-  /** Whether the own server is the only one known, so that with it the delegation as a whole goes. */
+  /** Whether this is the only known cluster, so that withdrawing it removes the whole delegation. */
   readonly isLast: boolean;
   /**
-   * Whether another zone of this cluster has a server of the same name, as `a.b.example.com` and `a-b.example.com` have. It is the
-   * same server: the name leaves this zone's NS set, and its addresses stay.
+   * Whether another zone of this cluster has the same name server name, as `a.b.example.com` and `a-b.example.com` do.
+   * A withdrawal then removes the NS record but keeps the glue.
    */
   readonly isNameServerShared?: boolean;
 }
 
 /**
- * Writes the delegation of load-balanced zones into their parent zones. Both calls are level-based and repeated: each looks
- * at what is there first, and writes nothing where that is right. Neither touches what another cluster wrote, as far as the
- * means of the provider allow. Failures reject, with an error that names the server or object and what it said; the caller
- * reports them in the condition `Programmed` and tries again.
+ * Writes the delegations of load-balanced zones to their parent zones. `ensure` and `withdraw` are idempotent and
+ * called repeatedly: each reads the current state and writes only if it differs. As far as the backend allows, neither
+ * touches another cluster's records. A failure rejects with an error that names the server or object and its response.
+ * The caller reports it in the `Programmed` condition and retries.
  */
 export interface DelegationProvider {
-  /** What logs and conditions call it, for example `external-dns`. */
+  /** The name used in logs and conditions, for example `external-dns`. */
   readonly name: string;
   /**
-   * Makes the parent zone delegate to the own server. Resolves when the provider has been told all there is to tell.
+   * Makes the parent zone delegate to this cluster. Resolves once the backend has accepted the change.
    *
-   * @returns `unsettled` after a write that another cluster may yet undo unawares; the call is to be repeated soon
+   * @returns `unsettled` after a write that a concurrent one from another cluster may overwrite; call again soon
    */
   ensure(zone: DelegatedZone, signal: AbortSignal): Promise<"unsettled" | void>;
   /**
-   * Takes the own server out of the delegation; where `isLast`, the delegation as a whole. That nothing is there is a success.
+   * Removes this cluster from the delegation, or the whole delegation if `isLast`. Succeeds if it is already gone.
    *
-   * @returns `waiting` where something else has to happen first and the call is to be repeated; `withdrawn` when nothing of
-   *   this cluster is left in what the provider writes. Caches may still hold it then, for its TTL
+   * @returns `waiting` if the call must be repeated later, or `withdrawn` once the backend has no records of this
+   *   cluster. Resolvers may still cache them for their TTL.
    */
   withdraw(zone: DelegatedZone, signal: AbortSignal): Promise<"withdrawn" | "waiting">;
   /**
-   * The names of the servers that the parent delegates to now, in canonical form; for geo tags that are found out. Absent where
-   * the provider cannot tell, and then the parent's servers are asked by DNS.
+   * The canonical names of the servers in the current delegation, for discovering geo tags. Without this method,
+   * discovery relies on DNS queries to the parent's servers.
    */
   members?(zone: ZonePair, signal: AbortSignal): Promise<readonly string[]>;
 }

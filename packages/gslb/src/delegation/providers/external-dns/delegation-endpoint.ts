@@ -9,21 +9,21 @@ import {
 } from "../../../resources/dns-endpoint.ts";
 import type { DelegatedZone } from "../delegation-provider.ts";
 
-/** The labels of DNSEndpoints that external-dns writes into a parent zone, in the present and the legacy group. */
+/** The labels that select a DNSEndpoint for external-dns, in the current and the legacy API group. */
 export const delegationLabels: Readonly<Record<string, string>> = {
   [dnsTypeLabel]: "extdns",
   [legacyDnsTypeLabel]: "extdns",
 };
 
 /**
- * The annotation of a delegation that this cluster left while others still stand in it. It names the parent zone; the
- * records are kept for the others' sake, since the own external-dns may be the one that owns them.
+ * Marks a delegation that this cluster has left while other clusters remain in it. The value is the parent zone. The
+ * records are kept because this cluster's external-dns may own them.
  */
 export const leftDelegationAnnotation = "meridian/left-delegation";
 
 /**
- * The records of a delegation: the NS set of all clusters, and the addresses of the own server only; of a family that nobody
- * could tell of, those that are present too.
+ * The records of a delegation: the NS set of all clusters, and glue for this cluster only. Existing glue is kept for an
+ * address family whose lookup failed.
  */
 export function delegationRecords(
   zone: DelegatedZone,
@@ -45,7 +45,9 @@ export function delegationRecords(
   ];
 }
 
-/** The object with exactly these records; what others added to its metadata stays. Itself where nothing differs. */
+/**
+ * Returns the object with exactly these records, keeping other metadata. Returns `stored` itself if nothing changes.
+ */
 export function withDelegation(
   stored: DnsEndpoint,
   records: readonly DnsEndpointRecord[],
@@ -67,7 +69,7 @@ export function withDelegation(
   return deepEqual(next, stored) ? stored : next;
 }
 
-/** The records without those of one name server: neither its addresses nor its place in an NS set, nor a set that is empty then. */
+/** Removes a name server's glue and NS targets, and any NS set that becomes empty. */
 export function withoutNameServer(
   records: readonly DnsEndpointRecord[],
   nameServer: string,
@@ -80,7 +82,7 @@ export function withoutNameServer(
   });
 }
 
-/** The zone that a delegation's DNSEndpoint is about; `undefined` where its records do not tell. */
+/** The zone that a DNSEndpoint delegates, or `undefined` if it has no NS record. */
 export function delegatedZoneOf(endpoint: DnsEndpoint): string | undefined {
   const record = endpoint.spec?.endpoints?.find(({ recordType }) => recordType === "NS");
   return record?.dnsName === undefined ? undefined : canonicalName(record.dnsName);

@@ -25,7 +25,7 @@ function zone(name: string, changes: Partial<DelegatedZone> = {}): DelegatedZone
   };
 }
 
-/** A provider over an API server in memory, whose copy is always up to date. */
+/** A provider with an in-memory API server and a cache that is never stale. */
 function provided(): {
   readonly provider: ExternalDnsProvider;
   readonly store: FakeObjects;
@@ -53,7 +53,7 @@ const texts = (endpoint: DnsEndpoint | undefined): readonly string[] =>
       `${dnsName} ${recordTTL} ${recordType} ${targets?.join()}`,
   );
 
-test("External-dns: a new delegation is created as k8gb does, and an existing one follows", async () => {
+test("External-dns: a new delegation is created as in k8gb, and an existing one is updated", async () => {
   const { provider, store, endpoints } = provided();
   await provider.ensure(zone("cloud.example.com"), signal);
   const key = "k8gb/k8gb-ns-extdns-cloud-example-com";
@@ -76,7 +76,7 @@ test("External-dns: a new delegation is created as k8gb does, and an existing on
   assert.equal(store.writes, 2);
 });
 
-test("External-dns: own addresses of a family that nobody could tell of stay", async () => {
+test("External-dns: glue is kept for a family whose lookup failed", async () => {
   const { provider, store, endpoints } = provided();
   const A = ["192.0.2.1"];
   const dual = zone("cloud.example.com", { ownAddresses: { A, AAAA: ["2001:db8::1"] } });
@@ -94,13 +94,13 @@ test("External-dns: own addresses of a family that nobody could tell of stay", a
   assert.deepEqual(glue(), ["gslb-ns-eu-cloud.example.com 30 A 192.0.2.9"]);
 });
 
-test("P-08: nothing is written where the delegation is right", async () => {
+test("P-08: nothing is written if the delegation is up to date", async () => {
   const { provider, store } = provided();
   for (let round = 0; round < 5; round += 1) await provider.ensure(zone("cloud.example.com"), signal);
   assert.equal(store.writes, 1);
 });
 
-test("D16: zones whose names differ in dots and dashes only have objects of their own, and leave apart", async () => {
+test("D16: zones that differ only in dots and dashes get separate objects and are withdrawn separately", async () => {
   const { provider, endpoints } = provided();
   const [dots, dashes] = [zone("a.b.example.com"), zone("a-b.example.com")];
   for (let round = 0; round < 2; round += 1)
@@ -117,7 +117,7 @@ test("D16: zones whose names differ in dots and dashes only have objects of thei
   assert.deepEqual([...endpoints().keys()], [zones[1]?.[0]], "the other keeps its name");
 });
 
-test("withdrawing takes the own entries only while others stand in the delegation, and the object with the last", async () => {
+test("a withdrawal removes only this cluster's records, and the last cluster deletes the object", async () => {
   const { provider, store, endpoints } = provided();
   const key = "k8gb/k8gb-ns-extdns-cloud-example-com";
   await provider.ensure(zone("cloud.example.com"), signal);
@@ -128,18 +128,18 @@ test("withdrawing takes the own entries only while others stand in the delegatio
   assert.equal(store.writes, 2);
 
   await provider.ensure(zone("cloud.example.com"), signal);
-  assert.equal(endpoints().get(key)?.metadata.annotations, undefined, "it is the own delegation again");
+  assert.equal(endpoints().get(key)?.metadata.annotations, undefined, "the delegation is active again");
   await provider.withdraw(zone("cloud.example.com", { isLast: true }), signal);
   assert.equal(endpoints().size, 0);
 });
 
-test("D31: withdrawing what somebody deleted is a success", async () => {
+test("D31: withdrawing a deleted delegation succeeds", async () => {
   const { provider } = provided();
   assert.equal(await provider.withdraw(zone("cloud.example.com"), signal), "withdrawn");
   assert.equal(await provider.withdraw(zone("cloud.example.com", { isLast: true }), signal), "withdrawn");
 });
 
-test("D30: what was left for the others' sake goes with the last of them, and not while nobody can tell", async () => {
+test("D30: an NS set kept for other clusters is deleted with the last of them, but not while lookups fail", async () => {
   const { provider, store, endpoints } = provided();
   await provider.ensure(zone("cloud.example.com"), signal);
   await provider.withdraw(zone("cloud.example.com"), signal);

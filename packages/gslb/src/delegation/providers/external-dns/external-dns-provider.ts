@@ -14,25 +14,25 @@ import {
 } from "./delegation-endpoint.ts";
 import type { DelegatedZone, DelegationProvider } from "../delegation-provider.ts";
 
-/** Where the DNSEndpoints are. */
 export interface ExternalDnsProviderOptions {
   readonly client: Pick<KubeClient, "get" | "create" | "update" | "delete">;
-  /** The copy of all DNSEndpoints. It may lag behind: a write that was overtaken reads again. */
+  /** The DNSEndpoint informer cache. It may be stale; a write that conflicts reads the object again. */
   readonly endpoints: Pick<Lister<DnsEndpoint>, "get">;
-  /** Of the operator's own objects (`POD_NAMESPACE`). */
+  /** The operator's namespace (`POD_NAMESPACE`). */
   readonly namespace: string;
 }
 
 /**
- * Has external-dns write delegations: each is a DNSEndpoint `k8gb-ns-extdns-<zone>` with the NS set and the own addresses.
+ * Delegates through external-dns. Each zone gets a DNSEndpoint `k8gb-ns-extdns-<zone>` with the NS set and this
+ * cluster's glue.
  *
- * external-dns lets one owner write a name, so the NS set is written by whichever cluster's came first, with the
- * clusters that that one knows; every cluster adds its own addresses.
+ * external-dns allows one owner per name, so the first cluster to write the NS set owns it and lists the clusters that
+ * it knows. Every cluster adds its own glue.
  */
 export class ExternalDnsProvider implements DelegationProvider {
   readonly name: string = "external-dns";
   readonly #options: ExternalDnsProviderOptions;
-  /** Which zone writes each object: the copy may not show yet what was just created. */
+  /** The zone that owns each object name, because the cache may not show a newly created object yet. */
   readonly #zones = new Map<string, string>();
 
   constructor(options: ExternalDnsProviderOptions) {
@@ -57,8 +57,9 @@ export class ExternalDnsProvider implements DelegationProvider {
   }
 
   /**
-   * Takes the own entries out. While other clusters stand in the delegation their NS set stays, marked as left: the own
-   * external-dns may be its owner, and would take the zone away from all. `LeftDelegations` removes it after the last.
+   * Removes this cluster's records. If other clusters remain, their NS set is kept and annotated, because this
+   * cluster's external-dns may own it and would delete it for all. `LeftDelegations` deletes it after the last has
+   * gone.
    */
   async withdraw(zone: DelegatedZone, signal: AbortSignal): Promise<"withdrawn"> {
     const { client, namespace } = this.#options;
@@ -81,18 +82,18 @@ export class ExternalDnsProvider implements DelegationProvider {
     return "withdrawn";
   }
 
-  /** The object of a zone: under k8gb's name, unless that is taken by another zone that has the same. */
+  /** Finds a zone's DNSEndpoint. It has k8gb's name, or a hashed one if that collides with another zone's. */
   #find(zone: string): { readonly name: string; readonly stored: DnsEndpoint | undefined } {
     const { endpoints, namespace } = this.#options;
     const read = (name: string): DnsEndpoint | undefined => endpoints.get(`${namespace}/${name}`);
     const plain = `k8gb-ns-extdns-${zoneObjectName(zone)}`;
-    const apart = `k8gb-ns-extdns-${hashedZoneObjectName(zone)}`;
-    const [atPlain, atApart] = [read(plain), read(apart)];
+    const hashed = `k8gb-ns-extdns-${hashedZoneObjectName(zone)}`;
+    const [atPlain, atHashed] = [read(plain), read(hashed)];
     const holder = this.#zones.get(plain) ?? (atPlain === undefined ? undefined : delegatedZoneOf(atPlain));
     const isTaken = holder !== undefined && holder !== canonicalName(zone);
-    // Once apart it stays so: changing names would take the records away for a moment.
-    return isTaken || atApart !== undefined
-      ? { name: apart, stored: atApart }
+    // Keep a hashed name once it is in use, because a rename would briefly remove the records.
+    return isTaken || atHashed !== undefined
+      ? { name: hashed, stored: atHashed }
       : { name: plain, stored: atPlain };
   }
 

@@ -12,7 +12,6 @@ import {
   withoutNameServer,
 } from "./delegation-endpoint.ts";
 
-/** What left delegations are found in and looked after with. */
 export interface LeftDelegationsOptions {
   readonly client: Pick<KubeClient, "update" | "delete">;
   readonly endpoints: () => readonly DnsEndpoint[];
@@ -23,8 +22,8 @@ export interface LeftDelegationsOptions {
 }
 
 /**
- * Looks after the NS sets that this cluster's external-dns may own in zones that the cluster has left: a name server that has
- * no address any more leaves the set, and with the last one the set goes.
+ * Prunes the NS sets that this cluster's external-dns may still own for zones that the cluster has left. A name server
+ * without an address is removed, and the DNSEndpoint is deleted with the last one.
  */
 export class LeftDelegations {
   readonly #runtime: Pick<Runtime, "clock" | "log">;
@@ -35,7 +34,7 @@ export class LeftDelegations {
     this.#options = options;
   }
 
-  /** Looks every period until the signal aborts. */
+  /** Runs a round every period until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.#runtime.clock.sleep(this.#options.periodMs, signal).catch(() => {});
@@ -43,14 +42,14 @@ export class LeftDelegations {
     }
   }
 
-  /** Looks once at each. */
+  /** Prunes each such delegation once. */
   async round(signal: AbortSignal): Promise<void> {
     for (const endpoint of this.#options.endpoints()) {
       const zone = delegatedZoneOf(endpoint);
       const parent = endpoint.metadata.annotations?.[leftDelegationAnnotation];
       if (parent === undefined || (zone !== undefined && this.#options.isServed(zone))) continue;
       try {
-        await this.#tend(endpoint, parent, signal);
+        await this.#prune(endpoint, parent, signal);
       } catch (error) {
         if (signal.aborted) return;
         if (!isConflict(error) && !isNotFound(error))
@@ -65,7 +64,7 @@ export class LeftDelegations {
     }
   }
 
-  async #tend(endpoint: DnsEndpoint, parent: string, signal: AbortSignal): Promise<void> {
+  async #prune(endpoint: DnsEndpoint, parent: string, signal: AbortSignal): Promise<void> {
     const { client, lookUp } = this.#options;
     const present = endpoint.spec?.endpoints ?? [];
     const servers = new Set(

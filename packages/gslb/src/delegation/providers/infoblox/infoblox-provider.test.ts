@@ -24,7 +24,9 @@ const entry = (tag: string, address: string): { readonly name: string; readonly 
   address,
 });
 const stored = (...delegateTo: GridZone["delegate_to"]): GridZone => ({
-  ...{ fqdn: "cloud.example.com", view: "default", delegate_to: delegateTo },
+  fqdn: "cloud.example.com",
+  view: "default",
+  delegate_to: delegateTo,
 });
 
 /** A provider and its grid. */
@@ -87,7 +89,7 @@ test("Infoblox: an absent zone is created", async () => {
   assert.equal(grid.logins, 1);
 });
 
-test("Infoblox: the own entries are replaced, those of others stay", async () => {
+test("Infoblox: this cluster's entries are replaced, and those of others are kept", async () => {
   const { grid, provider, entries } = provided();
   grid.add(stored(entry("eu", "192.0.2.1"), entry("us", "192.0.2.2")));
   await provider.ensure(zone, signal);
@@ -97,7 +99,7 @@ test("Infoblox: the own entries are replaced, those of others stay", async () =>
   assert.deepEqual(entries(), ["us 192.0.2.2", "eu 192.0.2.9", "eu 2001:db8::9"]);
 });
 
-test("Infoblox: own entries of a family that nobody could tell of stay", async () => {
+test("Infoblox: entries are kept for a family whose lookup failed", async () => {
   const { grid, provider, entries } = provided();
   grid.add(stored(entry("eu", "192.0.2.9"), entry("eu", "2001:db8::9"), entry("us", "192.0.2.2")));
   await provider.ensure({ ...zone, unknownFamily: "AAAA" }, signal);
@@ -111,7 +113,7 @@ test("Infoblox: own entries of a family that nobody could tell of stay", async (
   assert.deepEqual(entries(), wanted);
 });
 
-test("P-08: nothing is written where the grid is right", async () => {
+test("P-08: nothing is written if the grid is up to date", async () => {
   const { grid, provider } = provided();
   await provider.ensure(zone, signal);
   grid.requests.length = 0;
@@ -119,13 +121,13 @@ test("P-08: nothing is written where the grid is right", async () => {
   assert.deepEqual(grid.requests, ["GET zone_delegated", "POST logout"]);
 });
 
-test("Infoblox: what another cluster writes at the same time is not lost, nor the own entries", async () => {
+test("Infoblox: a concurrent write by another cluster loses neither cluster's entries", async () => {
   const { grid, provider, entries } = provided();
   grid.add(stored());
   let writes = 0;
   grid.onWrite = () => {
     writes += 1;
-    // The other read before our write, and wrote after it.
+    // The other cluster read before this write and wrote after it.
     if (writes === 1)
       for (const [ref, each] of grid.zones)
         grid.zones.set(ref, { ...each, ...stored(entry("us", "198.51.100.1")) });
@@ -134,10 +136,10 @@ test("Infoblox: what another cluster writes at the same time is not lost, nor th
   assert.deepEqual(entries(), ["eu 192.0.2.1", "eu 192.0.2.2", "us 198.51.100.1"]);
 });
 
-test("Infoblox: leaving takes the own entries only, and the last one takes the zone", async () => {
+test("Infoblox: a withdrawal removes only this cluster's entries, and the last cluster deletes the zone", async () => {
   const { grid, provider, entries } = provided();
   grid.add(stored(entry("eu", "192.0.2.1"), entry("us", "198.51.100.1")));
-  // What the grid has counts, not what this cluster believes.
+  // The grid's entries decide whether this is the last cluster.
   assert.equal(await provider.withdraw(zone, signal), "withdrawn");
   assert.deepEqual(entries(), ["us 198.51.100.1"]);
   const us = { ...zone, ownNameServer: "gslb-ns-us-cloud.example.com" };
@@ -145,7 +147,7 @@ test("Infoblox: leaving takes the own entries only, and the last one takes the z
   assert.equal(grid.zones.size, 0);
 });
 
-test("D33: withdrawing a zone that is not there, or goes meanwhile, is a success", async () => {
+test("D33: withdrawing a zone that is missing or deleted concurrently succeeds", async () => {
   const { grid, provider } = provided();
   assert.equal(await provider.withdraw(zone, signal), "withdrawn");
   grid.add(stored(entry("eu", "192.0.2.1")));
@@ -224,7 +226,9 @@ test("Infoblox: a disabled delegation is updated and reported, and stays disable
 });
 
 const text = (status: number, body: string): ReturnType<NonNullable<FakeGrid["override"]>> => ({
-  ...{ status, headers: {}, body: new TextEncoder().encode(body) },
+  status,
+  headers: {},
+  body: new TextEncoder().encode(body),
 });
 
 const outages: readonly {
@@ -239,12 +243,12 @@ const outages: readonly {
     says: /GET zone_delegated at grid.example.net failed with HTTP 400 \(no such field\)/,
   },
   {
-    name: "an answer that ends in the middle",
+    name: "a truncated response",
     answer: text(200, '[{"_ref":"zone_dele'),
     says: /returned invalid JSON/,
   },
   {
-    name: "an answer that is no list",
+    name: "a response that is not a list",
     answer: text(200, '{"result":[]}'),
     says: /expected a list of delegated zones/,
   },
@@ -273,7 +277,7 @@ for (const { name, answer, says } of outages)
     );
   });
 
-test("D34: a wrong password is told without it, and a logout that fails hides nothing", async () => {
+test("D34: the error for a wrong password omits it, and a failed logout does not hide the result", async () => {
   const wrong = provided({ INFOBLOX_WAPI_PASSWORD: "guess" });
   await assert.rejects(wrong.provider.ensure(zone, signal), (error: Error) => {
     assert.match(
@@ -289,7 +293,7 @@ test("D34: a wrong password is told without it, and a logout that fails hides no
   assert.equal(entries()?.length, 2);
 });
 
-test("Infoblox: the grid tells which clusters there are", async () => {
+test("Infoblox: members are read from the grid", async () => {
   const { grid, provider } = provided();
   assert.deepEqual(await provider.members(zone, signal), []);
   grid.add(stored(entry("US", "198.51.100.1"), entry("eu", "192.0.2.1"), entry("eu", "192.0.2.2")));
@@ -308,7 +312,7 @@ test("Infoblox: the version may be written with or without its v", async () => {
 });
 
 for (const raced of ["POST", "PUT"])
-  test(`Infoblox: a ${raced} that is refused since another cluster made the zone anew is done again`, async () => {
+  test(`Infoblox: a ${raced} that fails because another cluster recreated the zone is retried`, async () => {
     const { grid, provider, entries } = provided();
     if (raced === "PUT") grid.add(stored());
     grid.override = ({ method }) => {
@@ -322,14 +326,14 @@ for (const raced of ["POST", "PUT"])
     assert.deepEqual(entries(), ["eu 192.0.2.1", "eu 192.0.2.2", "us 198.51.100.1"]);
   });
 
-test("Infoblox: a refusal that no other cluster caused is told as it is", async () => {
+test("Infoblox: an error that no other cluster caused is reported unchanged", async () => {
   await assert.rejects(
     provided({ INFOBLOX_DNS_VIEW: "none" }).provider.ensure(zone, signal),
     /View none not found/,
   );
 });
 
-test("Infoblox: the last write counts where it stands, and only there", async () => {
+test("Infoblox: the last write attempt succeeds only if the read-back confirms it", async () => {
   const { grid, provider } = provided();
   const ref = grid.add(stored());
   let losses = 7;
@@ -340,7 +344,7 @@ test("Infoblox: the last write counts where it stands, and only there", async ()
   await provider.ensure(zone, signal);
 });
 
-test("Infoblox: entries that are written over after they were read again are back in seconds, and then all rests", async () => {
+test("Infoblox: entries overwritten after the read-back are restored within seconds, and then writes stop", async () => {
   const { grid, provider, entries } = provided();
   const { controller, settle } = openZoneWorld({ zones: [zoneDelegation("a-x", "a.x")], provider });
   await settle();
@@ -354,7 +358,7 @@ test("Infoblox: entries that are written over after they were read again are bac
   assert.equal(grid.logins, logins);
 });
 
-test("Infoblox: another TTL reaches a zone that is there, once, so that clusters do not fight", async () => {
+test("Infoblox: a changed TTL is applied to an existing zone once, so that clusters do not fight", async () => {
   const { grid, provider } = provided();
   const ref = grid.add(stored());
   for (const expected of [45, 30]) {

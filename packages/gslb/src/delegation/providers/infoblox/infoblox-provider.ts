@@ -6,7 +6,6 @@ import { defaultNameServerPrefix, geoTagsOfNameServers, type ZonePair } from "..
 import type { DelegatedZone, DelegationProvider } from "../delegation-provider.ts";
 import { WapiError, type WapiClient, type WapiRequest, type WapiSession } from "./wapi-client.ts";
 
-/** What the provider writes with. */
 export interface InfobloxProviderOptions {
   readonly client: Pick<WapiClient, "session">;
   /** `INFOBLOX_DNS_VIEW`: the view that is read and written. */
@@ -23,11 +22,11 @@ interface NameServer {
   readonly address: string;
 }
 
-/** A `zone_delegated` object of the WAPI, as far as it is read. */
+/** The relevant fields of a WAPI `zone_delegated` object. */
 interface DelegatedObject {
   readonly ref: string;
   readonly delegateTo: readonly NameServer[];
-  /** `undefined` where it inherits its TTL, which is left so. */
+  /** `undefined` if the TTL is inherited, in which case it is left unchanged. */
   readonly ttlSeconds: number | undefined;
   readonly isDisabled: boolean;
 }
@@ -45,19 +44,21 @@ interface Delegations {
   readonly otherViews: readonly OtherView[];
 }
 
-/** How often a write is looked at and done again that another cluster's write overtook. */
-const attemptsMax = 4;
+/** Limit on write attempts when other clusters' writes overwrite this one. */
+const maxAttempts = 4;
 
 /**
- * Keeps delegations as `zone_delegated` objects of an Infoblox grid, which all clusters share: each cluster replaces only the
- * entries of its own server. Since the grid knows no conditional write, each is read again and repeated where one was lost.
+ * Stores delegations as `zone_delegated` objects in an Infoblox grid that all clusters share. Each cluster replaces
+ * only its own entries. The WAPI has no conditional write, so each write is read back and repeated if it was lost.
  *
- * What cannot be read is not absent: whatever fails leaves the grid as it is.
+ * A failed read is never treated as a missing object, and leaves the grid unchanged.
  */
 export class InfobloxProvider implements DelegationProvider {
   readonly name: string = "Infoblox";
   readonly #options: InfobloxProviderOptions;
-  /** Zones whose TTL was seen to. All clusters share it, so each sets it once for a start: those that differ do not fight. */
+  /**
+   * Zones whose TTL has been set. Each cluster sets the shared TTL once per start, so differing settings do not fight.
+   */
   readonly #ttlEnsured = new Set<string>();
 
   constructor(options: InfobloxProviderOptions) {
@@ -89,7 +90,7 @@ export class InfobloxProvider implements DelegationProvider {
         (other) => hasOwn(zone, other) && !sameServers(other.delegateTo, stored?.delegateTo ?? []),
       ),
     );
-    // A cluster that read before this write may write after it was read again.
+    // Another cluster that read before this write may still overwrite it after the read-back.
     return hasWritten ? "unsettled" : undefined;
   }
 
@@ -158,11 +159,11 @@ export class InfobloxProvider implements DelegationProvider {
       for (let attempts = 0; ; attempts += 1) {
         const write = writeFor(found);
         if (write === undefined) return { ...found, hasWritten: attempts > 0 };
-        if (attempts === attemptsMax) throw overtaken(zone);
+        if (attempts === maxAttempts) throw conflictError(zone);
         const refusal = await refusalOf(send(write));
         const before = found.stored;
         found = await this.#find(send, zone);
-        // Only where another cluster made or deleted the object meanwhile does a refusal pass.
+        // Retry a rejected write only if another cluster created or deleted the object meanwhile.
         if (refusal !== undefined && found.stored?.ref === before?.ref) throw refusal;
       }
     });
@@ -226,14 +227,14 @@ function update({ ref }: DelegatedObject, fields: Readonly<Record<string, unknow
   return { method: "PUT", path: ref, body: { ...fields, comment: "updated by k8gb" } };
 }
 
-function overtaken({ loadBalancedZone }: ZonePair): WapiError {
+function conflictError({ loadBalancedZone }: ZonePair): WapiError {
   return new WapiError(
     undefined,
     `concurrent updates keep overwriting the delegation of ${loadBalancedZone}; retrying`,
   );
 }
 
-/** The refusal of a write, where it may mean that the object is there already (400) or is gone (404). Others are thrown. */
+/** Returns the error if it may mean that the object already exists (400) or is gone (404). Other errors are thrown. */
 async function refusalOf(writing: Promise<unknown>): Promise<WapiError | undefined> {
   try {
     await writing;
@@ -256,7 +257,7 @@ function ownEntries({ ownNameServer: name, ownAddresses }: DelegatedZone): reado
   return [...ownAddresses.A, ...ownAddresses.AAAA].map((address) => ({ name, address }));
 }
 
-/** The own entries beside all others and what nobody could tell of, in the order of their addresses' text. */
+/** Replaces this cluster's entries, except those of a family whose lookup failed. Sorted by address as text. */
 function withOwn(zone: DelegatedZone, present: readonly NameServer[]): readonly NameServer[] {
   const { unknownFamily } = zone;
   const own = ownEntries(zone);

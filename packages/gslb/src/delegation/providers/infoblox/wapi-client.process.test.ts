@@ -23,7 +23,7 @@ const isMissing = await openssl("version").then(
   () => process.env["CI"] !== "true",
 );
 
-/** A CA, and a certificate of it for 127.0.0.1, as PEM. */
+/** A CA and a certificate for 127.0.0.1 that it issued, in PEM. */
 async function issue(
   folder: string,
   name: string,
@@ -101,7 +101,9 @@ describe("a grid over TLS", { skip: isMissing && "openssl is not installed" }, (
     grid = new FakeGrid();
     handler = grid.handler;
     server = await nodeRuntime({ dataFolder: folder, log: silentLogger }).network.serveHttp({
-      ...{ address: "127.0.0.1", port: 0, bodyBytesMax: 1_000_000 },
+      address: "127.0.0.1",
+      port: 0,
+      bodyBytesMax: 1_000_000,
       tls: { certificatePem: issued.certificate, privateKeyPem: issued.key },
       handler: (request) => handler(request),
     });
@@ -111,13 +113,13 @@ describe("a grid over TLS", { skip: isMissing && "openssl is not installed" }, (
     await rm(folder, { recursive: true, force: true });
   });
 
-  test("D34: one whose certificate nobody vouches for gets no password, and nothing else", async () => {
+  test("D34: a grid with an untrusted certificate receives no password and no request", async () => {
     await assert.rejects(look(clientTrusting(() => undefined)), /certificate/);
     await assert.rejects(look(clientTrusting(() => other)), /certificate/);
     assert.deepEqual(grid.requests, []);
   });
 
-  test("one that is vouched for is asked; the file is read anew, so another CA counts at once", async () => {
+  test("a trusted grid is queried, and a changed CA file takes effect at once", async () => {
     let ca = other;
     const client = clientTrusting(() => ca);
     await assert.rejects(look(client));
@@ -125,7 +127,7 @@ describe("a grid over TLS", { skip: isMissing && "openssl is not installed" }, (
     assert.deepEqual(await look(client), []);
     assert.deepEqual(grid.requests, ["GET zone_delegated", "POST logout"]);
     assert.equal(grid.openSessions, 0);
-    // D53: k8gb's histogram has each call but logging out.
+    // D53: k8gb's histogram counts every call except logout.
     assert.equal(calls.at(-1), "ZoneRead true true");
     assert.ok(calls.slice(0, -1).every((call) => call === "ZoneRead false true"));
   });
@@ -136,7 +138,11 @@ describe("a grid over TLS", { skip: isMissing && "openssl is not installed" }, (
       const tls = await factoryCertificate(folder, isExpired ? 0 : 2);
       const factory = new FakeGrid();
       await using listener = await nodeRuntime({ dataFolder: folder, log: silentLogger }).network.serveHttp({
-        ...{ address: "127.0.0.1", port: 0, bodyBytesMax: 1_000_000, tls, handler: factory.handler },
+        address: "127.0.0.1",
+        port: 0,
+        bodyBytesMax: 1_000_000,
+        tls,
+        handler: factory.handler,
       });
       const lookWith = (ca: string | undefined, settings: object): Promise<unknown> =>
         look(clientTrusting(() => ca, { INFOBLOX_WAPI_PORT: String(listener.local.port), ...settings }));
@@ -179,7 +185,7 @@ describe("a grid over TLS", { skip: isMissing && "openssl is not installed" }, (
     );
   });
 
-  test("one that does not answer is given up after INFOBLOX_HTTP_REQUEST_TIMEOUT, with its name", async () => {
+  test("a request times out after INFOBLOX_HTTP_REQUEST_TIMEOUT, and the error names the grid", async () => {
     handler = () => new Promise(() => {});
     await assert.rejects(
       look(clientTrusting(() => trusted)),

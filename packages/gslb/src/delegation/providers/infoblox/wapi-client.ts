@@ -9,14 +9,13 @@ import {
 import type { InfobloxConfig } from "../../../config/infoblox-config.ts";
 import { ChildAbort } from "../../../tasks/child-abort.ts";
 
-/** A call that has ended, in the words of k8gb's metrics. */
+/** A completed request, named as in k8gb's metrics. */
 export interface WapiCall {
   readonly request: "ZoneCreate" | "ZoneRead" | "ZoneUpdate" | "ZoneDelete";
   readonly success: boolean;
   readonly seconds: number;
 }
 
-/** What a session needs of the world. */
 export interface WapiClientOptions {
   readonly clock: Pick<Clock, "after" | "monotonicMs">;
   readonly network: Pick<Network, "httpClient">;
@@ -25,8 +24,8 @@ export interface WapiClientOptions {
   readonly readCa: () => Promise<string | undefined>;
   /** Selects the proxy URL, which may contain a password. Default: no proxy. */
   readonly proxyFor?: ((origin: string) => string | undefined) | undefined;
-  /** Told of each call that has ended, logging out excepted. */
-  readonly onCall?: (call: WapiCall) => void;
+  /** Called after each request except logout. */
+  readonly onCall?: ((call: WapiCall) => void) | undefined;
 }
 
 const requestNames = {
@@ -36,7 +35,7 @@ const requestNames = {
   DELETE: "ZoneDelete",
 } as const;
 
-/** A request of the WAPI: method, path below the version, query, and a body that is sent as JSON. */
+/** A WAPI request. `path` is relative to the version prefix, and `body` is sent as JSON. */
 export interface WapiRequest {
   readonly method: "GET" | "POST" | "PUT" | "DELETE";
   readonly path: string;
@@ -47,10 +46,10 @@ export interface WapiRequest {
 /** Sends requests within one session. */
 export type WapiSession = (request: WapiRequest) => Promise<unknown>;
 
-/** A grid refused a request, or said what nobody can read. */
+/** The grid rejected a request, timed out, or returned an invalid response. */
 export class WapiError extends Error {
   override readonly name = "WapiError";
-  /** The HTTP status; `undefined` where the answer could not be read. */
+  /** The HTTP status, or `undefined` if there was no valid response. */
   readonly status: number | undefined;
   constructor(status: number | undefined, message: string, options?: ErrorOptions) {
     super(message, options);
@@ -58,12 +57,12 @@ export class WapiError extends Error {
   }
 }
 
-/** What the grid answers is small; more is no answer of a grid. */
+/** Limit on the response size. Real WAPI responses are far smaller. */
 const bodyBytesMax = 4 * 1024 * 1024;
 
 /**
- * Talks to an Infoblox grid over HTTPS, whose certificate is verified. One session is one login: it sends the password with its
- * first request, goes on with the cookie that the grid gives, and logs out at its end.
+ * A client for the Infoblox WAPI over HTTPS, with certificate verification. A session sends the password with its first
+ * request, uses the grid's cookie after that, and logs out at the end.
  */
 export class WapiClient {
   readonly #options: WapiClientOptions;
@@ -72,7 +71,7 @@ export class WapiClient {
     this.#options = options;
   }
 
-  /** Runs some requests as one session. @throws WapiError, NetworkError, or the signal's reason */
+  /** Runs `work` in one session. @throws WapiError, NetworkError, or the signal's reason */
   async session<T>(signal: AbortSignal, work: (send: WapiSession) => Promise<T>): Promise<T> {
     const { network, config, readCa, proxyFor } = this.#options;
     const { serverName, pinnedSha256 } = config;
@@ -99,7 +98,7 @@ export class WapiClient {
     } catch (error) {
       throw withCertificateHint(error);
     } finally {
-      // What the work came to counts; a session that stays open ends by itself.
+      // A failed logout must not hide the result. The session expires on its own.
       if (cookie !== undefined) await send({ method: "POST", path: "logout" }).catch(() => {});
     }
   }
@@ -178,7 +177,7 @@ function withCertificateHint(error: unknown): unknown {
   return new NetworkError(error.code, `${error.message}; ${hint}`, { cause: error });
 }
 
-/** An answer that ends too early is no shorter answer: it is none. */
+/** Parses a JSON response. A truncated body is an error. */
 function contentOf(subject: string, text: string): unknown {
   if (text === "") return undefined;
   try {
@@ -192,16 +191,16 @@ function refusalText(subject: string, status: number, body: string): string {
   let text = "";
   try {
     const parsed = JSON.parse(body) as { readonly text?: unknown; readonly Error?: unknown };
-    const said = parsed.text ?? parsed.Error;
-    if (typeof said === "string") text = said;
+    const detail = parsed.text ?? parsed.Error;
+    if (typeof detail === "string") text = detail;
   } catch {
-    // A proxy's page, or nothing; the status says enough.
+    // The body is empty or a proxy's error page, so report only the status.
   }
   const hint = status === 401 ? "; check INFOBLOX_WAPI_USERNAME and INFOBLOX_WAPI_PASSWORD" : "";
   return `${subject} failed with HTTP ${status}${text === "" ? "" : ` (${text})`}${hint}`;
 }
 
-/** The session as it is sent back: octet by octet, quotes and the commas between them included. */
+/** Extracts the session cookie verbatim, including its quotes and any commas between them. */
 function cookieIn(header: string | undefined): string | undefined {
   return /(?:^|[,;]\s*)(ibapauth=(?:"[^"]*"|[^;,]+))/.exec(header ?? "")?.[1];
 }

@@ -5,72 +5,70 @@ import { canonicalName, isInZone } from "../../../decide/dns-name.ts";
 import type { ZonePair } from "../../../decide/zone-names.ts";
 import type { ParentRecords, ParentSet } from "./parent-update.ts";
 
-/** Whom to ask for what a parent zone has, and how. */
-export interface ParentQuestion {
+/** The parameters of queries to a parent zone. */
+export interface ParentQuery {
   readonly dnsClient: Pick<DnsClient, "query">;
-  /** Servers of the parent zone, asked in this order. */
+  /** The parent zone's servers, in order of preference. */
   readonly servers: readonly Endpoint[];
-  /** Signs the questions; then only signed answers count. */
+  /** Signs the queries. With a key, only signed responses are accepted. */
   readonly key: TsigKey | undefined;
   readonly deadlineMs: number;
   readonly signal: AbortSignal;
 }
 
 /**
- * Asks a server of the parent zone for the delegation of a zone and for the addresses of one of its name servers. What it
- * refuses to tell is left out. That it cannot be asked, or does not serve the parent, rejects: half an answer is none.
+ * Reads a zone's delegation and this cluster's glue from the parent. Record sets that the server refuses to return are
+ * omitted. Rejects if the server is unreachable or not authoritative for the parent, instead of returning partial data.
  */
 export async function parentRecords(
   zone: ZonePair & { readonly ownNameServer: string },
-  question: ParentQuestion,
+  query: ParentQuery,
 ): Promise<ParentRecords> {
   const [NS, A, AAAA] = await Promise.all([
-    delegationSet(zone, question),
+    delegationSet(zone, query),
     ...(["A", "AAAA"] as const).map((type) =>
-      askSet({ parent: zone.parentZone, name: zone.ownNameServer, type }, question),
+      querySet({ parent: zone.parentZone, name: zone.ownNameServer, type }, query),
     ),
   ]);
-  return {
-    ...(NS === undefined ? {} : { NS }),
-    ...(A === undefined ? {} : { A }),
-    ...(AAAA === undefined ? {} : { AAAA }),
-  };
+  return { NS, A, AAAA };
 }
 
-/** The names of the servers that a zone is delegated to; `undefined` where the parent's server does not tell. */
-export function delegationSet(zone: ZonePair, question: ParentQuestion): Promise<ParentSet | undefined> {
-  return askSet({ parent: zone.parentZone, name: zone.loadBalancedZone, type: "NS" }, question);
+/** Reads the NS set of a delegation, or returns `undefined` if the parent's server does not reveal it. */
+export function delegationSet(zone: ZonePair, query: ParentQuery): Promise<ParentSet | undefined> {
+  return querySet({ parent: zone.parentZone, name: zone.loadBalancedZone, type: "NS" }, query);
 }
 
-interface AskedSet {
+interface SetName {
   readonly parent: string;
   readonly name: string;
   readonly type: "NS" | "A" | "AAAA";
 }
 
-async function askSet(asked: AskedSet, question: ParentQuestion): Promise<ParentSet | undefined> {
-  const { dnsClient, ...how } = question;
-  const { parent, type } = asked;
-  const name = canonicalName(asked.name);
-  const { key, ...unsigned } = how;
+async function querySet(request: SetName, query: ParentQuery): Promise<ParentSet | undefined> {
+  const { dnsClient, servers, key, deadlineMs, signal } = query;
+  const { parent, type } = request;
+  const name = canonicalName(request.name);
   const verdict = await dnsClient.query({
-    ...{ name, type },
-    ...unsigned,
+    name,
+    type,
+    servers,
+    deadlineMs,
+    signal,
     ...(key === undefined ? {} : { key }),
   });
   const what = `failed to query ${name} ${type} in parent zone ${parent}`;
   if (verdict.state === "unreachable") throw new Error(`${what}: ${verdict.reason}`);
   const at = `${verdict.server.address}:${verdict.server.port}`;
   if (verdict.state === "refused") {
-    // Whoever may not ask may still be allowed to update.
+    // A client that may not query may still be allowed to update.
     if (verdict.rcode === "REFUSED" || verdict.rcode === "NOTIMP") return undefined;
     throw new Error(`${what}: ${at} returned ${verdict.rcode}`);
   }
   const { outcome, authoritative, records, authority } = verdict;
   if (outcome === "referral" || (outcome === "data" && type === "NS")) {
-    // A server of both zones answers by the child's own set, which says nothing of the parent's (RFC 2181 §6.1).
+    // A server for both zones answers with the child's NS set, which may differ from the parent's (RFC 2181 §6.1).
     if (outcome === "data" && authoritative) return undefined;
-    const set = setOf(asked, outcome === "data" ? records : authority);
+    const set = setOf(request, outcome === "data" ? records : authority);
     if (type === "NS" && set.data.length > 0) return set;
     if (type === "NS" && authority.some((record) => isCutBetween(record, { parent, name }))) return undefined;
     throw new Error(`${what}: ${at} returned a referral; the server must be authoritative for ${parent}`);
@@ -79,12 +77,12 @@ async function askSet(asked: AskedSet, question: ParentQuestion): Promise<Parent
     throw new Error(
       `${what}: ${at} returned a non-authoritative answer; the server must be authoritative for ${parent}`,
     );
-  return setOf(asked, records);
+  return setOf(request, records);
 }
 
 /**
- * Whether the parent delegates another zone that the asked one is inside of: all its server can say of what is below is
- * where that one is served. It still takes what is written there, above all the addresses of name servers.
+ * Whether the record is a zone cut between the parent and the name. The parent's server then returns only a referral
+ * for names below the cut, but still accepts updates there, in particular of glue.
  */
 function isCutBetween(
   { type, name: cut }: ResourceRecord,
@@ -94,7 +92,7 @@ function isCutBetween(
   return type === "NS" && isBelow && isInZone(name, cut);
 }
 
-function setOf({ name, type }: AskedSet, records: readonly ResourceRecord[]): ParentSet {
+function setOf({ name, type }: SetName, records: readonly ResourceRecord[]): ParentSet {
   const found = records.filter(
     (record) => record.type === type && canonicalName(record.name) === canonicalName(name),
   );

@@ -23,7 +23,7 @@ const glue = [
   "+ us 30 AAAA 2001:db8::1",
 ];
 
-/** Changes as lines, name servers by their tags. */
+/** Formats changes as lines, with geo tags for name servers. */
 const lines = (changes: readonly UpdateChange[] = []): readonly string[] =>
   changes.map((change) => {
     const { kind, name } = change;
@@ -44,7 +44,7 @@ const ensured: readonly {
   { name: "nothing there", present: nothing, lines: [...glue, "+ @ 30 NS us"] },
   { name: "all there, in any order", present: right, lines: [] },
   {
-    name: "a joiner takes the TTL of the others",
+    name: "a joining cluster uses the existing TTL",
     present: { ...nothing, NS: { data: ns("eu"), ttl: 60 } },
     lines: [...glue, "+ @ 60 NS us"],
   },
@@ -59,36 +59,36 @@ const ensured: readonly {
     lines: glue.slice(3),
   },
   {
-    name: "who is not first in order leaves the TTL of the common set",
+    name: "only the first name server changes the shared TTL",
     present: { ...right, NS: { data: ns("us", "eu"), ttl: 5 } },
     lines: [],
   },
   {
-    name: "the first in order keeps the TTL of the common set",
+    name: "the first name server sets the shared TTL",
     present: { ...right, NS: { data: ns("za", "us"), ttl: 5 } },
     lines: ["+ @ 30 NS za", "+ @ 30 NS us"],
   },
   {
-    name: "what the parent does not tell is written anew, which changes nothing where it is right",
+    name: "records that the parent does not reveal are rewritten",
     present: {},
     lines: [...glue, "+ @ 30 NS us"],
   },
 ];
 
 for (const { name, present, lines: expect } of ensured) {
-  test(`a delegation is made right: ${name}`, () => {
+  test(`a delegation is updated: ${name}`, () => {
     const update = ensureUpdate(us, present);
     assert.deepEqual(lines(update?.changes), expect);
     assert.equal(update === undefined, expect.length === 0);
   });
 }
 
-test("a family that the cluster has no more goes, and the other stays", () => {
+test("the glue of a family that the cluster no longer has is deleted, and the other is kept", () => {
   const update = ensureUpdate({ ...us, ownAddresses: { A: us.ownAddresses.A, AAAA: [] } }, right);
   assert.deepEqual(lines(update?.changes), ["- us AAAA"]);
 });
 
-test("a family that nobody could tell of keeps what the parent has of it, told or not", () => {
+test("glue is kept for a family whose lookup failed, whether or not the parent reveals it", () => {
   const half = (AAAA: readonly string[]): DelegatedZone => ({
     ...us,
     ownAddresses: { A: us.ownAddresses.A, AAAA },
@@ -116,7 +116,7 @@ const withdrawn: typeof ensured = [
     lines: ["- us A"],
   },
   {
-    name: "what the parent does not tell",
+    name: "records that the parent does not reveal",
     present: {},
     lines: ["- @ NS us", "- us A", "- us AAAA"],
   },
@@ -128,7 +128,7 @@ for (const { name, present, lines: expect } of withdrawn) {
   });
 }
 
-test("D16: a server that another zone has too leaves the set, and keeps its addresses", () => {
+test("D16: a name server shared with another zone leaves the NS set and keeps its glue", () => {
   const shared = { ...us, isNameServerShared: true };
   assert.deepEqual(lines(withdrawUpdate(shared, right)?.changes), ["- @ NS us"]);
   assert.equal(withdrawUpdate(shared, { ...right, NS: { data: ns("eu"), ttl: 30 } }), undefined);

@@ -2,32 +2,32 @@ import type { UpdateChange, UpdatePrerequisite } from "@meridian/dns";
 import { addressFamilies, splitFamilies, type AddressFamily } from "../../../decide/address-family.ts";
 import type { DelegatedZone } from "../delegation-provider.ts";
 
-/** Records of one name and type: their data, names canonical, and their TTL in seconds. */
+/** A record set in the parent zone. Names in `data` are canonical. */
 export interface ParentSet {
   readonly data: readonly string[];
-  /** 0 where there are none. */
+  /** In seconds; 0 for an empty set. */
   readonly ttl: number;
 }
 
-/** What a parent zone has of a delegation. A set that its server does not tell is absent. */
+/** A delegation's records in the parent zone. A set is `undefined` if the server does not reveal it. */
 export interface ParentRecords {
   /** The names of the servers that the zone is delegated to. */
-  readonly NS?: ParentSet;
-  /** The addresses of the own server's name. */
-  readonly A?: ParentSet;
-  readonly AAAA?: ParentSet;
+  readonly NS?: ParentSet | undefined;
+  /** This cluster's glue. */
+  readonly A?: ParentSet | undefined;
+  readonly AAAA?: ParentSet | undefined;
 }
 
-/** One message, made whole or not at all. */
+/** One atomic UPDATE message. */
 export interface ParentUpdate {
   readonly prerequisites: readonly UpdatePrerequisite[];
   readonly changes: readonly UpdateChange[];
 }
 
 /**
- * What makes a parent zone delegate to the own server; `undefined` where it does. What others wrote is never removed, and only
- * the first of all servers, in the order of their names, keeps the TTL of the set that they share: two that want different
- * ones would change it for ever.
+ * The update that makes the parent delegate to this cluster, or `undefined` if none is needed. Other clusters' records
+ * are never removed. Only the alphabetically first name server sets the shared NS TTL, so that clusters with different
+ * settings do not keep overwriting it.
  */
 export function ensureUpdate(zone: DelegatedZone, present: ParentRecords): ParentUpdate | undefined {
   const { zone: child, own } = namesOf(zone);
@@ -36,7 +36,7 @@ export function ensureUpdate(zone: DelegatedZone, present: ParentRecords): Paren
   const changes = [...glue, ...servers.changes];
   if (changes.length === 0) return undefined;
   return {
-    // Records beside a CNAME are passed over in silence (RFC 2136 §3.4.2.2).
+    // Servers silently ignore records added next to a CNAME (RFC 2136 §3.4.2.2).
     prerequisites: [
       { kind: "setAbsent", name: own, type: "CNAME" },
       { kind: "setAbsent", name: child, type: "CNAME" },
@@ -47,8 +47,8 @@ export function ensureUpdate(zone: DelegatedZone, present: ParentRecords): Paren
 }
 
 /**
- * What takes the own server out of a parent zone; `undefined` where nothing of it is there. Addresses that another zone needs
- * stay.
+ * The update that removes this cluster from the parent, or `undefined` if none is needed. Glue that another zone shares
+ * is kept.
  */
 export function withdrawUpdate(zone: DelegatedZone, present: ParentRecords): ParentUpdate | undefined {
   const { zone: child, own } = namesOf(zone);
@@ -61,7 +61,7 @@ export function withdrawUpdate(zone: DelegatedZone, present: ParentRecords): Par
   return changes.length === 0 ? undefined : { prerequisites: [], changes };
 }
 
-/** The set as a whole is the own one: replaced in one message, there is no moment without it. */
+/** This cluster owns the whole glue set. It is replaced in one message, so it is never missing. */
 function glueChanges(
   { ownNameServer, ownAddresses, unknownFamily, ttlSeconds }: DelegatedZone,
   family: AddressFamily,
@@ -77,7 +77,7 @@ function glueChanges(
   const added = wanted.map(
     (data) => ({ kind: "add", name: ownNameServer, type: family, ttl: ttlSeconds, data }) as const,
   );
-  // Of a family that nobody tells of, nor the parent what it has, nothing may go.
+  // Delete nothing if both this cluster's addresses and the parent's records are unknown for the family.
   if (family === unknownFamily && present === undefined) return added;
   return [{ kind: "deleteSet", name: ownNameServer, type: family }, ...added];
 }
@@ -85,16 +85,19 @@ function glueChanges(
 function serverChanges(zone: DelegatedZone, present: ParentSet | undefined): ParentUpdate {
   const { zone: child, own } = namesOf(zone);
   const add = (name: string, ttl: number): UpdateChange => ({
-    ...{ kind: "add", name: child, type: "NS" },
-    ...{ ttl, data: `${name}.` },
+    kind: "add",
+    name: child,
+    type: "NS",
+    ttl,
+    data: `${name}.`,
   });
   if (present === undefined || present.data.length === 0)
     return { prerequisites: [], changes: [add(own, zone.ttlSeconds)] };
   if (!present.data.includes(own)) return { prerequisites: [], changes: [add(own, present.ttl)] };
-  const isKeeper = present.data.toSorted()[0] === own;
-  if (!isKeeper || present.ttl === zone.ttlSeconds) return { prerequisites: [], changes: [] };
+  const ownsTtl = present.data.toSorted()[0] === own;
+  if (!ownsTtl || present.ttl === zone.ttlSeconds) return { prerequisites: [], changes: [] };
   return {
-    // Adding all of them must not bring one back that left meanwhile.
+    // Re-adding the records must not restore a server that has been removed since the read.
     prerequisites: [
       { kind: "setEquals", name: child, type: "NS", data: present.data.map((name) => `${name}.`) },
     ],

@@ -10,7 +10,7 @@ const nsSet = (...tags: readonly string[]): readonly string[] => tags.map((tag) 
 const eu = delegated("eu", { ownAddresses: { A: ["192.0.2.1"], AAAA: ["2001:db8::1"] } });
 const us = delegated("us", { ownAddresses: { A: ["198.51.100.1"], AAAA: [] } });
 
-test("P-14, P-07: clusters join and leave one by one, each by its own records, while the others' stay", async () => {
+test("P-14, P-07: clusters join and leave without touching each other's records", async () => {
   const { sim, setOf, provider } = await openParent();
   const [atEu, atUs] = [provider("eu"), provider("us")];
   await sim.complete(Promise.all([atEu.ensure(eu, signal), atUs.ensure(us, signal)]));
@@ -28,7 +28,7 @@ test("P-14, P-07: clusters join and leave one by one, each by its own records, w
   assert.deepEqual([setOf(child, "NS"), setOf(nameServer("us"), "A")], [[], []]);
 });
 
-test("M-05: an address that two clusters share stays while one of them has it", async () => {
+test("M-05: an address that two clusters share is kept while one of them has it", async () => {
   const { sim, setOf, provider } = await openParent();
   const shared = { ownAddresses: { A: ["192.0.2.9"], AAAA: [] } };
   const [atEu, atUs] = [provider("eu"), provider("us")];
@@ -39,7 +39,7 @@ test("M-05: an address that two clusters share stays while one of them has it", 
   assert.deepEqual(setOf(child, "NS"), ["30", ...nsSet("us")]);
 });
 
-test("a cluster that believes to be the last takes nobody out that joined meanwhile", async () => {
+test("a cluster that believes it is the last does not remove one that has just joined", async () => {
   const { sim, setOf, provider } = await openParent();
   const [atEu, atUs] = [provider("eu"), provider("us")];
   await sim.complete(atEu.ensure(eu, signal));
@@ -48,7 +48,7 @@ test("a cluster that believes to be the last takes nobody out that joined meanwh
   assert.deepEqual(setOf(child, "NS"), ["30", ...nsSet("us")]);
 });
 
-test("nothing is written where nothing changed, and a changed address is replaced in one step", async () => {
+test("nothing is written if nothing changed, and a changed address is replaced atomically", async () => {
   const { sim, zone, setOf, provider } = await openParent();
   const atEu = provider("eu");
   await sim.complete(atEu.ensure(eu, signal));
@@ -70,7 +70,7 @@ test("a cluster that does not know its own addresses changes nothing", async () 
   assert.equal(zone.serial, serial);
 });
 
-test("D-10: a parent that cannot be read is an error, and nothing is written in that round", async () => {
+test("D-10: a parent that cannot be read is an error, and nothing is written", async () => {
   const { sim, zone, provider } = await openParent();
   const atEu = provider("eu");
   await sim.complete(atEu.ensure(eu, signal));
@@ -87,7 +87,7 @@ test("D-10: a parent that cannot be read is an error, and nothing is written in 
   assert.equal(zone.serial, serial);
 });
 
-test("D-13: a parent that tells a cluster nothing still takes its records in and out, and only its own", async () => {
+test("D-13: if the parent refuses queries, a cluster still adds and removes its own records only", async () => {
   const { sim, zone, setOf, provider, client } = await openParent();
   const atEu = provider("eu", { dnsClient: client("eu", { blind: true }) });
   const atUs = provider("us");
@@ -107,7 +107,7 @@ test("D-13: a parent that tells a cluster nothing still takes its records in and
   assert.deepEqual([setOf(child, "NS"), setOf(nameServer("eu"), "A")], [["30", ...nsSet("us")], []]);
 });
 
-test("a zone inside of another that the parent delegates gets the addresses by which its clusters find each other", async () => {
+test("glue is written for a zone that lies below another delegation of the parent", async () => {
   const { sim, zone, setOf, provider } = await openParent();
   const atEu = provider("eu");
   await sim.complete(atEu.ensure(eu, signal));
@@ -122,7 +122,7 @@ test("a zone inside of another that the parent delegates gets the addresses by w
   assert.deepEqual([setOf(ownNameServer, "A"), setOf(child, "NS")], [[], ["30", ...nsSet("eu")]]);
 });
 
-test("a server that is no server of the parent is told, and not written to", async () => {
+test("a server that is not authoritative for the parent is reported and not updated", async () => {
   const { sim, provider } = await openParent();
   await assert.rejects(
     sim.complete(provider("eu").ensure({ ...eu, parentZone: "example.org" }, signal)),
@@ -137,7 +137,7 @@ const refusals: readonly {
   readonly says: RegExp;
 }[] = [
   {
-    name: "a key without rights",
+    name: "an unauthorized key",
     key: "other",
     says: /failed to update parent zone example\.com with TSIG key other: 10\.0\.0\.53:53 returned REFUSED; allow updates of cloud\S+ NS/,
   },
@@ -150,18 +150,18 @@ const refusals: readonly {
   },
 ];
 for (const { name, records, key = "k", says } of refusals) {
-  test(`refused with a word on what to do: ${name}`, async () => {
+  test(`the error suggests a remedy: ${name}`, async () => {
     const { sim, provider } = await openParent(records === undefined ? {} : { records });
     const atEu = provider("eu", { keys: { keyFor: () => Promise.resolve(keyOf(key)) } });
     await assert.rejects(sim.complete(atEu.ensure(eu, signal)), (error: Error) => {
       assert.match(error.message, says);
-      assert.doesNotMatch(error.message, /MDEyMzQ1/, "no secret is told");
+      assert.doesNotMatch(error.message, /MDEyMzQ1/, "the secret is not revealed");
       return true;
     });
   });
 }
 
-test("a server of both zones, which answers by the child's own NS set, is not taken for having the delegation", async () => {
+test("the child's NS set from a server for both zones is not mistaken for the delegation", async () => {
   const { sim, setOf, provider, serve } = await openParent();
   serve(`$ORIGIN ${child}.\n$TTL 5\n@ SOA ns h 1 1 1 1 1\n@ NS ${nameServer("eu")}.\n`);
   const atEu = provider("eu");
@@ -178,14 +178,14 @@ test("the primary is found by the SOA of the parent zone, or by a host name", as
   assert.deepEqual(setOf(child, "NS"), ["30", ...nsSet("eu", "us")]);
 });
 
-test("a primary that is down is passed over for the next", async () => {
+test("a primary that is down is skipped", async () => {
   const { sim, setOf, provider } = await openParent();
   const servers = ["10.0.9.9", "10.0.0.53"].map((host) => ({ host, port: 53 }));
   await sim.complete(provider("eu", { servers }).ensure(eu, signal));
   assert.deepEqual(setOf(child, "NS"), ["30", ...nsSet("eu")]);
 });
 
-test("the TTL that two clusters want different settles, and both are at rest", async () => {
+test("two clusters with different TTLs converge and stop writing", async () => {
   const { sim, zone, setOf, provider } = await openParent();
   const [atEu, atUs] = [provider("eu"), provider("us")];
   const slow = { ...us, ttlSeconds: 300 };
@@ -204,7 +204,7 @@ test("the TTL that two clusters want different settles, and both are at rest", a
 const keyText = (name: string): string =>
   `key "${name}" { algorithm hmac-sha256; secret "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="; };`;
 
-test("D-13: each parent zone has a key of its own, from a file that is read anew and from Secrets", async () => {
+test("D-13: each parent zone has its own key, from a reloaded file or from Secrets", async () => {
   const logged: string[] = [];
   const log = { error: (message: string) => void logged.push(message), warn() {}, info() {}, debug() {} };
   let text: string | undefined = keyText("a");

@@ -6,30 +6,28 @@ import { canonicalName } from "../../../decide/dns-name.ts";
 import type { ZonePair } from "../../../decide/zone-names.ts";
 import { lookUpAddresses } from "../../../references/addresses/address-cache.ts";
 import type { DelegatedZone, DelegationProvider } from "../delegation-provider.ts";
-import { delegationSet, parentRecords, type ParentQuestion } from "./parent-records.ts";
+import { delegationSet, parentRecords, type ParentQuery } from "./parent-records.ts";
 import { ensureUpdate, withdrawUpdate, type ParentRecords, type ParentUpdate } from "./parent-update.ts";
 import type { UpdateKeys } from "./update-keys.ts";
 
-/** Who takes updates of parent zones, and by which keys. */
 export interface Rfc2136ProviderOptions {
   readonly dnsClient: DnsClient;
-  /** The primaries; where there are none, the SOA of the parent zone names it. */
+  /** The parent zones' primaries. If empty, the primary is taken from the parent's SOA. */
   readonly servers: readonly ServerAddress[];
-  /** Resolvers, or servers of the parent, that are asked for names of servers and for SOAs. */
+  /** The resolvers or parent servers used to look up SOA records and server names. */
   readonly edgeServers: () => readonly Endpoint[];
   readonly keys: Pick<UpdateKeys, "keyFor">;
 }
 
-/** For each question and each update; writing to disk included. */
+/** The timeout of each query and update, allowing for the server's disk write. */
 const deadlineMs = 5_000;
-/** Clusters that change a delegation at the same moment meet no more often than this. */
-const roundsMax = 4;
+/** Limit on attempts when other clusters update the same delegation concurrently. */
+const maxAttempts = 4;
 const primaryPort = 53;
 
 /**
- * Writes the delegation into parent zones by dynamic update, signed by TSIG. Each cluster adds and removes its own NS record
- * and the addresses of its own server's name, and nothing else, so clusters join and leave without a word to the others,
- * and what a dead one left stays until it is taken out by hand.
+ * Writes delegations with TSIG-signed dynamic updates. Each cluster adds and removes only its own NS record and glue,
+ * so clusters join and leave without coordination. The records of a dead cluster must be removed manually.
  */
 export class Rfc2136Provider implements DelegationProvider {
   readonly name: string = "RFC 2136";
@@ -40,7 +38,7 @@ export class Rfc2136Provider implements DelegationProvider {
   }
 
   async ensure(zone: DelegatedZone, signal: AbortSignal): Promise<void> {
-    // A name without an address would send resolvers nowhere; one whose address nobody knows now keeps what it has.
+    // An NS record without glue would be a lame delegation. While the addresses are unknown, keep the existing records.
     if (!hasTargets(zone.ownAddresses)) return;
     await this.#change(zone, { plan: ensureUpdate, signal });
   }
@@ -51,8 +49,8 @@ export class Rfc2136Provider implements DelegationProvider {
   }
 
   async members(zone: ZonePair, signal: AbortSignal): Promise<readonly string[]> {
-    const question = await this.#questionFor(zone.parentZone, signal);
-    const set = await delegationSet(zone, question);
+    const query = await this.#queryFor(zone.parentZone, signal);
+    const set = await delegationSet(zone, query);
     if (set === undefined)
       throw new Error(
         `the primary of parent zone ${zone.parentZone} did not return the delegation of ${zone.loadBalancedZone}; allow queries from this cluster`,
@@ -70,24 +68,25 @@ export class Rfc2136Provider implements DelegationProvider {
       readonly signal: AbortSignal;
     },
   ): Promise<void> {
-    const question = await this.#questionFor(zone.parentZone, signal);
+    const query = await this.#queryFor(zone.parentZone, signal);
     for (let round = 1; ; round++) {
-      const update = plan(zone, await parentRecords(zone, question));
+      const update = plan(zone, await parentRecords(zone, query));
       if (update === undefined) return;
       const verdict = await updateZone(this.#options.dnsClient, {
         ...update,
         zone: zone.parentZone,
-        primary: { servers: question.servers },
-        ...(question.key === undefined ? {} : { key: question.key }),
-        ...{ deadlineMs, signal },
+        primary: { servers: query.servers },
+        ...(query.key === undefined ? {} : { key: query.key }),
+        deadlineMs,
+        signal,
       });
       if (verdict.state === "applied") return;
-      const isOvertaken = verdict.state === "unmet" && verdict.rcode === "NXRRSET";
-      if (!isOvertaken || round === roundsMax) throw new Error(whyNot(zone, verdict, question.key));
+      const isConflict = verdict.state === "unmet" && verdict.rcode === "NXRRSET";
+      if (!isConflict || round === maxAttempts) throw new Error(failureMessage(zone, verdict, query.key));
     }
   }
 
-  async #questionFor(parentZone: string, signal: AbortSignal): Promise<ParentQuestion> {
+  async #queryFor(parentZone: string, signal: AbortSignal): Promise<ParentQuery> {
     const { dnsClient, keys } = this.#options;
     const [servers, key] = await Promise.all([this.#serversOf(parentZone, signal), keys.keyFor(parentZone)]);
     return { dnsClient, servers, key, deadlineMs, signal };
@@ -98,16 +97,20 @@ export class Rfc2136Provider implements DelegationProvider {
     const edgeServers = this.#options.edgeServers();
     if (servers.length === 0) {
       const found = await findPrimary(dnsClient, {
-        ...{ zone: parentZone, servers: edgeServers, port: primaryPort, deadlineMs, signal },
+        zone: parentZone,
+        servers: edgeServers,
+        port: primaryPort,
+        deadlineMs,
+        signal,
       });
       if (found.servers !== undefined) return found.servers;
       throw new Error(`failed to find the primary of parent zone ${parentZone}: ${found.reason}`);
     }
-    const asked = { dnsClient, servers: edgeServers, deadlineMs, signal };
+    const request = { dnsClient, servers: edgeServers, deadlineMs, signal };
     const found = await Promise.all(
       servers.map(async ({ host, port }) => {
         if (familyOf(host) !== undefined) return [{ address: host, port }];
-        const answer = await lookUpAddresses(canonicalName(host), asked);
+        const answer = await lookUpAddresses(canonicalName(host), request);
         if (answer.state === "failed") return `failed to resolve ${host}: ${answer.verdict}`;
         return [...answer.targets.A, ...answer.targets.AAAA].map((address) => ({ address, port }));
       }),
@@ -121,7 +124,7 @@ export class Rfc2136Provider implements DelegationProvider {
   }
 }
 
-function whyNot(
+function failureMessage(
   zone: DelegatedZone,
   verdict: Exclude<UpdateVerdict, { state: "applied" }>,
   key: TsigKey | undefined,
@@ -131,19 +134,19 @@ function whyNot(
   const what = `failed to update parent zone ${parentZone} ${by}`;
   if (verdict.state === "unreachable") return `${what}: ${verdict.reason}`;
   const at = `${verdict.server.address}:${verdict.server.port}`;
-  const rights = `${loadBalancedZone} NS and ${ownNameServer} A and AAAA`;
+  const records = `${loadBalancedZone} NS and ${ownNameServer} A and AAAA`;
   switch (verdict.state) {
     case "unproved": {
-      // Knot DNS says BADKEY also where the key may not change what it is about to.
+      // Knot DNS also returns BADKEY if the key is not authorized for the update.
       const claim = verdict.error === undefined ? "" : ` (${verdict.error})`;
-      return `${what}: the response from ${at} failed TSIG verification: ${verdict.reason}${claim}; check that the server has the same key and allows it to update ${rights}`;
+      return `${what}: the response from ${at} failed TSIG verification: ${verdict.reason}${claim}; check that the server has the same key and allows it to update ${records}`;
     }
     case "unmet":
       return verdict.rcode === "YXRRSET"
         ? `${what}: ${at} has a CNAME at ${ownNameServer} or ${loadBalancedZone}; remove it`
         : `${what}: concurrent updates keep changing the delegation of ${loadBalancedZone} (${verdict.rcode} from ${at})`;
     case "refused": {
-      if (verdict.rcode === "REFUSED") return `${what}: ${at} returned REFUSED; allow updates of ${rights}`;
+      if (verdict.rcode === "REFUSED") return `${what}: ${at} returned REFUSED; allow updates of ${records}`;
       const remedy = verdict.rcode === "NOTAUTH" ? "; the server must be the primary of that zone" : "";
       return `${what}: ${at} returned ${verdict.rcode}${remedy}`;
     }

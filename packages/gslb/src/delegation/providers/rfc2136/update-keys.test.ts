@@ -5,7 +5,7 @@ import { UpdateKeys } from "./update-keys.ts";
 
 const keyText = 'key "eu-key" { algorithm hmac-sha256; secret "AAECAwQFBgcICQoLDA0ODw=="; };';
 
-/** Keys in a file that takes 50 ms to be read; `text` is what stands in it. */
+/** Keys from a file with the content `text`, which takes 50 ms to read. */
 function openKeys(file: { readonly text: string; readonly stamp: string }): {
   readonly keys: UpdateKeys;
   readonly sim: Simulation;
@@ -30,7 +30,7 @@ function openKeys(file: { readonly text: string; readonly stamp: string }): {
   return { keys: new UpdateKeys({ log }, { config, openFile }), sim, logged: () => lines.join("\n") };
 }
 
-test("zones that ask for a key while the file is first read all get it", async () => {
+test("all callers get the key while the file is first being read", async () => {
   const { keys, sim } = openKeys({ text: keyText, stamp: "1" });
   const zones = ["example.com", "example.net", "example.org"];
   const found = await sim.complete(Promise.all(zones.map((zone) => keys.keyFor(zone))));
@@ -40,7 +40,7 @@ test("zones that ask for a key while the file is first read all get it", async (
   );
 });
 
-test("what is logged of a file that is no key file has nothing of its text", async () => {
+test("the log for an invalid key file contains none of its content", async () => {
   const { keys, sim, logged } = openKeys({ text: "key eu-key { secret TellNobody", stamp: "1" });
   await assert.rejects(
     sim.complete(keys.keyFor("example.com")),

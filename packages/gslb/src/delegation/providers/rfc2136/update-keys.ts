@@ -3,24 +3,23 @@ import type { Runtime } from "@meridian/runtime";
 import type { Rfc2136Config } from "../../../config/rfc2136-config.ts";
 import { canonicalName } from "../../../decide/dns-name.ts";
 
-/** Where the keys that sign updates of parent zones come from. */
 export interface UpdateKeysOptions {
   readonly config: Pick<Rfc2136Config, "keyFile" | "keyNames" | "unsigned">;
-  /** Opens the key file. Absent: there are no files, as in the simulator. */
+  /** Opens the key file. Absent if the process has no file access, as in the simulator. */
   readonly openFile?: ((path: string) => WatchedFile) | undefined;
 }
 
-/** The keys that sign updates of parent zones: those of the key file, read anew when it changes, and those of Secrets. */
+/** The TSIG keys for updates of parent zones, from Secrets and from a key file that is reloaded when it changes. */
 export class UpdateKeys {
   readonly #log: Runtime["log"];
   readonly #options: UpdateKeysOptions;
   readonly #file: WatchedFile | undefined;
-  /** Of the file as it was looked at last; it is told once what is wrong with it. */
-  #stamp: string | undefined = "not looked at";
-  /** One read after the other: who asks for a key while the file is read waits for what is in it. */
+  /** The file's stamp at the last read, so that each problem is logged once. */
+  #stamp: string | undefined = "not read yet";
+  /** Serializes reads, so that a caller waits for a read in progress instead of seeing no keys. */
   #reading: Promise<void> = Promise.resolve();
-  #ofFile: readonly TsigKey[] = [];
-  #ofSecrets: readonly TsigKey[] = [];
+  #fileKeys: readonly TsigKey[] = [];
+  #secretKeys: readonly TsigKey[] = [];
 
   constructor(runtime: Pick<Runtime, "log">, options: UpdateKeysOptions) {
     this.#log = runtime.log;
@@ -29,17 +28,17 @@ export class UpdateKeys {
     this.#file = keyFile === undefined ? undefined : options.openFile?.(keyFile);
   }
 
-  /** Takes the keys that stand in Secrets now. */
+  /** Replaces the keys that come from Secrets. */
   setSecretKeys(keys: readonly TsigKey[]): void {
-    this.#ofSecrets = keys;
+    this.#secretKeys = keys;
   }
 
-  /** The key for a parent zone; `undefined` where updates go unsigned. Rejects, saying what to do, where there is none. */
+  /** The key for a parent zone, or `undefined` if updates are unsigned. Rejects if no single key matches. */
   async keyFor(parentZone: string): Promise<TsigKey | undefined> {
     const { unsigned, keyNames, keyFile } = this.#options.config;
     if (unsigned) return undefined;
     await (this.#reading = this.#reading.then(() => this.#readFile()));
-    const keys = [...this.#ofFile, ...this.#ofSecrets];
+    const keys = [...this.#fileKeys, ...this.#secretKeys];
     const places = `a Secret labelled meridian/dns-keys=parent${keyFile === undefined ? "" : ` or ${keyFile}`}`;
     const wanted = keyNames.get(canonicalName(parentZone));
     if (wanted !== undefined) {
@@ -60,7 +59,7 @@ export class UpdateKeys {
     return keys[0];
   }
 
-  /** What cannot be read, as while it is written, leaves the keys of before. Never rejects. */
+  /** Keeps the previous keys if the file cannot be read, for example while it is being written. Never rejects. */
   async #readFile(): Promise<void> {
     if (this.#file === undefined) return;
     try {
@@ -69,7 +68,7 @@ export class UpdateKeys {
       this.#stamp = stamp;
       if (stamp === undefined) throw new Error("no such file");
       const file = this.#file.path;
-      this.#ofFile = parseTsigKeyFile(await this.#file.read(), (problem) =>
+      this.#fileKeys = parseTsigKeyFile(await this.#file.read(), (problem) =>
         this.#log.warn("ambiguous TSIG key file", { file, problem }),
       );
     } catch (error) {
