@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { delegated } from "../testdata/parent-world.ts";
+import { delegated } from "../testdata/parent-harness.ts";
 import type { ParentDelegation } from "./discovery/parent-delegation.ts";
 import { ZoneWithdrawal, type WithdrawalStep } from "./zone-withdrawal.ts";
 

@@ -11,7 +11,7 @@ import {
   periodMs,
   startPeer,
   zoneName,
-} from "../testdata/peer-world.ts";
+} from "../testdata/peer-harness.ts";
 
 test("an unresponsive peer gets no more queries for 10,000 hosts than for 1,000", async () => {
   const sent = async (count: number): Promise<number> => {

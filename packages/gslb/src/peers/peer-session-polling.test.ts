@@ -11,7 +11,7 @@ import {
   startPeer,
   zoneName,
   type PeerHarness,
-} from "../testdata/peer-world.ts";
+} from "../testdata/peer-harness.ts";
 
 const app = `app.${zoneName}`;
 

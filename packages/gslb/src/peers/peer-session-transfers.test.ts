@@ -12,7 +12,7 @@ import {
   startPeer,
   startReplicas,
   zoneName,
-} from "../testdata/peer-world.ts";
+} from "../testdata/peer-harness.ts";
 
 const app = `app.${zoneName}`;
 

@@ -10,7 +10,7 @@ import {
   zoneName,
   type PeerReplica,
   type PeerHarness,
-} from "../testdata/peer-world.ts";
+} from "../testdata/peer-harness.ts";
 
 const hosts = hostNames(100);
 const all = (address: string): ReadonlyMap<string, readonly string[]> =>

@@ -10,7 +10,7 @@ import {
   peerServer,
   periodMs,
   zoneName,
-} from "../testdata/peer-world.ts";
+} from "../testdata/peer-harness.ts";
 import { ViewTransfer, type ViewTransferOptions } from "./view-transfer.ts";
 
 test("a slow transfer times out after one polling interval, and the peer is polled per host", async () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { UpdateChange } from "@meridian/dns";
-import { delegated } from "../../../testdata/parent-world.ts";
+import { delegated } from "../../../testdata/parent-harness.ts";
 import type { DelegatedZone } from "../delegation-provider.ts";
 import { ensureUpdate, withdrawUpdate, type ParentRecords } from "./parent-update.ts";
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { delegated, keyOf, openParent } from "../../../testdata/parent-world.ts";
+import { delegated, keyOf, openParent } from "../../../testdata/parent-harness.ts";
 import { UpdateKeys } from "./update-keys.ts";
 
 const signal = new AbortController().signal;
