@@ -63,7 +63,7 @@ test("a completed withdrawal is remembered for a while, but not for a later zone
   assert.equal((await step()).state, "waiting");
   withdrawal.forget(eu);
   harness.nowMs += 60_000;
-  assert.equal((await step()).state, "waiting", "one that was delegated meanwhile begins anew");
+  assert.equal((await step()).state, "waiting", "a zone that was delegated again starts over");
 });
 
 test("an unreachable parent is polled for two minutes after its last answer", async () => {

@@ -89,9 +89,9 @@ test("a peer that was starting when the key was tried is transferred after its f
   harness.session.handleNotify();
   await harness.advance(1_000);
   assert.equal(harness.session.contact.mode, "copy");
-  assert.ok(harness.packets.length < 2 * hosts.length, "the questions that were begun are broken off");
+  assert.ok(harness.packets.length < 2 * hosts.length, "queries in flight are aborted");
   const overwritten = hosts.filter((host) => harness.views.of(host).some(({ carried }) => carried !== true));
-  assert.deepEqual(overwritten, [], "and their answers replace nothing of the copy");
+  assert.deepEqual(overwritten, [], "their answers do not replace the transferred view");
 });
 
 test("reachability is tracked even without a key and without hosts", async () => {
@@ -125,7 +125,7 @@ test("NOTIFYs from a peer that stays unreachable cause no per-host work", async 
   assert.equal(before?.state, "unreachable");
   harness.session.handleNotify();
   await harness.advance(2 * deadlineMs);
-  assert.equal(harness.views.of(`h0.${zoneName}`)[0], before, "the view was not made anew");
+  assert.equal(harness.views.of(`h0.${zoneName}`)[0], before, "the view was not recreated");
 });
 
 test("a peer that has not answered yet is probed with a few hosts first", async () => {
@@ -212,7 +212,7 @@ test("S-04: the view shows whether the peer has a Gslb for a host", async () => 
   peer.publish(new Map([[app, []]]));
   await harness.advance(periodMs);
   assert.deepEqual([harness.seen(app), harness.views.of(app)[0]?.carried], ["empty", true]);
-  assert.ok(harness.changed.length >= 2, "the host's Gslb is looked at again");
+  assert.ok(harness.changed.length >= 2, "the host's Gslb is reconciled again");
   assert.equal(harness.declaredHostsChanges.length, 2, "the first transfer reported no hosts");
 });
 
@@ -239,7 +239,7 @@ test("S-04: each change in what is known about the peer's declared hosts is repo
   const peer = await startPeer(harness, { key: fleetKey() });
   harness.session.setServers([peerServer]);
   await harness.advance(2 * periodMs);
-  assert.deepEqual([harness.session.contact.mode, known], ["copy", [true]], "it carries nothing");
+  assert.deepEqual([harness.session.contact.mode, known], ["copy", [true]], "it declares no hosts");
 
   peer.keyring.replace([]);
   await harness.advance(3 * periodMs);

@@ -90,7 +90,7 @@ test("a flood is relayed once per second and sender, and NOTIFYs that concern no
     relay.take({ zone, mname: `x${count}.example.net`, serial });
   }
   await pass(3_000);
-  assert.equal(relayed.length, 4, "the first and the last of us, and of strangers");
+  assert.equal(relayed.length, 4, "the first and the last from us and from unknown peers");
 });
 
 test("a single replica relays nothing", async () => {

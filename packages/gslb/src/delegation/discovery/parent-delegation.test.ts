@@ -32,14 +32,14 @@ const answered = (server: Endpoint, reply: Reply): Verdict => ({
 
 /** Looks up the delegation against fake servers, keyed by `address:port`, with replies keyed by `name type`. */
 async function lookUp(
-  servers: Readonly<Record<string, Readonly<Record<string, Reply | "SERVFAIL">>>>,
+  replies: Readonly<Record<string, Readonly<Record<string, Reply | "SERVFAIL">>>>,
 ): Promise<ParentDelegation> {
   return lookUpDelegation(pair, {
     dnsClient: {
       query: async ({ name, type, servers }) => {
         let refused: Verdict = { state: "unreachable", reason: "no reply in time" };
         for (const server of servers) {
-          const reply = servers[`${server.address}:${server.port}`]?.[`${name} ${type}`];
+          const reply = replies[`${server.address}:${server.port}`]?.[`${name} ${type}`];
           if (reply === "SERVFAIL") refused = { state: "refused", rcode: reply, server };
           else if (reply !== undefined) return answered(server, reply);
         }

@@ -234,7 +234,7 @@ test("D-13: each parent zone has its own key, from a reloaded file or from Secre
   keys.setSecretKeys([]);
   text = "key half";
   for (let round = 0; round < 2; round++)
-    assert.equal((await keys.keyFor("example.com"))?.name, "a", "what cannot be read leaves what was");
+    assert.equal((await keys.keyFor("example.com"))?.name, "a", "a failed read keeps the previous state");
   text = keyText("c");
   assert.equal((await keys.keyFor("example.com"))?.name, "c");
   assert.deepEqual(logged, ["failed to load the RFC 2136 key file"]);
