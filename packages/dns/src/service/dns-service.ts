@@ -25,37 +25,45 @@ import {
 import type { UdpWorkers } from "../workers/index.ts";
 import { ClosingStack } from "./closing-stack.ts";
 import type { DnsSettings } from "./config/dns-settings.ts";
-import { FollowedGeo } from "./geo-watcher.ts";
+import { GeoWatcher } from "./geo-watcher.ts";
 import { expandWildcards } from "./node/listen-endpoint.ts";
 import { openDatapath } from "./node/open-datapath.ts";
 import { watchedFile } from "./node/watched-file.ts";
 import { QueryLogFile } from "./query-log-file.ts";
-import { readMaterials, type DnsMaterials } from "./read-credentials.ts";
+import { readCredentials, type DnsCredentials } from "./read-credentials.ts";
 import { DnsServiceError } from "./service-error.ts";
 import type { PreparedZone } from "./zones/prepared-zones.ts";
 import { ServedZones } from "./zones/served-zones.ts";
 
-/** Settings that the listeners are made with: others need a restart. */
+/** Settings that are fixed when the listeners are created. Changing one requires a restart. */
 const fixedSettings = [
-  ...(["listen", "datapath", "workers", "answers", "proxies", "tcp", "rateLimit", "https"] as const),
-  ...(["metrics", "queryLog"] as const),
-];
+  "listen",
+  "datapath",
+  "workers",
+  "answers",
+  "proxies",
+  "tcp",
+  "rateLimit",
+  "https",
+  "metrics",
+  "queryLog",
+] as const;
 
 const zonesListedMax = 10;
 
 interface Prepared {
   readonly settings: DnsSettings;
-  readonly materials: DnsMaterials;
+  readonly credentials: DnsCredentials;
   readonly zones: readonly PreparedZone[];
 }
 
-/** Everything that `meridian dns` serves: listeners, zones, keys, and what tells of them. */
+/** A standalone authoritative DNS server with its listeners, zones, keys, query log and metrics. */
 export class DnsService implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #closing = new ClosingStack();
   readonly #keyring = new TsigKeyring();
   readonly #authority: Authority;
-  readonly #geo: FollowedGeo;
+  readonly #geo: GeoWatcher;
   #zones!: ServedZones;
   #server!: DnsServer;
   #metricsAt: string | undefined;
@@ -63,42 +71,44 @@ export class DnsService implements AsyncDisposable {
   #identityFiles: TlsIdentityFiles | undefined;
   #parts: PartCounters = {};
   #settings: DnsSettings;
-  #changing: Promise<unknown> = Promise.resolve();
+  #reloading: Promise<unknown> = Promise.resolve();
 
   private constructor(runtime: Runtime, settings: DnsSettings) {
     const { random, clock } = runtime;
     this.#runtime = runtime;
     this.#settings = settings;
     this.#authority = new Authority({
-      ...{ random, clock, ...settings.answers },
+      random,
+      clock,
+      ...settings.answers,
       rateLimit:
         settings.rateLimit !== "off" && RateLimit.create({ ...settings.rateLimit, seed: random.uint32() }),
     });
-    this.#geo = new FollowedGeo(runtime, this.#authority);
+    this.#geo = new GeoWatcher(runtime, this.#authority);
   }
 
   /**
-   * Reads everything, then binds, then answers.
+   * Loads all files, then binds the listeners and starts serving.
    *
-   * @param stopping ends the start where it may be long, with its reason
-   * @throws DnsServiceError `BadFile` with a line for each problem; NetworkError when an endpoint cannot be bound
+   * @param stopping aborts the slow steps of start-up, which then reject with its reason
+   * @throws DnsServiceError `BadFile` with one line per problem; NetworkError if an endpoint cannot be bound
    */
   static async start(runtime: Runtime, settings: DnsSettings, stopping?: AbortSignal): Promise<DnsService> {
     const service = new DnsService(runtime, settings);
     try {
       await service.#start(stopping);
     } catch (error) {
-      await service.#closing.close().catch(() => {}); // the first failure says more
+      await service.#closing.close().catch(() => {}); // report the original error
       throw error;
     }
     return service;
   }
 
   /**
-   * Reads and checks everything that the settings name.
+   * Loads and validates every file that the settings refer to, without serving.
    *
-   * @returns a line for each zone, and for what no start fails for: journals with a torn end, geo files that are not there
-   * @throws DnsServiceError `BadFile` with a line for each problem
+   * @returns one line per zone and per non-fatal problem: a journal with a torn tail, or a missing geo file
+   * @throws DnsServiceError `BadFile` with one line per problem
    */
   static async check(runtime: Runtime, settings: DnsSettings): Promise<readonly string[]> {
     const service = new DnsService(runtime, settings);
@@ -123,7 +133,7 @@ export class DnsService implements AsyncDisposable {
     }
   }
 
-  /** One line for each thing that is served and where. */
+  /** The served zones and the listen addresses, as lines to print. */
   get summary(): readonly string[] {
     const { local, localTls, localHttps } = this.#server;
     const origins = this.#authority.zones.map(({ origin }) => origin);
@@ -137,15 +147,15 @@ export class DnsService implements AsyncDisposable {
   }
 
   /**
-   * Takes other settings, and reads all files again. Either everything is as it says then, or nothing has changed.
+   * Applies new settings and reads all files again. If it fails, nothing changes.
    *
-   * @returns settings that differ and need a restart
-   * @throws DnsServiceError `BadFile` with a line for each problem
+   * @returns the changed settings that require a restart
+   * @throws DnsServiceError `BadFile` with one line per problem
    */
   reload(settings: DnsSettings): Promise<readonly string[]> {
-    const reloaded = this.#changing.then(async () => {
+    const reloaded = this.#reloading.then(async () => {
       const prepared = await this.#prepare(settings);
-      // What may fail comes before what changes anything.
+      // Run the steps that can fail before those that change state.
       await this.#queryLogFile?.reopen();
       await this.#apply(prepared);
       const changed = fixedSettings.filter((key) => !isDeepStrictEqual(this.#settings[key], settings[key]));
@@ -156,13 +166,13 @@ export class DnsService implements AsyncDisposable {
       };
       return [...changed.map(nameInFile), ...(tlsListen ? ["tls.listen"] : [])];
     });
-    this.#changing = reloaded.catch(() => {});
+    this.#reloading = reloaded.catch(() => {});
     return reloaded;
   }
 
-  /** Stops accepting, answers what is due, and closes the rest. */
+  /** Waits for a reload in progress, stops accepting queries, answers the pending ones, and releases all resources. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#changing;
+    await this.#reloading;
     await this.#closing.close();
   }
 
@@ -171,23 +181,27 @@ export class DnsService implements AsyncDisposable {
     const { queryLog, https, tls, proxies } = settings;
     const log = queryLog && (await this.#openQueryLog(queryLog));
     const workers = openDatapath(this.#runtime, this.#authority, {
-      ...{ datapath: settings.datapath, workers: settings.workers, proxies },
+      datapath: settings.datapath,
+      workers: settings.workers,
+      proxies,
       ...(log === undefined ? {} : { queryLog: log }),
     });
     await this.#openZones(workers);
     const prepared = await this.#prepare(settings);
     await this.#apply(prepared, stopping);
     this.#closing.defer(async () => this.#identityFiles?.[Symbol.asyncDispose]());
-    const { identity } = prepared.materials;
+    const { identity } = prepared.credentials;
     const { network } = this.#runtime;
     const tlsListen = await expandWildcards(network, tls?.listen ?? []);
     const httpsListen = await expandWildcards(network, https?.listen ?? []);
-    // Threads start on another core meanwhile.
-    const takesUpdates = settings.zones.some((zone) => zone.kind === "file" && zone.updates !== undefined);
+    // Warm up the update path while the worker threads start on another core.
+    const acceptsUpdates = settings.zones.some((zone) => zone.kind === "file" && zone.updates !== undefined);
     const [server] = await Promise.all([
       serveDns(this.#runtime, {
         authority: this.#authority,
-        ...{ listen: settings.listen, tcp: settings.tcp, proxies },
+        listen: settings.listen,
+        tcp: settings.tcp,
+        proxies,
         ...(identity === undefined || tls === undefined ? {} : { tls: { listen: tlsListen, identity } }),
         ...(identity === undefined || https === undefined
           ? {}
@@ -195,10 +209,10 @@ export class DnsService implements AsyncDisposable {
         ...(log === undefined ? {} : { answer: log.noting(this.#authority.answer) }),
         ...(workers === undefined ? {} : { serveUdp: workers.serveUdp }),
       }),
-      takesUpdates ? warmUpUpdates(this.#runtime, stopping) : undefined,
+      acceptsUpdates ? warmUpUpdates(this.#runtime, stopping) : undefined,
     ]);
     this.#server = this.#closing.use(server);
-    this.#followIdentity(settings, prepared.materials);
+    this.#watchCertificate(settings, prepared.credentials);
     if (settings.metrics !== undefined) await this.#serveMetrics(workers, log);
   }
 
@@ -222,7 +236,13 @@ export class DnsService implements AsyncDisposable {
     this.#closing.use(this.#geo);
     this.#zones = this.#closing.use(
       new ServedZones(runtime, {
-        ...{ authority, updates, transfers, client, notifier, answers, transferClient },
+        authority,
+        updates,
+        transfers,
+        client,
+        notifier,
+        answers,
+        transferClient,
         onSigning: (zone, signing) => {
           if (signing !== undefined) workers?.sign(signing);
           else workers?.unsign(zone.tree.origin);
@@ -231,33 +251,37 @@ export class DnsService implements AsyncDisposable {
     );
     const { rateLimit } = authority;
     authority.requests = createRequestPipeline({
-      ...{ clock, log, authority, keyring: this.#keyring },
-      ...{ update: updates.handle, transfer: transfers.answer },
+      clock,
+      log,
+      authority,
+      keyring: this.#keyring,
+      update: updates.handle,
+      transfer: transfers.answer,
       ...(rateLimit === undefined ? {} : { rateLimit }),
     });
   }
 
   async #prepare(settings: DnsSettings): Promise<Prepared> {
     const problems: string[] = [];
-    const materials = await readMaterials(settings, problems, this.#runtime.log);
-    const zones = await this.#zones.prepare(settings, materials, problems);
+    const credentials = await readCredentials(settings, problems, this.#runtime.log);
+    const zones = await this.#zones.prepare(settings, credentials, problems);
     if (problems.length > 0) throw new DnsServiceError("BadFile", problems.join("\n"));
-    return { settings, materials, zones };
+    return { settings, credentials, zones };
   }
 
-  async #apply({ settings, materials, zones }: Prepared, stopping?: AbortSignal): Promise<void> {
+  async #apply({ settings, credentials, zones }: Prepared, stopping?: AbortSignal): Promise<void> {
     const problems: string[] = [];
     await this.#zones.openJournals(zones, problems, stopping);
     if (problems.length > 0) throw new DnsServiceError("BadFile", problems.join("\n"));
-    this.#keyring.replace(materials.keys.values());
-    if (materials.cookies !== undefined) this.#authority.cookieSecrets.set(materials.cookies);
-    await this.#geo.follow(settings);
+    this.#keyring.replace(credentials.keys.values());
+    if (credentials.cookies !== undefined) this.#authority.cookieSecrets.set(credentials.cookies);
+    await this.#geo.configure(settings);
     await this.#zones.apply(zones);
-    if (this.#server !== undefined) this.#followIdentity(settings, materials);
+    if (this.#server !== undefined) this.#watchCertificate(settings, credentials);
   }
 
-  /** Serves the certificate as it is now, and as it will be in the same files. */
-  #followIdentity({ tls }: DnsSettings, { identity }: DnsMaterials): void {
+  /** Serves the current TLS certificate, and watches its files for renewals. */
+  #watchCertificate({ tls }: DnsSettings, { identity }: DnsCredentials): void {
     const before = this.#identityFiles;
     this.#identityFiles = undefined;
     if (before !== undefined) {
@@ -289,7 +313,10 @@ export class DnsService implements AsyncDisposable {
     const registry = new Registry();
     collectDefaultMetrics({ register: registry });
     registerDnsMetrics(registry, {
-      ...{ authority, server: this.#server, geo: () => this.#geo.status, parts: this.#parts },
+      authority,
+      server: this.#server,
+      geo: () => this.#geo.status,
+      parts: this.#parts,
       ...(rateLimit === undefined ? {} : { rateLimit }),
       ...(queryLog === undefined ? {} : { queryLog }),
       ...(workers === undefined ? {} : { threads: () => workers.counters }),
@@ -317,7 +344,7 @@ function geoLine({ message }: GeoProblem): string {
   return `geo: ${message}`;
 }
 
-/** Settings as a user knows them. */
+/** The name of a setting in the configuration file. */
 function nameInFile(key: (typeof fixedSettings)[number]): string {
   return key === "answers" ? "udpPayloadBytes, version, serverId, ednsSubnet or badCookie" : key;
 }

@@ -14,15 +14,15 @@ import type { DnsSettings } from "./config/dns-settings.ts";
 import { watchedFile } from "./node/watched-file.ts";
 import { DnsServiceError } from "./service-error.ts";
 
-const nothingKnown: GeoStatus = {
+const emptyStatus: GeoStatus = {
   problems: [],
   databaseType: undefined,
   databaseBuildEpochSeconds: undefined,
   mapEntries: 0,
 };
 
-/** Keeps an authority's geography as the files have it that the settings name. */
-export class FollowedGeo implements AsyncDisposable {
+/** Watches the GeoIP database and the geo map, and applies their changes to an `Authority`. */
+export class GeoWatcher implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #authority: Pick<Authority, "setGeo">;
   #settings: GeoSettings | undefined;
@@ -37,14 +37,14 @@ export class FollowedGeo implements AsyncDisposable {
   }
 
   get status(): GeoStatus {
-    return this.#source?.status ?? nothingKnown;
+    return this.#source?.status ?? emptyStatus;
   }
 
   /**
-   * Goes by these settings from now on; resolves when their files were looked at. Files that are missing or broken are
-   * logged, and cost only what they would have told.
+   * Switches to these settings, and resolves once their files have been checked. A missing or invalid file is logged
+   * and does not affect the other sources.
    */
-  async follow({ geo: settings, zones }: Pick<DnsSettings, "geo" | "zones">): Promise<void> {
+  async configure({ geo: settings, zones }: Pick<DnsSettings, "geo" | "zones">): Promise<void> {
     this.#zones = zones;
     if (this.#source !== undefined && isDeepStrictEqual(settings, this.#settings)) {
       this.#warnOfUnmatchedTags(this.#source, zones);
@@ -73,7 +73,7 @@ export class FollowedGeo implements AsyncDisposable {
     this.#running = source.run(this.#stop.signal);
   }
 
-  /** What is wrong with the files that the settings name; nothing goes by them. */
+  /** Validates the geo files without applying them. */
   async check({ geo: settings, zones }: Pick<DnsSettings, "geo" | "zones">): Promise<readonly GeoProblem[]> {
     if (settings === undefined) return [];
     const source = new GeoSource(this.#runtime, {

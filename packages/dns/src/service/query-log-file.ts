@@ -1,7 +1,7 @@
 import { open, type FileHandle } from "node:fs/promises";
 import { systemCodeOf, DnsServiceError } from "./service-error.ts";
 
-/** Where the lines of the query log go: a file that may be moved away while it is written, or standard output. */
+/** The destination of the query log: a file that can be rotated, or standard output. */
 export class QueryLogFile implements AsyncDisposable {
   readonly #path: string;
   #handle: FileHandle | undefined;
@@ -16,7 +16,6 @@ export class QueryLogFile implements AsyncDisposable {
     return new QueryLogFile(path, path === "-" ? undefined : await openToAppend(path));
   }
 
-  /** Rejects when they cannot be written. */
   async write(lines: string): Promise<void> {
     if (this.#handle !== undefined) await this.#handle.appendFile(lines);
     else
@@ -25,7 +24,7 @@ export class QueryLogFile implements AsyncDisposable {
       );
   }
 
-  /** Goes on in a new file where the old one was moved away. @throws DnsServiceError `BadFile`; then the old one stays */
+  /** Reopens the file after log rotation. @throws DnsServiceError `BadFile`, in which case the old file stays open */
   async reopen(): Promise<void> {
     if (this.#handle === undefined) return;
     const old = this.#handle;

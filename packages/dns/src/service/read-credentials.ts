@@ -23,30 +23,30 @@ import type {
 } from "./config/dns-settings.ts";
 import { systemCodeOf, messageOf } from "./service-error.ts";
 
-/** What the files that the settings name hold. */
-export interface DnsMaterials {
-  /** By name, folded. */
+/** The TSIG keys, cookie secrets and certificates that the settings refer to. */
+export interface DnsCredentials {
+  /** By lower-case name. */
   readonly keys: ReadonlyMap<string, TsigKey>;
   readonly cookies: CookieSecretOctets | undefined;
   readonly identity: TlsServerIdentity | undefined;
-  /** PEM texts by path. */
+  /** CA certificates in PEM format, by path. */
   readonly cas: ReadonlyMap<string, string>;
 }
 
 const cookieSecretsMax = 3;
 
 /**
- * Reads keys, certificates and cookie secrets, and checks that every key that is named is there. What is wrong is added to
- * `problems`, without a word of a secret.
+ * Reads the keys, certificates and cookie secrets, and checks that every referenced key is defined. Errors are appended
+ * to `problems` and never quote a secret.
  */
-export async function readMaterials(
+export async function readCredentials(
   settings: DnsSettings,
   problems: string[],
   log: Logger,
-): Promise<DnsMaterials> {
+): Promise<DnsCredentials> {
   const keys = new Map<string, TsigKey>();
   const unread: KeySettings[] = [];
-  // A key that is listed but could not be read is one problem, not one more for each place that names it.
+  // Report an unreadable key once, not again at each reference to it.
   const mayBeUnread = (name: string): boolean =>
     unread.some((each) => each.kind === "named" && canonicalName(each.name) === canonicalName(name));
   for (const each of settings.keys) {
@@ -77,7 +77,7 @@ export async function readMaterials(
   };
 }
 
-/** The text of a file; where it cannot be read that is a problem. */
+/** Reads a text file, or appends the error to `problems`. */
 async function readNamed(file: NamedFile, problems: string[]): Promise<string | undefined> {
   try {
     return decodeText(await readFile(file.path), { lossy: true });
@@ -87,7 +87,7 @@ async function readNamed(file: NamedFile, problems: string[]): Promise<string | 
   }
 }
 
-/** One line: where the file is named, and why it cannot be read. */
+/** The error message for an unreadable file. */
 export function unreadable({ path, at }: NamedFile, error: unknown): string {
   return `${at}: cannot read ${path} (${systemCodeOf(error)}); check that it exists and is readable`;
 }
@@ -173,7 +173,7 @@ async function readIdentity(
   return undefined;
 }
 
-/** The keys of a zone in its folder, and those of others. */
+/** Reads a zone's own DNSSEC keys, and the public keys of its other signers. */
 export async function readSigningKeys(
   origin: string,
   { keys, foreignKeys }: SigningSettings,
@@ -219,7 +219,7 @@ export async function readSigningKeys(
   return undefined;
 }
 
-/** DNSKEY records as in a `.key` file; those with the SEP flag want a DS record. */
+/** Parses the DNSKEY records of a `.key` file. Keys with the SEP flag need a DS record. */
 function readForeignKeys(
   file: NamedFile,
   { text, problems }: { readonly text: string; readonly problems: string[] },

@@ -9,17 +9,17 @@ import type { NamedFile } from "./dns-settings.ts";
 const problemsMax = 100;
 
 /**
- * A configuration file in YAML (JSON is YAML, too), and everything that is wrong with it: each problem is a line with the
- * file, the line number and the path of the key. No message quotes a value that could be secret.
+ * A YAML or JSON configuration file and the errors found in it. Each error is one line with the file, line number and
+ * key path. No message quotes a value that could be secret.
  */
-export class ConfigText {
+export class ConfigDocument {
   readonly problems: string[] = [];
   readonly root: ConfigValue;
-  /** What paths in the file are relative to. */
+  /** The folder that relative paths are resolved against. */
   readonly folder: string;
   readonly #file: string;
 
-  /** @param options.file how messages call the file */
+  /** @param options.file the file name to show in messages */
   constructor(text: string | Uint8Array, options: { readonly file: string; readonly folder: string }) {
     this.#file = options.file;
     this.folder = options.folder;
@@ -33,7 +33,7 @@ export class ConfigText {
     this.root = new ConfigValue(this, root, "");
   }
 
-  /** Where something is, as messages begin: `dns.yaml:12: zones[0].file`. */
+  /** Formats a location as the prefix of a message: `dns.yaml:12: zones[0].file`. */
   place(path: string, line: number): string {
     return `${this.#file}:${line}${path === "" ? "" : `: ${path}`}`;
   }
@@ -43,35 +43,36 @@ export class ConfigText {
   }
 }
 
-/** One value of the file. Each reader returns `undefined`, or nothing, where the value is not of its kind, and says so. */
+/**
+ * A value in the file. If it has the wrong type, each accessor reports an error and returns `undefined` or is empty.
+ */
 export class ConfigValue {
-  readonly #source: ConfigText;
+  readonly #source: ConfigDocument;
   readonly #node: YamlNode;
   readonly #path: string;
 
-  constructor(source: ConfigText, node: YamlNode, path: string) {
+  constructor(source: ConfigDocument, node: YamlNode, path: string) {
     this.#source = source;
     this.#node = node;
     this.#path = path;
   }
 
-  /** How messages about this value begin. */
+  /** The value's location, as the prefix of a message. */
   get at(): string {
     return this.#source.place(this.#path, this.#node.line);
   }
 
-  /** Says what is wrong with it and what to do. */
+  /** Reports an error at this value. */
   problem(message: string): undefined {
     this.#source.report(this.at, message);
     return undefined;
   }
 
-  /** Whether it turns a feature off. */
   isOff(): boolean {
     return parseChoice(this.#scalar(), ["off", "false", "no"]) !== undefined;
   }
 
-  /** The values by key; keys that are not known are problems. */
+  /** The entries of a mapping. Unknown and duplicate keys are reported. */
   fields(known: readonly string[]): ReadonlyMap<string, ConfigValue> {
     const found = new Map<string, ConfigValue>();
     if (this.#node.kind !== "map") {
@@ -83,13 +84,13 @@ export class ConfigValue {
       const place = this.#source.place(path, line);
       if (!known.includes(name)) this.#source.report(place, `unknown key; valid keys: ${known.join(", ")}`);
       else if (found.has(name)) this.#source.report(place, "duplicate key; keep one");
-      // An empty value is as if the key were not there, so that a line can be emptied.
+      // A null value counts as absent, so that a setting can be blanked out.
       else if (!isYamlNull(value)) found.set(name, new ConfigValue(this.#source, value, path));
     }
     return found;
   }
 
-  /** The values of a list, without empty ones. */
+  /** The non-empty items of a list. */
   items(): readonly ConfigValue[] {
     if (this.#node.kind !== "list") {
       this.problem("must be a list; start each item with - or enclose the items in [ ]");
@@ -99,11 +100,10 @@ export class ConfigValue {
       (node, index) => new ConfigValue(this.#source, node, `${this.#path}[${index}]`),
     );
     const filled = items.filter((item) => item.#node.kind !== "scalar" || item.#scalar() !== "");
-    // An empty list can mean "no restriction", so a list of nothing but empty values is left to be reported.
+    // An empty list can mean "no restriction", so if all items are empty, keep them for the caller to report.
     return filled.length > 0 ? filled : items;
   }
 
-  /** The texts of a list. */
   texts(): readonly string[] {
     return this.items().flatMap((item) => item.text() ?? []);
   }
@@ -136,7 +136,7 @@ export class ConfigValue {
     return parseChoice(this.#scalar(), values) ?? this.problem(`must be one of ${values.join(", ")}`);
   }
 
-  /** The path of a file or folder, made absolute. */
+  /** A file or folder path, resolved to an absolute one. */
   file(): NamedFile | undefined {
     const path = this.text();
     return path === undefined ? undefined : { path: resolve(this.#source.folder, path), at: this.at };
@@ -150,7 +150,7 @@ export class ConfigValue {
     );
   }
 
-  /** A network or one address, as text. */
+  /** A CIDR prefix or a single address. */
   network(): string | undefined {
     const text = this.text();
     if (text === undefined) return undefined;

@@ -10,17 +10,17 @@ import type {
 } from "../../index.ts";
 import type { Datapath } from "../node/open-datapath.ts";
 
-/** A file, and how messages about it begin: where it is named. */
+/** A file path, and the location (`at`) of the setting that refers to it, for messages. */
 export interface NamedFile {
   readonly path: string;
   readonly at: string;
 }
 
-/** Everything that `meridian dns` is told, from flags and its configuration file. Paths are absolute. */
+/** The settings of a `DnsService`, from flags and the configuration file. Paths are absolute. */
 export interface DnsSettings {
   readonly listen: readonly Endpoint[];
   readonly datapath: Datapath;
-  /** Threads for each endpoint of `listen`. */
+  /** UDP worker threads per listen address. */
   readonly workers: number;
   readonly answers: Pick<
     AuthorityOptions,
@@ -42,7 +42,7 @@ export interface DnsSettings {
 export interface TlsSettings {
   readonly certificate: NamedFile;
   readonly privateKey: NamedFile;
-  /** For DNS over TLS; HTTPS has its own. */
+  /** The addresses for DNS over TLS. DNS over HTTPS has its own. */
   readonly listen: readonly Endpoint[];
 }
 
@@ -53,7 +53,7 @@ export interface QueryLogSettings {
   readonly rate?: number;
 }
 
-/** TSIG keys: one that is written down here, but for its secret perhaps, or all of a file as `tsig-keygen` writes it. */
+/** One TSIG key with an inline secret or a secret file, or all keys of a file in `tsig-keygen` format. */
 export type KeySettings =
   | {
       readonly kind: "named";
@@ -64,21 +64,21 @@ export type KeySettings =
     }
   | { readonly kind: "file"; readonly file: NamedFile };
 
-/** The name of a TSIG key that must be there, and where it is named. */
+/** The name of a TSIG key that must be defined, and the location of the reference. */
 export interface KeyReference {
   readonly name: string;
   readonly at: string;
 }
 
-/** A server, and the key that is used with it. */
+/** A remote server, and the TSIG key to use with it. */
 export interface ServerSettings extends Endpoint {
-  readonly key?: KeyReference;
+  readonly key?: KeyReference | undefined;
 }
 
-/** Who may have a zone. */
+/** Allows zone transfers by TSIG key, client network, or both. */
 export interface GrantSettings {
-  readonly key?: KeyReference;
-  readonly clients?: string;
+  readonly key?: KeyReference | undefined;
+  readonly clients?: string | undefined;
 }
 
 interface CommonZoneSettings {
@@ -89,39 +89,41 @@ interface CommonZoneSettings {
 
 export interface FileZoneSettings extends CommonZoneSettings {
   readonly kind: "file";
-  /** Absent: that of the file's SOA record. */
-  readonly origin?: string;
+  /** Default: the owner of the file's SOA record. */
+  readonly origin?: string | undefined;
   readonly file: NamedFile;
-  /** Sets that are put in beside, or in place of, what the file has: those of which each answer is another choice. */
+  /** Record sets with an answer policy. Each replaces the file's set of the same name and type, if there is one. */
   readonly choices: readonly { readonly at: string; readonly set: RecordSet }[];
-  /** Absent: the zone takes no updates. */
-  readonly updates?: {
-    readonly journal: NamedFile;
-    readonly rules: readonly (Omit<UpdateRule, "key"> & { readonly key: KeyReference })[];
-  };
-  readonly signing?: SigningSettings;
+  /** Without it, the zone refuses dynamic updates. */
+  readonly updates?:
+    | {
+        readonly journal: NamedFile;
+        readonly rules: readonly (Omit<UpdateRule, "key"> & { readonly key: KeyReference })[];
+      }
+    | undefined;
+  readonly signing?: SigningSettings | undefined;
 }
 
 export interface SecondaryZoneSettings extends CommonZoneSettings {
   readonly kind: "secondary";
   readonly origin: string;
   readonly primaries: readonly (ServerSettings & { readonly tls?: PrimaryTlsSettings })[];
-  readonly copyFolder?: string;
+  readonly copyFolder?: string | undefined;
 }
 
 export type ZoneSettings = FileZoneSettings | SecondaryZoneSettings;
 
-/** Whom a primary must prove to be. */
+/** How to verify a primary's TLS certificate. */
 export interface PrimaryTlsSettings {
-  /** In the certificate. Absent: the primary's address. */
-  readonly serverName?: string;
-  /** Absent: the CAs that Node knows. */
-  readonly ca?: NamedFile;
+  /** The name expected in the certificate. Default: the primary's address. */
+  readonly serverName?: string | undefined;
+  /** Default: the root CAs of Node.js. */
+  readonly ca?: NamedFile | undefined;
 }
 
 export interface SigningSettings extends ZoneKeysOptions {
-  /** A folder of BIND's key files; those of the zone are taken. */
+  /** A folder of BIND key files. Only this zone's keys are loaded. */
   readonly keys: NamedFile;
-  /** `.key` files of other clusters that sign the zone, too (RFC 8901 model 2). */
+  /** The `.key` files of other signers of the zone (RFC 8901 model 2). */
   readonly foreignKeys: readonly NamedFile[];
 }

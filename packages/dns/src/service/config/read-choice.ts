@@ -6,7 +6,9 @@ const kinds = ["weighted", "weightedOrder", "geo", "rotate", "fixed"] as const;
 const weightMax = 1_000_000;
 const ttlDefault = 30;
 
-/** A record set of which each answer is another choice or order: by weight, or by the client's place. */
+/**
+ * Reads an entry of `choices`: a record set whose answers are selected or ordered by a policy, such as weight or geo.
+ */
 export function readChoice(value: ConfigValue): FileZoneSettings["choices"][number] | undefined {
   const fields = value.fields(["name", "type", "ttl", "by", "groups", "data"]);
   const name = fields.get("name")?.text();
@@ -63,7 +65,7 @@ function readGroup(value: ConfigValue, by: "weight" | "tag"): Group {
   };
 }
 
-/** Every record of all groups, once. */
+/** The distinct records of all groups. */
 function allOf(groups: readonly Group[]): readonly string[] {
   return [...new Set(groups.flatMap(({ data }) => data))];
 }

@@ -5,13 +5,18 @@ import { readDnsConfig } from "./read-dns-config.ts";
 const zones = "zones: [{ file: a.zone }]\n";
 const secret = "c2VjcmV0IHNlY3JldCBzZWNyZXQ=";
 
-/** Each text and the start of each line about it, in order. */
+/** Invalid files, each with a pattern for every expected error, in order. */
 const mistakes: readonly (readonly [name: string, text: string, ...lines: RegExp[]])[] = [
-  ["no YAML", "zones: [\n", /^dns\.yaml:2: invalid YAML: /],
-  ["nothing", "", /^dns\.yaml:1: must be a mapping/, /^dns\.yaml:1: zones is required; list at least one/],
+  ["invalid YAML", "zones: [\n", /^dns\.yaml:2: invalid YAML: /],
+  [
+    "an empty file",
+    "",
+    /^dns\.yaml:1: must be a mapping/,
+    /^dns\.yaml:1: zones is required; list at least one/,
+  ],
   ["a list", "- a\n", /^dns\.yaml:1: must be a mapping/, /zones is required/],
   [
-    "an unknown key, and one that is there twice",
+    "an unknown key and a duplicate key",
     `${zones}port: 53\nworkers: 1\nworkers: 2\n`,
     /^dns\.yaml:2: port: unknown key; valid keys: listen, workers/,
     /^dns\.yaml:4: workers: duplicate key; keep one/,
@@ -33,7 +38,7 @@ const mistakes: readonly (readonly [name: string, text: string, ...lines: RegExp
     /^dns\.yaml:3: proxies\[0\]: .*10\.0\.0\.0\/33/,
   ],
   [
-    "numbers one level down",
+    "nested numbers",
     `${zones}tcp: { idleMs: 0 }\nrateLimit: { slip: -1, logOnly: perhaps }\nqueryLog: { file: q, rate: 0 }\n`,
     /^dns\.yaml:2: tcp\.idleMs: must be a whole number/,
     /^dns\.yaml:3: rateLimit\.slip: must be a whole number from 0 to 100/,
@@ -102,7 +107,7 @@ const mistakes: readonly (readonly [name: string, text: string, ...lines: RegExp
     /^dns\.yaml:2: keys\[0\]\.secret:\[hidden\]: unknown key/,
   ],
   [
-    "a restriction with nothing but an empty item, and a server without an address",
+    "a restriction with only an empty item, and a server without an address",
     'zones: [{ file: f, journal: j, updates: [{ key: k, types: [""] }], notify: [{ server: ":53" }] }]\n',
     /^dns\.yaml:1: zones\[0\]\.notify\[0\]\.server: must be an address and a port/,
     /^dns\.yaml:1: zones\[0\]\.updates\[0\]\.types\[0\]: must be a non-empty string/,
@@ -117,7 +122,7 @@ const mistakes: readonly (readonly [name: string, text: string, ...lines: RegExp
 ];
 
 for (const [name, text, ...lines] of mistakes) {
-  test(`mistakes are told by line and key: ${name}`, () => {
+  test(`errors name the line and key: ${name}`, () => {
     const { problems = [] } = readDnsConfig(text, { file: "dns.yaml", folder: "/etc/dns" });
     assert.equal(problems.length, lines.length, problems.join("\n"));
     for (const [index, line] of lines.entries()) assert.match(problems[index]!, line);
@@ -125,7 +130,7 @@ for (const [name, text, ...lines] of mistakes) {
   });
 }
 
-test("paths are relative to the file, an empty value is none, and off is off", () => {
+test('paths are relative to the file, an empty value is unset, and "off" disables rate limiting', () => {
   const { config } = readDnsConfig(`${zones}rateLimit: off\nworkers:\nqueryLog: { file: "-" }\n`, {
     file: "dns.yaml",
     folder: "/etc/dns",

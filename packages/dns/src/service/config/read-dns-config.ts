@@ -7,48 +7,53 @@ import {
   type RateLimitOptions,
   type TcpLimits,
 } from "../../index.ts";
-import { ConfigText, type ConfigValue } from "./config-document.ts";
+import { ConfigDocument, type ConfigValue } from "./config-document.ts";
 import type { DnsSettings, KeySettings, NamedFile, QueryLogSettings, TlsSettings } from "./dns-settings.ts";
 import { readZones } from "./read-zone-settings.ts";
 
-/** What a file says; what it leaves out is for flags and defaults. */
+/** The settings in a configuration file. Flags and defaults supply the rest. */
 export type DnsConfig = Partial<Omit<DnsSettings, "zones">> & Pick<DnsSettings, "zones">;
 
-/** A file's settings, or everything that is wrong with it: a line each, with file, line number and key. */
+/** The parsed settings, or one line per error with its file, line number and key. */
 export type DnsConfigResult =
   | { readonly config: DnsConfig; readonly problems?: undefined }
   | { readonly config?: undefined; readonly problems: readonly string[] };
 
-const keysKnown = [
-  ...[
-    "listen",
-    "workers",
-    "datapath",
-    "udpPayloadBytes",
-    "version",
-    "serverId",
-    "ednsSubnet",
-    "proxies",
-    "tcp",
-    "rateLimit",
-  ],
-  ...["cookies", "tls", "https", "metrics", "queryLog", "geo", "keys", "zones"],
+const rootKeys = [
+  "listen",
+  "workers",
+  "datapath",
+  "udpPayloadBytes",
+  "version",
+  "serverId",
+  "ednsSubnet",
+  "proxies",
+  "tcp",
+  "rateLimit",
+  "cookies",
+  "tls",
+  "https",
+  "metrics",
+  "queryLog",
+  "geo",
+  "keys",
+  "zones",
 ];
 export const threadsMax = 64;
 
-/** Understands a configuration file. Paths in it are relative to `folder`, the file's own. */
+/** Parses a configuration file. Relative paths in it are resolved against `folder`. */
 export function readDnsConfig(
   text: string | Uint8Array,
   { file, folder }: { readonly file: string; readonly folder: string },
 ): DnsConfigResult {
-  const source = new ConfigText(text, { file, folder });
+  const source = new ConfigDocument(text, { file, folder });
   if (source.problems.length > 0) return { problems: source.problems };
   const config = readRoot(source.root);
   return source.problems.length > 0 ? { problems: source.problems } : { config };
 }
 
 function readRoot(root: ConfigValue): DnsConfig {
-  const fields = root.fields(keysKnown);
+  const fields = root.fields(rootKeys);
   const read = <T>(key: string, reader: (value: ConfigValue) => T | undefined): T | undefined => {
     const value = fields.get(key);
     return value === undefined ? undefined : reader(value);
@@ -62,15 +67,13 @@ function readRoot(root: ConfigValue): DnsConfig {
     listen: read("listen", readEndpoints),
     workers: read("workers", (value) => value.number({ min: 1, max: threadsMax })),
     datapath: read("datapath", (value) => value.oneOf(["auto", "mmsg", "dgram"])),
-    answers: {
-      ...defined({
-        udpPayloadBytesMax: read("udpPayloadBytes", (value) => value.number({ min: 512, max: 4096 })),
-        version: read("version", (value) => value.text()),
-        serverId: read("serverId", (value) => value.text()),
-        badCookie: cookies?.badCookie,
-        ednsSubnet: read("ednsSubnet", (value) => value.boolean()),
-      }),
-    },
+    answers: defined({
+      udpPayloadBytesMax: read("udpPayloadBytes", (value) => value.number({ min: 512, max: 4096 })),
+      version: read("version", (value) => value.text()),
+      serverId: read("serverId", (value) => value.text()),
+      badCookie: cookies?.badCookie,
+      ednsSubnet: read("ednsSubnet", (value) => value.boolean()),
+    }),
     proxies: read("proxies", (value) => value.items().flatMap((item) => item.network() ?? [])),
     tcp: read("tcp", readTcp),
     rateLimit: read("rateLimit", readRateLimit),
@@ -92,7 +95,7 @@ function readRoot(root: ConfigValue): DnsConfig {
   return defined(all) as DnsConfig;
 }
 
-/** Without the fields that are undefined. */
+/** Drops undefined fields, so that they do not override defaults. */
 function defined<T extends object>(fields: T): { [Key in keyof T]?: Exclude<T[Key], undefined> } {
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as {
     [Key in keyof T]?: Exclude<T[Key], undefined>;

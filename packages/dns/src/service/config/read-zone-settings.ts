@@ -11,9 +11,9 @@ import type {
 } from "./dns-settings.ts";
 import { readChoice } from "./read-choice.ts";
 
-const keysOfAll = ["origin", "transfers", "notify"] as const;
-const keysOfFileZones = ["file", "choices", "updates", "journal", "signing"] as const;
-const keysOfSecondaries = ["primaries", "copyFolder"] as const;
+const commonKeys = ["origin", "transfers", "notify"] as const;
+const fileZoneKeys = ["file", "choices", "updates", "journal", "signing"] as const;
+const secondaryZoneKeys = ["primaries", "copyFolder"] as const;
 type Fields = ReadonlyMap<string, ConfigValue>;
 
 /** The zones of a configuration file. */
@@ -24,12 +24,12 @@ export function readZones(value: ConfigValue): readonly ZoneSettings[] {
 }
 
 function readZone(value: ConfigValue): ZoneSettings | undefined {
-  const fields = value.fields([...keysOfAll, ...keysOfFileZones, ...keysOfSecondaries]);
+  const fields = value.fields([...commonKeys, ...fileZoneKeys, ...secondaryZoneKeys]);
   if (fields.has("file") === fields.has("primaries"))
     return value.problem(
       "exactly one of file (for a primary zone) and primaries (for a secondary zone) is required",
     );
-  const foreign = fields.has("file") ? keysOfSecondaries : keysOfFileZones;
+  const foreign = fields.has("file") ? secondaryZoneKeys : fileZoneKeys;
   for (const key of foreign)
     fields.get(key)?.problem(`is only valid for zones with ${fields.has("file") ? "primaries" : "a file"}`);
   const common = {
@@ -53,9 +53,9 @@ function readZone(value: ConfigValue): ZoneSettings | undefined {
     kind: "file",
     file: named,
     choices: readList(fields.get("choices"), readChoice),
-    ...(origin === undefined ? {} : { origin }),
-    ...(updates === undefined ? {} : { updates }),
-    ...(signed === undefined ? {} : { signing: signed }),
+    origin,
+    updates,
+    signing: signed,
   };
 }
 
@@ -73,11 +73,11 @@ function readSecondary(
     kind: "secondary",
     origin,
     primaries: primaries.flatMap((item) => readPrimary(item) ?? []),
-    ...(copyFolder === undefined ? {} : { copyFolder }),
+    copyFolder,
   };
 }
 
-/** Rules and the journal that keeps what they allowed: one without the other is a mistake. */
+/** Reads the update rules and their journal. Each requires the other. */
 function readUpdates(fields: Fields): FileZoneSettings["updates"] {
   const updates = fields.get("updates");
   const journal = fields.get("journal");
@@ -129,7 +129,7 @@ function readGrant(value: ConfigValue): GrantSettings | undefined {
   if (fields.size === 0) return value.problem("at least one of key and clients (a network) is required");
   const key = readKeyReference(fields.get("key"));
   const clients = fields.get("clients")?.network();
-  return { ...(key === undefined ? {} : { key }), ...(clients === undefined ? {} : { clients }) };
+  return { key, clients };
 }
 
 function readServer(value: ConfigValue): ServerSettings | undefined {
@@ -148,7 +148,7 @@ function readPrimary(value: ConfigValue): SecondaryZoneSettings["primaries"][num
   const ca = caName?.file();
   return {
     ...server,
-    tls: { ...(serverName === undefined ? {} : { serverName }), ...(ca === undefined ? {} : { ca }) },
+    tls: { serverName, ca },
   };
 }
 
@@ -156,7 +156,7 @@ function readServerFields(value: ConfigValue, fields: Fields): ServerSettings | 
   const endpoint = fields.get("server")?.endpoint();
   if (!fields.has("server")) return value.problem("server is required (an address and a port)");
   const key = readKeyReference(fields.get("key"));
-  return endpoint && { ...endpoint, ...(key === undefined ? {} : { key }) };
+  return endpoint && { ...endpoint, key };
 }
 
 function readKeyReference(value: ConfigValue | undefined): KeyReference | undefined {

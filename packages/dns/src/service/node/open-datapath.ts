@@ -10,15 +10,14 @@ export type Datapath = "auto" | "mmsg" | "dgram";
 /** The options of `openDatapath`. */
 export interface DatapathOptions extends Pick<UdpWorkersOptions, "proxies" | "queryLog" | "paused"> {
   readonly datapath: Datapath;
-  /** Threads for each address that is listened on. */
+  /** UDP worker threads per listen address. */
   readonly workers: number;
 }
 
 /**
- * The threads that serve datagrams for `serveDns`; `undefined` where the runtime's own network does. Logs which it is,
- * and why.
+ * Creates the UDP worker threads for `serveDns`, or logs why the main thread serves UDP and returns `undefined`.
  *
- * @throws DnsServiceError `StartFailed` where `mmsg` was asked for and does not work here
+ * @throws DnsServiceError `StartFailed` if `mmsg` is requested but not available
  */
 export function openDatapath(
   runtime: Runtime,

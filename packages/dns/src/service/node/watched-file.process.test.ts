@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { watchedFile } from "./watched-file.ts";
 
-test("a stamp is another after each change, and none where there is no file", async () => {
+test("the stamp changes with the file, and is undefined if the file is missing", async () => {
   const folder = await mkdtemp(join(tmpdir(), "meridian-watched-"));
   try {
     const file = watchedFile(join(folder, "geo.yaml"));
@@ -13,7 +13,7 @@ test("a stamp is another after each change, and none where there is no file", as
     await writeFile(file.path, "one");
     const first = await file.stamp();
     assert.equal(await file.stamp(), first);
-    // Of the same size and moved into place, as a mounted volume changes.
+    // Same size and renamed into place, which is how a mounted volume is updated.
     await writeFile(join(folder, "next"), "two");
     await rename(join(folder, "next"), file.path);
     assert.notEqual(await file.stamp(), first);

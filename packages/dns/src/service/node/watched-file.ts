@@ -3,8 +3,8 @@ import type { WatchedFile } from "../../index.ts";
 import { systemCodeOf } from "../service-error.ts";
 
 /**
- * A file of this machine. Its stamp has the inode, so that one that was moved into place counts as another, whatever its
- * times say; a mounted ConfigMap or Secret changes in this way.
+ * A `WatchedFile` on the local file system. Its stamp includes the inode, so a file that is renamed into place counts
+ * as changed whatever its timestamps. Mounted ConfigMaps and Secrets are updated that way.
  */
 export function watchedFile(path: string): WatchedFile {
   return {

@@ -1,6 +1,6 @@
 import { parse, sep } from "node:path";
 
-/** An absolute path as a disk takes it whose folder is the root: relative, with `/`. */
+/** Converts an absolute path for a `Disk` that is rooted at `/`: relative, with forward slashes. */
 export function diskPath(path: string): string {
   return path.slice(parse(path).root.length).replaceAll(sep, "/");
 }

@@ -1,50 +1,49 @@
 import type { Disk, Logger } from "@meridian/runtime";
 import { isNewerSerial, type Zone } from "../../index.ts";
 
-/** Whose serial is kept, and where: a path on the disk. */
-export interface KeptSerialOptions {
+export interface PersistedSerialOptions {
   readonly zone: Zone;
   readonly path: string;
 }
 
-/** What is stored is so far ahead of what is served, so that a crash before the next write loses no step. */
-const aheadSteps = 10;
+/** How far the stored serial is ahead of the served one, so that it is still newer after a crash between writes. */
+const serialHeadroom = 10;
 
 /**
- * Keeps the serial of a signed zone from going back at a restart. Keys that come and go step it, and nothing else remembers
- * those steps: secondaries would take no change until the zone's file had caught up.
+ * Keeps the serial of a signed zone from decreasing across a restart. Key changes increment the serial, and nothing
+ * else persists those increments, so secondaries would ignore changes until the zone file's serial caught up.
  */
-export class KeptSerial implements AsyncDisposable {
+export class PersistedSerial implements AsyncDisposable {
   readonly #disk: Disk;
   readonly #log: Logger;
   readonly #zone: Zone;
   readonly #path: string;
-  readonly #following: Disposable;
+  readonly #subscription: Disposable;
   #stored: number;
   #writing: Promise<void> | undefined;
 
   private constructor(
     { disk, log }: { readonly disk: Disk; readonly log: Logger },
-    { zone, path }: KeptSerialOptions,
+    { zone, path }: PersistedSerialOptions,
   ) {
     this.#disk = disk;
     this.#log = log.child({ zone: zone.origin });
     this.#zone = zone;
     this.#path = path;
     this.#stored = zone.serial;
-    this.#following = zone.observe(() => {
+    this.#subscription = zone.observe(() => {
       if (this.#isBehind) void this.#store();
     });
   }
 
   /**
-   * Brings a zone that is not served yet to a serial newer than all that were served before. What cannot be read or written
-   * is logged: the zone is better served than not.
+   * Advances the serial of a zone that is not served yet past every serial served before. Read and write errors are
+   * only logged, because serving the zone matters more.
    */
   static async open(
     runtime: { readonly disk: Disk; readonly log: Logger },
-    options: KeptSerialOptions,
-  ): Promise<KeptSerial> {
+    options: PersistedSerialOptions,
+  ): Promise<PersistedSerial> {
     const { zone, path } = options;
     try {
       const text = new TextDecoder().decode((await runtime.disk.read(path)) ?? new Uint8Array()).trim();
@@ -54,29 +53,29 @@ export class KeptSerial implements AsyncDisposable {
     } catch (error) {
       runtime.log.warn("failed to read the saved serial of a signed zone", { error, zone: zone.origin });
     }
-    const kept = new KeptSerial(runtime, options);
-    await kept.#store();
-    return kept;
+    const persisted = new PersistedSerial(runtime, options);
+    await persisted.#store();
+    return persisted;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#following[Symbol.dispose]();
+    this.#subscription[Symbol.dispose]();
     await this.#writing;
   }
 
   get #isBehind(): boolean {
-    return !isNewerSerial(this.#stored, (this.#zone.serial + aheadSteps / 2) >>> 0);
+    return !isNewerSerial(this.#stored, (this.#zone.serial + serialHeadroom / 2) >>> 0);
   }
 
   #store(): Promise<void> {
     return (this.#writing ??= this.#write().finally(() => (this.#writing = undefined)));
   }
 
-  /** One write at a time, until what is stored is ahead of all steps that were made meanwhile. */
+  /** Repeats the write until the stored serial is also ahead of the increments made in the meantime. */
   async #write(): Promise<void> {
     try {
       do {
-        const serial = (this.#zone.serial + aheadSteps) >>> 0;
+        const serial = (this.#zone.serial + serialHeadroom) >>> 0;
         await this.#disk.replace(this.#path, new TextEncoder().encode(`${serial}\n`));
         this.#stored = serial;
       } while (this.#isBehind);

@@ -9,25 +9,25 @@ import {
   type Zone,
 } from "../../index.ts";
 import type { FileZoneSettings, SecondaryZoneSettings, ServerSettings } from "../config/dns-settings.ts";
-import type { DnsMaterials } from "../read-credentials.ts";
+import type { DnsCredentials } from "../read-credentials.ts";
 import { messageOf } from "../service-error.ts";
 
-/** A zone of a file as it shall be served: read and checked, with nothing changed yet. */
+/** A primary zone that has been loaded and validated, but not applied yet. */
 export interface PreparedFileZone {
   readonly settings: FileZoneSettings;
   readonly zone: Zone;
-  /** What tells whether the file is another. */
+  /** Changes when the zone file changes. */
   readonly stamp: string;
-  /** Was read now, and is not served yet. */
+  /** Whether the zone was just read, rather than reused from the served zones. */
   readonly isNew: boolean;
   readonly signing: SigningKeys | undefined;
   readonly notify: readonly NotifyTarget[];
 }
 
-/** A zone of others as it shall be followed. */
+/** The validated settings of a secondary zone. */
 export interface PreparedSecondary {
   readonly settings: SecondaryZoneSettings;
-  /** Folded, without the trailing dot. */
+  /** In lower case, without the trailing dot. */
   readonly origin: string;
   readonly primaries: readonly Primary[];
   readonly notify: readonly NotifyTarget[];
@@ -39,39 +39,39 @@ export function originOf(prepared: PreparedZone): string {
   return "zone" in prepared ? prepared.zone.origin : prepared.origin;
 }
 
-/** Puts the keys and certificates in that the settings name. */
+/** Resolves the TSIG keys and CA certificates that a secondary zone refers to. */
 export function prepareSecondary(
   settings: SecondaryZoneSettings,
-  materials: DnsMaterials,
+  credentials: DnsCredentials,
   problems: string[],
 ): PreparedSecondary | undefined {
   const primaries = settings.primaries.map(({ tls, ...server }): Primary => {
-    if (tls === undefined) return withKey(server, materials);
-    const caPem = tls.ca && materials.cas.get(tls.ca.path);
+    if (tls === undefined) return withKey(server, credentials);
+    const caPem = tls.ca && credentials.cas.get(tls.ca.path);
     const { serverName } = tls;
     return {
-      ...withKey(server, materials),
+      ...withKey(server, credentials),
       tls: { ...(serverName === undefined ? {} : { serverName }), ...(caPem === undefined ? {} : { caPem }) },
     };
   });
   try {
     const origin = foldNameText(settings.origin);
-    return { settings, origin, primaries, notify: serversOf(settings.notify, materials) };
+    return { settings, origin, primaries, notify: serversOf(settings.notify, credentials) };
   } catch (error) {
     problems.push(`${settings.at}: origin is not a valid domain name: ${messageOf(error)}`);
     return undefined;
   }
 }
 
-/** Servers with their keys. */
+/** Resolves the TSIG key of each server. */
 export function serversOf(
   servers: readonly ServerSettings[],
-  materials: DnsMaterials,
+  credentials: DnsCredentials,
 ): readonly NotifyTarget[] {
-  return servers.map((server) => withKey(server, materials));
+  return servers.map((server) => withKey(server, credentials));
 }
 
-/** @throws DnsError for a grant that cannot be read */
+/** @throws DnsError if a grant is invalid */
 export function transferPolicyOf(prepared: readonly PreparedZone[]): TransferPolicy {
   return new TransferPolicy(
     prepared.map((zone): AccessRule => ({
@@ -88,7 +88,7 @@ export function updateRulesOf({ updates }: FileZoneSettings): readonly UpdateRul
   return (updates?.rules ?? []).map(({ key, ...rule }) => ({ ...rule, key: key.name }));
 }
 
-function withKey({ address, port, key }: ServerSettings, { keys }: DnsMaterials): NotifyTarget {
+function withKey({ address, port, key }: ServerSettings, { keys }: DnsCredentials): NotifyTarget {
   const found = key && keys.get(foldNameText(key.name));
   return { address, port, ...(found === undefined ? {} : { key: found }) };
 }

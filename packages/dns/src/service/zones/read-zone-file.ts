@@ -16,13 +16,13 @@ import { unreadable } from "../read-credentials.ts";
 import { messageOf } from "../service-error.ts";
 import { ZoneFiles } from "./zone-files.ts";
 
-/** A zone as its file has it, and what tells whether the file is another now. */
+/** A loaded zone, and the stamp of its file at that time. */
 export interface ReadZone {
   readonly zone: Zone;
   readonly stamp: string;
 }
 
-/** Another text whenever the file may be another; `undefined` where it cannot be read. */
+/** A string that changes whenever the file may have changed; `undefined` if the file cannot be accessed. */
 export async function stampOf(path: string): Promise<string | undefined> {
   try {
     const { ino, size, mtimeMs, ctimeMs } = await stat(path);
@@ -32,7 +32,7 @@ export async function stampOf(path: string): Promise<string | undefined> {
   }
 }
 
-/** Reads a zone file piece by piece, so that a large one takes no more memory than its zone. */
+/** Reads a zone file in chunks, so that the whole text is never in memory. */
 export async function readZoneFile(
   { clock, log }: Pick<Runtime, "clock" | "log">,
   settings: Pick<FileZoneSettings, "file" | "origin" | "choices" | "updates"> &
@@ -45,7 +45,7 @@ export async function readZoneFile(
     ...(hashSeed === undefined ? {} : { hashSeed }),
   });
   const files = new ZoneFiles({ clock, log }, file.path);
-  // Before reading: a file that changes meanwhile is read again the next time.
+  // Take the stamp first, so that a file that changes while it is read is read again at the next reload.
   const stamp = (await stampOf(file.path)) ?? "";
   let result: ZoneFileResult;
   try {
@@ -59,13 +59,13 @@ export async function readZoneFile(
   const { zone, warnings = [], problems: errors = [] } = result;
   problems.push(...errors.map(describe));
   for (const warning of warnings) log.warn(describe(warning));
-  if (zone === undefined || !putChoices(zone, choices, problems)) return undefined;
+  if (zone === undefined || !addChoices(zone, choices, problems)) return undefined;
   // The stamp does not cover included files, so every reload must read them. Zones with updates are never read again.
   return { zone, stamp: files.hasIncludes && settings.updates === undefined ? "" : stamp };
 }
 
-/** Puts the sets in whose answers are choices, in place of those of the same name and type in the file. */
-function putChoices(zone: Zone, choices: FileZoneSettings["choices"], problems: string[]): boolean {
+/** Adds the record sets of `choices`, replacing those of the same name and type from the file. */
+function addChoices(zone: Zone, choices: FileZoneSettings["choices"], problems: string[]): boolean {
   const before = problems.length;
   const owners = new Map<string, readonly RecordSet[]>();
   for (const { at, set } of choices) {
@@ -80,12 +80,12 @@ function putChoices(zone: Zone, choices: FileZoneSettings["choices"], problems: 
     }
   }
   if (problems.length > before) return false;
-  // The file's serial stays: a journal of updates stands on it.
+  // Keep the file's serial, because the update journal is based on it.
   if (owners.size > 0) zone.load(owners, zone.serial);
   return true;
 }
 
-/** The sets of an owner without those that a zone has of itself. */
+/** The record sets of an owner, except the apex SOA and NS, which the zone manages itself. */
 function givenSetsOf(zone: Zone, owner: string): readonly RecordSet[] {
   const sets = zone.recordSetsOf(owner);
   return owner === zone.origin ? sets.filter(({ type }) => type !== "SOA" && type !== "NS") : sets;

@@ -20,10 +20,10 @@ import {
   type ZoneTransferClient,
 } from "../../index.ts";
 import type { DnsSettings, FileZoneSettings } from "../config/dns-settings.ts";
-import { readSigningKeys, type DnsMaterials } from "../read-credentials.ts";
+import { readSigningKeys, type DnsCredentials } from "../read-credentials.ts";
 import { messageOf } from "../service-error.ts";
 import { diskPath } from "./disk-path.ts";
-import { KeptSerial } from "./persisted-serial.ts";
+import { PersistedSerial } from "./persisted-serial.ts";
 import {
   originOf,
   prepareSecondary,
@@ -36,7 +36,6 @@ import {
 } from "./prepared-zones.ts";
 import { readZoneFile, stampOf } from "./read-zone-file.ts";
 
-/** What zones are served with. */
 export interface ServedZonesOptions {
   readonly authority: Authority;
   readonly updates: UpdateServer;
@@ -45,7 +44,7 @@ export interface ServedZonesOptions {
   readonly notifier: ZoneNotifier;
   readonly transferClient: ZoneTransferClient;
   readonly answers: AnswerSigner;
-  /** Told what threads sign a zone with; `undefined`: it is signed no more. */
+  /** Passes a zone's signing state to the worker threads; `undefined` if the zone is no longer signed. */
   readonly onSigning: (zone: Zone, signing: ZoneSigning | undefined) => void;
 }
 
@@ -54,11 +53,11 @@ interface ServedZone {
   readonly zone: Zone;
   readonly secondary?: SecondaryZone;
   keys?: { readonly zoneKeys: ZoneKeys; readonly keys: SigningKeys } | undefined;
-  keptSerial?: { readonly folder: string; readonly serial: KeptSerial } | undefined;
-  following?: Disposable | undefined;
+  persistedSerial?: { readonly folder: string; readonly serial: PersistedSerial } | undefined;
+  notifySubscription?: Disposable | undefined;
 }
 
-/** The zones of a server and everything around them, exchanged without a moment in which one is not answered. */
+/** The served zones with their signing, journals, transfers and NOTIFY. Reloads replace them without downtime. */
 export class ServedZones implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #options: ServedZonesOptions;
@@ -67,25 +66,25 @@ export class ServedZones implements AsyncDisposable {
   constructor(runtime: Runtime, options: ServedZonesOptions) {
     this.#runtime = runtime;
     this.#options = options;
-    options.authority.onNotify = (hint) =>
-      this.#served.get(hint.zone)?.secondary?.takeNotify(hint) === true ? undefined : "refuse";
+    options.authority.onNotify = (notify) =>
+      this.#served.get(notify.zone)?.secondary?.takeNotify(notify) === true ? undefined : "refuse";
   }
 
   /**
-   * Reads what the settings name and checks all of it but journals. Nothing has changed then, and where anything is added
-   * to `problems` the result must not be applied.
+   * Loads and validates the zones, except their journals, without changing what is served. If this adds to `problems`,
+   * the result must not be applied.
    */
   async prepare(
     settings: DnsSettings,
-    materials: DnsMaterials,
+    credentials: DnsCredentials,
     problems: string[],
   ): Promise<readonly PreparedZone[]> {
     const prepared = new Map<string, PreparedZone>();
     for (const each of settings.zones) {
       const zone =
         each.kind === "file"
-          ? await this.#prepareFileZone(each, materials, problems)
-          : prepareSecondary(each, materials, problems);
+          ? await this.#prepareFileZone(each, credentials, problems)
+          : prepareSecondary(each, credentials, problems);
       if (zone === undefined) continue;
       const origin = originOf(zone);
       if (prepared.has(origin)) problems.push(`${each.at}: zone ${origin} is defined twice; keep one`);
@@ -101,7 +100,7 @@ export class ServedZones implements AsyncDisposable {
   }
 
   /**
-   * Puts what acknowledged updates made of the zones on top of their files, the last step before `apply`.
+   * Replays the update journals onto the newly read zones. This is the last step before `apply`.
    *
    * @throws the signal's reason
    */
@@ -125,9 +124,9 @@ export class ServedZones implements AsyncDisposable {
   }
 
   /**
-   * Puts journals on top of zones that will not be served, and leaves the files as they are.
+   * Replays the journals onto zones that will not be served, without modifying the files.
    *
-   * @returns a line for each end that was torn off, which a start would mend
+   * @returns one line per journal with a torn tail, which the next start would truncate
    */
   async checkJournals(prepared: readonly PreparedZone[], problems: string[]): Promise<readonly string[]> {
     const torn: string[] = [];
@@ -146,7 +145,7 @@ export class ServedZones implements AsyncDisposable {
     return torn;
   }
 
-  /** Serves exactly these zones from now on. */
+  /** Serves these zones, and removes all others. */
   async apply(prepared: readonly PreparedZone[]): Promise<void> {
     const { authority, transfers } = this.#options;
     transfers.setPolicy(transferPolicyOf(prepared));
@@ -159,17 +158,17 @@ export class ServedZones implements AsyncDisposable {
       if (kept.has(origin)) continue;
       authority.removeZone(origin);
       this.#served.delete(origin);
-      await this.#end(served);
+      await this.#release(served);
     }
   }
 
-  /** Stops following, signing and telling of changes; updates under way are finished. */
+  /** Stops refreshing, signing and sending NOTIFY. Updates in progress are completed. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#options.authority.onNotify = undefined;
     await this.#options.updates[Symbol.asyncDispose]();
-    for (const { secondary, following, keys, keptSerial } of this.#served.values()) {
-      following?.[Symbol.dispose]();
-      await keptSerial?.serial[Symbol.asyncDispose]();
+    for (const { secondary, notifySubscription, keys, persistedSerial } of this.#served.values()) {
+      notifySubscription?.[Symbol.dispose]();
+      await persistedSerial?.serial[Symbol.asyncDispose]();
       keys?.zoneKeys[Symbol.dispose]();
       await secondary?.[Symbol.asyncDispose]();
     }
@@ -177,7 +176,7 @@ export class ServedZones implements AsyncDisposable {
 
   async #prepareFileZone(
     settings: FileZoneSettings,
-    materials: DnsMaterials,
+    credentials: DnsCredentials,
     problems: string[],
   ): Promise<PreparedFileZone | undefined> {
     const present = await this.#reusable(settings);
@@ -186,12 +185,12 @@ export class ServedZones implements AsyncDisposable {
     if (read === undefined) return undefined;
     const { zone, stamp } = read;
     const isNew = present === undefined;
-    const unsigned = zone.presigned ? whatNeedsUnsigned(settings) : undefined;
-    if (unsigned !== undefined)
+    const conflict = zone.presigned ? presignedConflict(settings) : undefined;
+    if (conflict !== undefined)
       problems.push(
-        `${unsigned.at}: ${zone.origin} is already signed, and ${unsigned.what} would invalidate its signatures; use an unsigned zone file, or remove this setting`,
+        `${conflict.at}: ${zone.origin} is already signed, and ${conflict.what} would invalidate its signatures; use an unsigned zone file, or remove this setting`,
       );
-    if (isNew && settings.updates !== undefined && this.#takesUpdates(zone.origin))
+    if (isNew && settings.updates !== undefined && this.#acceptsUpdates(zone.origin))
       problems.push(`${settings.updates.journal.at}: changing the journal of a zone requires a restart`);
     try {
       UpdateServer.checkRules(zone.origin, updateRulesOf(settings));
@@ -199,10 +198,10 @@ export class ServedZones implements AsyncDisposable {
       problems.push(`${settings.at}: updates: ${messageOf(error)}`);
     }
     const signing = settings.signing && (await readSigningKeys(zone.origin, settings.signing, problems));
-    return { settings, zone, stamp, isNew, signing, notify: serversOf(settings.notify, materials) };
+    return { settings, zone, stamp, isNew, signing, notify: serversOf(settings.notify, credentials) };
   }
 
-  /** A zone that is served already and need not, or cannot, be read again. */
+  /** Finds a served zone to reuse, because its file is unchanged or because it accepts dynamic updates. */
   async #reusable(
     settings: FileZoneSettings,
   ): Promise<{ readonly zone: Zone; readonly stamp: string } | undefined> {
@@ -227,7 +226,7 @@ export class ServedZones implements AsyncDisposable {
     return undefined;
   }
 
-  #takesUpdates(origin: string): boolean {
+  #acceptsUpdates(origin: string): boolean {
     const prepared = this.#served.get(origin)?.prepared;
     return prepared !== undefined && "zone" in prepared && prepared.settings.updates !== undefined;
   }
@@ -238,19 +237,19 @@ export class ServedZones implements AsyncDisposable {
     const prepared = isAdopted ? { ...given, zone: before.zone } : given;
     const { zone, settings } = prepared;
     const served: ServedZone = before?.zone === zone ? before : { prepared, zone };
-    await this.#keepSerial(served, settings.signing?.keys.path);
+    await this.#persistSerial(served, settings.signing?.keys.path);
     this.#sign(served, { prepared, before });
     this.#options.updates.setRules(zone.origin, updateRulesOf(settings));
     this.#options.authority.setZone(zone);
     this.#served.set(zone.origin, served);
-    this.#follow(served, prepared);
+    this.#updateNotifyTargets(served, prepared);
     if (before === undefined || before === served) return;
     if ("zone" in before.prepared && before.prepared.settings.updates && settings.updates === undefined)
       await this.#options.updates.remove(zone.origin);
-    await this.#end(before, { isReplaced: true });
+    await this.#release(before, { isReplaced: true });
   }
 
-  /** Lets a zone that is served go over to what its file has now, so that transfers of it stay incremental. */
+  /** Applies the new file's content to the served zone object, so that transfers stay incremental. */
   async #adopt(
     { prepared, zone }: ServedZone,
     { zone: read, isNew, settings }: PreparedFileZone,
@@ -258,25 +257,25 @@ export class ServedZones implements AsyncDisposable {
     const isPlain =
       "zone" in prepared && prepared.settings.updates === undefined && settings.updates === undefined;
     if (!isNew || !isPlain) return false;
-    // Key sets step the serial, too, so that of a new file may be behind what was served: secondaries would miss it.
+    // Key changes also increment the serial, so the file's may be behind, and secondaries would miss the change.
     if (settings.signing !== undefined && !isNewerSerial(read.serial, zone.serial))
       read.setSoa({ serial: nextSerial(zone.serial) });
     await zone.adopt(read, new WorkSlices(this.#runtime.clock));
     return true;
   }
 
-  /** Before the first key set steps the serial, and behind the journal, which stands on that of the file. */
-  async #keepSerial(served: ServedZone, folder: string | undefined): Promise<void> {
-    if (served.keptSerial?.folder === folder) return;
-    await served.keptSerial?.serial[Symbol.asyncDispose]();
-    served.keptSerial = undefined;
+  /** Must run before signing increments the serial, and after the journal, which is based on the file's serial. */
+  async #persistSerial(served: ServedZone, folder: string | undefined): Promise<void> {
+    if (served.persistedSerial?.folder === folder) return;
+    await served.persistedSerial?.serial[Symbol.asyncDispose]();
+    served.persistedSerial = undefined;
     if (folder === undefined) return;
     const { zone } = served;
     const path = diskPath(join(folder, `${encodeURIComponent(zone.origin)}.serial`));
-    served.keptSerial = { folder, serial: await KeptSerial.open(this.#runtime, { zone, path }) };
+    served.persistedSerial = { folder, serial: await PersistedSerial.open(this.#runtime, { zone, path }) };
   }
 
-  /** Before the zone is served, so that no answer of a signed zone lacks its signatures. */
+  /** Must run before the zone is served, so that no answer from a signed zone lacks signatures. */
   #sign(
     served: ServedZone,
     { prepared, before }: { readonly prepared: PreparedFileZone; readonly before: ServedZone | undefined },
@@ -285,8 +284,8 @@ export class ServedZones implements AsyncDisposable {
     const { clock, log } = this.#runtime;
     const { zone, signing, settings } = prepared;
     const old = "zone" in served.prepared ? served.prepared.settings.signing : undefined;
-    const isAsBefore = served.keys !== undefined && isDeepStrictEqual(old, settings.signing);
-    if (signing === undefined || !isAsBefore) {
+    const isUnchanged = served.keys !== undefined && isDeepStrictEqual(old, settings.signing);
+    if (signing === undefined || !isUnchanged) {
       served.keys?.zoneKeys[Symbol.dispose]();
       served.keys = undefined;
     }
@@ -308,59 +307,63 @@ export class ServedZones implements AsyncDisposable {
     const { origin, primaries, settings } = prepared;
     const before = this.#served.get(origin);
     const old = before?.prepared;
-    const isAsBefore =
+    const isUnchanged =
       old !== undefined &&
       !("zone" in old) &&
       isDeepStrictEqual([old.primaries, old.settings.copyFolder], [primaries, settings.copyFolder]);
-    if (isAsBefore) {
+    if (isUnchanged) {
       before?.secondary?.refresh();
-      this.#follow(before!, prepared);
+      this.#updateNotifyTargets(before!, prepared);
       return;
     }
-    // The new one starts from the copy that the old one leaves behind.
-    if (before !== undefined) await this.#end(before, { isReplaced: true });
+    // Close the old secondary first, because the new one starts from its saved copy of the zone.
+    if (before !== undefined) await this.#release(before, { isReplaced: true });
     const { client, transferClient: transfers, authority } = this.#options;
     const { copyFolder } = settings;
     const secondary = await SecondaryZone.open(this.#runtime, {
-      ...{ origin, primaries, client, transfers, hashSeed: authority.hashSeed },
+      origin,
+      primaries,
+      client,
+      transfers,
+      hashSeed: authority.hashSeed,
       ...(copyFolder === undefined ? {} : { copyFolder: diskPath(copyFolder) }),
     });
     const served: ServedZone = { prepared, zone: secondary.zone, secondary };
     authority.setZone(secondary.zone);
     this.#served.set(origin, served);
-    this.#follow(served, prepared);
+    this.#updateNotifyTargets(served, prepared);
   }
 
-  /** Tells the servers that shall know of changes. */
-  #follow(served: ServedZone, prepared: PreparedZone): void {
-    const isAsBefore =
-      served.following !== undefined && isDeepStrictEqual(served.prepared.notify, prepared.notify);
+  /** Sends NOTIFY to the zone's targets whenever it changes. */
+  #updateNotifyTargets(served: ServedZone, prepared: PreparedZone): void {
+    const isUnchanged =
+      served.notifySubscription !== undefined && isDeepStrictEqual(served.prepared.notify, prepared.notify);
     served.prepared = prepared;
-    if (isAsBefore) return;
-    served.following?.[Symbol.dispose]();
-    served.following =
+    if (isUnchanged) return;
+    served.notifySubscription?.[Symbol.dispose]();
+    served.notifySubscription =
       prepared.notify.length === 0 ? undefined : this.#options.notifier.follow(served.zone, prepared.notify);
   }
 
-  /** Ends what is around a zone that is served no more, or by another object. */
-  async #end(served: ServedZone, { isReplaced = false } = {}): Promise<void> {
+  /** Releases the resources of a zone that was removed or replaced. */
+  async #release(served: ServedZone, { isReplaced = false } = {}): Promise<void> {
     const { updates, onSigning } = this.#options;
-    served.following?.[Symbol.dispose]();
+    served.notifySubscription?.[Symbol.dispose]();
     if (served.keys !== undefined && !isReplaced) onSigning(served.zone, undefined);
-    // Taking the keys out steps a zone that is served no more.
-    await served.keptSerial?.serial[Symbol.asyncDispose]();
+    // Removing the keys increments the serial, which need not be persisted for a zone that is no longer served.
+    await served.persistedSerial?.serial[Symbol.asyncDispose]();
     served.keys?.zoneKeys[Symbol.dispose]();
     await served.secondary?.[Symbol.asyncDispose]();
     if (!isReplaced) await updates.remove(served.zone.origin);
   }
 }
 
-/** The journals that are to be put on zones which were just read. */
+/** The journals of the newly read zones. */
 function* journalsOf(prepared: readonly PreparedZone[]): Generator<{
   readonly zone: Zone;
   readonly settings: FileZoneSettings;
   readonly journal: string;
-  /** Where the settings name it. */
+  /** The location of the setting, for messages. */
   readonly at: string;
 }> {
   for (const each of prepared) {
@@ -374,8 +377,8 @@ function setsOf({ choices }: FileZoneSettings): readonly RecordSet[] {
   return choices.map(({ set }) => set);
 }
 
-/** The setting of a zone that changes what its answers have, and where that stands. */
-function whatNeedsUnsigned({
+/** The first setting that would invalidate the signatures of a presigned zone, and its location. */
+function presignedConflict({
   signing,
   updates,
   choices,

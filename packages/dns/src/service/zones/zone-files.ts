@@ -24,7 +24,10 @@ export class ZoneFiles {
     const stats = await stat(path, { bigint: true });
     const size = Number(stats.size);
     return {
-      ...{ path, size, id: `${stats.dev}:${stats.ino}`, isRegular: stats.isFile() },
+      path,
+      size,
+      id: `${stats.dev}:${stats.ino}`,
+      isRegular: stats.isFile(),
       chunks: () => this.#chunks(path, size),
       include: (name) => this.#include(name, path),
     };
@@ -45,7 +48,7 @@ export class ZoneFiles {
         if (!found.some(({ id }) => id === source.id)) found.push(source);
       } catch (error) {
         const code = systemCodeOf(error);
-        // A directory that is merely searched may be closed to this user.
+        // A later search directory may be inaccessible to this user; ignore that once the file has been found.
         const isSearched = found.length > 0 && code === "EACCES";
         if (code !== "ENOENT" && code !== "ENOTDIR" && !isSearched)
           return `cannot read ${path} (${code}); check its permissions`;
