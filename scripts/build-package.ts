@@ -49,8 +49,8 @@ async function copyLibrary(workspace: string): Promise<void> {
 }
 
 /**
- * Bundles the command. Chunks lie one folder below `dist`, like the modules they are made of, so that paths relative to
- * `import.meta.url` stay valid.
+ * Bundles the command. Chunks are written one folder below `dist`, so a module that resolves paths relative to
+ * `import.meta.url` must be at that depth too.
  */
 async function bundleCommand(): Promise<void> {
   const { build } = await import("rolldown");

@@ -9,7 +9,7 @@ const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..")
 const read = (file: string): string => readFileSync(path.join(root, file), "utf8");
 const packages = readdirSync(path.join(root, "packages"));
 
-/** Everything that is, or is about to be, under version control. */
+/** All tracked files, and untracked files that are not ignored. */
 const tracked = execFileSync("git", ["ls-files", "--cached", "--others", "--exclude-standard"], {
   cwd: root,
   encoding: "utf8",
@@ -67,7 +67,7 @@ test("each package imports only packages of a lower level, and declares them", (
   assert.deepEqual(wrong, []);
 });
 
-/** The folders of packages/dns: each imports only those before it. */
+/** The layers of packages/dns. A folder may import only from earlier ones. */
 const dnsFolders = [
   "name",
   "message",
@@ -83,7 +83,7 @@ const dnsFolders = [
   "service",
 ];
 
-test("each folder of the DNS package imports only folders before it", () => {
+test("each folder of the DNS package imports only lower layers", () => {
   const folderOf = (file: string): string | undefined => /^packages\/dns\/src\/([^/]+)\//.exec(file)?.[1];
   const rankOf = (file: string): number => dnsFolders.indexOf(folderOf(file) ?? "");
   const wrong: string[] = [];
@@ -108,7 +108,7 @@ test("the DNS package's other entry points do not load the DNS service", () => {
   assert.deepEqual(wrong, []);
 });
 
-test("the console's page imports no server code: only itself, React, and what both halves agree on", () => {
+test("the console's page imports no server code: only its own files, React and the shared protocol", () => {
   const agreed = ["packages/console/src/lab-state.ts", "packages/console/src/lab-commands.ts"];
   const page = "packages/console/src/page/";
   const wrong: string[] = [];
@@ -145,14 +145,14 @@ test("only the command, the DNS worker threads and the DNS service import the No
   assert.deepEqual(wrong, []);
 });
 
-test("files are kebab-case and named for a thing", () => {
+test("file names are kebab-case and not generic", () => {
   const banned =
     /(^|\/)(utils?|helpers?|common|types|misc|shared|models?|services|interfaces|managers?)(\.ts|\/)/;
   const wrong = sources.filter((file) => !/^[a-z0-9./-]+$/.test(file) || banned.test(file));
   assert.deepEqual(wrong, []);
 });
 
-test("no source holds leftovers", () => {
+test("no source contains work markers or debug code", () => {
   const leftovers = new RegExp(
     ["TO" + "DO", "FIX" + "ME", "XX" + "X", "@ts-" + "ignore", "console\\.debug"]
       .map((w) => `\\b${w}\\b`)

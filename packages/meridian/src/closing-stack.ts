@@ -1,4 +1,4 @@
-/** What was opened, to be closed in the reverse order. One that fails to close does not keep the others open. */
+/** Closes resources in reverse order, like `AsyncDisposableStack`, which Node.js 20 does not have. */
 export class ClosingStack {
   #closers: (() => PromiseLike<void>)[] = [];
 
@@ -11,7 +11,7 @@ export class ClosingStack {
     this.#closers.push(close);
   }
 
-  /** Closes everything once. @throws the first failure, after all were tried */
+  /** Closes every resource once, even if some fail. @throws the first failure */
   async close(): Promise<void> {
     const closers = this.#closers.reverse();
     this.#closers = [];

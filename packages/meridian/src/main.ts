@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Nothing is imported before the check: on an old Node the first newer built-in would end with a riddle.
+// Check the version before importing anything, because an old Node.js would fail with an obscure error.
 const floor = [20, 19];
 const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
 const tooOld = major < (floor[0] ?? 0) || (major === floor[0] && minor < (floor[1] ?? 0));

@@ -21,7 +21,7 @@ export type MeridianErrorCode =
   /** The playground did not reach the expected state in time; see `meridian explain HOST` and the logs. */
   | "TimedOut";
 
-/** A failure that a person meets. Its message is one line: what was attempted, with which values, what to do next. */
+/** A user-facing failure. Its message says what was attempted, with which values, and how to fix it. */
 export class MeridianError extends Error {
   override readonly name = "MeridianError";
   readonly code: MeridianErrorCode;
@@ -31,12 +31,12 @@ export class MeridianError extends Error {
   }
 }
 
-/** The process's exit code for a failure: 2 for a mistake on the command line, 1 for everything else. */
+/** The exit code for a failure: 2 for a usage error, otherwise 1. */
 export function exitCodeOf(error: unknown): number {
   return error instanceof MeridianError && error.code === "Usage" ? 2 : 1;
 }
 
-/** What an error says, whatever was thrown. */
+/** The message of any thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

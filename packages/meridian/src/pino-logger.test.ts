@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { pinoLogger, prettyLine } from "./pino-logger.ts";
 
-test("a line is JSON with a constant message and fields, those of the parent included", () => {
+test("a line is JSON with a constant message and fields, including the parent logger's", () => {
   const lines: string[] = [];
   const log = pinoLogger({ format: "json", level: "info", write: (line) => void lines.push(line) });
   log.child({ cluster: "eu" }).warn("peer unreachable", { peer: "us" });
@@ -45,7 +45,7 @@ test("a pretty line shows time, level, message and fields", () => {
   assert.equal(prettyLine(json), `10:08:55.123 INFO  zone ready cluster=eu why="a b" n=2\n`);
 });
 
-test("a pretty line has of a known error its message, and of any other the stack in lines of its own", () => {
+test("a pretty line shows the message of a known error, and the stack of any other", () => {
   const lines: string[] = [];
   const log = pinoLogger({ format: "pretty", level: "info", write: (line) => void lines.push(line) });
   const error = Object.assign(new Error("nothing listens there"), { code: "Refused" });

@@ -1,25 +1,25 @@
 import type { LogFields, Logger } from "@meridian/runtime";
 import { destination, pino, type DestinationStream, type Logger as Pino } from "pino";
 
-/** How log lines look: `json` for machines, `pretty` for a person at a terminal. */
+/** `json` for log collectors, `pretty` for a terminal. */
 export type LogFormat = "json" | "pretty";
 
 export interface LogOptions {
   readonly format: LogFormat;
   readonly level: "debug" | "info" | "warn" | "error";
-  /** Where lines go; by default to the file descriptor. */
+  /** Receives the lines instead of the file descriptor. */
   readonly write?: (line: string) => void;
   /** 1 is standard output; 2, the default, standard error. */
   readonly fd?: 1 | 2;
 }
 
-/** Fields of these names are never written, at the top or one level down, whoever logs them. */
+/** Fields with these names are redacted, at the top level and one level down. */
 const secretFields = ["token", "authorization", "password", "privateKeyPem", "privateKey", "kubeconfig"];
 
-/** How much of what cannot be written is kept for the next try, for example while the disk is full. */
+/** The limit on buffered output while writes fail, for example because the disk is full. */
 const unwrittenBytesMax = 64 * 1024;
 
-/** The logger of a process: pino behind the runtime's interface. Lines are written at once, so a crash loses none. */
+/** Implements `Logger` with pino. Writes are synchronous, so that a crash loses no lines. */
 export function pinoLogger(options: LogOptions): Logger {
   const write = options.write;
   const sink: DestinationStream = write === undefined ? standardOutput(options.fd ?? 2) : { write };
@@ -45,7 +45,7 @@ export function pinoLogger(options: LogOptions): Logger {
   return wrap(root);
 }
 
-/** As pino has it; but a cause that the message tells already is not told again. */
+/** pino's error serializer, without repeating a cause that the message already includes. */
 function errorFields(error: unknown): unknown {
   if (!(error instanceof Error)) return error;
   let message = error.message;
@@ -54,7 +54,7 @@ function errorFields(error: unknown): unknown {
   return { ...pino.stdSerializers.err(error), message };
 }
 
-/** A log that cannot be written is no reason to stop serving. */
+/** Ignores write errors, so that an unwritable log does not stop the server. */
 function standardOutput(fd: 1 | 2): DestinationStream {
   const sink = destination({ fd, sync: true, maxLength: unwrittenBytesMax });
   sink.on("error", () => {});
@@ -72,8 +72,8 @@ function wrap(inner: Pino): Logger {
 }
 
 /**
- * `10:08:55.123 INFO  message key=value`, from a line of JSON. Of an error with a code or reason the message says all; of
- * any other the stack follows in lines of its own.
+ * Formats a JSON log line as `10:08:55.123 INFO  message key=value`. An error with a code or reason shows only its
+ * message; any other is followed by its stack.
  */
 export function prettyLine(json: string): string {
   const { time, level, msg, ...fields } = JSON.parse(json) as Record<string, unknown>;

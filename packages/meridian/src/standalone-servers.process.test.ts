@@ -13,6 +13,7 @@ import { DnsClient } from "@meridian/dns";
 import type { KubeObject } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
+import { eventually } from "./testdata/eventually.ts";
 import { startCommand as start } from "./testdata/started-command.ts";
 
 const main = fileURLToPath(new URL("./main.js", import.meta.url));
@@ -23,7 +24,7 @@ after(() => rm(root, { recursive: true, force: true }));
 const namespaces = { group: "", version: "v1", plural: "namespaces", kind: "Namespace", namespaced: false };
 
 for (const storage of ["lmdb", "memory"]) {
-  test(`the API server alone keeps its objects and its token over a restart (${storage})`, async () => {
+  test(`the standalone API server keeps its objects and token across a restart (${storage})`, async () => {
     const args = ["apiserver", "--data", join(root, storage), "--port", "0", "--storage", storage];
     const first = await start(args, /kubeconfig: (\S+)\n/);
     const kubeconfig = await readFile(first.match[1] ?? "", "utf8");
@@ -42,7 +43,7 @@ for (const storage of ["lmdb", "memory"]) {
   });
 }
 
-test("an API server on any port has the same one after a crash, so that who follows it goes on with its kubeconfig", async () => {
+test("an API server on port 0 reuses its port after a crash, so clients keep their kubeconfig", async () => {
   const args = ["apiserver", "--data", join(root, "same-port"), "--port", "0"];
   const first = await start(args, /kubeconfig: (\S+)\n/);
   assert.doesNotMatch(first.printed(), /previous run/);
@@ -86,7 +87,7 @@ test("an API server on any port has the same one after a crash, so that who foll
   assert.equal(await fourth.stop(), 0);
 });
 
-test("a process whose log cannot be written goes on", { skip: process.platform !== "linux" }, () => {
+test("a process keeps running if its log cannot be written", { skip: process.platform !== "linux" }, () => {
   const module = new URL("./pino-logger.js", import.meta.url);
   const script = `
     const { pinoLogger } = await import(${JSON.stringify(module.href)});
@@ -123,7 +124,7 @@ test("the namespace controller can be switched off: a deleted namespace then sta
   assert.match(said, /--disable-controller gc: must be one of garbage-collection, namespaces, event-expiry/);
 });
 
-test("explain wants a name, not the address line of a browser", () => {
+test("explain rejects a URL as the host", () => {
   const args = [main, "explain", "https://app.cloud.example.com/", "--data", root];
   const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
   assert.equal(status, 2);
@@ -133,7 +134,7 @@ test("explain wants a name, not the address line of a browser", () => {
   );
 });
 
-test("an ephemeral API server takes a given token and leaves nothing behind", async () => {
+test("an ephemeral API server accepts a given token and leaves no files behind", async () => {
   const tokenFile = join(root, "token");
   await writeFile(tokenFile, "my-token\n");
   const server = await start(
@@ -147,7 +148,7 @@ test("an ephemeral API server takes a given token and leaves nothing behind", as
 });
 
 for (const datapath of ["auto", "dgram"]) {
-  test(`the DNS server alone serves zone files, and reads them again when it is told to (${datapath})`, async () => {
+  test(`the standalone DNS server serves zone files and reloads them on SIGHUP (${datapath})`, async () => {
     const zoneFile = join(root, "zone");
     const zone = (address: string): string =>
       `@ 30 IN SOA ns hostmaster 1 3600 600 86400 30\n@ 30 IN NS ns\nns 30 IN A 192.0.2.1\nwww 30 IN A ${address}\n`;
@@ -163,26 +164,22 @@ for (const datapath of ["auto", "dgram"]) {
     };
     assert.equal(await ask(), "192.0.2.7");
 
-    const until = async (says: RegExp): Promise<void> => {
-      for (let waited = 0; !says.test(server.printed()); waited += 20) {
-        assert(waited < 10_000, server.printed());
-        await runtime.clock.sleep(20);
-      }
-    };
+    const until = (pattern: RegExp): Promise<void> =>
+      eventually("the expected output", () => assert.match(server.printed(), pattern), 10_000);
     await writeFile(zoneFile, "www 30 IN A nonsense\n");
-    server.nudge();
+    server.signalReload();
     await until(/zone:1: \\"nonsense\\".*"msg":"reload failed; keeping the previous configuration"/);
     assert.equal(await ask(), "192.0.2.7");
 
     await writeFile(zoneFile, zone("192.0.2.8"));
-    server.nudge();
+    server.signalReload();
     await until(/configuration reloaded/);
     assert.equal(await ask(), "192.0.2.8");
     assert.equal(await server.stop(), 0);
   });
 }
 
-/** The lines of a stream, each of which must be JSON. */
+/** Parses a stream of JSON lines. */
 function jsonLines(text: string): readonly Record<string, unknown>[] {
   return text
     .trimEnd()
@@ -190,16 +187,17 @@ function jsonLines(text: string): readonly Record<string, unknown>[] {
     .map((line) => JSON.parse(line) as Record<string, unknown>);
 }
 
-test("each stream of the DNS server has one format: plain results or JSON questions, and a log of JSON lines", async () => {
+test("the DNS server writes plain text or the JSON query log to stdout, and JSON logs to stderr", async () => {
   const zoneFile = join(root, "zone-of-streams");
   await writeFile(zoneFile, "@ 30 IN SOA ns host 1 3600 600 86400 30\n@ 30 IN NS ns\nns 30 IN A 192.0.2.1\n");
   const args = ["dns", "--zone-file", zoneFile, "--origin", "example.org", "--listen", "127.0.0.1:0"];
   const reload = async (server: Awaited<ReturnType<typeof start>>): Promise<void> => {
-    server.nudge();
-    for (let waited = 0; !/"msg":"configuration reloaded"/.test(server.streams.log); waited += 20) {
-      assert(waited < 10_000, server.printed());
-      await runtime.clock.sleep(20);
-    }
+    server.signalReload();
+    await eventually(
+      "the reload",
+      () => assert.match(server.streams.log, /"msg":"configuration reloaded"/),
+      10_000,
+    );
   };
   const plain = await start([...args, "--datapath", "dgram"], /Serving example\.org at .*\n/);
   await reload(plain);
@@ -233,7 +231,7 @@ test("each stream of the DNS server has one format: plain results or JSON questi
     );
 });
 
-test("where koffi is missing the DNS server says so, and answers without it", async () => {
+test("if koffi is missing, the DNS server logs that and still answers", async () => {
   const zoneFile = join(root, "zone-without-koffi");
   await writeFile(zoneFile, "@ 30 IN SOA ns host 1 3600 600 86400 30\n@ 30 IN NS ns\nns 30 IN A 192.0.2.1\n");
   const missing = join(root, "without-koffi.cjs");

@@ -3,7 +3,7 @@ import { ClosingStack } from "../closing-stack.ts";
 import { backgroundControllers, parseApiserverOptions } from "./apiserver-options.ts";
 import { storageOption } from "./storage-option.ts";
 
-/** `meridian apiserver`: the Kubernetes-compatible API server alone. */
+/** `meridian apiserver`: runs the standalone Kubernetes-compatible API server. */
 export const apiserverCommand: Command = {
   words: ["apiserver"],
   positionals: [],
@@ -72,7 +72,7 @@ export const apiserverCommand: Command = {
     const options = parseApiserverOptions(invocation);
     const closing = new ClosingStack();
     try {
-      // Loaded when it is needed: the other commands start without the server.
+      // Loaded lazily, so that the help does not load the server.
       const { serveApiserver } = await import("./serve-apiserver.ts");
       return await serveApiserver(terminal, options, closing);
     } finally {

@@ -13,18 +13,17 @@ export const backgroundControllers: readonly BackgroundController[] = [
   "event-expiry",
 ];
 
-/** What `meridian apiserver` was asked for. */
 export interface ApiserverOptions {
-  /** Absent: a temporary one. */
-  readonly folder?: string;
+  /** Default: a temporary folder. */
+  readonly folder?: string | undefined;
   readonly storage: StorageKind;
   readonly address: string;
   readonly port: number;
-  readonly tokenFile?: string;
+  readonly tokenFile?: string | undefined;
   readonly disabledControllers: readonly BackgroundController[];
 }
 
-/** Understands the options of `meridian apiserver`. @throws MeridianError `Usage` with every problem */
+/** Parses the options of `meridian apiserver`. @throws MeridianError `Usage` that lists every problem */
 export function parseApiserverOptions(invocation: Invocation): ApiserverOptions {
   const reader = new OptionReader();
   const folder = lastText(invocation, "data");
@@ -56,7 +55,7 @@ export function parseApiserverOptions(invocation: Invocation): ApiserverOptions 
     address,
     port,
     disabledControllers,
-    ...(folder === undefined ? {} : { folder: resolve(folder) }),
-    ...(tokenFile === undefined ? {} : { tokenFile }),
+    folder: folder && resolve(folder),
+    tokenFile,
   };
 }

@@ -14,7 +14,7 @@ import { choosePort, type ChosenPort } from "./choose-port.ts";
 import { openStorage } from "./open-storage.ts";
 import { administrator, mastersGroup, readTokenFile } from "./token-file.ts";
 
-/** Runs an API server until the terminal says stop; everything opened goes onto `closing`. @throws MeridianError */
+/** Runs an API server until the command is stopped. Cleanup is registered with `closing`. @throws MeridianError */
 export async function serveApiserver(
   terminal: Terminal,
   options: ApiserverOptions,
@@ -39,7 +39,7 @@ export async function serveApiserver(
     address: options.address,
     server,
     authority,
-    ...(givenToken === undefined ? {} : { token: givenToken }),
+    token: givenToken,
   });
   // The kubeconfig needs an administrator. If the token file has none, it gets a generated token.
   const tokens = givenToken === undefined ? [...given, administrator(prepared.token)] : given;

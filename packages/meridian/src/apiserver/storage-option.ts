@@ -2,7 +2,7 @@ import { lastText, type Invocation, type OptionDefinition } from "../cli/command
 import type { OptionReader } from "../cli/option-values.ts";
 import type { StorageKind } from "./open-storage.ts";
 
-/** `--storage KIND`, for commands that keep objects. */
+/** `--storage KIND`, for commands that run an API server. */
 export const storageOption: OptionDefinition = {
   name: "storage",
   value: "KIND",
@@ -11,7 +11,7 @@ export const storageOption: OptionDefinition = {
   default: "lmdb",
 };
 
-/** What `--storage` and `--ephemeral` mean together; what is wrong is reported to `reader`. */
+/** Combines `--storage` and `--ephemeral`. Errors are reported to `reader`. */
 export function parseStorageKind(invocation: Invocation, reader: OptionReader): StorageKind {
   const text = lastText(invocation, storageOption.name);
   const kind = reader.oneOf(text, { option: "--storage", values: ["lmdb", "memory"], fallback: "lmdb" });

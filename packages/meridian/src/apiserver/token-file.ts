@@ -3,13 +3,13 @@ import { splitList } from "@meridian/runtime";
 import { readTextIfPresent } from "../data-folder/private-file.ts";
 import { MeridianError } from "../meridian-error.ts";
 
-/** The group whose members may do everything. */
+/** The superuser group. */
 export const mastersGroup = "system:masters";
 
 const tokenPattern = /^[\x21-\x7e]+$/;
 /**
- * Tells a CSV row from one token that contains punctuation. A row saved with semicolons matches too, so that it is
- * reported instead of being taken for a token.
+ * Distinguishes a CSV row from a single token that contains punctuation. A row saved with semicolons matches too, so
+ * that it is reported instead of being accepted as a token.
  */
 const rowPattern = /^[^,]*(,"?[\w:.@/+-]*"?){2}(,|$)|^[^;]+(;[\w:.@/+-]*){2};("|system:)/;
 const csvForm = 'token,user,uid,"group1,group2"';

@@ -3,13 +3,13 @@ import type { Terminal } from "./terminal.ts";
 /** One `--name` of a command. */
 export interface OptionDefinition {
   readonly name: string;
-  /** How the value is called in the help; absent for a switch. */
+  /** The value's placeholder in the help. Absent for a boolean flag. */
   readonly value?: string;
-  /** May be given several times; the values come in the order of the command line. */
+  /** Whether the option can be repeated. Values keep their command-line order. */
   readonly multiple?: boolean;
   readonly help: string;
   /** The default as the help shows it. Parsing does not use it. */
-  readonly default?: string;
+  readonly default?: string | undefined;
   /** The heading that the help lists the option under. */
   readonly group?: string;
   /** The environment variable that sets the same value. */
@@ -30,14 +30,14 @@ export const commandGroups = {
   standalone: "Standalone commands",
 } as const;
 
-/** What was given on the command line, not yet understood. */
+/** The options and arguments of a command line, before the command validates them. */
 export interface Invocation {
   readonly text: ReadonlyMap<string, readonly string[]>;
   readonly switches: ReadonlySet<string>;
   readonly positionals: readonly string[];
 }
 
-/** A thing that `meridian` can do. */
+/** A subcommand of `meridian`. */
 export interface Command {
   /** The words that name it: `["demo", "failover"]`. */
   readonly words: readonly string[];
@@ -59,13 +59,13 @@ export interface Command {
   readonly options: readonly OptionDefinition[];
   /** Started by `meridian up` only, and left out of the help. */
   readonly internal?: boolean;
-  /** Serves until it is stopped: its standard error is a log, which a failure is a line of, too. */
+  /** A long-running server. Its standard error is a log, so failures are written as log entries too. */
   readonly server?: boolean;
   /** Returns the exit code. @throws MeridianError */
   run(invocation: Invocation, terminal: Terminal): Promise<number>;
 }
 
-/** The last value of an option, as the field's tools do. */
+/** The last value given for an option, which overrides earlier ones. */
 export function lastText(invocation: Invocation, name: string): string | undefined {
   return invocation.text.get(name)?.at(-1);
 }

@@ -2,7 +2,7 @@ import { endpointFromText } from "@meridian/dns/service/node";
 import type { Endpoint } from "@meridian/runtime";
 import type { OptionReader } from "./option-values.ts";
 
-/** An `ADDR:PORT` or `[ADDR]:PORT` of the command line; what is wrong is reported to `reader`. */
+/** Parses an `ADDR:PORT` or `[ADDR]:PORT` option. Errors are reported to `reader`. */
 export function parseEndpoint(
   text: string,
   reader: OptionReader,

@@ -1,7 +1,7 @@
 import type { Logger } from "@meridian/runtime";
 import { asMeridianError } from "./as-meridian-error.ts";
 
-/** Why a server ended, as lines of its log: the message where it says all, the stack where nobody foresaw it. */
+/** Logs a server's fatal error: one entry per line of an error with a code, or the stack of an unexpected one. */
 export function logFailure(log: Logger, failure: unknown): void {
   const error = asMeridianError(failure);
   if (!(error instanceof Error) || !("code" in error)) return log.error("server failed", { error });

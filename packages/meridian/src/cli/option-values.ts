@@ -1,11 +1,11 @@
 import { parseChoice, parseNumber } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 
-/** Collects everything wrong with a command line, so that a person corrects it once and not mistake by mistake. */
+/** Collects all errors in a command line, so that the user can fix them in one go. */
 export class OptionReader {
   readonly #problems: string[] = [];
 
-  /** A whole number within bounds; `fallback` where the option was not given. */
+  /** Parses an integer in a range. Returns `fallback` if the option is absent or invalid. */
   integer(
     text: string | undefined,
     rule: { readonly option: string; readonly min: number; readonly max: number; readonly fallback: number },
@@ -17,7 +17,7 @@ export class OptionReader {
     return rule.fallback;
   }
 
-  /** One of a few words; `fallback` where the option was not given. */
+  /** Parses one of `values`. Returns `fallback` if the option is absent or invalid. */
   oneOf<T extends string>(
     text: string | undefined,
     rule: { readonly option: string; readonly values: readonly T[]; readonly fallback: T },
@@ -33,7 +33,7 @@ export class OptionReader {
     this.#problems.push(text);
   }
 
-  /** @throws MeridianError `Usage` that lists everything reported before. */
+  /** @throws MeridianError `Usage` that lists every reported problem */
   finish(): void {
     if (this.#problems.length > 0) throw new MeridianError("Usage", this.#problems.join("; "));
   }

@@ -48,12 +48,12 @@ const mistakes: readonly { readonly argv: string; readonly says: RegExp }[] = [
 for (const { argv, says } of mistakes) {
   test(`"meridian ${argv}" is a usage error`, () => {
     const line = parseCommandLine(argv.split(" "), commands);
-    assert.equal(line.kind, "mistake");
-    assert.match(line.kind === "mistake" ? line.message : "", says);
+    assert.equal(line.kind, "invalid");
+    assert.match(line.kind === "invalid" ? line.message : "", says);
   });
 }
 
-test("options are collected, and the last one of a name stands last", () => {
+test("repeated options keep their order", () => {
   const line = parseCommandLine(["up", "--port", "1", "--ephemeral", "--port=2"], commands);
   assert(line.kind === "run");
   assert.deepEqual(line.invocation.text.get("port"), ["1", "2"]);
@@ -70,7 +70,7 @@ for (const argv of [[], ["--help"], ["-h"], ["help"]]) {
 }
 
 for (const argv of ["demo --help", "demo -h", "help demo"]) {
-  test(`"meridian ${argv}" lists the commands that begin so`, () => {
+  test(`"meridian ${argv}" lists its subcommands`, () => {
     const line = parseCommandLine(argv.split(" "), commands);
     assert(line.kind === "help");
     assert.match(line.text, /demo failover HOST {2}show it/);
@@ -79,7 +79,7 @@ for (const argv of ["demo --help", "demo -h", "help demo"]) {
 }
 
 for (const argv of ["demo failover --help", "demo failover -h", "help demo failover"]) {
-  test(`"meridian ${argv}" explains the one command`, () => {
+  test(`"meridian ${argv}" shows the command's help`, () => {
     const line = parseCommandLine(argv.split(" "), commands);
     assert(line.kind === "help");
     assert.match(line.text, /Usage:\n {2}meridian demo failover HOST \[OPTIONS\]\n\nMore\./);

@@ -3,19 +3,19 @@ import { messageOf } from "../meridian-error.ts";
 import type { Command, Invocation } from "./command.ts";
 import { commandHelp, commandName, overviewHelp, prefixHelp } from "./help-text.ts";
 
-/** What a command line asks for. */
+/** The result of parsing a command line. */
 export type CommandLine =
   | { readonly kind: "run"; readonly command: Command; readonly invocation: Invocation }
   | { readonly kind: "help"; readonly text: string }
   | { readonly kind: "version" }
-  | { readonly kind: "mistake"; readonly message: string };
+  | { readonly kind: "invalid"; readonly message: string };
 
 /** Whether the arguments ask for the version, which needs no command. */
 export function asksForVersion([first]: readonly string[]): boolean {
   return first === "--version" || first === "-v";
 }
 
-/** Understands the arguments after `meridian`. Unknown commands and options are mistakes. */
+/** Parses the arguments after `meridian`. Unknown commands and options are usage errors. */
 export function parseCommandLine(argv: readonly string[], commands: readonly Command[]): CommandLine {
   const first = argv[0];
   if (asksForVersion(argv)) return { kind: "version" };
@@ -32,7 +32,7 @@ export function parseCommandLine(argv: readonly string[], commands: readonly Com
     const isHelp = helpAsked ? words.length === 1 : words[1] === "--help" || words[1] === "-h";
     return below.length > 0 && isHelp
       ? { kind: "help", text: prefixHelp(words[0] ?? "", below) }
-      : { kind: "mistake", message: unknownCommand(words, commands) };
+      : { kind: "invalid", message: unknownCommand(words, commands) };
   }
   if (helpAsked) return { kind: "help", text: commandHelp(command, commands) };
   return parseOptions(command, argv.slice(command.words.length), commands);
@@ -51,14 +51,14 @@ function parseOptions(command: Command, rest: readonly string[], commands: reado
     help: { type: "boolean", multiple: false, short: "h" },
   };
   for (const option of command.options) {
-    // All are collected, so that the last one wins where one is meant, as in other tools.
+    // Every option may repeat. For a single-valued one the last value wins, as in other tools.
     options[option.name] = { type: option.value === undefined ? "boolean" : "string", multiple: true };
   }
   let parsed;
   try {
     parsed = parseArgs({ args: [...rest], options, allowPositionals: true, strict: true });
   } catch (error) {
-    return { kind: "mistake", message: optionMistake(command, error) };
+    return { kind: "invalid", message: optionError(command, error) };
   }
   if (parsed.values["help"] === true) return { kind: "help", text: commandHelp(command, commands) };
   const text = new Map<string, readonly string[]>();
@@ -69,21 +69,21 @@ function parseOptions(command: Command, rest: readonly string[], commands: reado
     if (texts.length > 0) text.set(name, texts);
     else if (value.includes(true)) switches.add(name);
   }
-  const mistake = positionalMistake(command, parsed.positionals);
-  if (mistake !== undefined) return { kind: "mistake", message: mistake };
+  const problem = positionalError(command, parsed.positionals);
+  if (problem !== undefined) return { kind: "invalid", message: problem };
   return { kind: "run", command, invocation: { text, switches, positionals: parsed.positionals } };
 }
 
-function optionMistake(command: Command, error: unknown): string {
-  const said = messageOf(error);
-  const unknown = /^Unknown option '([^']+)'/.exec(said)?.[1];
+function optionError(command: Command, error: unknown): string {
+  const message = messageOf(error);
+  const unknown = /^Unknown option '([^']+)'/.exec(message)?.[1];
   return usageError(
     command,
-    unknown === undefined ? said.replaceAll("\n", " ") : `unknown option ${unknown}`,
+    unknown === undefined ? message.replaceAll("\n", " ") : `unknown option ${unknown}`,
   );
 }
 
-function positionalMistake(command: Command, given: readonly string[]): string | undefined {
+function positionalError(command: Command, given: readonly string[]): string | undefined {
   const wanted = command.positionals;
   if (given.length < wanted.length)
     return usageError(command, `missing argument ${wanted.slice(given.length).join(" ")}`);

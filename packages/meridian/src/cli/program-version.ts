@@ -3,11 +3,11 @@ import type { ProgramVersion } from "@meridian/gslb";
 
 const manifest = createRequire(import.meta.url)("../../package.json") as {
   readonly version: string;
-  /** Written by npm where the package is published. */
+  /** Set by npm in a published package. */
   readonly gitHead?: string;
 };
 
-/** What runs here, for metrics, traces and logs. */
+/** The build and platform information for metrics, traces and logs. */
 export const programVersion: ProgramVersion = {
   version: manifest.version,
   commit: manifest.gitHead ?? "unknown",

@@ -6,12 +6,12 @@ import { asksForVersion, parseCommandLine } from "./parse-command-line.ts";
 import { programVersion } from "./program-version.ts";
 import { processTerminal, type Terminal } from "./terminal.ts";
 
-/** A command that has ended may leave a socket behind that closes late; the process does not wait longer for it. */
+/** How long the process waits for sockets to close after the command has finished. */
 const lingerMs = 1_000;
 
-/** Runs one command line to its end and sets the exit code of the process. */
+/** Runs a command line and sets the exit code of the process. */
 export async function runCommand(argv: readonly string[]): Promise<void> {
-  // Whatever a command writes, tokens and private keys among it, is for its owner only.
+  // Commands write tokens and private keys, so make all new files private.
   process.umask(0o077);
   process.exitCode = await run(argv);
   if (process.connected) process.disconnect();
@@ -36,7 +36,7 @@ async function run(argv: readonly string[]): Promise<number> {
     case "version":
       process.stdout.write(`${programVersion.version}\n`);
       return 0;
-    case "mistake":
+    case "invalid":
       process.stderr.write(`${line.message}\n`);
       return 2;
     case "run": {
@@ -45,25 +45,25 @@ async function run(argv: readonly string[]): Promise<number> {
       try {
         return await command.run(invocation, terminal);
       } catch (error) {
-        await tellFailure(asMeridianError(error), { terminal, server: command.server === true });
+        await reportFailure(asMeridianError(error), { terminal, server: command.server === true });
         return exitCodeOf(error);
       }
     }
   }
 }
 
-/** As a person reads it, or as lines of a server's log. A mistake on the command line is for whoever typed it. */
-async function tellFailure(
+/** Prints an error as text or, for a server without a terminal, as JSON log entries. Usage errors are always text. */
+async function reportFailure(
   error: unknown,
   { terminal, server }: { readonly terminal: Terminal; readonly server: boolean },
 ): Promise<void> {
   const isUsage = error instanceof MeridianError && error.code === "Usage";
-  if (!server || terminal.interactive || isUsage) return terminal.complain(describeFailure(error));
+  if (!server || terminal.interactive || isUsage) return terminal.printError(describeFailure(error));
   const { pinoLogger } = await import("../pino-logger.ts");
   logFailure(pinoLogger({ format: "json", level: "error" }), error);
 }
 
-/** One line where we know what happened; the stack where we do not, since then it is a bug of ours. */
+/** The message of an expected error, or the stack of an unexpected one, which is a bug. */
 function describeFailure(error: unknown): string {
   if (error instanceof MeridianError) return `meridian: ${error.message}`;
   if (error instanceof Error && "code" in error) return `meridian: ${error.message}`;

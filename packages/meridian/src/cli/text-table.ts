@@ -1,4 +1,4 @@
-/** Rows as lines of aligned columns, without trailing spaces. */
+/** Formats rows as aligned columns, without trailing spaces. */
 export function textTable(rows: readonly (readonly string[])[], indent: string): readonly string[] {
   const widths = rows.reduce<number[]>((all, row) => {
     row.forEach((cell, at) => (all[at] = Math.max(all[at] ?? 0, cell.length)));

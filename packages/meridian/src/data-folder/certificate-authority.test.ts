@@ -45,7 +45,7 @@ const cases = [
   { name: "29 days before its end", now: start + (365 - 29) * dayMs, expect: false },
   { name: "from the future", now: start - dayMs, expect: false },
   {
-    name: "with the key of another",
+    name: "with a mismatched key",
     identity: { certificatePem: identity.certificatePem, privateKeyPem: other.privateKeyPem },
     expect: false,
   },
@@ -59,7 +59,7 @@ for (const { name, expect, ...given } of cases) {
   });
 }
 
-test("a CA is kept until a month before its end", async () => {
+test("a CA is kept until a month before it expires", async () => {
   assert(await authorityUsable(runtimeAt(start + 3600 * dayMs), authority));
   assert(!(await authorityUsable(runtimeAt(start + 3630 * dayMs), authority)));
 });

@@ -3,13 +3,12 @@ import { webcrypto } from "node:crypto";
 import type { Runtime } from "@meridian/runtime";
 import * as x509 from "@peculiar/x509";
 
-/** A certificate and its private key, as PEM texts. */
+/** A certificate and its private key, in PEM format. */
 export interface Identity {
   readonly certificatePem: string;
   readonly privateKeyPem: string;
 }
 
-/** Whose certificate it is, and the addresses that it is for. */
 export interface ServerIdentityOptions {
   readonly commonName: string;
   readonly addresses: readonly string[];
@@ -23,12 +22,12 @@ const algorithm: webcrypto.EcKeyGenParams & webcrypto.EcdsaParams = {
 const dayMs = 24 * 60 * 60 * 1000;
 const caDays = 3650;
 const serverDays = 365;
-/** An identity that ends sooner than this is replaced at the next start. */
+/** A certificate that expires within this many days is replaced at the next start. */
 const renewDays = 30;
-/** Clocks of machines that share a folder differ. */
+/** Allows for clock skew between machines that share a data folder. */
 const backdateMs = 60 * 60 * 1000;
 
-/** Makes the playground's own CA (ECDSA P-256). */
+/** Creates a self-signed CA (ECDSA P-256). */
 export async function createCertificateAuthority(runtime: Runtime): Promise<Identity> {
   const keys = await generateKeys();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned(
@@ -49,7 +48,7 @@ export async function createCertificateAuthority(runtime: Runtime): Promise<Iden
   return toIdentity(certificate, keys.privateKey);
 }
 
-/** Makes a server's identity: its addresses stand in the certificate, since clients connect by address. */
+/** Issues a server certificate. It has IP address SANs, because clients connect by address. */
 export async function createServerIdentity(
   runtime: Runtime,
   authority: Identity,
@@ -84,12 +83,12 @@ export async function createServerIdentity(
   return toIdentity(certificate, keys.privateKey);
 }
 
-/** Whether a stored CA can go on serving: whole, one pair, and far from its end. */
+/** Whether a stored CA is still usable: its signature is valid, its key matches, and it is not about to expire. */
 export async function authorityUsable(runtime: Runtime, authority: Identity): Promise<boolean> {
   return usable(runtime, authority, new x509.X509Certificate(authority.certificatePem));
 }
 
-/** Whether a stored server identity can go on serving: signed by this CA, for these addresses, and far from its end. */
+/** Whether a stored server certificate is still usable: signed by this CA, for these addresses, not about to expire. */
 export async function serverIdentityUsable(
   runtime: Runtime,
   identity: Identity,
@@ -112,7 +111,7 @@ async function usable(runtime: Runtime, identity: Identity, issuer: x509.X509Cer
   return keysMatch(certificate, identity.privateKeyPem);
 }
 
-/** A crash between writing the two files leaves a pair that does not fit. */
+/** A crash between writing the two files leaves a mismatched pair. */
 async function keysMatch(certificate: x509.X509Certificate, privateKeyPem: string): Promise<boolean> {
   const privateKey = await importPrivateKey(privateKeyPem);
   const publicKey = await certificate.publicKey.export(algorithm, ["verify"], webcrypto);
@@ -142,9 +141,9 @@ async function toIdentity(
 }
 
 function serialNumber(runtime: Runtime): string {
-  const octets = runtime.random.bytes(16);
-  octets[0] = (octets[0] ?? 0) & 0x7f || 1; // positive and without a leading zero (RFC 5280 §4.1.2.2)
-  return Buffer.from(octets).toString("hex");
+  const bytes = runtime.random.bytes(16);
+  bytes[0] = (bytes[0] ?? 0) & 0x7f || 1; // positive and without a leading zero (RFC 5280 §4.1.2.2)
+  return Buffer.from(bytes).toString("hex");
 }
 
 function validity(runtime: Runtime, days: number): { readonly notBefore: Date; readonly notAfter: Date } {

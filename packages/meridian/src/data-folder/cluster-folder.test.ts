@@ -17,7 +17,7 @@ function prepare(name: string): Promise<PreparedFolder> {
   return prepareClusterFolder(runtime, join(root, name), wanted);
 }
 
-test("a token is kept, and made anew where it is gone", async () => {
+test("a token is kept, and regenerated if its file is missing", async () => {
   const { token } = await prepare("kept");
   assert.equal((await prepare("kept")).token, token);
   await writeFile(join(root, "kept", "token"), "\n");
@@ -32,7 +32,7 @@ test("damaged certificates are replaced", async () => {
   assert.equal(await readFile(join(root, "damaged", "tls.crt"), "utf8"), after.server.certificatePem);
 });
 
-test("what is no token, and no file, is named with what to do", async () => {
+test("an invalid or unreadable token file is reported with a remedy", async () => {
   await mkdir(join(root, "odd"));
   await writeFile(join(root, "odd", "token"), "not { a token");
   await assert.rejects(prepare("odd"), {

@@ -13,36 +13,34 @@ import { makePrivateFolder } from "./make-folder.ts";
 import { peerKeyFileName } from "./peer-key.ts";
 import { readTextIfPresent, replacePrivateFile } from "./private-file.ts";
 
-/** What a server of a cluster needs from its folder. */
+/** The credentials in a cluster's folder. */
 export interface ClusterIdentity {
   readonly token: string;
   readonly server: Identity;
   readonly caPem: string;
-  /** The TSIG key of the fleet as a key file; absent for a server that is no part of one. */
-  readonly peerKey?: string;
+  /** The fleet's TSIG key in key file format. Absent for a standalone API server. */
+  readonly peerKey?: string | undefined;
 }
 
-/** What was made ready, and where its kubeconfig stands. */
 export interface PreparedFolder extends ClusterIdentity {
   readonly kubeconfigPath: string;
 }
 
-/** What a cluster's folder is to be made for. */
-export interface WantedFolder {
+export interface ClusterFolderOptions {
   readonly name: string;
   readonly address: string;
   /** `https://address:port` for the kubeconfig. */
   readonly server: string;
   readonly authority: Identity;
-  /** A token that is kept elsewhere. */
-  readonly token?: string;
-  /** The TSIG key of the fleet. */
-  readonly peerKey?: string;
+  /** A token to use instead of the folder's token file. */
+  readonly token?: string | undefined;
+  /** The fleet's TSIG key in key file format. */
+  readonly peerKey?: string | undefined;
 }
 
 const tokenBytes = 32;
 
-/** The CA of a data folder; made at the first start, and anew shortly before its end. */
+/** Loads the data folder's CA, or creates one if it is missing, invalid or about to expire. */
 export async function prepareAuthority(runtime: Runtime, folder: string): Promise<Identity> {
   const paths = identityPaths(folder, "ca");
   const stored = await readIdentity(paths);
@@ -52,11 +50,11 @@ export async function prepareAuthority(runtime: Runtime, folder: string): Promis
   return created;
 }
 
-/** Brings a cluster's folder up to date: the token is kept for ever, the certificate while it serves, the kubeconfig follows. */
+/** Creates or updates a cluster's folder. Keeps the token and a usable certificate, and rewrites the kubeconfig. */
 export async function prepareClusterFolder(
   runtime: Runtime,
   folder: string,
-  wanted: WantedFolder,
+  wanted: ClusterFolderOptions,
 ): Promise<PreparedFolder> {
   await makePrivateFolder(folder);
   const token = wanted.token ?? (await prepareToken(runtime, join(folder, "token")));
@@ -72,7 +70,7 @@ export async function prepareClusterFolder(
     kubeconfigPath,
     kubeconfigText({ cluster: wanted.name, server: wanted.server, caPem, token }),
   );
-  return { token, server, caPem, ...(peerKey === undefined ? {} : { peerKey }), kubeconfigPath };
+  return { token, server, caPem, peerKey, kubeconfigPath };
 }
 
 /** Reads what `prepareClusterFolder` wrote. @throws MeridianError `BadFile` */
@@ -87,13 +85,13 @@ export async function readClusterIdentity(folder: string): Promise<ClusterIdenti
     );
   }
   const peerKey = await readTextIfPresent(join(folder, peerKeyFileName));
-  return { server, token: token.trim(), caPem, ...(peerKey === undefined ? {} : { peerKey }) };
+  return { server, token: token.trim(), caPem, peerKey };
 }
 
-/** What a bearer token may be made of (RFC 6750 §2.1). */
+/** The syntax of a bearer token (RFC 6750 §2.1). */
 const tokenPattern = /^[A-Za-z0-9._~+/-]+=*$/;
 
-/** A token in a file: the one there, or a new random one. @throws MeridianError `BadFile` */
+/** Reads the token file, or generates it if it is missing or empty. @throws MeridianError `BadFile` */
 async function prepareToken(runtime: Runtime, path: string): Promise<string> {
   const stored = (await readTextIfPresent(path))?.trim();
   if (stored !== undefined && stored !== "") {
@@ -150,7 +148,7 @@ async function writeIdentity(paths: IdentityPaths, identity: Identity): Promise<
   await replacePrivateFile(paths.certificate, identity.certificatePem);
 }
 
-/** A file that a person damaged cannot be parsed: it is replaced like one that has ended. */
+/** Treats a corrupt file as unusable, so that it is replaced like an expired one. */
 async function usableOrFalse(answer: Promise<boolean>): Promise<boolean> {
   try {
     return await answer;

@@ -8,7 +8,7 @@ import { FolderLock, lockHolder } from "./folder-lock.ts";
 const root = await mkdtemp(join(tmpdir(), "meridian-lock-"));
 after(() => rm(root, { recursive: true, force: true }));
 
-test("a held folder refuses a second holder, names the first, and is free after the release", async () => {
+test("a locked folder rejects a second process, names the holder, and is free after release", async () => {
   const folder = join(root, "held", "deep");
   const lock = await FolderLock.acquire(folder, "meridian up");
   assert.equal((await lockHolder(folder))?.pid, process.pid);
@@ -29,7 +29,7 @@ const stale = [
     content: JSON.stringify({ pid: process.pid, startTime: "1", command: "x" }),
     linuxOnly: true,
   },
-  { name: "that holds nonsense", content: "{" },
+  { name: "that is corrupt", content: "{" },
   { name: "that is empty", content: "" },
 ];
 
@@ -49,12 +49,12 @@ for (const { name, content, linuxOnly } of stale) {
   );
 }
 
-test("of many who start at once one gets the folder", async () => {
+test("exactly one of many concurrent attempts gets the lock", async () => {
   for (let round = 0; round < 20; round++) {
     const folder = join(root, `many-${round}`);
     const attempts = await Promise.allSettled(
       Array.from({ length: 20 }, async (_, index) => {
-        // One step apart, so that each step of one meets each step of another.
+        // Stagger the attempts by one step, to cover every interleaving of their steps.
         for (let step = 0; step < index; step++) await readdir(root);
         return FolderLock.acquire(folder, "meridian up");
       }),
@@ -69,7 +69,7 @@ test("of many who start at once one gets the folder", async () => {
   }
 });
 
-test("a folder that cannot be written to is named with its reason", async () => {
+test("an unwritable folder is reported with the cause", async () => {
   const file = join(root, "file");
   await writeFile(file, "");
   await chmod(file, 0o600);

@@ -5,11 +5,11 @@ import { MeridianError } from "../meridian-error.ts";
 import { makePrivateFolder } from "./make-folder.ts";
 import { readTextIfPresent, systemCodeOf } from "./private-file.ts";
 
-/** Who holds a folder. The start time tells a process from a later one with the same id; only Linux gives it. */
+/** The content of a lock file. `startTime`, available only on Linux, detects a reused process ID. */
 export interface LockHolder {
   readonly pid: number;
   readonly startTime?: string;
-  /** The command, for the person who finds the lock. */
+  /** Shown in the error message when the folder is locked. */
   readonly command: string;
 }
 
@@ -17,8 +17,8 @@ const lockFileName = "lock";
 const attemptsMax = 5;
 
 /**
- * Makes a data folder this process's own until it is released or the process ends: two servers over one store would
- * write past each other. A lock that a dead process left is taken over.
+ * An exclusive lock on a data folder, held until it is released or the process exits. Two servers on one store would
+ * overwrite each other's data. A stale lock of a dead process is taken over.
  */
 export class FolderLock implements AsyncDisposable {
   readonly #path: string;
@@ -28,12 +28,12 @@ export class FolderLock implements AsyncDisposable {
     this.#content = content;
   }
 
-  /** @throws MeridianError `FolderLocked` when a living process holds it, `FolderUnusable` when it cannot be written. */
+  /** @throws MeridianError `FolderLocked` if a running process holds it, `FolderUnusable` if it is not writable */
   static async acquire(folder: string, command: string): Promise<FolderLock> {
     const path = join(folder, lockFileName);
     const holder: LockHolder = { pid: process.pid, command, ...(await startTimeOf(process.pid)) };
     const content = `${JSON.stringify(holder)}\n`;
-    // Not named by the process: writing a draft that somebody has linked already would empty the lock for a moment.
+    // Use a random name, not the process ID: rewriting a draft that is already linked would briefly empty the lock.
     const draft = `${path}.${randomUUID()}`;
     await usingFolder(folder, async () => {
       await makePrivateFolder(folder);
@@ -41,7 +41,7 @@ export class FolderLock implements AsyncDisposable {
     });
     try {
       for (let attempt = 1; attempt <= attemptsMax; attempt++) {
-        // A link appears whole or not at all, so nobody ever reads a lock that is half written.
+        // Linking is atomic, so no process ever reads a partially written lock.
         if (await succeeds(link(draft, path), "EEXIST")) return new FolderLock(path, content);
         const found = await readTextIfPresent(path);
         if (found === undefined) continue;
@@ -63,14 +63,14 @@ export class FolderLock implements AsyncDisposable {
   }
 }
 
-/** The living process that holds `folder`, if there is one. */
+/** The running process that holds the lock on `folder`, if any. */
 export async function lockHolder(folder: string): Promise<LockHolder | undefined> {
   const found = await readTextIfPresent(join(folder, lockFileName));
   const holder = found === undefined ? undefined : parseHolder(found);
   return holder !== undefined && (await isAlive(holder)) ? holder : undefined;
 }
 
-/** Whether that very process still runs, and not another one that was given its id later. */
+/** Whether the process is still running. With `startTime`, a process that reuses its ID does not count. */
 export async function isAlive(holder: {
   readonly pid: number;
   readonly startTime?: string;
@@ -78,7 +78,7 @@ export async function isAlive(holder: {
   try {
     process.kill(holder.pid, 0);
   } catch (error) {
-    // EPERM: it lives and belongs to somebody else.
+    // EPERM means that the process exists and belongs to another user.
     if (systemCodeOf(error) !== "EPERM") return false;
   }
   if (holder.startTime === undefined) return true;
@@ -86,7 +86,9 @@ export async function isAlive(holder: {
   return now.startTime === undefined || now.startTime === holder.startTime;
 }
 
-/** Two starts may find the same dead lock: what was moved away is checked, and put back if it was a living one. */
+/**
+ * Two processes may find the same stale lock, so check the file after moving it, and restore it if it is a new lock.
+ */
 async function removeStale(path: string, stale: string): Promise<void> {
   const aside = `${path}.stale.${randomUUID()}`;
   if (!(await succeeds(rename(path, aside), "ENOENT"))) return;
@@ -117,7 +119,7 @@ function parseHolder(text: string): LockHolder | undefined {
       return value as LockHolder;
     }
   } catch {
-    // Not ours, or from a disk that lost it: the same as a lock of nobody.
+    // Treat a foreign or corrupt lock file as stale.
   }
   return undefined;
 }

@@ -1,7 +1,6 @@
 import { readYaml, yamlToJson } from "@meridian/runtime/yaml";
 import { stringify } from "yaml";
 
-/** What a kubeconfig says of one cluster. */
 export interface KubeconfigContent {
   readonly cluster: string;
   /** `https://address:port` */
@@ -31,7 +30,7 @@ export function kubeconfigText(content: KubeconfigContent): string {
   });
 }
 
-/** The port that a kubeconfig of ours names; `undefined` where somebody made something else of it. */
+/** The server port in a kubeconfig from `kubeconfigText`; `undefined` if the file no longer has that form. */
 export function portOfKubeconfig(text: string): number | undefined {
   try {
     const { clusters } = yamlToJson(readYaml(text)) as {

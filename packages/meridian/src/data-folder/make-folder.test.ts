@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { makePrivateFolder } from "./make-folder.ts";
 
-test("a private folder is made with its parents, refused below a file, and never tried for ever", async () => {
+test("a private folder is created with its parents, fails below a file, and never loops forever", async () => {
   const root = await mkdtemp(join(tmpdir(), "meridian-folder-"));
   try {
     await makePrivateFolder(join(root, "a/b"));

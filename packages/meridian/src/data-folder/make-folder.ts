@@ -2,10 +2,10 @@ import { mkdir, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
 
 /**
- * Creates a private folder and what is missing above it. One folder at a time: Node's own recursive form tries for ever
- * where a file system answers ENOENT to the last step, as /proc does.
+ * Creates a folder and its missing parents with mode 0700. It avoids Node's recursive `mkdir`, which loops forever if
+ * the file system returns ENOENT for the last component, as /proc does.
  *
- * @throws the system's error for the first folder that cannot be made
+ * @throws the system error of the first folder that cannot be created
  */
 export async function makePrivateFolder(path: string): Promise<void> {
   const missing: string[] = [];
@@ -15,7 +15,7 @@ export async function makePrivateFolder(path: string): Promise<void> {
     try {
       await mkdir(folder, { mode: 0o700 });
     } catch (error) {
-      if (!(await isFolder(folder))) throw error; // another start may have made it meanwhile
+      if (!(await isFolder(folder))) throw error; // another process may have created it
     }
   }
 }

@@ -13,7 +13,7 @@ after(() => rm(root, { recursive: true, force: true }));
 const { random } = nodeRuntime({ dataFolder: root, log: silentLogger });
 const path = join(root, "peers.key");
 
-test("a key is made once, for its owner alone, and made anew where it is gone", async () => {
+test("the key is generated once with mode 0600, and regenerated if its file is missing", async () => {
   const made = await preparePeerKey(random, root);
   const [key] = parseTsigKeyFile(made);
   assert.deepEqual([key?.name, key?.algorithm, key?.secret.length], ["meridian-peers", "hmac-sha256", 32]);
@@ -23,7 +23,7 @@ test("a key is made once, for its owner alone, and made anew where it is gone", 
   assert.notEqual(await preparePeerKey(random, root), made);
 });
 
-test("a file without that key is named with what to do, and without a word of it", async () => {
+test("a file without the key is reported with a remedy, and its content is not quoted", async () => {
   const other = 'key "other" { algorithm hmac-sha256; secret "c2VjcmV0c2VjcmV0c2VjcmV0"; };';
   for (const text of ["not { a key", other]) {
     await writeFile(path, text);

@@ -6,12 +6,11 @@ import type { Random } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 import { readTextIfPresent, replacePrivateFile } from "./private-file.ts";
 
-/** The file of the fleet's TSIG key, in the data folder and in that of each cluster. */
+/** The file with the fleet's TSIG key, in the data folder and in each cluster's folder. */
 export const peerKeyFileName = "peers.key";
 
 /**
- * The TSIG key by which the clusters of a data folder prove to each other who they are, as a key file: the one there, or a new
- * random one.
+ * Reads or generates the TSIG key with which the clusters authenticate to each other. Returns it in key file format.
  *
  * @throws MeridianError `BadFile`
  */

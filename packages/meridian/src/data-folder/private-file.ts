@@ -3,10 +3,10 @@ import { dirname } from "node:path";
 import { decodeText } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 
-/** How systems say that there is no such file; ESRCH: no such process, for files of `/proc`. */
+/** The error codes of a missing file. Files in `/proc` give ESRCH if the process is gone. */
 const absent: readonly string[] = ["ENOENT", "ENOTDIR", "ESRCH"];
 
-/** The text of a file, or `undefined` where there is none. @throws MeridianError `BadFile` */
+/** Reads a text file. Returns `undefined` if it does not exist. @throws MeridianError `BadFile` */
 export async function readTextIfPresent(path: string): Promise<string | undefined> {
   try {
     return decodeText(await readFile(path), { lossy: true });
@@ -22,7 +22,7 @@ export async function readTextIfPresent(path: string): Promise<string | undefine
 }
 
 /**
- * Replaces a file that only its owner may read: afterwards it holds the old or the new text, also after a crash.
+ * Atomically and durably replaces a file, with mode 0600.
  *
  * @throws MeridianError `FolderUnusable`
  */
@@ -57,12 +57,12 @@ async function replace(path: string, text: string | Uint8Array): Promise<void> {
   }
 }
 
-/** The system's word for a failure, such as `EACCES`; the whole failure where there is none. */
+/** The system error code, such as `EACCES`, or the whole error as text if it has none. */
 export function systemCodeOf(error: unknown): string {
   return error instanceof Error && "code" in error ? String(error.code) : String(error);
 }
 
-/** Removes a file; an absent one is fine. */
+/** Removes a file if it exists. */
 export async function removeFile(path: string): Promise<void> {
   await rm(path, { force: true });
 }

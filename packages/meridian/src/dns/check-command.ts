@@ -4,7 +4,7 @@ import { commandGroups, type Command } from "../cli/command.ts";
 import { dnsRuntime } from "./dns-command.ts";
 import { parseDnsOptions, zoneOptions } from "./dns-options.ts";
 
-/** `meridian dns check`: whether a start or a reload would succeed. */
+/** `meridian dns check`: reports whether a start or reload would succeed. */
 export const dnsCheckCommand: Command = {
   words: ["dns", "check"],
   positionals: [],
@@ -32,7 +32,7 @@ export const dnsCheckCommand: Command = {
     const log: Logger = {
       ...runtime.log,
       warn: (message, fields) =>
-        fields === undefined ? terminal.complain(`warning: ${message}`) : runtime.log.warn(message, fields),
+        fields === undefined ? terminal.printError(`warning: ${message}`) : runtime.log.warn(message, fields),
     };
     for (const line of await DnsService.check({ ...runtime, log }, await readSettings()))
       terminal.print(line);

@@ -8,7 +8,7 @@ import { messageOf } from "../meridian-error.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import { parseDnsOptions, servingOptions, zoneOptions, type ReadDnsSettings } from "./dns-options.ts";
 
-/** `meridian dns`: the authoritative server alone. */
+/** `meridian dns`: runs the standalone authoritative DNS server. */
 export const dnsCommand: Command = {
   words: ["dns"],
   positionals: [],
@@ -43,23 +43,23 @@ export const dnsCommand: Command = {
     await using service = await started(runtime, settings, terminal.stopping);
     if (service === undefined) return 0;
     for (const line of service.summary) {
-      // Where standard output is the query log, it has nothing else.
+      // If the query log goes to standard output, write nothing else there.
       if (settings.queryLog?.path === "-") runtime.log.info("started", { what: line });
       else terminal.print(line);
     }
-    terminal.onNudge(() => void reload(service, { readSettings, log: runtime.log }));
+    terminal.onReloadSignal(() => void reload(service, { readSettings, log: runtime.log }));
     await untilAborted(terminal.stopping);
     return 0;
   },
 };
 
-/** A runtime whose disk takes absolute paths, since the settings name files anywhere. */
+/** A runtime whose disk is rooted at `/`, because the settings can refer to files anywhere. */
 export function dnsRuntime(terminal: Terminal): Runtime {
   const log = pinoLogger({ format: terminal.interactive ? "pretty" : "json", level: "info" });
   return nodeRuntime({ dataFolder: parse(process.cwd()).root, log });
 }
 
-/** `undefined` where it was told to stop before it served. */
+/** Returns `undefined` if the command is stopped during start-up. */
 async function started(
   runtime: Runtime,
   settings: DnsSettings,

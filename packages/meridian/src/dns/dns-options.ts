@@ -12,7 +12,7 @@ import { parseEndpoint } from "../cli/endpoint-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import { MeridianError } from "../meridian-error.ts";
 
-/** What is served. */
+/** The options that select the zones. */
 export const zoneOptions: readonly OptionDefinition[] = [
   {
     name: "config",
@@ -36,7 +36,7 @@ export const zoneOptions: readonly OptionDefinition[] = [
   },
 ];
 
-/** How it is served. Each wins over the same setting in the configuration file. */
+/** The server options. Each overrides the same setting in the configuration file. */
 export const servingOptions: readonly OptionDefinition[] = [
   {
     name: "listen",
@@ -76,10 +76,10 @@ export const servingOptions: readonly OptionDefinition[] = [
   },
 ];
 
-/** Reads the settings, again at each call: those of the configuration file may have changed. */
+/** Loads the settings. Each call reads the configuration file again. */
 export type ReadDnsSettings = () => Promise<DnsSettings>;
 
-/** Understands the command line. @throws MeridianError `Usage` */
+/** Parses the options of `meridian dns` and `meridian dns check`. @throws MeridianError `Usage` */
 export function parseDnsOptions(
   invocation: Invocation,
   needs: { readonly listen: boolean; readonly network: Pick<Network, "bindUdp"> },
@@ -115,7 +115,7 @@ function parseZoneFiles(invocation: Invocation, reader: OptionReader): readonly 
     kind: "file",
     at: "--zone-file",
     file: { path, at: "--zone-file" },
-    ...(origins[at] === undefined ? {} : { origin: origins[at].trim() }),
+    origin: origins[at]?.trim(),
     choices: [],
     transfers: [],
     notify: [],

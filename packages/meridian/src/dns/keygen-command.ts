@@ -11,7 +11,7 @@ import { dnsRuntime } from "./dns-command.ts";
 
 const algorithms = Object.keys(tsigSecretBytes) as TsigKeyAlgorithm[];
 
-/** `meridian dns keygen`: keys that zones are signed with, and keys that messages are signed with. */
+/** `meridian dns keygen`: generates DNSSEC and TSIG keys. */
 export const dnsKeygenCommand: Command = {
   words: ["dns", "keygen"],
   positionals: [],

@@ -2,10 +2,15 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { RequestAttributes } from "@meridian/apiserver";
 import { labUsers } from "@meridian/console";
-import { labIdentities, labRights } from "./lab-authorizer.ts";
+import { labIdentities, labAuthorizer } from "./lab-authorizer.ts";
 
 const pods = (verb: string, more: { subresource?: string; resource?: string } = {}): RequestAttributes => ({
-  ...{ kind: "resource", verb, group: "", version: "v1", resource: "pods", namespace: "default" },
+  kind: "resource",
+  verb,
+  group: "",
+  version: "v1",
+  resource: "pods",
+  namespace: "default",
   ...more,
 });
 const path = (verb: string, of: string): RequestAttributes => ({ kind: "path", verb, path: of });
@@ -20,21 +25,21 @@ const requests: readonly (readonly [name: string, attributes: RequestAttributes,
   ["read the history", path("get", "/meridian/history"), "lab"],
   ["read other paths", path("get", "/api"), ""],
   ["read Secrets", pods("list", { resource: "secrets" }), ""],
-  ["run something in a Pod", pods("create", { subresource: "exec" }), ""],
-  ["stand in for others", { ...pods("impersonate"), resource: "users" } as RequestAttributes, ""],
+  ["exec into a Pod", pods("create", { subresource: "exec" }), ""],
+  ["impersonate other users", { ...pods("impersonate"), resource: "users" } as RequestAttributes, ""],
 ];
 for (const [name, attributes, allowed] of requests) {
-  test(`to ${name} is allowed to: ${allowed === "" ? "nobody" : allowed}`, () => {
+  test(`users allowed to ${name}: ${allowed === "" ? "none" : allowed}`, () => {
     const users = ["lab", "lab-page", "small-controller", "copy-1", "admin", ""];
     const may = users.filter((username) => {
       const groups = ["system:authenticated"];
-      return labRights.authorize({ username, groups }, attributes).allowed;
+      return labAuthorizer.authorize({ username, groups }, attributes).allowed;
     });
     assert.deepEqual(may, allowed.split(" ").filter(Boolean));
   });
 }
 
-test("each user has a token of its own", () => {
+test("each user has a distinct token", () => {
   let next = 0;
   const identities = labIdentities({ bytes: (length) => new Uint8Array(length).fill(next++) });
   assert.equal(new Set(identities.map(({ token }) => token)).size, labUsers.length);

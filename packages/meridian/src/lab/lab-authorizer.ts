@@ -3,8 +3,8 @@ import { labUsers, type LabUser } from "@meridian/console";
 
 const reading = new Set(["get", "list", "watch"]);
 
-/** What each user of the lab may do, and nobody else anything. */
-export const labRights: Authorizer = {
+/** Grants each lab user its permissions, and denies all other users. */
+export const labAuthorizer: Authorizer = {
   authorize(user, attributes) {
     const may = labUsers.find(({ name }) => name === user.username)?.may;
     if (may === undefined) return { allowed: false };

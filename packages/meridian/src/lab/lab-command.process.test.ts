@@ -14,7 +14,7 @@ const root = await mkdtemp(join(tmpdir(), "meridian-lab-"));
 after(() => rm(root, { recursive: true, force: true }));
 const withinMs = 60_000;
 
-/** A `meridian` command that serves the lab, and where. */
+/** A `meridian` process that serves the lab. */
 class LabProcess implements AsyncDisposable {
   readonly url: string;
   readonly printed: () => string;
@@ -56,20 +56,20 @@ class LabProcess implements AsyncDisposable {
   }
 }
 
-/** A page's view of the lab: commands by fetch, states by server-sent events. */
+/** A client like the page: sends commands with fetch and receives states as server-sent events. */
 class Viewer implements AsyncDisposable {
   readonly #url: string;
   readonly #leaving = new AbortController();
   readonly #states: LabState[] = [];
   readonly #reading: Promise<void>;
-  #wake: () => void = () => {};
+  #restartNow: () => void = () => {};
   #failure: Error | undefined;
 
   constructor(url: string) {
     this.#url = url;
     this.#reading = this.#read().catch((error: unknown) => {
       if (!this.#leaving.signal.aborted) this.#failure = error as Error;
-      this.#wake();
+      this.#restartNow();
     });
   }
 
@@ -81,7 +81,7 @@ class Viewer implements AsyncDisposable {
     return this.#states.map(({ counter }) => counter);
   }
 
-  /** Sends commands, and waits for the state that shows what the last one did. */
+  /** Sends commands, and waits for the state that reflects the last one. */
   async do(...commands: readonly LabCommand[]): Promise<LabState> {
     let counter = 0;
     for (const command of commands) {
@@ -97,16 +97,16 @@ class Viewer implements AsyncDisposable {
     return this.until((state) => state.counter >= counter);
   }
 
-  /** Waits until a state that was sent is like this. */
+  /** Waits for a state that matches the predicate. */
   async until(fits: (state: LabState) => boolean): Promise<LabState> {
     const deadline = AbortSignal.timeout(withinMs);
-    deadline.addEventListener("abort", () => this.#wake());
+    deadline.addEventListener("abort", () => this.#restartNow());
     for (;;) {
       if (this.#failure !== undefined) throw this.#failure;
       const state = this.#states.at(-1);
       if (state !== undefined && fits(state)) return state;
       assert.ok(!deadline.aborted, `not within ${withinMs} ms: ${JSON.stringify(state)}`);
-      await new Promise<void>((resolve) => (this.#wake = resolve));
+      await new Promise<void>((resolve) => (this.#restartNow = resolve));
     }
   }
 
@@ -129,7 +129,7 @@ class Viewer implements AsyncDisposable {
         const data = /^event: state\nid: \d+\ndata: (.*)$/.exec(block)?.[1];
         if (data !== undefined) this.#states.push(JSON.parse(data) as LabState);
       }
-      this.#wake();
+      this.#restartNow();
     }
     throw new Error("the stream of states has ended");
   }
@@ -142,11 +142,11 @@ const create: LabCommand = { do: "create" };
 const cut: LabCommand = { do: "cut", copy: "copy-1" };
 const connect: LabCommand = { do: "connect", copy: "copy-1" };
 
-test("the story of the lab, from outside", { timeout: 5 * withinMs }, async (t) => {
+test("the lab works end to end over HTTP", { timeout: 5 * withinMs }, async (t) => {
   await using lab = await LabProcess.start("lab", "--listen", "127.0.0.1:0");
   await using viewer = new Viewer(lab.url);
 
-  await t.test("the copy is read once, and follows by differences", async () => {
+  await t.test("the copy lists once, then follows the watch", async () => {
     const start = await viewer.until((state) => state.copies.length === 1 && fresh(state));
     assert.equal(names(start), "web-1 web-2");
     await viewer.do(create);
@@ -154,7 +154,7 @@ test("the story of the lab, from outside", { timeout: 5 * withinMs }, async (t) 
     assert.deepEqual(state.truth.counters, { fullReads: 1, watches: 1, watchesOpen: 1 });
   });
 
-  await t.test("cut off for a few changes, it is caught up by the differences", async () => {
+  await t.test("after a short disconnection, the copy resumes its watch", async () => {
     const behind = await viewer.do(cut, { do: "delete", name: "web-1" }, create, {
       do: "change",
       name: "web-2",
@@ -171,14 +171,14 @@ test("the story of the lab, from outside", { timeout: 5 * withinMs }, async (t) 
     assert.equal(state.truth.counters.fullReads, 1);
   });
 
-  await t.test("cut off for more than the history holds, it reads everything again", async () => {
+  await t.test("after missing more than the history holds, the copy relists", async () => {
     await viewer.do(cut, create, create, create, create, create, connect);
     const state = await viewer.until((now) => fresh(now) && now.truth.counters.fullReads === 2);
     assert.ok(told(state).includes("tooOld"));
     assert.equal(state.copies[0]?.counters.resyncs, 1);
   });
 
-  await t.test("100 reads leave the server's counters where they are", async () => {
+  await t.test("100 reads do not change the server's counters", async () => {
     const state = await viewer.do({ do: "readCopy", copy: "copy-1", times: 100 });
     const read = state.log.at(-1)?.event;
     assert.ok(read?.code === "copyRead");
@@ -199,7 +199,7 @@ test("the story of the lab, from outside", { timeout: 5 * withinMs }, async (t) 
     await viewer.until(fresh);
   });
 
-  await t.test("the controller is wrong while its copy is stale, and right in the end", async () => {
+  await t.test("the controller acts wrongly on a stale copy, and converges afterwards", async () => {
     await viewer.do({ do: "startController", copy: "copy-1", desired: 3 });
     const three = await viewer.until((state) => state.truth.pods.length === 3 && fresh(state));
     const [first = ""] = names(three).split(" ");
@@ -218,7 +218,7 @@ test("the story of the lab, from outside", { timeout: 5 * withinMs }, async (t) 
     [{ do: "doubleEvent", copy: "copy-1" }, "eventDoubled"],
     [{ do: "delayEvent", copy: "copy-1", ms: 2_000 }, "eventDelivered"],
   ] as const satisfies readonly (readonly [LabCommand, string])[]) {
-    await t.test(`after ${fault.do} the end state is right`, async () => {
+    await t.test(`the copy converges after ${fault.do}`, async () => {
       const last = viewer.newest.truth.pods.at(-1)?.name ?? "";
       const since = viewer.newest.log.at(-1)?.number ?? 0;
       await viewer.do(fault, { do: "delete", name: last });
@@ -231,7 +231,7 @@ test("the story of the lab, from outside", { timeout: 5 * withinMs }, async (t) 
     });
   }
 
-  await t.test("states come in order, and a second viewer sees the same", async () => {
+  await t.test("states arrive in order, and a second viewer sees the same ones", async () => {
     assert.deepEqual(
       viewer.counters,
       viewer.counters.toSorted((a, b) => a - b),
@@ -244,7 +244,7 @@ test("the story of the lab, from outside", { timeout: 5 * withinMs }, async (t) 
   });
 });
 
-/** A request with headers that `fetch` does not let one set. */
+/** Sends a request with headers that `fetch` does not allow. */
 function ask(url: string, headers: Readonly<Record<string, string>>, method = "GET"): Promise<number> {
   return new Promise((resolve, reject) => {
     const request = get(url, { method, headers }, (response) => {
@@ -256,7 +256,7 @@ function ask(url: string, headers: Readonly<Record<string, string>>, method = "G
 }
 
 test(
-  "the page is served to its own address only, and lets nothing else in",
+  "the page is served only for its own address, and other requests are rejected",
   { timeout: withinMs },
   async () => {
     await using lab = await LabProcess.start("lab", "--listen", "127.0.0.1:0", "--host", "Lab.example");
@@ -269,7 +269,7 @@ test(
     assert.equal(page.headers.get("cache-control"), "no-store");
     assert.equal(page.headers.get("x-content-type-options"), "nosniff");
 
-    // Nothing stands in the document that the policy would refuse, and nothing is fetched from elsewhere.
+    // The document must not violate the content security policy or load from other origins.
     assert.doesNotMatch(html, /<script(?![^>]*\bsrc=)|<style|\son\w+=|\sstyle=|https?:\/\//);
     const sources = [...html.matchAll(/(?:src|href)="\.\/([^"]+)"/g)].map((match) => match[1] ?? "");
     assert.ok(
@@ -305,7 +305,7 @@ test(
 );
 
 test(
-  "streams are bounded, and the lab stops with its readers still there",
+  "the number of streams is limited, and the lab stops while clients are connected",
   { timeout: withinMs },
   async () => {
     const lab = await LabProcess.start("lab", "--listen", "127.0.0.1:0");
@@ -321,12 +321,12 @@ test(
 );
 
 test(
-  "the playground serves the lab and prints where, on another port where the usual one is taken",
+  "the playground prints the lab's URL, and uses another port if the default is in use",
   {
     timeout: 2 * withinMs,
   },
   async () => {
-    // Whoever has the port already, this server or another program: it is taken.
+    // The port is now in use, whether by this server or by another program.
     const taken = createServer().on("error", () => {});
     await new Promise<void>((resolve) => {
       taken.once("listening", resolve).once("error", () => resolve());
@@ -343,7 +343,7 @@ test(
   },
 );
 
-test("where the port is taken, the lab says how to get another one", { timeout: withinMs }, async () => {
+test("if the port is in use, the lab suggests how to pick another", { timeout: withinMs }, async () => {
   await using first = await LabProcess.start("lab", "--listen", "127.0.0.1:0");
   const { host } = new URL(first.url);
   const taken = new RegExp(
@@ -352,7 +352,7 @@ test("where the port is taken, the lab says how to get another one", { timeout: 
   await assert.rejects(LabProcess.start("lab", "--listen", host), taken);
 });
 
-test("a place that is no place is refused", { timeout: withinMs }, async () => {
+test("an invalid listen address is rejected", { timeout: withinMs }, async () => {
   await assert.rejects(LabProcess.start("lab", "--listen", "here"), /--listen here: must be an address/);
   await assert.rejects(LabProcess.start("lab", "--host", "a:80"), /--host a:80: must be a host name/);
   await assert.rejects(

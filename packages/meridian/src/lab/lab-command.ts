@@ -8,7 +8,7 @@ import { labEndpoint } from "./lab-listen.ts";
 
 const listenDefault = formatEndpoint(labEndpoint);
 
-/** `meridian lab`: the informer lab alone. */
+/** `meridian lab`: serves the informer lab without a playground. */
 export const labCommand: Command = {
   words: ["lab"],
   positionals: [],
@@ -47,8 +47,8 @@ export const labCommand: Command = {
         reader.problem(`--host ${name}: must be a host name without a port, for example lab.example.com`);
     }
     reader.finish();
-    if (listen === undefined) return 2; // never: `finish` has thrown
-    // Loaded when it is needed: the other commands start without the servers.
+    if (listen === undefined) return 2; // unreachable: `finish` has thrown
+    // Loaded lazily, so that the help does not load the servers.
     const [{ nodeRuntime }, { readPage }, { startLab }] = await Promise.all([
       import("@meridian/runtime/node"),
       import("./read-page.ts"),
@@ -60,7 +60,7 @@ export const labCommand: Command = {
       page: await readPage(),
       hostNames,
     }).catch((error: unknown) => {
-      throw withWayOut(error, listen);
+      throw withPortAdvice(error, listen);
     });
     terminal.print(`The informer lab is at ${lab.url}`);
     await untilAborted(terminal.stopping);
@@ -68,8 +68,10 @@ export const labCommand: Command = {
   },
 };
 
-/** Where the port is taken, by a playground most likely, says how to get another one. Other failures are passed on. */
-function withWayOut(error: unknown, listen: Endpoint): unknown {
+/**
+ * Adds advice to an `AddressInUse` error, most likely caused by a running playground. Returns other errors unchanged.
+ */
+function withPortAdvice(error: unknown, listen: Endpoint): unknown {
   if ((error as { readonly code?: unknown }).code !== "AddressInUse") return error;
   const free = formatEndpoint({ ...listen, port: 0 });
   return new MeridianError(

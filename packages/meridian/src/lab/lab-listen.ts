@@ -1,7 +1,7 @@
 import type { Endpoint } from "@meridian/runtime";
 
-/** Where the informer lab is to be: at its usual place or near it, at a place of the user's, or nowhere. */
+/** Where the playground serves the lab. `default` is `labEndpoint`, or a free port if that one is in use. */
 export type LabListen = Endpoint | "default" | "off";
 
-/** Where `meridian lab` and the playground serve the page, unless they are told. */
+/** The default address of the lab. */
 export const labEndpoint: Endpoint = { address: "127.0.0.1", port: 8090 };

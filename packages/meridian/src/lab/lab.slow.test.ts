@@ -30,7 +30,7 @@ class SimulatedLab {
     return new SimulatedLab({ simulation, browser: client, lab });
   }
 
-  /** Sends a command, lets a moment pass, and returns the answer. */
+  /** Sends a command, advances time briefly, and returns the response. */
   async answerTo(command: LabCommand): Promise<LabCommandAnswer> {
     const body = new TextEncoder().encode(JSON.stringify(command));
     const answer = (await this.#ask("POST", "/lab/commands", body)) as LabCommandAnswer;
@@ -38,7 +38,7 @@ class SimulatedLab {
     return answer;
   }
 
-  /** Sends commands that have to be carried out, one after another. */
+  /** Sends commands in sequence, and asserts that each succeeds. */
   async do(...commands: readonly LabCommand[]): Promise<LabState> {
     for (const command of commands) {
       const answer = await this.answerTo(command);
@@ -47,7 +47,7 @@ class SimulatedLab {
     return this.state();
   }
 
-  /** Sends a command so often without waiting for an answer. */
+  /** Sends a command repeatedly without waiting for the responses. */
   flood(command: LabCommand, times: number): Promise<readonly LabCommandAnswer[]> {
     const body = new TextEncoder().encode(JSON.stringify(command));
     const answers = Array.from({ length: times }, () => this.#send("POST", "/lab/commands", body));
@@ -62,7 +62,7 @@ class SimulatedLab {
     await this.simulation.run({ untilMs: this.simulation.nowMs + ms });
   }
 
-  /** Lets time pass until a state is like this. */
+  /** Advances time until the state matches the predicate. */
   async until(fits: (state: LabState) => boolean, ms = 60_000): Promise<LabState> {
     const endsAtMs = this.simulation.nowMs + ms;
     for (;;) {
@@ -108,7 +108,7 @@ const create: LabCommand = { do: "create" };
 const cut: LabCommand = { do: "cut", copy: "copy-1" };
 const connect: LabCommand = { do: "connect", copy: "copy-1" };
 
-test("the lab begins with two Pods, and a copy that has read everything once", async () => {
+test("the lab starts with two Pods and a copy that has listed once", async () => {
   await using lab = await SimulatedLab.start();
   const state = await lab.state();
   assert.equal(state.truth.version, 2);
@@ -123,14 +123,14 @@ test("the lab begins with two Pods, and a copy that has read everything once", a
   assert.deepEqual(server, state.truth.counters);
 });
 
-test("nothing is written by anybody else", async () => {
+test("nothing is written in the background", async () => {
   await using lab = await SimulatedLab.start();
   const { resourceVersion } = (await lab.state()).truth;
   await lab.pass(3_600_000);
   assert.equal((await lab.state()).truth.resourceVersion, resourceVersion);
 });
 
-test("a connected copy follows by differences, without another full read", async () => {
+test("a connected copy follows the watch without relisting", async () => {
   await using lab = await SimulatedLab.start();
   await lab.do(create, { do: "change", name: "web-1" }, { do: "delete", name: "web-2" });
   const state = await lab.until(fresh);
@@ -146,7 +146,7 @@ test("a connected copy follows by differences, without another full read", async
   );
 });
 
-test("a copy that is cut off stays as it was; what it missed still fits the history, so differences are enough", async () => {
+test("a disconnected copy does not change, and resumes its watch if the history has what it missed", async () => {
   await using lab = await SimulatedLab.start();
   const behind = await lab.do(cut, { do: "delete", name: "web-1" }, create, { do: "change", name: "web-2" });
   const { missing, pods, ...stale } = copy(behind);
@@ -163,13 +163,17 @@ test("a copy that is cut off stays as it was; what it missed still fits the hist
   await lab.do(connect);
   const state = await lab.until(fresh);
   assert.deepEqual(last(state, "caughtUp"), {
-    ...{ code: "caughtUp", copy: "copy-1", fromVersion: 2, toVersion: 5, changes: 3 },
+    code: "caughtUp",
+    copy: "copy-1",
+    fromVersion: 2,
+    toVersion: 5,
+    changes: 3,
   });
   assert.equal(copy(state).counters.resyncs, 0);
   assert.deepEqual(copy(state).server, { fullReads: 1, watches: 2, watchesOpen: 1 });
 });
 
-test("a copy that missed more than the history holds reads everything again", async () => {
+test("a copy that missed more than the history holds relists", async () => {
   await using lab = await SimulatedLab.start();
   const behind = await lab.do(cut, create, create, create, create, create);
   assert.equal(behind.truth.history.length, 4);
@@ -179,7 +183,10 @@ test("a copy that missed more than the history holds reads everything again", as
   await lab.do(connect);
   const state = await lab.until(fresh);
   assert.deepEqual(last(state, "tooOld"), {
-    ...{ code: "tooOld", copy: "copy-1", version: 2, oldestResumable: 3 },
+    code: "tooOld",
+    copy: "copy-1",
+    version: 2,
+    oldestResumable: 3,
   });
   const { pods, version, why } = last(state, "everythingRead");
   assert.deepEqual({ pods, version, why }, { pods: 7, version: 7, why: "tooOld" });
@@ -189,7 +196,7 @@ test("a copy that missed more than the history holds reads everything again", as
   assert.equal(copy(state).server.fullReads, 2);
 });
 
-test("the boundary is exact: with four records four changes are differences, and the fifth is too much", async () => {
+test("with a history of four, a copy resumes after four missed changes and relists after five", async () => {
   for (const [changes, ending] of [
     [4, "caughtUp"],
     [5, "everythingRead"],
@@ -201,7 +208,7 @@ test("the boundary is exact: with four records four changes are differences, and
   }
 });
 
-test("a longer history carries a copy over more changes, and a compaction on request over none", async () => {
+test("a longer history lets a copy resume after more changes, and a compaction forces a relist", async () => {
   await using lab = await SimulatedLab.start();
   const six = Array.from({ length: 6 }, () => create);
   await lab.do({ do: "setHistory", records: 10 }, cut, ...six, connect);
@@ -223,7 +230,7 @@ test("a compaction does not disturb a copy that is connected", async () => {
   assert.equal(copy(state).server.watches, 1);
 });
 
-test("what comes back is the last state, not each state in between", async () => {
+test("a copy that catches up gets the latest state, not each intermediate one", async () => {
   await using lab = await SimulatedLab.start();
   const change: LabCommand = { do: "change", name: "web-2" };
   await lab.do(cut, change, change, change, connect);
@@ -231,7 +238,7 @@ test("what comes back is the last state, not each state in between", async () =>
   assert.equal(copy(state).pods[1]?.value, "web:4");
 });
 
-test("reading a copy 100 times leaves the server's counters where they are", async () => {
+test("reading a copy 100 times does not change the server's counters", async () => {
   await using lab = await SimulatedLab.start();
   const state = await lab.do({ do: "readCopy", copy: "copy-1" });
   const { after, before, pods, times } = last(state, "copyRead");
@@ -240,19 +247,28 @@ test("reading a copy 100 times leaves the server's counters where they are", asy
   assert.equal(copy(state).reads, 100);
 });
 
-test("a change sent from a stale copy is refused with 409, and from a fresh one it is taken", async () => {
+test("a write from a stale copy fails with 409, and one from a fresh copy succeeds", async () => {
   await using lab = await SimulatedLab.start();
   const staleWrite: LabCommand = { do: "staleWrite", copy: "copy-1", name: "web-1" };
   const taken = await lab.do(staleWrite);
   assert.deepEqual(last(taken, "staleWriteAccepted"), {
-    ...{ code: "staleWriteAccepted", copy: "copy-1", name: "web-1", sentVersion: 1, version: 3 },
+    code: "staleWriteAccepted",
+    copy: "copy-1",
+    name: "web-1",
+    sentVersion: 1,
+    version: 3,
   });
 
   await lab.until(fresh);
   const refused = await lab.do(cut, { do: "change", name: "web-1" }, staleWrite);
   assert.deepEqual(last(refused, "staleWriteRefused"), {
-    ...{ code: "staleWriteRefused", copy: "copy-1", name: "web-1" },
-    ...{ status: 409, reason: "Conflict", sentVersion: 3, currentVersion: 4 },
+    code: "staleWriteRefused",
+    copy: "copy-1",
+    name: "web-1",
+    status: 409,
+    reason: "Conflict",
+    sentVersion: 3,
+    currentVersion: 4,
   });
 
   const gone = await lab.do({ do: "delete", name: "web-1" }, staleWrite);
@@ -260,7 +276,7 @@ test("a change sent from a stale copy is refused with 409, and from a fresh one 
   assert.deepEqual({ currentVersion, status }, { currentVersion: null, status: 404 });
 });
 
-test("on a silent wire a copy believes that it is connected; only its lag tells", async () => {
+test("on a stalled connection a copy appears connected, and only its lag shows the problem", async () => {
   await using lab = await SimulatedLab.start();
   await lab.do({ do: "cut", copy: "copy-1", how: "silence" }, create, create);
   await lab.pass(20_000);
@@ -276,13 +292,15 @@ test("on a silent wire a copy believes that it is connected; only its lag tells"
   assert.equal(copy(state).server.watches, 1, "it is the watch of before");
 });
 
-test("the small controller keeps the number, and its writes are marked", async () => {
+test("the small controller maintains the Pod count, and its writes are attributed to it", async () => {
   await using lab = await SimulatedLab.start();
   await lab.do({ do: "startController", copy: "copy-1", desired: 4 });
   const up = await lab.until((state) => state.truth.pods.length === 4 && fresh(state));
   assert.equal(names(up.truth.pods), "web-1 web-2 web-3 web-4");
   assert.deepEqual(up.truth.history.at(-1)?.by, {
-    ...{ who: "controller", user: "small-controller", manager: "small-controller" },
+    who: "controller",
+    user: "small-controller",
+    manager: "small-controller",
   });
 
   await lab.do({ do: "delete", name: "web-2" });
@@ -297,7 +315,7 @@ test("the small controller keeps the number, and its writes are marked", async (
   assert.equal((await lab.state()).truth.pods.length, 0);
 });
 
-test("while its copy is stale the controller does the wrong thing, and then the right one, whatever it missed", async () => {
+test("the controller acts wrongly on a stale copy, and converges whatever it missed", async () => {
   await using lab = await SimulatedLab.start();
   await lab.do({ do: "startController", copy: "copy-1", desired: 3 });
   await lab.until((state) => state.truth.pods.length === 3 && fresh(state));
@@ -314,7 +332,7 @@ test("while its copy is stale the controller does the wrong thing, and then the 
   assert.equal(names(right.truth.pods), "web-1 web-2 web-3");
 });
 
-test("a controller that acts on a stale copy is refused: the Pod that it wants is there, the one that it deletes is another", async () => {
+test("a stale controller's writes are rejected: its create finds an existing Pod, its delete a replaced one", async () => {
   await using lab = await SimulatedLab.start();
   await lab.do(cut, create, { do: "change", name: "web-2" });
   await lab.do({ do: "startController", copy: "copy-1", desired: 3 });
@@ -329,7 +347,7 @@ test("a controller that acts on a stale copy is refused: the Pod that it wants i
   const { name, reason, status } = last(deleted, "controllerRefused");
   assert.deepEqual({ name, reason, status }, { name: "web-2", reason: "Conflict", status: 409 });
 
-  // It tries again every few seconds, and the log says so once.
+  // The controller retries every few seconds, but the failure is logged once.
   const lines = deleted.log.length;
   await lab.pass(30_000);
   assert.equal((await lab.state()).log.length, lines);
@@ -345,7 +363,7 @@ const faults: readonly (readonly [name: string, fault: LabCommand, told: LabEven
   ["delayed", { do: "delayEvent", copy: "copy-1", ms: 8_000 }, "eventDelivered"],
 ];
 for (const [name, fault, told] of faults) {
-  test(`an event is ${name}, and the end state is right`, async () => {
+  test(`the copy converges after an event is ${name}`, async () => {
     await using lab = await SimulatedLab.start();
     await lab.do({ do: "startController", copy: "copy-1", desired: 3 });
     await lab.until((state) => state.truth.pods.length === 3 && fresh(state));
@@ -359,7 +377,7 @@ for (const [name, fault, told] of faults) {
   });
 }
 
-test("an event that is taken out of the stream leaves a copy wrong at the newest version, until everything is read again", async () => {
+test("a dropped event leaves a copy wrong at the latest version until it relists", async () => {
   await using lab = await SimulatedLab.start();
   await lab.do({ do: "loseEvent", copy: "copy-1", silently: true }, create, { do: "change", name: "web-1" });
   const wrong = copy(await lab.state());
@@ -373,7 +391,7 @@ test("an event that is taken out of the stream leaves a copy wrong at the newest
   await lab.until(fresh);
 });
 
-test("copies come and go, each with counters of its own; the truth remembers all of them", async () => {
+test("copies can be added and removed, each with its own counters, which the server keeps", async () => {
   await using lab = await SimulatedLab.start();
   await lab.do({ do: "addCopy" }, { do: "addCopy" });
   await lab.do({ do: "cut", copy: "copy-2" }, create);
@@ -392,7 +410,7 @@ test("copies come and go, each with counters of its own; the truth remembers all
   assert.deepEqual(copy(again, "copy-2").server, { fullReads: 1, watches: 1, watchesOpen: 1 });
 });
 
-test("a controller stops with the copy that it trusts", async () => {
+test("a controller stops when its copy is removed", async () => {
   await using lab = await SimulatedLab.start();
   await lab.do(
     { do: "addCopy" },
@@ -404,7 +422,7 @@ test("a controller stops with the copy that it trusts", async () => {
   assert.equal(copy(state).connected, true);
 });
 
-test("a command that cannot be carried out says why, and changes nothing", async () => {
+test("a failing command reports the reason and changes nothing", async () => {
   await using lab = await SimulatedLab.start();
   const refusal = async (command: LabCommand): Promise<unknown> => {
     const answer = await lab.answerTo(command);
@@ -421,7 +439,7 @@ test("a command that cannot be carried out says why, and changes nothing", async
   assert.equal(state.truth.pods.length, 20);
 });
 
-test("a flood of commands is refused, but for as many as are carried out in moments", async () => {
+test("a flood of commands is rejected beyond a short queue", async () => {
   await using lab = await SimulatedLab.start();
   const answers = await lab.flood({ do: "readCopy", copy: "copy-1" }, 200);
   const refused = answers.filter((answer) => "refusal" in answer);
@@ -432,7 +450,7 @@ test("a flood of commands is refused, but for as many as are carried out in mome
   assert.equal(copy(await lab.do(create)).reads, 100 * (answers.length - refused.length));
 });
 
-test("what the API server refuses is a line of the log", async () => {
+test("an API server error appears in the log", async () => {
   await using lab = await SimulatedLab.start();
   await lab.do({ do: "create", name: "web-1" });
   const missing = await lab.do({ do: "delete", name: "web-9" });
@@ -445,7 +463,7 @@ test("what the API server refuses is a line of the log", async () => {
   );
 });
 
-test("a reset is a new start, with versions from 1 and an empty log", async () => {
+test("a reset restarts versions from 1 and clears the log", async () => {
   await using lab = await SimulatedLab.start();
   const before = await lab.state();
   await lab.do(...([{ do: "setHistory", records: 9 }, { do: "addCopy" }, create, create, cut] as const), {
@@ -456,15 +474,17 @@ test("a reset is a new start, with versions from 1 and an empty log", async () =
   await lab.pass(10_000);
   const after = await lab.do({ do: "reset" });
   const plain = (state: LabState): unknown => ({
-    ...{ ...state, counter: 0, truth: { ...state.truth, resourceVersion: "" } },
-    ...{ copies: state.copies.map((each) => ({ ...each, resourceVersion: "", lagSeconds: 0 })) },
-    ...{ log: state.log.map(({ event }) => event) },
+    ...state,
+    counter: 0,
+    truth: { ...state.truth, resourceVersion: "" },
+    copies: state.copies.map((each) => ({ ...each, resourceVersion: "", lagSeconds: 0 })),
+    log: state.log.map(({ event }) => event),
   });
   assert.deepEqual(plain(after), plain(before));
   assert.ok(after.counter > before.counter);
 });
 
-/** One command of a random program. */
+/** Picks a random command. */
 function randomCommand(random: Random, state: LabState): LabCommand {
   const pick = <T>(of: readonly T[]): T => of[Math.floor(random.float() * of.length)]!;
   const some = pick(state.copies).name;
@@ -491,7 +511,7 @@ function randomCommand(random: Random, state: LabState): LabCommand {
 }
 
 for (let seed = 1; seed <= 12; seed++) {
-  test(`whatever is done (seed ${seed}), once all wires are open every copy ends equal to the truth`, async () => {
+  test(`after random commands (seed ${seed}), every copy converges once all connections are restored`, async () => {
     await using lab = await SimulatedLab.start(seed);
     for (let step = 0; step < 40; step++) {
       await lab.answerTo(randomCommand(lab.random, await lab.state()));

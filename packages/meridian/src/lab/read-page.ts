@@ -3,7 +3,7 @@ import { join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { pageFolder, type PageFiles } from "@meridian/console";
 
-/** The files of the console's page as it was built; none where it was not. */
+/** Reads the built files of the lab's page. The result is empty if the page has not been built. */
 export async function readPage(folder: string = fileURLToPath(pageFolder)): Promise<PageFiles> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true }).catch(() => []);
   const files = await Promise.all(

@@ -2,30 +2,29 @@ import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridi
 import { labBodyBytesMax, startLabServer, type PageFiles } from "@meridian/console";
 import { formatEndpoint, type Endpoint, type Runtime } from "@meridian/runtime";
 import { ClosingStack } from "../closing-stack.ts";
-import { labIdentities, labRights } from "./lab-authorizer.ts";
+import { labIdentities, labAuthorizer } from "./lab-authorizer.ts";
 
-/** Where the lab is, and the page that it serves. */
-export interface LabPlace {
-  /** Where the page is served; port 0 takes a free one. */
+export interface LabOptions {
+  /** Port 0 picks a free port. */
   readonly listen: Endpoint;
   readonly page: PageFiles;
-  /** Names that the page is asked for by, besides its address and `localhost`. */
+  /** Host names to accept in addition to the listen address and `localhost`. */
   readonly hostNames?: readonly string[];
 }
 
 /** The informer lab with its own API server. */
 export interface RunningLab extends AsyncDisposable {
-  /** `http://127.0.0.1:8090/`. */
+  /** For example `http://127.0.0.1:8090/`. */
   readonly url: string;
 }
 
 /**
- * Starts the informer lab: an API server in memory, with nothing that writes into it by itself, and the page. The two meet over HTTP on
- * the loopback interface.
+ * Starts the informer lab: an in-memory API server without background controllers, and the page server, which connects
+ * to it over loopback HTTP.
  *
- * @throws NetworkError where the page's address cannot be had
+ * @throws NetworkError if the page's address cannot be bound
  */
-export async function startLab(runtime: Runtime, place: LabPlace): Promise<RunningLab> {
+export async function startLab(runtime: Runtime, place: LabOptions): Promise<RunningLab> {
   const closing = new ClosingStack();
   try {
     const storage = closing.use(await openMemoryStorage(runtime, { persistent: false }));
@@ -34,7 +33,7 @@ export async function startLab(runtime: Runtime, place: LabPlace): Promise<Runni
       createApiServer(runtime, {
         storage,
         tokens: identities,
-        authorizer: labRights,
+        authorizer: labAuthorizer,
         disabledControllers: ["garbage-collection", "namespaces", "event-expiry"],
       }),
     );

@@ -1,17 +1,18 @@
 import type { Runtime } from "@meridian/runtime";
+import { messageOf } from "../meridian-error.ts";
 import { labEndpoint, type LabListen } from "./lab-listen.ts";
 import { readPage } from "./read-page.ts";
 import { startLab, type RunningLab } from "./start-lab.ts";
 
 /**
- * Starts the lab beside a fleet. Without an address of its own it takes another port where the usual one is taken; the fleet is
- * worth more than the lab, so what keeps it from starting is reported and no failure.
+ * Starts the playground's lab. With the default address, it falls back to a free port. A failure is reported but not
+ * thrown, because the playground is usable without the lab.
  */
-export async function openLabBeside(
+export async function startPlaygroundLab(
   runtime: Runtime,
-  options: { readonly listen: LabListen; readonly complain: (line: string) => void },
+  options: { readonly listen: LabListen; readonly printError: (line: string) => void },
 ): Promise<RunningLab | undefined> {
-  const { complain, listen } = options;
+  const { printError, listen } = options;
   if (listen === "off") return undefined;
   const page = await readPage();
   try {
@@ -21,7 +22,7 @@ export async function openLabBeside(
       return startLab(runtime, { listen: { ...labEndpoint, port: 0 }, page });
     });
   } catch (error) {
-    complain(`  failed to start the informer lab: ${error instanceof Error ? error.message : String(error)}`);
+    printError(`  failed to start the informer lab: ${messageOf(error)}`);
     return undefined;
   }
 }

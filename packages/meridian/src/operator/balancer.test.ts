@@ -9,9 +9,9 @@ import type { HttpServer, Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { Registry } from "prom-client";
 import { ClosingStack } from "../closing-stack.ts";
-import { installDefinitions } from "../playground/cluster/install-crds.ts";
+import { installCrds } from "../playground/cluster/install-crds.ts";
 import { startBalancer, type Balancer } from "./balancer.ts";
-import { servedDefinitions } from "./default-crds.ts";
+import { defaultCrds } from "./default-crds.ts";
 
 const address = "10.0.0.1";
 
@@ -27,7 +27,7 @@ function configWith(negativeTtl: number, settings: Record<string, string> = {}):
   return config;
 }
 
-interface World {
+interface Harness {
   readonly balancer: Balancer;
   readonly client: KubeClient;
   readonly runtime: Runtime;
@@ -35,12 +35,12 @@ interface World {
   readonly complete: <T>(work: Promise<T>) => Promise<T>;
   readonly pass: (ms: number) => Promise<void>;
   readonly readyz: () => Promise<string>;
-  /** The API server listens no more, until it is opened again. */
+  /** Stops the API server's listener until it is reopened. */
   readonly leave: () => Promise<void>;
   readonly open: () => Promise<void>;
 }
 
-async function runningBalancer(settings: Record<string, string> = {}): Promise<World> {
+async function runningBalancer(settings: Record<string, string> = {}): Promise<Harness> {
   const simulation = new Simulation({ seed: 7 });
   const complete = <T>(work: Promise<T>): Promise<T> =>
     simulation.complete(work, { untilMs: simulation.nowMs + 60_000 });
@@ -48,13 +48,15 @@ async function runningBalancer(settings: Record<string, string> = {}): Promise<W
   const serve = await complete(apiServerOn(runtime));
   let server = await complete(serve());
   const client = new KubeClient(runtime, { origin: `http://${address}:6443`, token: "token" });
-  await complete(installDefinitions(runtime, client, servedDefinitions()));
+  await complete(installCrds(runtime, client, defaultCrds()));
   const closing = new ClosingStack();
   const balancer = await complete(
     startBalancer(
       runtime,
       {
-        ...{ client, config: configWith(30, settings), registry: new Registry() },
+        client,
+        config: configWith(30, settings),
+        registry: new Registry(),
         dns: [{ address, port: 53 }],
         from: address,
       },
@@ -64,14 +66,22 @@ async function runningBalancer(settings: Record<string, string> = {}): Promise<W
   await complete(balancer.operator.ready);
   const readyz = async (): Promise<string> => {
     const { status, body } = await balancer.metrics({
-      ...{ method: "GET", target: "/readyz", headers: {}, body: new Uint8Array() },
+      method: "GET",
+      target: "/readyz",
+      headers: {},
+      body: new Uint8Array(),
       client: { address, port: 1 },
       signal: new AbortController().signal,
     });
     return `${status} ${new TextDecoder().decode(body as Uint8Array).trim()}`;
   };
   return {
-    ...{ balancer, client, runtime, closing, complete, readyz },
+    balancer,
+    client,
+    runtime,
+    closing,
+    complete,
+    readyz,
     pass: (ms) => simulation.run({ untilMs: simulation.nowMs + ms }),
     leave: () => complete(Promise.resolve(server[Symbol.asyncDispose]())),
     open: async () => void (server = await complete(serve())),
@@ -87,11 +97,14 @@ async function apiServerOn(runtime: Runtime): Promise<() => Promise<HttpServer>>
   await apiServer.ready;
   return () =>
     runtime.network.serveHttp({
-      ...{ address, port: 6443, handler: apiServer.handler, bodyBytesMax: requestBodyBytesMax },
+      address,
+      port: 6443,
+      handler: apiServer.handler,
+      bodyBytesMax: requestBodyBytesMax,
     });
 }
 
-test("other settings whose operator cannot start are told of by /readyz once nobody vouches, and give way to the next ones", async () => {
+test("if a reconfigured operator cannot start, /readyz fails once the lease expires, and the next configuration replaces it", async () => {
   const { balancer, closing, complete, pass, readyz, leave, open } = await runningBalancer();
   assert.equal(await readyz(), "200 ok");
 
@@ -116,7 +129,7 @@ test("other settings whose operator cannot start are told of by /readyz once nob
   await complete(closing.close());
 });
 
-test("a balancer whose operator cannot start again is closed, and settings that come meanwhile start nothing", async () => {
+test("a balancer can be closed while its new operator cannot start, and a pending reconfiguration starts nothing", async () => {
   const { balancer, closing, complete, leave } = await runningBalancer();
   await leave();
   const hanging = await complete(balancer.reconfigure(configWith(31)));
@@ -128,7 +141,7 @@ test("a balancer whose operator cannot start again is closed, and settings that 
 });
 
 /** Sends identical queries without cookies, all at once, and counts the replies. */
-async function countReplies({ runtime, complete, pass }: World, queries: number): Promise<number> {
+async function countReplies({ runtime, complete, pass }: Harness, queries: number): Promise<number> {
   let replies = 0;
   await using socket = await complete(
     runtime.network.bindUdp({ address, port: 0, onDatagram: () => replies++ }),
@@ -146,8 +159,8 @@ test("an operator without zones is ready", async () => {
 });
 
 test("a draining replica fails /readyz, releases the leader Lease and keeps answering", async () => {
-  const world = await runningBalancer({ MERIDIAN_LEADER_ELECTION: "true" });
-  const { balancer, client, closing, complete, pass, readyz } = world;
+  const harness = await runningBalancer({ MERIDIAN_LEADER_ELECTION: "true" });
+  const { balancer, client, closing, complete, pass, readyz } = harness;
   const leader = async () =>
     (await complete(client.get(leaseType, { namespace: "k8gb", name: "meridian-operator" }))).spec
       ?.holderIdentity ?? "";
@@ -158,7 +171,7 @@ test("a draining replica fails /readyz, releases the leader Lease and keeps answ
   const drained = balancer.drain(10_000, new AbortController().signal).then(() => (isDrained = true));
   await pass(8_000);
   assert.equal(await readyz(), "503 not ready: shutting down");
-  assert.deepEqual([await leader(), await countReplies(world, 1), isDrained], ["", 1, false]);
+  assert.deepEqual([await leader(), await countReplies(harness, 1), isDrained], ["", 1, false]);
   await complete(drained);
   await complete(closing.close());
 });
@@ -170,8 +183,8 @@ for (const [settings, min, max] of [
   [{ MERIDIAN_PROXIES: address }, 0, 0],
 ] as const)
   test(`with ${JSON.stringify(settings)}, ${min} to ${max} of 2,000 queries get a reply`, async () => {
-    const world = await runningBalancer(settings);
-    const replies = await countReplies(world, 2_000);
+    const harness = await runningBalancer(settings);
+    const replies = await countReplies(harness, 2_000);
     assert.ok(replies >= min && replies <= max, `${replies} replies`);
-    await world.complete(world.closing.close());
+    await harness.complete(harness.closing.close());
   });

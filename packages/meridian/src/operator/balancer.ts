@@ -34,31 +34,29 @@ import type { Registry } from "prom-client";
 import { programVersion } from "../cli/program-version.ts";
 import type { ClosingStack } from "../closing-stack.ts";
 
-/** What the balancer of one cluster is made of, and where it listens. */
 export interface BalancerOptions {
-  /** The API server of the cluster. */
   readonly client: KubeClient;
   readonly config: OperatorConfig;
   readonly dns: readonly Endpoint[];
-  /** Where questions to peers and edge servers leave from. Absent: where the system says. */
+  /** The source address of queries to peers and edge DNS servers. Default: chosen by the kernel. */
   readonly from?: string;
-  /** Asks the peers and the parent's servers, and is the caller's to close. Absent: one of its own. */
+  /** The client for queries to peers and edge DNS servers, which the caller closes. Default: a new client. */
   readonly dnsClient?: DnsClient;
-  /** Where `/metrics`, `/healthz` and `/readyz` are served in the clear. Absent: nowhere. */
-  readonly metrics?: Endpoint | readonly Endpoint[];
+  /** Where `/metrics`, `/healthz` and `/readyz` are served over plain HTTP. Default: not served. */
+  readonly metrics?: Endpoint | readonly Endpoint[] | undefined;
   /** Problems that `/readyz` lists without failing. */
   readonly warnings?: () => readonly string[];
   readonly registry: Registry;
-  readonly tracer?: Tracer;
-  /** Finds edge servers that are given by name. Absent in the simulator. */
+  readonly tracer?: Tracer | undefined;
+  /** Resolves edge DNS servers that are configured by name. Absent in the simulator. */
   readonly resolveHost?: ResolveHost;
-  /** Opens files that the settings name. Absent in the simulator. */
+  /** Opens files that the configuration refers to. Absent in the simulator. */
   readonly openFile?: (path: string) => WatchedFile;
   /** Selects the proxy for the Infoblox grid, for example with `environmentProxy`. Default: no proxy. */
   readonly proxyFor?: (origin: string) => string | undefined;
   /**
-   * Opens the threads that answer datagrams. Absent, or where it opens none: the main thread answers. Threads that start
-   * paused are resumed when the operator is ready.
+   * Creates the UDP worker threads. Without any, the main thread serves UDP. Threads that start paused are resumed when
+   * the operator is ready.
    */
   readonly openThreads?: (authority: Authority) => UdpWorkers | undefined;
 }
@@ -67,15 +65,15 @@ export interface BalancerOptions {
 export interface Balancer {
   readonly authority: Authority;
   readonly operator: Operator;
-  /** Where the DNS server listens: as asked for, with the port that was found where that was 0. */
+  /** The DNS server's bound addresses, with the actual port if 0 was requested. */
   readonly dns: readonly Endpoint[];
-  /** Answers `/metrics`, `/healthz` and `/readyz`. */
+  /** Serves `/metrics`, `/healthz` and `/readyz`. */
   readonly metrics: HttpHandler;
   /**
-   * Goes on with other settings, by a new operator: resolves when it is started. It may take for ever to be ready, as at a first
-   * start; until it is, the DNS server answers on from what was published. Calls are made one after the other.
+   * Replaces the operator with one that uses `config`, and resolves once it has started. The new operator may never
+   * become ready; until it does, the DNS server keeps serving the published records. Calls must not overlap.
    *
-   * @throws Error where the balancer is closed meanwhile
+   * @throws Error if the balancer is closed in the meantime
    */
   reconfigure(config: OperatorConfig): Promise<Operator>;
   /**
@@ -86,9 +84,9 @@ export interface Balancer {
 }
 
 /**
- * Starts the balancer of a cluster whose API server there is. What is opened goes onto `closing`.
+ * Starts the operator and DNS server against an existing API server. Their cleanup is registered with `closing`.
  *
- * @throws NetworkError when an endpoint cannot be bound
+ * @throws NetworkError if an endpoint cannot be bound
  */
 export async function startBalancer(
   runtime: Runtime,
@@ -104,7 +102,10 @@ export async function startBalancer(
   });
   const keyring = new TsigKeyring();
   authority.requests = createRequestPipeline({
-    ...{ clock: runtime.clock, log: runtime.log, keyring, authority },
+    clock: runtime.clock,
+    log: runtime.log,
+    keyring,
+    authority,
     ...(authority.rateLimit === undefined ? {} : { rateLimit: authority.rateLimit }),
     transfer: viewTransferServer({ clock: runtime.clock, authority }).answer,
   });
@@ -118,28 +119,26 @@ export async function startBalancer(
       ...(threads === undefined ? {} : { serveUdp: threads.serveUdp }),
     }),
   );
-  const leaving = from === undefined ? {} : { from };
-  const dnsClient = options.dnsClient ?? closing.use(new DnsClient(runtime, leaving));
+  const source = from === undefined ? {} : { from };
+  const dnsClient = options.dnsClient ?? closing.use(new DnsClient(runtime, source));
 
-  // A peer that falls silent in the middle is as dead as one that does not answer a question.
-  const transfers = new ZoneTransferClient(runtime, { ...leaving, idleMs: config.peerDeadlineMs });
+  // A peer that stalls during a transfer gets the same timeout as one that does not answer a query.
+  const transfers = new ZoneTransferClient(runtime, { ...source, idleMs: config.peerDeadlineMs });
   const start = (settings: OperatorConfig, before?: Operator): OperatorReplica =>
     startOperator(runtime, {
-      ...{
-        client,
-        transfers,
-        config: settings,
-        authority,
-        dnsClient,
-        meter: new ControllerMetrics(registry),
-      },
+      client,
+      transfers,
+      config: settings,
+      authority,
+      dnsClient,
+      meter: new ControllerMetrics(registry),
       signing: {
         answers: new AnswerSigner({ clock: runtime.clock }),
-        ...(threads === undefined ? {} : { onSigning: signingOf(threads) }),
+        ...(threads === undefined ? {} : { onSigning: forwardSigning(threads) }),
       },
       onKeys: ({ tsig, cookies }) => {
         keyring.replace(tsig);
-        // Where none is given, the random one of the start stays.
+        // Without configured cookie secrets, keep the random one from start-up.
         if (cookies !== undefined) authority.cookieSecrets.set(cookies);
       },
       ...(before === undefined ? {} : { lastGoodGeo: before.lastGoodGeo() }),
@@ -148,7 +147,7 @@ export async function startBalancer(
       ...(options.proxyFor === undefined ? {} : { proxyFor: options.proxyFor }),
       ...(options.resolveHost === undefined ? {} : { resolveHost: options.resolveHost }),
     });
-  const registered = new OwnMetrics(registry);
+  const registered = new OperatorMetrics(registry);
   let operator: OperatorReplica;
   let isReady = false;
   let wasEverReady = false;
@@ -162,7 +161,7 @@ export async function startBalancer(
           isReady ||= operator === started;
           wasEverReady = true;
         },
-        () => {}, // it tells of that itself
+        () => {}, // the operator logs its own failure
       );
       registerInformerMetrics(registry, operator.copies);
       registerGslbMetrics(registry, operator.readings, programVersion);
@@ -181,7 +180,9 @@ export async function startBalancer(
     return operator.stop();
   });
   registerDnsMetrics(registry, {
-    ...{ authority, server, geo: () => operator.geo() },
+    authority,
+    server,
+    geo: () => operator.geo(),
     geoTags: () => {
       const { geoTag, peers } = operator.readings;
       return [geoTag, ...peers.map((peer) => peer.geoTag)];
@@ -197,7 +198,7 @@ export async function startBalancer(
     if (authority.lease?.isOver !== true) return true;
     return isReady
       ? (operator.problem ?? "the operator has been stalled for MERIDIAN_LEASE_SECONDS")
-      : notReadyAgain;
+      : notReadyAfterReload;
   };
   const health = { registry, ready, warnings: options.warnings, alive: () => operator.problem ?? true };
   for (const listen of [options.metrics ?? []].flat())
@@ -226,10 +227,11 @@ export async function startBalancer(
 /** Twice the default peer timeout. After that, peers have given up and REFUSED sends resolvers elsewhere sooner. */
 const startUpPauseMsMax = 4_000;
 
-const notReadyAgain = "the operator is not ready yet after a configuration change, and its lease has expired";
+const notReadyAfterReload =
+  "the operator is not ready yet after a configuration change, and its lease has expired";
 
-/** The metrics that go when their subject is replaced. */
-class OwnMetrics {
+/** The metrics of the current operator, which are unregistered when it is replaced. */
+class OperatorMetrics {
   readonly #registry: Registry;
   #names: readonly string[] = [];
 
@@ -237,7 +239,7 @@ class OwnMetrics {
     this.#registry = registry;
   }
 
-  /** Takes the former ones away, and remembers those that `register` adds. */
+  /** Unregisters the previous metrics, and records the names of those that `register` adds. */
   replace(register: () => void): void {
     for (const name of this.#names) this.#registry.removeSingleMetric(name);
     const others = new Set(this.#registry.getMetricsAsArray().map(({ name }) => name));
@@ -247,8 +249,8 @@ class OwnMetrics {
   }
 }
 
-/** Has threads sign what the main thread signs. */
-function signingOf(threads: UdpWorkers): (zone: string, signing: ZoneSigning | undefined) => void {
+/** Returns a callback that forwards each zone's DNSSEC signing state to the worker threads. */
+function forwardSigning(threads: UdpWorkers): (zone: string, signing: ZoneSigning | undefined) => void {
   const origins = new Map<string, ZoneSigning["origin"]>();
   return (zone, signing) => {
     const origin = origins.get(zone);

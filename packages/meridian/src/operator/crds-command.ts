@@ -1,9 +1,9 @@
 import { customResourceDefinitions } from "@meridian/gslb";
 import { stringify } from "yaml";
 import { commandGroups, type Command } from "../cli/command.ts";
-import { servedDefinitions } from "./default-crds.ts";
+import { defaultCrds } from "./default-crds.ts";
 
-/** `meridian crds`: the definitions that a cluster needs before its Gslbs, for kubectl. */
+/** `meridian crds`: prints the operator's CRDs for kubectl. */
 export const crdsCommand: Command = {
   words: ["crds"],
   positionals: [],
@@ -23,7 +23,7 @@ export const crdsCommand: Command = {
   docs: ["docs/reference/crds.md"],
   options: [{ name: "legacy", help: "Include the Gslb CRD of the legacy API group k8gb.absa.oss" }],
   run(invocation, terminal) {
-    const definitions = invocation.switches.has("legacy") ? customResourceDefinitions : servedDefinitions();
+    const definitions = invocation.switches.has("legacy") ? customResourceDefinitions : defaultCrds();
     terminal.print(
       definitions.map((each) => stringify(each, { aliasDuplicateObjects: false }).trimEnd()).join("\n---\n"),
     );

@@ -2,10 +2,11 @@ import { customResourceDefinitions, legacyGslbType } from "@meridian/gslb";
 import type { CustomResourceDefinition } from "@meridian/kube";
 
 /**
- * The CRDs without that of the legacy group: kubectl takes the short name `gslb` for the first group in the alphabet, so
- * with both installed `kubectl get gslb` would show the legacy one, which has no objects where k8gb never was.
+ * All CRDs except the legacy Gslb CRD. kubectl resolves the short name `gslb` to the first group in alphabetical order,
+ * so with both installed `kubectl get gslb` would list the legacy group, which is empty in a cluster that never ran
+ * k8gb.
  */
-export function servedDefinitions(): readonly CustomResourceDefinition[] {
+export function defaultCrds(): readonly CustomResourceDefinition[] {
   const legacy = `${legacyGslbType.plural}.${legacyGslbType.group}`;
   return customResourceDefinitions.filter(({ metadata }) => metadata.name !== legacy);
 }

@@ -5,14 +5,14 @@ import { LoopbackFleet, zoneName } from "../testdata/loopback-fleet.ts";
 
 const app = `app.${zoneName}`;
 const failover = { type: "failover", primaryGeoTag: "eu", dnsTtlSeconds: 5 };
-/** So long a lease that it is not renewed while a test ends it. */
+/** The lease is long enough not to be renewed while a test expires it. */
 const settings = { RECONCILE_REQUEUE_SECONDS: "1", MERIDIAN_LEASE_SECONDS: "3600" };
 
 for (const [what, hasKey] of [
   ["that shares a key with others", true],
   ["without a key", false],
 ] as const)
-  test(`14.1, 14.2, 14.6: a cluster ${what} and a k8gb read each other's local targets and decide alike`, async () => {
+  test(`a cluster ${what} and a k8gb cluster read each other's local targets and reach the same decision`, async () => {
     await using fleet = await LoopbackFleet.open(["eu", "us"]);
     const eu = await fleet.start("eu", settings);
     if (hasKey) await fleet.shareKey();
@@ -38,7 +38,7 @@ for (const [what, hasKey] of [
     assert.ok(none !== "silence" && (none.rcode === 3 || none.rcode === 0));
     assert.deepEqual(none.targets, [], "peers' targets are never told on");
 
-    // It says that it serves nothing, which counts at once.
+    // The peer reports no targets, which takes effect immediately.
     us.targets.delete(app);
     await fleet.until(
       () => fleet.answer("eu", app),
@@ -55,14 +55,14 @@ for (const [what, hasKey] of [
     const asksForView = us.asked.some((question) => question.startsWith("_localtargets."));
     assert.equal(asksForView, hasKey, "only who could copy a view asks for one");
 
-    // 14.2: once nobody vouches for it, a k8gb reads what it takes for nothing.
+    // Once the lease has expired, k8gb interprets the response as no targets.
     eu.authority.lease?.renew(0);
     await fleet.setReady("eu", "app", true);
     const unvouched = await reads();
     assert.ok(unvouched !== "silence" && unvouched.targets.length === 0);
   });
 
-test("a fleet of both kinds: who shares the key copies, and a k8gb beside them is asked host by host", async () => {
+test("in a mixed fleet, peers that share the key use zone transfers, and a k8gb peer is queried per host", async () => {
   await using fleet = await LoopbackFleet.open(["eu", "us", "za"]);
   for (const tag of ["eu", "za"]) await fleet.start(tag, settings);
   await fleet.shareKey();

@@ -9,7 +9,7 @@ import { simulatedFleet } from "../testdata/simulated-fleet.ts";
 const untilMs = 600_000;
 const host = "failover.cloud.example.com";
 
-test("D52: /healthz says why the operator does not do its work, its DNS server vouches no more, and both recover", async () => {
+test("/healthz reports why the operator is stalled, the DNS lease expires, and both recover", async () => {
   const { simulation, clusters, answers } = await simulatedFleet(4);
   const eu = clusters.get("eu")!;
   await simulation.complete(Promise.all([...clusters.values()].map((cluster) => cluster.ready)), { untilMs });
@@ -38,7 +38,7 @@ test("D52: /healthz says why the operator does not do its work, its DNS server v
   const pass = (ms: number): Promise<void> => simulation.run({ untilMs: simulation.nowMs + ms });
   assert.equal(await complete(health()), "200 ok");
 
-  // Whatever the operator writes hangs, without a deadline that could end it: the API server is well.
+  // All of the operator's writes hang without a timeout, although the API server is healthy.
   const { client } = eu;
   let goOn = (): void => {};
   const hanging = new Promise<void>((resolve) => (goOn = resolve));
@@ -59,7 +59,7 @@ test("D52: /healthz says why the operator does not do its work, its DNS server v
   assert.deepEqual(
     [await complete(health()), await complete(asked(`localtargets-${host}`))],
     ["200 ok", "nxdomain"],
-    "answers wait for no write",
+    "answers do not wait for API writes",
   );
   await pass(200_000);
   assert.match(
@@ -69,7 +69,7 @@ test("D52: /healthz says why the operator does not do its work, its DNS server v
   assert.deepEqual(
     [await complete(asked(`localtargets-${host}`)), await complete(asked(host))],
     ["SERVFAIL", "data"],
-    "what it answers for hosts stays",
+    "its answers for hosts are unchanged",
   );
 
   goOn();
@@ -77,7 +77,7 @@ test("D52: /healthz says why the operator does not do its work, its DNS server v
   assert.deepEqual(
     [await complete(health()), await complete(asked(`localtargets-${host}`))],
     ["200 ok", "nxdomain"],
-    "it does its work, and serves the host no more",
+    "the operator recovers and withdraws the host",
   );
   await answers(["198.51.100.1", "198.51.100.2"]);
   await complete(

@@ -10,16 +10,18 @@ import { simulatedFleet, type SimulatedFleet } from "../testdata/simulated-fleet
 
 const untilMs = 600_000;
 const sliceType: ResourceType = {
-  ...{
-    group: "discovery.k8s.io",
-    version: "v1",
-    plural: "endpointslices",
-    kind: "EndpointSlice",
-    namespaced: true,
-  },
+  group: "discovery.k8s.io",
+  version: "v1",
+  plural: "endpointslices",
+  kind: "EndpointSlice",
+  namespaced: true,
 };
 const eventType: ResourceType = {
-  ...{ group: "events.k8s.io", version: "v1", plural: "events", kind: "Event", namespaced: true },
+  group: "events.k8s.io",
+  version: "v1",
+  plural: "events",
+  kind: "Event",
+  namespaced: true,
 };
 const failover = { namespace: "demo", name: "failover" };
 
@@ -30,7 +32,7 @@ async function readyFleet(
   const { clusters, simulation } = fleet;
   await simulation.complete(Promise.all([...clusters.values()].map((cluster) => cluster.ready)), { untilMs });
   await fleet.answers(["192.0.2.1", "192.0.2.2"]);
-  // That the primary has heard of the other shows in no answer; without a key it looks once a second.
+  // No DNS answer shows that the primary has seen its peer. Without a key, it polls once a second.
   await simulation.run({ untilMs: simulation.nowMs + 2_000 });
   return { ...fleet, eu: clusters.get("eu")!, us: clusters.get("us")! };
 }
@@ -66,7 +68,7 @@ interface Event extends KubeObject {
 }
 
 async function events({ simulation }: SimulatedFleet, { client }: Cluster): Promise<readonly string[]> {
-  // They are written a moment after.
+  // Events are written with a short delay.
   await simulation.run({ untilMs: simulation.nowMs + 5_000 });
   const { items } = await simulation.complete(client.list<Event>(eventType, { namespace: "demo" }), {
     untilMs,
@@ -76,7 +78,7 @@ async function events({ simulation }: SimulatedFleet, { client }: Cluster): Prom
   );
 }
 
-test("O-01, O-02, D53, D54: a failover is told in numbers and by an event with from, to and cause; what is gone has no series", async () => {
+test("a failover shows in metrics and in an event with from, to and cause, and deleted objects have no series", async () => {
   const fleet = await readyFleet(11);
   const { simulation, eu } = fleet;
   const about = 'namespace="demo",name="failover"';
@@ -93,7 +95,7 @@ test("O-01, O-02, D53, D54: a failover is told in numbers and by an event with f
   await fleet.answers(["198.51.100.1", "198.51.100.2"]);
   for (const cluster of ["eu", "us"])
     assert.deepEqual(await states(cluster), [stateOf("eu", "unhealthy", 0), stateOf("us", "serving", 2)]);
-  // Events are written behind the answers.
+  // Events are written after the answers change.
   await simulation.run({ untilMs: simulation.nowMs + 1_000 });
   for (const [cluster, status] of [
     ["eu", "Unhealthy_primary"],
@@ -130,7 +132,7 @@ test("O-01, O-02, D53, D54: a failover is told in numbers and by an event with f
   await close(fleet);
 });
 
-test("O-02, D54: a peer that falls silent is told from one that has nothing: in numbers, a condition and an event", async () => {
+test("metrics, a condition and an event distinguish an unreachable peer from one without targets", async () => {
   const fleet = await readyFleet(12);
   const { simulation, us, eu } = fleet;
   const up = (): Promise<readonly string[]> => series(fleet, "eu", "meridian_peer_up");
@@ -144,15 +146,15 @@ test("O-02, D54: a peer that falls silent is told from one that has nothing: in 
   assert.ok(Number(age.split(" ").at(-1)) > 60, age);
   const states = await series(fleet, "eu", "meridian_gslb_cluster_addresses");
   assert.ok(states.some((line) => line.includes('geotag="us"') && line.includes('state="unreachable"')));
-  const told = await events(fleet, eu);
+  const reported = await events(fleet, eu);
   assert.ok(
-    told.some((line) => /^Gslb\/roundrobin \w*Unreachable\w*: /.test(line)),
-    told.join("\n"),
+    reported.some((line) => /^Gslb\/roundrobin \w*Unreachable\w*: /.test(line)),
+    reported.join("\n"),
   );
   await close(fleet, us);
 });
 
-test("Metrics: Prometheus' linter has nothing against any name, label or help, and each name is there once", async () => {
+test("all metrics pass the Prometheus linter, and each name is unique", async () => {
   const fleet = await readyFleet(13);
   const registry = fleet.registries.get("eu")!;
   assert.deepEqual(await lintMetrics(registry), []);

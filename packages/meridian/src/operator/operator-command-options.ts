@@ -5,20 +5,20 @@ import { lastText, type Invocation, type OptionDefinition } from "../cli/command
 import { parseEndpoint } from "../cli/endpoint-option.ts";
 import { OptionReader } from "../cli/option-values.ts";
 
-/** What is given on the command line of `meridian operator` beside settings. */
+/** The parsed command line of `meridian operator`. */
 export interface OperatorOptions {
   readonly configPath: string | undefined;
   readonly kubeconfig: string | undefined;
   readonly context: string | undefined;
-  /** Empty: the default port on every address. */
+  /** If empty, the default port on all addresses. */
   readonly dns: readonly Endpoint[];
   readonly datapath: Datapath;
   readonly workers: number;
-  /** By flag, without `--`. */
+  /** Operator settings by flag name, without `--`. */
   readonly flags: ReadonlyMap<string, string>;
 }
 
-const placeOptions: readonly OptionDefinition[] = [
+const generalOptions: readonly OptionDefinition[] = [
   {
     name: "config",
     value: "FILE",
@@ -63,16 +63,16 @@ const placeOptions: readonly OptionDefinition[] = [
   },
 ];
 
-/** The options of `meridian operator`: those, and every setting. */
+/** The general options, followed by a flag for every operator setting. */
 export const operatorOptions: readonly OptionDefinition[] = [
-  ...placeOptions,
+  ...generalOptions,
   ...settingDefinitions.map(({ flag, value, description, default: fallback, group, variable }) => ({
     name: flag,
     value,
     help: description,
     variable,
     group,
-    ...(fallback === undefined ? {} : { default: fallback }),
+    default: fallback,
   })),
 ];
 

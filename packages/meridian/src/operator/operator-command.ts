@@ -2,7 +2,7 @@ import { commandGroups, type Command } from "../cli/command.ts";
 import { ClosingStack } from "../closing-stack.ts";
 import { operatorOptions, parseOperatorOptions } from "./operator-command-options.ts";
 
-/** `meridian operator`: the balancer of a cluster that is there. */
+/** `meridian operator`: runs the operator and DNS server against an existing cluster. */
 export const operatorCommand: Command = {
   words: ["operator"],
   positionals: [],
@@ -37,7 +37,7 @@ export const operatorCommand: Command = {
     const options = parseOperatorOptions(invocation);
     const closing = new ClosingStack();
     try {
-      // Loaded when it is needed: the other commands start without it.
+      // Loaded lazily, so that the help does not load the operator.
       const { runOperator } = await import("./run-operator.ts");
       return await runOperator(terminal, options, closing);
     } finally {

@@ -2,21 +2,21 @@ import { parseOperatorConfig, settingDefinitions, settingKey, type OperatorConfi
 import { hideUserInfo } from "@meridian/runtime";
 import { readSettings, type GivenSettings } from "./read-settings.ts";
 
-/** The operator's settings of all sources, or everything that is wrong with them. */
+/** The operator's merged configuration, or all errors in it. */
 export type OperatorSettings =
   | {
       readonly config: OperatorConfig;
-      /** What was given, for a log: by key, with secrets hidden. */
+      /** The explicitly set values by key, with secrets hidden, for the log. */
       readonly shown: Readonly<Record<string, string>>;
       readonly warnings: readonly string[];
       readonly problems?: undefined;
     }
   | { readonly config?: undefined; readonly problems: readonly string[] };
 
-/** Reads settings from flags, the environment and a file, and checks them as a whole. */
+/** Merges the settings from flags, the environment and the file, and validates the result. */
 export function operatorSettings(given: GivenSettings): OperatorSettings {
   const { values, origins, problems, warnings, isUnreadable } = readSettings(given);
-  // What it does not say would be told as missing.
+  // Skip validation, which would report the unreadable file's settings as missing.
   if (isUnreadable) return { problems };
   const parsed = parseOperatorConfig(values, origins);
   const all = [...problems, ...(parsed.problems ?? []).map(({ message }) => message)];
@@ -30,8 +30,8 @@ export function operatorSettings(given: GivenSettings): OperatorSettings {
   return { config: parsed.config, shown: Object.fromEntries(shown), warnings };
 }
 
-/** The settings, by key, that are read once at the start: where they differ, a restart is needed. */
-export function neededRestarts(before: OperatorConfig, after: OperatorConfig): readonly string[] {
+/** The keys of the changed settings that are only read at start-up. */
+export function settingsNeedingRestart(before: OperatorConfig, after: OperatorConfig): readonly string[] {
   const rows = [
     ["metricsAddress", before.metricsAddress, after.metricsAddress],
     ...(["rateLimit", "tcp", "proxies", "shutdownDelaySeconds"] as const).map(

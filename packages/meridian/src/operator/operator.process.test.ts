@@ -15,9 +15,10 @@ import type { KubeObject } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { parseAllDocuments } from "yaml";
-import { installDefinitions } from "../playground/cluster/install-crds.ts";
-import { applyAbsent } from "../playground/create-missing.ts";
+import { installCrds } from "../playground/cluster/install-crds.ts";
+import { createMissing } from "../playground/create-missing.ts";
 import { examplesFolder, readExampleObjects } from "../playground/example-objects.ts";
+import { eventually } from "../testdata/eventually.ts";
 import { startCommand } from "../testdata/started-command.ts";
 
 const main = fileURLToPath(new URL("../main.js", import.meta.url));
@@ -36,7 +37,7 @@ clusters: [{ name: c, cluster: { server: "http://127.0.0.1:9" } }]
 users: [{ name: u, user: {} }]
 `;
 
-test("Configuration: every problem is told at once, each by its place, and nothing is started", async () => {
+test("all configuration errors are reported at once with their sources, and nothing starts", async () => {
   const file = join(root, "wrong.yaml");
   await writeFile(file, "clusterGeoTag: e_u\nnsRecordTtlSeconds: 3\n");
   const { status, stderr } = spawnSync(
@@ -66,7 +67,7 @@ const settings = ["--cluster-geo-tag", "eu", "--dns-zones", "example.com:cloud.e
 
 for (const { name, args, says } of [
   {
-    name: "a kubeconfig that is not there",
+    name: "a missing kubeconfig",
     args: ["--kubeconfig", join(root, "none")],
     says: /ERROR server failed code=InvalidKubeconfig problem="cannot use the kubeconfig \S+: file not found"$/,
   },
@@ -76,7 +77,7 @@ for (const { name, args, says } of [
     says: /ERROR server failed code=StartFailed problem="METRICS_ADDRESS: cannot resolve none\.invalid; /,
   },
 ])
-  test(`a start that fails is told in the format of the log, without a stack: ${name}`, async () => {
+  test(`a start-up failure is logged in the configured format, without a stack: ${name}`, async () => {
     await writeFile(join(root, "some"), kubeconfigText);
     const { status, stderr } = spawnSync(process.execPath, [main, "operator", ...settings, ...args], {
       encoding: "utf8",
@@ -88,7 +89,7 @@ for (const { name, args, says } of [
     assert.match(lines.at(-1) ?? "", says);
   });
 
-test("a cluster without the definitions is told of with the remedy, which crds is, and then the operator goes on", async () => {
+test("missing CRDs are logged with the remedy, and the operator continues once they are installed", async () => {
   const api = await startCommand(
     ["apiserver", "--data", join(root, "bare"), "--port", "0"],
     /kubeconfig: (\S+)\n/,
@@ -122,13 +123,13 @@ test("a cluster without the definitions is told of with the remedy, which crds i
     missing,
   );
   await using client = clientFromKubeconfig(runtime, await readFile(kubeconfig, "utf8"));
-  await installDefinitions(runtime, client, printed);
+  await installCrds(runtime, client, printed);
   await until("ready", async () => ((await fetch(`http://${metrics}/readyz`)).ok ? true : undefined));
   assert.equal(await operator.stop(), 0);
   assert.equal(await api.stop(), 0);
 });
 
-test("an operator that waits for its cluster takes up further changes of its settings, and ends when it is told to", async () => {
+test("an operator that is waiting for its cluster still reloads its configuration and stops on request", async () => {
   const file = join(root, "changing.yaml");
   const text = (negativeTtl: string): string =>
     [
@@ -150,10 +151,10 @@ test("an operator that waits for its cluster takes up further changes of its set
   const logged = (text: RegExp): Promise<unknown> =>
     until(text.source, async () => text.exec(operator.printed()) ?? undefined);
   await writeFile(file, text("31"));
-  operator.nudge();
+  operator.signalReload();
   await logged(/applying the new configuration/);
   await writeFile(file, text("none"));
-  operator.nudge();
+  operator.signalReload();
   await logged(/invalid configuration; keeping/);
   assert.match(await (await fetch(`http://${metrics}/readyz`)).text(), /^not ready: /);
   assert.doesNotMatch(operator.printed(), /configuration reloaded/);
@@ -210,14 +211,9 @@ interface Export {
   }[];
 }
 
-/** Waits for something outside of this process. */
-async function until<T>(what: string, look: () => Promise<T | undefined>): Promise<T> {
-  for (let tries = 0; tries < 600; tries += 1) {
-    const found = await look().catch(() => undefined);
-    if (found !== undefined) return found;
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-  throw new Error(`never: ${what}`);
+/** Polls `read` for up to 30 s until it returns a value. */
+function until<T>(what: string, read: () => Promise<T | undefined>): Promise<T> {
+  return eventually(what, async () => (await read()) ?? assert.fail("no value yet"), 30_000);
 }
 
 async function freePort(): Promise<number> {
@@ -240,13 +236,13 @@ async function clusterWithExamples(): Promise<{
   running.push(started);
   const kubeconfig = started.match[1] ?? "";
   const client = clientFromKubeconfig(runtime, await readFile(kubeconfig, "utf8"));
-  await installDefinitions(runtime, client, customResourceDefinitions);
+  await installCrds(runtime, client, customResourceDefinitions);
   const examples = await readExampleObjects(examplesFolder, ["eu"]);
-  await applyAbsent(client, examples.ofCluster.get("eu") ?? [], { signal: new AbortController().signal });
+  await createMissing(client, examples.byCluster.get("eu") ?? [], { signal: new AbortController().signal });
   return { kubeconfig, client, stop: () => started.stop() };
 }
 
-test("D48, D52, O-06: meridian operator answers, tells and traces, takes settings up while it answers, and shows no secret", async () => {
+test("meridian operator serves DNS, metrics and traces, reloads without dropping queries, and reveals no secret", async () => {
   const cluster = await clusterWithExamples();
   const collector = new Collector();
   const endpoint = await collector.listen();
@@ -296,7 +292,11 @@ test("D48, D52, O-06: meridian operator answers, tells and traces, takes setting
   const ask = async (): Promise<string> => {
     const { signal } = new AbortController();
     const reply = await dnsClient.query({
-      ...{ servers: [server], name: "roundrobin.cloud.example.com", type: "A", signal, deadlineMs: 2_000 },
+      servers: [server],
+      name: "roundrobin.cloud.example.com",
+      type: "A",
+      signal,
+      deadlineMs: 2_000,
     });
     return JSON.stringify(reply);
   };
@@ -308,15 +308,15 @@ test("D48, D52, O-06: meridian operator answers, tells and traces, takes setting
   assert.equal(await get("/healthz"), "ok\n");
   assert.match(await ask(), /192\.0\.2\.1/);
 
-  // Settings that are wrong change nothing; right ones are taken up, while every question is answered.
+  // Invalid settings change nothing, valid ones are applied, and every query is answered throughout.
   await writeFile(file, `${settings(30)}nsRecordTtl: none\n`);
-  operator.nudge();
+  operator.signalReload();
   await until(
     "refused",
     async () => /:5 nsRecordTtl.*invalid configuration; keeping/.exec(operator.streams.output) ?? undefined,
   );
   await writeFile(file, settings(30).replace("192.0.2.2", "192.0.2.3"));
-  operator.nudge();
+  operator.signalReload();
   const unready: string[] = [];
   await until("the other address", async () => {
     const said = await ask();

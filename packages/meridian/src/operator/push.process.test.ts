@@ -7,7 +7,7 @@ import { LoopbackFleet, zoneName } from "../testdata/loopback-fleet.ts";
 
 const app = `app.${zoneName}`;
 const strategy = { type: "failover", primaryGeoTag: "eu", dnsTtlSeconds: 5 };
-/** So long a period that whatever comes about in time came by a push. */
+/** The poll interval is so long that any timely change must have been pushed. */
 const slow = { RECONCILE_REQUEUE_SECONDS: "3600" };
 
 async function condition({ client }: Cluster, type: string): Promise<Condition | undefined> {
@@ -17,7 +17,7 @@ async function condition({ client }: Cluster, type: string): Promise<Condition |
   return gslb.status?.conditions?.find((each) => each.type === type);
 }
 
-test("C-03, S-04: changes are pushed to all clusters, and one without the Gslb answers as those that have it", async () => {
+test("changes are pushed to all clusters, and one without the Gslb gives the same answers", async () => {
   await using fleet = await LoopbackFleet.open(["eu", "us", "za"]);
   for (const tag of ["eu", "us", "za"]) await fleet.start(tag, slow);
   await fleet.shareKey();
@@ -72,11 +72,11 @@ test("C-03, S-04: changes are pushed to all clusters, and one without the Gslb a
       .filter((name) => name.startsWith("meridian-fleet-"));
   await fleet.until(kept, (names) => names.length === 1);
 
-  // What one cluster answers alone is known to the others by its view, with how it balances it.
+  // Peers learn a host that only one cluster has, and its strategy, from that cluster's view.
   const view = za.operator.explain(app).peers.find(({ geoTag }) => geoTag === "eu")?.views[0];
   assert.match(view?.verdict ?? "", /^2 A records, serial \d+ from 127\.0\.0\.1:\d+$/);
 
-  // With a Gslb of its own it takes part, at once and everywhere.
+  // Once the cluster has its own Gslb, all clusters include it immediately.
   await fleet.apply("za", {
     name: "app",
     strategy: { ...strategy, primaryGeoTag: "za" },
@@ -98,7 +98,7 @@ test("C-03, S-04: changes are pushed to all clusters, and one without the Gslb a
   );
 });
 
-test("a key that comes to one cluster after the other is taken up by all at once", async () => {
+test("a key that is added to one cluster after another takes effect immediately", async () => {
   await using fleet = await LoopbackFleet.open(["eu", "us", "za"]);
   for (const tag of ["eu", "us", "za"]) await fleet.start(tag, slow);
   await fleet.apply("eu", { name: "app", strategy, targets: ["192.0.2.1"] });
@@ -108,14 +108,14 @@ test("a key that comes to one cluster after the other is taken up by all at once
       () => condition(fleet.clusters.get("eu")!, "PeersCarry"),
       (each) => pattern.test(each?.message ?? ""),
     );
-  // Only a peer that shares the key tells which hosts it carries.
+  // Only a peer that shares the key reports its declared hosts.
   await fleet.shareKey(["us"]);
   await told(/^us has no Gslb for app\.cloud\.example\.com; a cluster without/);
   await fleet.shareKey(["za"]);
   await told(/^us has no Gslb for app\.cloud\.example\.com; za has no Gslb/);
 });
 
-test("S-04: a name that nobody carries any more is denied again", async () => {
+test("a host that no cluster declares any more returns NXDOMAIN again", async () => {
   await using fleet = await LoopbackFleet.open(["eu", "za"]);
   for (const tag of ["eu", "za"]) await fleet.start(tag, slow);
   await fleet.shareKey();

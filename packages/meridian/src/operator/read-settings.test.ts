@@ -7,12 +7,13 @@ import { readSettings, type GivenSettings, type ReadSettings } from "./read-sett
 function read(given: Partial<Omit<GivenSettings, "file">> & { readonly file?: string }): ReadSettings {
   const { flags = new Map(), environment = {}, file } = given;
   return readSettings({
-    ...{ flags, environment },
+    flags,
+    environment,
     ...(file === undefined ? {} : { file: { path: "settings.yaml", text: file } }),
   });
 }
 
-test("a flag comes before the environment, and that before the file", () => {
+test("flags override the environment, which overrides the file", () => {
   const { values, origins } = read({
     flags: new Map([["ns-record-ttl", "1"]]),
     environment: { NS_RECORD_TTL: "2", RECONCILE_REQUEUE_SECONDS: "2", LOG_LEVEL: "" },
@@ -25,7 +26,7 @@ test("a flag comes before the environment, and that before the file", () => {
   });
 });
 
-test("a file says lists as lists, and zones with the fields of k8gb's chart or as the variable has them", () => {
+test("a file accepts YAML lists, and zones in the format of k8gb's chart or of the variable", () => {
   const { values, problems } = read({
     file: `
 clusterGeoTag: eu
@@ -51,7 +52,7 @@ tracingEnabled: true
   });
 });
 
-test("a file gives the DNS server's limits as `meridian dns` takes them", () => {
+test("a file accepts DNS server limits in the format of `meridian dns`", () => {
   const { values } = read({
     file: "rateLimit: { perSecond: 20, logOnly: true }\ntcp: { idleMs: 500 }\nproxies: [10.0.0.0/24]\n",
   });
@@ -97,10 +98,10 @@ const broken: readonly (readonly [string, string, RegExp])[] = [
   ],
   ["a variable as a key", "MERIDIAN_NOTIFY: true\n", /: unknown setting; use the key notify$/],
   ["a flag as a key", "cluster-geo-tag: eu\n", /: unknown setting; use the key clusterGeoTag$/],
-  ["no YAML", "clusterGeoTag: [eu\n", /^settings\.yaml:\d+: /],
-  ["a text", "clusterGeoTag\n", /^settings\.yaml:1: the configuration file must be a mapping of settings/],
+  ["invalid YAML", "clusterGeoTag: [eu\n", /^settings\.yaml:\d+: /],
+  ["a scalar", "clusterGeoTag\n", /^settings\.yaml:1: the configuration file must be a mapping of settings/],
   [
-    "a map where a value is meant",
+    "a mapping instead of a value",
     "clusterGeoTag: { a: b }\n",
     /^settings\.yaml:1 clusterGeoTag: must be a single value/,
   ],
@@ -109,7 +110,7 @@ const broken: readonly (readonly [string, string, RegExp])[] = [
     "infobloxWapiPassword: [abc]\n",
     /^settings\.yaml:1 \w+: must be a string; put it in quotes$/,
   ],
-  ["a key twice", "logLevel: info\nlogLevel: warn\n", /^settings\.yaml:2: /],
+  ["a duplicate key", "logLevel: info\nlogLevel: warn\n", /^settings\.yaml:2: /],
 ];
 
 for (const [name, file, says] of broken)
@@ -119,14 +120,14 @@ for (const [name, file, says] of broken)
     assert.match(problems[0]!, says);
   });
 
-test("of a file that is no YAML nothing else is told: what it would have set is not missing", () => {
+test("invalid YAML is the only error reported; the file's settings are not reported as missing", () => {
   const given = { flags: new Map(), environment: {}, file: { path: "settings.yaml", text: "logLevel: [\n" } };
   const { problems = [] } = operatorSettings(given);
   assert.ok(problems.length > 0);
   for (const problem of problems) assert.match(problem, /^settings\.yaml:\d+: /);
 });
 
-test("an empty file gives nothing", () => {
+test("an empty file sets nothing", () => {
   for (const file of ["", "# nothing yet\n", "---\n"])
     assert.deepEqual(read({ file }), {
       values: {},
@@ -137,7 +138,7 @@ test("an empty file gives nothing", () => {
     });
 });
 
-test("Configuration: every problem is told at once, each by the flag, the variable or the place in the file", () => {
+test("all errors are reported at once, each with its flag, variable or location in the file", () => {
   const { values, origins } = read({
     flags: new Map([["metrics-address", "10.0.0.:8080"]]),
     environment: { NS_RECORD_TTL: "0", EDGE_DNS_SERVERS: "10.0.0.2" },
@@ -150,7 +151,7 @@ test("Configuration: every problem is told at once, each by the flag, the variab
   );
 });
 
-test("D48: a problem with a secret does not show it", () => {
+test("an error about a secret does not reveal it", () => {
   const environment = {
     CLUSTER_GEO_TAG: "eu",
     EDGE_DNS_SERVERS: "10.0.0.2",
@@ -165,7 +166,7 @@ test("D48: a problem with a secret does not show it", () => {
   assert.ok(!JSON.stringify(problems).includes("hunter2"));
 });
 
-test("every variable that the operator reads is a flag and a key too, and each name stands for one", () => {
+test("every operator variable also has a flag and a file key, and all names are unique", () => {
   const read = new Set<string>();
   for (const provider of ["INFOBLOX_GRID_HOST", "MERIDIAN_RFC2136_SERVERS"]) {
     const given: Record<string, string> = { CLUSTER_GEO_TAG: "eu", [provider]: "10.0.0.1" };

@@ -2,9 +2,9 @@ import { settingDefinitions, settingKey, type SettingDefinition } from "@meridia
 import { parseChoice } from "@meridian/runtime";
 import { isYamlNull, readYaml, YamlError, type YamlNode } from "@meridian/runtime/yaml";
 
-/** Where settings may be given, the first before the others. */
+/** The sources of settings, in descending order of precedence. */
 export interface GivenSettings {
-  /** By flag, without `--`. */
+  /** By flag name, without `--`. */
   readonly flags: ReadonlyMap<string, string>;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly file?: SettingsFile;
@@ -15,12 +15,12 @@ interface SettingsFile {
   readonly text: string | Uint8Array;
 }
 
-/** Settings of all sources under the names of environment variables. */
+/** The merged settings, keyed by environment variable name. */
 export interface ReadSettings {
   readonly values: Readonly<Record<string, string>>;
-  /** By variable, where a value was given that is not from the environment: `--ns-record-ttl`, `settings.yaml:3 nsRecordTtl`. */
+  /** The source of each value that is not from the environment: `--ns-record-ttl`, `settings.yaml:3 nsRecordTtl`. */
   readonly origins: ReadonlyMap<string, string>;
-  /** What is wrong with the file. */
+  /** Errors in the file. */
   readonly problems: readonly string[];
   /** Ambiguities in the file that do not prevent a start. */
   readonly warnings: readonly string[];
@@ -28,7 +28,9 @@ export interface ReadSettings {
   readonly isUnreadable: boolean;
 }
 
-/** Puts flags before the environment, and that before the file. An empty variable counts as none, but that of a prefix. */
+/**
+ * Flags override the environment, which overrides the file. A blank variable counts as unset, except `GLUEA_PREFIX`.
+ */
 export function readSettings({ flags, environment, file }: GivenSettings): ReadSettings {
   const values: Record<string, string> = {};
   const origins = new Map<string, string>();
@@ -62,7 +64,7 @@ interface FileSetting {
   readonly origin: string;
 }
 
-/** k8gb's chart spells some keys otherwise, as `edgeDNSServers`; so case does not count. */
+/** Keys are case-insensitive, because k8gb's chart capitalizes some differently, such as `edgeDNSServers`. */
 const byKey: ReadonlyMap<string, SettingDefinition> = new Map(
   settingDefinitions.map((definition) => [settingKey(definition).toLowerCase(), definition]),
 );
@@ -106,7 +108,7 @@ function unknownKeyHint(key: string): string {
 
 const zoneFields = ["parentZone", "loadBalancedZone", "dnsZoneNegTTL"];
 
-/** The value as the environment variable would have it: scalars as written, lists and option maps joined. */
+/** Converts a value to its environment variable form: scalars as written, lists and option maps joined. */
 function valueText(definition: SettingDefinition, node: YamlNode): string | { readonly must: string } {
   if (node.kind === "scalar") return node.text;
   if (definition.isSecret) return { must: "a string; put it in quotes" };

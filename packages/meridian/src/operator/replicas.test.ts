@@ -54,7 +54,7 @@ interface Fleet {
   readonly simulation: Simulation;
   readonly eu: Cluster;
   readonly us: Cluster;
-  /** A second operator of eu, with a DNS server of its own. */
+  /** A second replica in eu, with its own DNS server. */
   readonly second: { readonly authority: Authority; readonly operator: Operator };
   readonly complete: <T>(work: Promise<T>) => Promise<T>;
   readonly pass: (ms: number) => Promise<void>;
@@ -93,13 +93,19 @@ async function open(changed: { readonly [Tag in "eu" | "us"]?: Settings } = {}):
   const authority = new Authority({ random: runtime.random, clock: runtime.clock });
   const keyring = new TsigKeyring();
   authority.requests = createRequestPipeline({
-    ...{ clock: runtime.clock, log: runtime.log, keyring, authority },
+    clock: runtime.clock,
+    log: runtime.log,
+    keyring,
+    authority,
     transfer: viewTransferServer({ clock: runtime.clock, authority }).answer,
   });
   await complete(serveDns(runtime, { authority, listen: [{ address: from, port: 53 }] }));
   const { config } = parseOperatorConfig({ ...settings("eu"), ...changed.eu });
   const operator = startOperator(runtime, {
-    ...{ client, authority, config: config!, dnsClient: new DnsClient(runtime, { from }) },
+    client,
+    authority,
+    config: config!,
+    dnsClient: new DnsClient(runtime, { from }),
     transfers: new ZoneTransferClient(runtime, { from }),
     onKeys: ({ tsig }) => keyring.replace(tsig),
   });
@@ -112,7 +118,8 @@ async function open(changed: { readonly [Tag in "eu" | "us"]?: Settings } = {}):
 async function prepare({ client }: Cluster, tag: "eu" | "us"): Promise<void> {
   const secret = Buffer.alloc(32, "A").toString("base64");
   await client.create(secretType, {
-    ...{ apiVersion: "v1", kind: "Secret" },
+    apiVersion: "v1",
+    kind: "Secret",
     metadata: { namespace: "k8gb", name: "peers", labels: { [dnsKeysLabel]: "tsig" } },
     stringData: { "peers.key": `key "meridian-peers" { algorithm hmac-sha256; secret "${secret}"; };` },
   });
@@ -128,7 +135,9 @@ async function prepare({ client }: Cluster, tag: "eu" | "us"): Promise<void> {
     spec: { ports: [{ port: 80 }] },
   });
   await client.create(endpointSliceType, {
-    ...{ apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", addressType: "IPv4" as const },
+    apiVersion: "discovery.k8s.io/v1",
+    kind: "EndpointSlice",
+    addressType: "IPv4" as const,
     metadata: { ...metadata, labels: { "kubernetes.io/service-name": "app" } },
     endpoints: [{ addresses: ["10.244.0.1"], conditions: { ready: true } }],
   });
@@ -140,7 +149,9 @@ async function prepare({ client }: Cluster, tag: "eu" | "us"): Promise<void> {
   const ip = tag === "eu" ? "192.0.2.1" : "198.51.100.1";
   await client.updateStatus(ingressType, { ...made, status: { loadBalancer: { ingress: [{ ip }] } } });
   const gslb: KubeObject & { readonly spec: object } = {
-    ...{ apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata },
+    apiVersion: "k8gb.io/v1beta1",
+    kind: "Gslb",
+    metadata,
     spec: { resourceRef: { ...reference, name: "app" }, strategy: { type: "roundRobin", dnsTtlSeconds: 5 } },
   };
   await client.create(gslbType, gslb);
@@ -156,7 +167,10 @@ const setReady = ({ client }: Cluster, ready: boolean): Promise<unknown> =>
     },
   );
 
-function told(authority: Authority): { readonly serial: number | undefined; readonly content: string } {
+function publishedView(authority: Authority): {
+  readonly serial: number | undefined;
+  readonly content: string;
+} {
   const served = authority.zone(view);
   const sets = [...(served?.recordSets() ?? [])].filter(({ type }) => type !== "SOA");
   return {
@@ -173,7 +187,7 @@ const answered = (authority: Authority): string =>
     .sort()
     .join(" ");
 
-test("D52: two replicas of a cluster give one view under one serial, and only one of them writes", async () => {
+test("two replicas publish the same view with the same serial, and only one of them writes", async () => {
   const { eu, us, second, complete, pass } = await open();
   assert.equal(answered(eu.authority), "192.0.2.1 198.51.100.1");
   const generation = async (): Promise<number> =>
@@ -191,7 +205,7 @@ test("D52: two replicas of a cluster give one view under one serial, and only on
     await complete(setReady(cluster, ready));
     await pass(40_000);
     steps += 1;
-    const [one, two] = [told(eu.authority), told(second.authority)];
+    const [one, two] = [publishedView(eu.authority), publishedView(second.authority)];
     assert.deepEqual(one, two, "equal serial, equal content");
     assert.deepEqual([answered(eu.authority), answered(second.authority)], [expected, expected]);
     if (cluster === eu) assert.ok(one.serial! > serial);
@@ -201,15 +215,15 @@ test("D52: two replicas of a cluster give one view under one serial, and only on
   assert.ok((await generation()) - before <= steps, "one write for each change, and none against each other");
 });
 
-test("an operator that takes over goes on with the serial, and peers hear it where they are", async () => {
+test("a new leader continues the serial, and peers keep receiving its changes", async () => {
   const { eu, us, second, complete, pass } = await open();
-  const serial = told(eu.authority).serial!;
+  const serial = publishedView(eu.authority).serial!;
   await complete(eu.operator.stop());
   await complete(setReady(eu, false));
   await pass(90_000);
-  const after = told(second.authority);
+  const after = publishedView(second.authority);
   assert.ok(after.serial! > serial);
-  assert.equal(told(eu.authority).serial, serial, "who has stopped says nothing new");
+  assert.equal(publishedView(eu.authority).serial, serial, "who has stopped says nothing new");
   assert.equal(answered(second.authority), "198.51.100.1");
   assert.equal(answered(us.authority), "198.51.100.1");
   await complete(setReady(eu, true));
@@ -217,19 +231,23 @@ test("an operator that takes over goes on with the serial, and peers hear it whe
   assert.equal(answered(us.authority), "192.0.2.1 198.51.100.1");
 });
 
-/** Tells the replicas of eu of each other, as Kubernetes does. */
+/** Creates the Service and EndpointSlice through which the replicas in eu discover each other. */
 async function prepareDnsService({ client }: Cluster): Promise<void> {
   const labels = { "app.kubernetes.io/name": "coredns" };
   const ports = [{ name: "udp-53", port: 53, protocol: "UDP" as const }];
   await client.create(serviceType, {
-    ...{ apiVersion: "v1", kind: "Service" },
+    apiVersion: "v1",
+    kind: "Service",
     metadata: { namespace: "k8gb", name: "k8gb-coredns", labels },
     spec: { ports },
   });
   await client.create(endpointSliceType, {
-    ...{ apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", addressType: "IPv4" as const },
+    apiVersion: "discovery.k8s.io/v1",
+    kind: "EndpointSlice",
+    addressType: "IPv4" as const,
     metadata: {
-      ...{ namespace: "k8gb", name: "k8gb-coredns-1" },
+      namespace: "k8gb",
+      name: "k8gb-coredns-1",
       labels: { "kubernetes.io/service-name": "k8gb-coredns" },
     },
     endpoints: [addresses.eu, addresses.second].map((address) => ({
@@ -240,8 +258,8 @@ async function prepareDnsService({ client }: Cluster): Promise<void> {
   });
 }
 
-test("a NOTIFY that reaches a replica which does not lead is passed on to the one that does, once", async () => {
-  // So long a period that whatever comes about came by a NOTIFY; us knows of one replica alone, as behind one address.
+test("a follower forwards a NOTIFY to the leader, once", async () => {
+  // The poll interval is so long that only a NOTIFY causes a change. us knows one replica, as behind a load balancer.
   const slow = { RECONCILE_REQUEUE_SECONDS: "3600" };
   const { eu, us, second, complete, pass } = await open({
     eu: slow,
@@ -264,15 +282,15 @@ test("a NOTIFY that reaches a replica which does not lead is passed on to the on
     [false, "192.0.2.1"],
     [true, "192.0.2.1 198.51.100.1"],
   ] as const) {
-    const { serial } = told(us.authority);
+    const { serial } = publishedView(us.authority);
     await complete(setReady(us, ready));
     await pass(5_000);
     assert.deepEqual([answered(eu.authority), answered(second.authority)], [expected, expected]);
-    // The other one has it from us, and from itself what it told both; the leader has it from the other one.
+    // The follower gets a NOTIFY from us and one that it forwarded to both replicas; the leader gets only the latter.
     const [leader, other] = [taken.get("leader")!.splice(0), taken.get("other")!.splice(0)];
     assert.equal(leader.length, 1);
     assert.ok(leader[0]! < 2 ** 20, "the mark of a replica");
-    assert.deepEqual(other, [told(us.authority).serial, leader[0]]);
+    assert.deepEqual(other, [publishedView(us.authority).serial, leader[0]]);
     assert.ok(other[0]! > serial!);
   }
 });

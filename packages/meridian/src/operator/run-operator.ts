@@ -19,18 +19,18 @@ import { messageOf } from "../meridian-error.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import { openTracer } from "../tracing/open-tracer.ts";
 import { startBalancer, type Balancer } from "./balancer.ts";
-import { servedDefinitions } from "./default-crds.ts";
+import { defaultCrds } from "./default-crds.ts";
 import { metricsEndpoints } from "./listen-addresses.ts";
 import { MissingPermissions } from "./missing-permissions.ts";
 import type { OperatorOptions } from "./operator-command-options.ts";
-import { neededRestarts, operatorSettings, type OperatorSettings } from "./operator-settings.ts";
+import { settingsNeedingRestart, operatorSettings, type OperatorSettings } from "./operator-settings.ts";
 import { resolveHost } from "./resolve-host.ts";
 
-/** How often the file of settings is looked at. */
-const filePeriodMs = 5_000;
+/** How often the configuration file is checked for changes. */
+const filePollMs = 5_000;
 const defaultDns = { address: everyAddress, port: 5353 };
 
-/** Runs the balancer of a cluster until it is told to stop; its log tells of failures. @returns the exit code */
+/** Runs the operator and DNS server until the command is stopped. Logs failures and returns the exit code. */
 export async function runOperator(
   terminal: Terminal,
   options: OperatorOptions,
@@ -90,12 +90,16 @@ async function serve(
   const balancer = await startBalancer(
     runtime,
     {
-      ...{ client, config, registry, resolveHost, openFile: watchedFile },
+      client,
+      config,
+      registry,
+      resolveHost,
+      openFile: watchedFile,
       proxyFor: (origin) => environmentProxy(terminal.environment, origin),
       dns: await expandWildcards(runtime.network, options.dns.length > 0 ? options.dns : [defaultDns]),
       metrics: await metricsEndpoints(runtime.network, config.metricsAddress, terminal.stopping),
       warnings: () => permissions.list().map((permission) => `missing RBAC permission: ${permission}`),
-      ...(tracer === undefined ? {} : { tracer }),
+      tracer,
       openThreads: (authority) =>
         openDatapath(runtime, authority, { datapath, workers, proxies, paused: true }),
     },
@@ -103,38 +107,36 @@ async function serve(
   );
   log.info("DNS provider resolved", { provider: providerNames[config.provider.kind] });
   log.info("DNS server listening", { at: balancer.dns.map(formatEndpoint) });
-  void tellMissingDefinitions(client, log);
-  const reloading = new Reloading(log, { balancer, config, read: () => read(terminal, options) });
-  terminal.onNudge(() => void reloading.now());
+  void logMissingCrds(client, log);
+  const reloader = new ConfigReloader(log, { balancer, config, read: () => read(terminal, options) });
+  terminal.onReloadSignal(() => void reloader.now());
   const { configPath } = options;
-  if (configPath !== undefined) closing.use(followFile(runtime, configPath, () => void reloading.now()));
+  if (configPath !== undefined) closing.use(watchFile(runtime, configPath, () => void reloader.now()));
   await untilAborted(terminal.stopping);
-  reloading.end();
+  reloader.end();
   // Only Kubernetes and service managers send SIGTERM. Ctrl-C stops at once.
   if (messageOf(terminal.stopping.reason) === "SIGTERM")
     await balancer.drain(shutdownDelaySeconds * 1000, terminal.forced);
   await closing.close();
-  await reloading.idle;
+  await reloader.idle;
   log.info("Gracefully finished, bye!");
   return 0;
 }
 
-/** Without its definitions an operator waits, and all that it could say is that lists fail. */
-async function tellMissingDefinitions(client: KubeClient, log: Logger): Promise<void> {
+/** Names the missing CRDs. Otherwise the log would only show failing list requests. */
+async function logMissingCrds(client: KubeClient, log: Logger): Promise<void> {
   // Streamed, because the schemas of a cluster's CRDs can exceed the Pod's memory limit. A failure is logged elsewhere.
   const names = new Set<string>();
   const list = await client
     .listRaw(customResourceDefinitionType, {}, ({ key }) => names.add(key))
     .catch(() => undefined);
-  const missing = servedDefinitions().flatMap(({ metadata: { name = "" } }) =>
-    names.has(name) ? [] : [name],
-  );
+  const missing = defaultCrds().flatMap(({ metadata: { name = "" } }) => (names.has(name) ? [] : [name]));
   if (list === undefined || missing.length === 0) return;
   const remedy = "meridian crds | kubectl apply --server-side -f -";
   log.error("waiting for missing CustomResourceDefinitions", { missing, remedy });
 }
 
-/** As k8gb's log calls them. */
+/** The names that k8gb logs. */
 const providerNames = {
   none: "EMPTY",
   externalDns: "EXTDNS",
@@ -157,15 +159,15 @@ function logWarnings(log: Logger, warnings: readonly string[]): void {
   for (const problem of warnings) log.warn("ambiguous configuration", { problem });
 }
 
-/** As k8gb: text for people on standard error, JSON for machines on standard output. */
+/** Like k8gb, writes text to standard error and JSON to standard output. */
 function operatorLogger({ log }: OperatorConfig): Logger {
   const level = log.level === "trace" ? "debug" : log.level;
   if (log.format === "simple") return pinoLogger({ format: "pretty", level });
   return pinoLogger({ format: "json", level, fd: 1 });
 }
 
-/** Calls `onChange` when a file is another one. */
-function followFile(
+/** Polls a file, and calls `onChange` when it changes. */
+function watchFile(
   { clock }: Pick<ReturnType<typeof nodeRuntime>, "clock">,
   path: string,
   onChange: () => void,
@@ -175,7 +177,7 @@ function followFile(
   const follow = async (): Promise<void> => {
     let stamp = await file.stamp().catch(() => undefined);
     while (!ending.signal.aborted) {
-      await clock.sleep(filePeriodMs, ending.signal).catch(() => {});
+      await clock.sleep(filePollMs, ending.signal).catch(() => {});
       const now = await file.stamp().catch(() => stamp);
       if (now !== undefined && now !== stamp && !ending.signal.aborted) onChange();
       stamp = now ?? stamp;
@@ -190,8 +192,8 @@ function followFile(
   };
 }
 
-/** Takes up changed settings, one after the other. What is wrong with them is logged, and nothing changes. */
-class Reloading {
+/** Applies configuration changes one at a time. An invalid configuration is logged and ignored. */
+class ConfigReloader {
   idle: Promise<void> = Promise.resolve();
   readonly #log: Logger;
   readonly #balancer: Balancer;
@@ -217,7 +219,7 @@ class Reloading {
     return (this.idle = this.idle.then(() => this.#reload()));
   }
 
-  /** Takes up nothing more. */
+  /** Ignores all further reloads. */
   end(): void {
     this.#isEnded = true;
   }
@@ -233,16 +235,16 @@ class Reloading {
       }
       const { config, warnings } = given;
       logWarnings(this.#log, warnings);
-      const settings = neededRestarts(this.#config, config);
+      const settings = settingsNeedingRestart(this.#config, config);
       if (settings.length > 0) this.#log.warn("some changed settings require a restart", { settings });
       if (isSame(this.#config, config)) return;
       const { ready } = await this.#balancer.reconfigure(config);
       this.#config = config;
       this.#log.info("applying the new configuration");
-      // Not waited for: it may take for ever, and then the next change is what helps.
+      // Not awaited: the operator may never become ready, and the next reload must be able to fix that.
       ready.then(
         () => this.#log.info("configuration reloaded"),
-        () => {}, // stopped for the next ones, or at the end
+        () => {}, // stopped by the next reload or by shutdown
       );
     } catch (error) {
       if (!this.#isEnded) this.#log.error("failed to apply the new configuration", { error });
@@ -250,7 +252,7 @@ class Reloading {
   }
 }
 
-/** Maps count by what is in them. */
+/** Compares two configurations by value, including their Maps. */
 function isSame(one: OperatorConfig, other: OperatorConfig): boolean {
   const text = (config: OperatorConfig): string =>
     JSON.stringify(config, (_key, value: unknown) => (value instanceof Map ? [...value] : value));

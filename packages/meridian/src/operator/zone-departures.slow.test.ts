@@ -29,8 +29,8 @@ interface Endpoints extends KubeObject {
 }
 
 /**
- * Writes what the clusters' DNSEndpoints say into the parent zone, as the external-dns of each would: a name is the first
- * writer's, and goes when that one is told no more of it.
+ * Writes the clusters' DNSEndpoints into the parent zone, as each cluster's external-dns would. A name belongs to its
+ * first writer, and is deleted when that cluster's DNSEndpoints no longer list it.
  */
 class ParentWriter {
   readonly #zone: Zone;
@@ -61,11 +61,11 @@ class ParentWriter {
   }
 }
 
-/** A parent, and three clusters that are all delegated to. */
+/** A parent zone that delegates to three clusters. */
 async function delegatedFleet(): Promise<{
   readonly simulation: Simulation;
   readonly clusters: ReadonlyMap<string, Cluster>;
-  /** Lets time pass until the check holds, while external-dns comes around every 20 s. */
+  /** Advances time until the check passes, running external-dns every 20 s. */
   readonly until: (what: string, check: () => Promise<boolean>) => Promise<void>;
   readonly delegation: () => readonly string[];
   /** Whether a cluster's server answers for the zone. */
@@ -76,8 +76,14 @@ async function delegatedFleet(): Promise<{
   const parent = new Zone({
     origin: "example.com",
     soa: {
-      ...{ mname: "ns.example.com", rname: "host.example.com", serial: 1, refresh: 60, retry: 60 },
-      ...{ expire: 60, minimum: 5, ttl: 5 },
+      mname: "ns.example.com",
+      rname: "host.example.com",
+      serial: 1,
+      refresh: 60,
+      retry: 60,
+      expire: 60,
+      minimum: 5,
+      ttl: 5,
     },
     nameServers: ["ns.example.com"],
     nameServerTtl: 30,
@@ -151,7 +157,7 @@ const orders = tags.flatMap((first) =>
 );
 
 for (const order of orders)
-  test(`D29, D30: clusters leave a zone in the order ${order.join(", ")}, and none is ever delegated to that does not answer`, async () => {
+  test(`clusters leave a zone in the order ${order.join(", ")}, and the delegation is never lame`, async () => {
     const { simulation, clusters, until, delegation, ask } = await delegatedFleet();
     const isLeft = async (tag: string): Promise<boolean> => {
       const { items } = await clusters.get(tag)!.client.list(zoneDelegationType);
@@ -166,7 +172,7 @@ for (const order of orders)
       await until(`${tag} has left`, async () => {
         const isDelegated = delegation().includes(serverOf(tag));
         if (isDelegated) lastDelegatedMs = simulation.nowMs;
-        // As long as caches may hold the delegation.
+        // Resolvers may cache the delegation for this long.
         if (simulation.nowMs - lastDelegatedMs < 30_000) assert.ok(await ask(tag), `${tag} answers`);
         return isLeft(tag);
       });

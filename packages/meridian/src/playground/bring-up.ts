@@ -2,24 +2,23 @@ import { DnsClient } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { Terminal } from "../cli/terminal.ts";
 import { MeridianError } from "../meridian-error.ts";
-import { applyAbsent } from "./create-missing.ts";
+import { createMissing } from "./create-missing.ts";
 import type { ExampleObjects } from "./example-objects.ts";
 import { playgroundZone } from "./fleet-layout.ts";
 import type { Fleet } from "./fleet.ts";
 import { clusterClient } from "./open-fleet.ts";
-import { askAddresses, probeApiServer, probeDnsServer, type ProbeResult } from "./probe.ts";
+import { queryAddresses, probeApiServer, probeDnsServer, type ProbeResult } from "./probe.ts";
 
-const answersWithinMs = 20_000;
+const readyTimeoutMs = 20_000;
 const pollMs = 50;
 
-/** What is to be brought up. */
 export interface BringUp {
   readonly fleet: Fleet;
   readonly terminal: Terminal;
   readonly examples: ExampleObjects | undefined;
 }
 
-/** Starts the processes, applies the examples and waits until everything answers. @throws MeridianError */
+/** Starts the processes, applies the examples and waits until all servers are ready. @throws MeridianError */
 export async function bringUp(runtime: Runtime, up: BringUp): Promise<void> {
   await up.fleet.start();
   if (up.examples !== undefined) await applyExamples(runtime, { ...up, examples: up.examples });
@@ -34,7 +33,7 @@ async function applyExamples(
   const created = await Promise.all(
     up.fleet.describe().clusters.map(async (cluster) => {
       await using client = await clusterClient(runtime, cluster);
-      const outcomes = await applyAbsent(client, up.examples.ofCluster.get(cluster.name) ?? [], { signal });
+      const outcomes = await createMissing(client, up.examples.byCluster.get(cluster.name) ?? [], { signal });
       return outcomes.filter((outcome) => outcome === "created").length;
     }),
   );
@@ -42,59 +41,59 @@ async function applyExamples(
   up.terminal.print(sum === 0 ? "  examples already applied" : `  examples applied: ${sum} objects created`);
 }
 
-/** Waits until every API server and every DNS server answers, and with examples until each cluster knows all others. */
+/** Waits until every API server and DNS server responds and, with the examples, every cluster sees all its peers. */
 async function waitForAnswers(runtime: Runtime, up: BringUp): Promise<void> {
   await using dnsClient = new DnsClient(runtime);
   const { clusters, parent, zone } = up.fleet.describe();
   const parentZone = playgroundZone.parent;
   const checks: readonly Check[] = [
     ...clusters.flatMap((cluster) => [
-      { what: `API server of ${cluster.name}`, ask: () => askApiServer(runtime, cluster) },
+      { name: `API server of ${cluster.name}`, probe: () => checkApiServer(runtime, cluster) },
       {
-        what: `DNS server of ${cluster.name}`,
-        ask: () => probeDnsServer(dnsClient, { server: cluster.dns, zone }),
+        name: `DNS server of ${cluster.name}`,
+        probe: () => probeDnsServer(dnsClient, { server: cluster.dns, zone }),
       },
     ]),
     {
-      what: "parent DNS server",
-      ask: () => probeDnsServer(dnsClient, { server: parent.dns, zone: parentZone }),
+      name: "parent DNS server",
+      probe: () => probeDnsServer(dnsClient, { server: parent.dns, zone: parentZone }),
     },
   ];
   const failures = (await Promise.all(checks.map((check) => waitFor(runtime, check)))).filter(
-    (said) => said !== undefined,
+    (detail) => detail !== undefined,
   );
   if (failures[0] !== undefined)
     throw new MeridianError("TimedOut", `${failures[0]}; see <name>/log in the data folder`);
 
   if (up.examples !== undefined) {
-    // A person may have changed the examples since the first start, so this one is no failure.
+    // Only a warning, because the user may have edited the examples since the first start.
     const checksOfHost = hostChecks(dnsClient, up.examples, up.fleet);
-    for (const said of await Promise.all(checksOfHost.map((check) => waitFor(runtime, check)))) {
-      if (said !== undefined) up.terminal.complain(`  ${said}`);
+    for (const detail of await Promise.all(checksOfHost.map((check) => waitFor(runtime, check)))) {
+      if (detail !== undefined) up.terminal.printError(`  ${detail}`);
     }
   }
   up.terminal.print("  all servers ready");
 }
 
 interface Check {
-  readonly what: string;
-  readonly ask: () => Promise<ProbeResult>;
+  readonly name: string;
+  readonly probe: () => Promise<ProbeResult>;
 }
 
 function hostChecks(dnsClient: DnsClient, examples: ExampleObjects, fleet: Fleet): readonly Check[] {
   const host = `roundrobin.${playgroundZone.name}`;
-  const all = [...examples.ofCluster.values()].flatMap((manifests) => ingressAddresses(manifests, host));
+  const all = [...examples.byCluster.values()].flatMap((manifests) => ingressAddresses(manifests, host));
   return fleet.clusters.map(({ name, dns }) => ({
-    what: `${host} at ${name}`,
-    ask: async () => {
-      const { addresses } = await askAddresses(dnsClient, { server: dns, name: host, type: "A" });
+    name: `${host} at ${name}`,
+    probe: async () => {
+      const { addresses } = await queryAddresses(dnsClient, { server: dns, name: host, type: "A" });
       const ok = all.every((address) => addresses.includes(address));
-      return { ok, said: `answered with [${addresses.join(" ")}], expected [${all.join(" ")}]` };
+      return { ok, detail: `answered with [${addresses.join(" ")}], expected [${all.join(" ")}]` };
     },
   }));
 }
 
-async function askApiServer(
+async function checkApiServer(
   runtime: Runtime,
   cluster: Parameters<typeof clusterClient>[1],
 ): Promise<ProbeResult> {
@@ -102,19 +101,19 @@ async function askApiServer(
   return await probeApiServer(client);
 }
 
-/** `undefined` when the check holds within its time, else what is wrong. */
+/** Polls a check until it passes. Returns an error message if it times out. */
 async function waitFor(runtime: Runtime, check: Check): Promise<string | undefined> {
-  const deadline = runtime.clock.monotonicMs() + answersWithinMs;
+  const deadline = runtime.clock.monotonicMs() + readyTimeoutMs;
   for (;;) {
-    const { ok, said } = await check.ask();
+    const { ok, detail } = await check.probe();
     if (ok) return undefined;
     if (runtime.clock.monotonicMs() > deadline)
-      return `${check.what}: not ready after ${answersWithinMs / 1000} s: ${said}`;
+      return `${check.name}: not ready after ${readyTimeoutMs / 1000} s: ${detail}`;
     await runtime.clock.sleep(pollMs);
   }
 }
 
-/** What the cluster's Ingress for a host reports. */
+/** The load balancer addresses of the Ingresses for `host`. */
 function ingressAddresses(
   manifests: readonly { readonly spec?: unknown; readonly status?: unknown }[],
   host: string,

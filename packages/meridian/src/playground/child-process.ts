@@ -3,8 +3,8 @@ import { pinoLogger } from "../pino-logger.ts";
 import type { ChildReport, ChildRole } from "./child-protocol.ts";
 
 /**
- * Runs this process as a child of `meridian up`: waits for its role, starts what `start` makes of it, reports once, and
- * stops at SIGTERM or when the starting process is gone, so that a killed `meridian up` leaves nobody behind.
+ * Runs this process as a child of `meridian up`: waits for its role, calls `start`, and reports the result. It stops on
+ * SIGTERM or when the supervisor disconnects, so that a killed `meridian up` leaves no orphans.
  */
 export async function runChild(start: (role: ChildRole) => Promise<AsyncDisposable>): Promise<number> {
   if (process.send === undefined) {
@@ -31,7 +31,7 @@ export async function runChild(start: (role: ChildRole) => Promise<AsyncDisposab
   return 0;
 }
 
-/** Resolves at the first reason to stop. Ctrl-C reaches the whole group: the starting process decides what it means. */
+/** Resolves on SIGTERM or disconnect. Ctrl-C reaches the whole process group, and is left to the supervisor. */
 function stopRequested(): Promise<void> {
   process.on("SIGINT", () => {});
   process.on("SIGHUP", () => {});

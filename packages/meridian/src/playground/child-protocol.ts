@@ -3,39 +3,37 @@ import type { Endpoint } from "@meridian/runtime";
 import type { StorageKind } from "../apiserver/open-storage.ts";
 import type { MeridianErrorCode } from "../meridian-error.ts";
 
-/** What a child process shall be; sent over the process channel, so that nothing of it stands in the list of processes. */
+/** The configuration of a child process. It is sent over IPC, so that it does not appear in the process list. */
 export type ChildRole = (ClusterRole | ParentRole) & { readonly logLevel: "info" | "debug" };
 
-/** A child that is a cluster. */
 export interface ClusterRole {
   readonly kind: "cluster";
   readonly name: string;
   readonly geoTag: string;
   readonly peerGeoTags: readonly string[];
-  /** The cluster's own folder: identity, token and data are read from there. */
+  /** The cluster's folder, with its certificate, token and data. */
   readonly folder: string;
   readonly storage: StorageKind;
   readonly apiServer: Endpoint;
   readonly operator: Endpoint;
   readonly dns: Endpoint;
-  /** Where metrics and health are told in the clear. Absent: nowhere. */
+  /** Where metrics and health checks are served over plain HTTP. Default: not served. */
   readonly metrics?: Endpoint;
   readonly parentDns: Endpoint;
   readonly datapath: Datapath;
-  /** The operator's settings that the person chose. */
+  /** The operator settings from the user's environment. */
   readonly operatorSettings: Readonly<Record<string, string>>;
-  /** Where glue cannot tell the port: every peer's DNS server by geo tag. */
+  /** Each peer's DNS server. Set in single-address mode, because glue records have no port. */
   readonly peers?: readonly { readonly geoTag: string; readonly dns: Endpoint }[];
 }
 
-/** A child that is the parent's DNS server. */
 export interface ParentRole {
   readonly kind: "parent";
   readonly zoneText: string;
   readonly dns: Endpoint;
 }
 
-/** What a child tells the process that started it, once. */
+/** The result of start-up, which a child sends to the supervisor once. */
 export type ChildReport =
   | { readonly kind: "ready" }
   | { readonly kind: "failed"; readonly code: MeridianErrorCode; readonly message: string };

@@ -9,22 +9,20 @@ import {
 import { MeridianError } from "../meridian-error.ts";
 import { fleetLayout, singleAddressStep, type Addressing, type FleetLayout } from "./fleet-layout.ts";
 
-/** What a person, or an earlier start, wants of the places. */
-export interface LayoutWish {
+export interface LayoutRequest {
   readonly clusterCount: number;
-  /** As the person gave it; otherwise 5300, and with a single address the next free ones. */
-  readonly dnsPort?: number;
+  /** The value of `--port`. Default: 5300 or, in single-address mode, the next free range. */
+  readonly dnsPort?: number | undefined;
   readonly singleAddress: boolean;
-  /** What the same data folder used before: tried first, so that addresses in scripts and certificates stay. */
-  readonly remembered?: Addressing;
+  /** The data folder's previous addressing. It is tried first, so that scripts and certificates stay valid. */
+  readonly previous?: Addressing | undefined;
 }
 
-/** The places found, and the claim on them. */
 export interface ChosenLayout {
   readonly layout: FleetLayout;
-  /** Holds the places against other fleets; close it at the end. */
+  /** Reserves the addresses against other fleets. Close it on shutdown. */
   readonly claim: TcpListener;
-  /** Why this is not what was wished or remembered, for people. */
+  /** Warnings for the user if the layout differs from the requested or previous one. */
   readonly notes: readonly string[];
 }
 
@@ -34,45 +32,45 @@ const networkMax = 250;
 const offsetsMax = 10;
 
 /**
- * Finds places where nothing listens yet, and claims them.
+ * Finds a layout whose addresses and ports are all free, and claims it.
  *
  * @throws MeridianError `PortTaken`, `PermissionDenied` or `AddressMissing`
  */
-export async function chooseLayout(network: Network, wish: LayoutWish): Promise<ChosenLayout> {
+export async function chooseLayout(network: Network, request: LayoutRequest): Promise<ChosenLayout> {
   const notes: string[] = [];
   let taken: Occupied | undefined;
   let takenByFleet = true;
-  for (const addressing of candidates(wish)) {
+  for (const addressing of candidates(request)) {
     const dnsPort =
-      wish.dnsPort ?? defaultDnsPort + (addressing.kind === "single-address" ? addressing.offset : 0);
-    const layout = fleetLayout(addressing, { clusterCount: wish.clusterCount, dnsPort });
+      request.dnsPort ?? defaultDnsPort + (addressing.kind === "single-address" ? addressing.offset : 0);
+    const layout = fleetLayout(addressing, { clusterCount: request.clusterCount, dnsPort });
     const outcome = await claimIfFree(network, layout);
     if (outcome.kind === "free") return { layout, claim: outcome.claim, notes };
     if (outcome.code === "PermissionDenied") throw permissionDenied(outcome);
     if (outcome.code === "AddressNotAvailable") {
       if (addressing.kind === "single-address") throw addressMissing(outcome);
-      const rest = await chooseLayout(network, { ...wish, singleAddress: true });
+      const rest = await chooseLayout(network, { ...request, singleAddress: true });
       return {
         ...rest,
         notes: [`address ${outcome.at.address} is not available; using 127.0.0.1 only`, ...rest.notes],
       };
     }
     if (takenByFleet) {
-      // Other fleets have their networks by right; what a person must hear of is what stands in the way of the rest.
+      // Another fleet's claim is expected, so prefer to report the first conflict with anything else.
       taken = outcome;
       takenByFleet = outcome.at === layout.claim;
     }
-    if (sameAddressing(addressing, wish.remembered))
+    if (sameAddressing(addressing, request.previous))
       notes.push(`${describe(outcome)} is in use; the addresses differ from the previous run`);
   }
-  throw portTaken(taken, wish);
+  throw portTaken(taken, request);
 }
 
-function* candidates(wish: LayoutWish): Generator<Addressing> {
-  const { remembered } = wish;
-  const kind = wish.singleAddress ? "single-address" : "own-addresses";
-  if (remembered?.kind === kind) yield remembered;
-  if (wish.singleAddress) {
+function* candidates(request: LayoutRequest): Generator<Addressing> {
+  const { previous } = request;
+  const kind = request.singleAddress ? "single-address" : "own-addresses";
+  if (previous?.kind === kind) yield previous;
+  if (request.singleAddress) {
     for (let step = 0; step < offsetsMax; step++)
       yield { kind: "single-address", offset: step * singleAddressStep };
     return;
@@ -92,7 +90,7 @@ interface Occupied {
   readonly cause: unknown;
 }
 
-/** The claim comes first: whoever has it is alone in looking at the other places. */
+/** Takes the claim first, so that only one process at a time probes the other endpoints. */
 async function claimIfFree(
   network: Network,
   layout: FleetLayout,
@@ -161,11 +159,11 @@ function addressMissing(occupied: Occupied): MeridianError {
   );
 }
 
-function portTaken(occupied: Occupied | undefined, wish: LayoutWish): MeridianError {
+function portTaken(occupied: Occupied | undefined, request: LayoutRequest): MeridianError {
   if (occupied === undefined) return new MeridianError("PortTaken", "no free addresses");
   const { port } = occupied.at;
   const look = occupied.transport === "udp" ? "ss -lnup" : "ss -lntp";
-  const tried = wish.singleAddress ? "" : ` (tried 127.0.${networkMin}.* to 127.0.${networkMax}.*)`;
+  const tried = request.singleAddress ? "" : ` (tried 127.0.${networkMin}.* to 127.0.${networkMax}.*)`;
   return new MeridianError(
     "PortTaken",
     `${describe(occupied)} is in use${tried}, possibly by another playground or a DNS server that listens on all addresses; ` +

@@ -3,19 +3,18 @@ import { parseApiVersion, type KubeObject, type ResourceType } from "@meridian/k
 import { MeridianError } from "../meridian-error.ts";
 import { describeManifest, type Manifest } from "./manifests.ts";
 
-/** What `kubectl apply` sent last, to tell what the next manifest leaves out; it warns where there is none. */
+/** `kubectl apply` uses this annotation to detect removed fields, and warns if it is missing. */
 const lastAppliedAnnotation = "kubectl.kubernetes.io/last-applied-configuration";
 
-/** What was done with one object. */
 export type ApplyOutcome = "created" | "kept";
 
 /**
- * Creates the objects that are not there yet, in their order, and leaves the others as their owner made them: a second
- * start does not undo what a person changed. A status goes to the status subresource, where there is none yet.
+ * Creates the missing objects in order and leaves existing ones unchanged, so that a restart does not undo the user's
+ * edits. A manifest's status is written to the status subresource unless the object already has one.
  *
- * @throws MeridianError `BadFile` for a kind that the server does not serve; StatusError for an object it refuses
+ * @throws MeridianError `BadFile` for a kind that the server does not serve; StatusError if it rejects an object
  */
-export async function applyAbsent(
+export async function createMissing(
   client: KubeClient,
   manifests: readonly Manifest[],
   options: { readonly signal: AbortSignal },
@@ -30,8 +29,8 @@ export async function applyAbsent(
     const { name = "", namespace } = ref;
     const place = namespace === undefined ? { name } : { name, namespace };
 
-    // Created first and read only then: the operator may make the same ZoneDelegation between a read and a create.
-    const created = (await unless(409, client.create(type, asApplied(object), options))) !== undefined;
+    // Create before reading, because the operator may create the same ZoneDelegation between a read and a create.
+    const created = (await ignoreStatus(409, client.create(type, asApplied(object), options))) !== undefined;
     const existing = created ? undefined : await client.get<Manifest>(type, place, options);
     outcomes.push(created ? "created" : "kept");
     if (status !== undefined && !hasStatus(existing)) {
@@ -41,7 +40,7 @@ export async function applyAbsent(
   return outcomes;
 }
 
-/** As `kubectl apply` would have created it. */
+/** Adds the annotation that `kubectl apply` would have set. */
 function asApplied(object: KubeObject): KubeObject {
   const annotations = {
     ...object.metadata.annotations,
@@ -58,7 +57,7 @@ interface ServedResource {
 
 async function servedResources(client: KubeClient, apiVersion: string): Promise<readonly ServedResource[]> {
   const path = apiVersion.includes("/") ? `/apis/${apiVersion}` : `/api/${apiVersion}`;
-  const found = (await unless(404, client.getRaw(path))) as
+  const found = (await ignoreStatus(404, client.getRaw(path))) as
     { resources?: readonly ServedResource[] } | undefined;
   return found?.resources ?? [];
 }
@@ -75,15 +74,15 @@ function resourceType(object: KubeObject, served: readonly ServedResource[]): Re
   return { ...parseApiVersion(object.apiVersion), kind, namespaced, plural };
 }
 
-/** An Ingress that was just made has an empty load balancer in its status. */
+/** Checks for addresses, because a new Ingress already has an empty `status.loadBalancer`. */
 function hasStatus(existing: Manifest | undefined): boolean {
   const status = existing?.status as
     { readonly loadBalancer?: { readonly ingress?: readonly unknown[] } } | undefined;
   return (status?.loadBalancer?.ingress?.length ?? 0) > 0;
 }
 
-/** The answer, or `undefined` where the server refuses with this code. */
-async function unless<T>(code: number, answer: Promise<T>): Promise<T | undefined> {
+/** Resolves to `undefined` if the request fails with the HTTP status `code`. */
+async function ignoreStatus<T>(code: number, answer: Promise<T>): Promise<T | undefined> {
   try {
     return await answer;
   } catch (error) {

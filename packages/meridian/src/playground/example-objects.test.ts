@@ -7,15 +7,15 @@ import { describeManifest, parseManifests } from "./manifests.ts";
 const hosts = ["roundrobin", "weighted", "failover", "geoip"];
 
 test("every cluster of the default fleet gets the same objects, with addresses of its own", async () => {
-  const { ofCluster, leftOut } = await readExampleObjects(examplesFolder, ["eu", "us", "za"]);
-  assert.deepEqual(leftOut, []);
-  const names = [...ofCluster.values()].map((manifests) => manifests.map(describeManifest).join());
+  const { byCluster, skipped } = await readExampleObjects(examplesFolder, ["eu", "us", "za"]);
+  assert.deepEqual(skipped, []);
+  const names = [...byCluster.values()].map((manifests) => manifests.map(describeManifest).join());
   assert.equal(new Set(names).size, 1);
   for (const host of hosts) {
     for (const kind of ["Service", "EndpointSlice", "Ingress", "Gslb"])
       assert.match(names[0] ?? "", new RegExp(`${kind} demo/${host}`));
   }
-  const addresses = [...ofCluster.values()].flatMap((manifests) =>
+  const addresses = [...byCluster.values()].flatMap((manifests) =>
     manifests.filter(({ kind }) => kind === "Ingress").map(({ status }) => JSON.stringify(status)),
   );
   assert.equal(addresses.length, 12);
@@ -23,17 +23,17 @@ test("every cluster of the default fleet gets the same objects, with addresses o
 });
 
 test("a cluster without a file gets generated addresses", async () => {
-  const { ofCluster } = await readExampleObjects(examplesFolder, clusterNames);
-  const ingress = ofCluster.get("ca")?.find(({ kind }) => kind === "Ingress");
+  const { byCluster } = await readExampleObjects(examplesFolder, clusterNames);
+  const ingress = byCluster.get("ca")?.find(({ kind }) => kind === "Ingress");
   assert.deepEqual(ingress?.status, {
     loadBalancer: { ingress: [{ ip: "198.18.7.1" }, { ip: "198.18.7.2" }] },
   });
 });
 
-test("a file that names clusters the fleet lacks is left out, with the reason", async () => {
-  const { ofCluster, leftOut } = await readExampleObjects(examplesFolder, ["eu", "us"]);
-  assert.deepEqual(leftOut, [{ path: "every-cluster/21-weighted.yaml", missing: ["za"] }]);
-  assert(ofCluster.get("eu")?.every(({ metadata }) => metadata.name !== "weighted"));
+test("a file that refers to clusters outside the fleet is skipped, with the reason", async () => {
+  const { byCluster, skipped } = await readExampleObjects(examplesFolder, ["eu", "us"]);
+  assert.deepEqual(skipped, [{ path: "every-cluster/21-weighted.yaml", missing: ["za"] }]);
+  assert(byCluster.get("eu")?.every(({ metadata }) => metadata.name !== "weighted"));
 });
 
 for (const [text, says] of [

@@ -12,10 +12,10 @@ import {
 
 /** The examples of a fleet. */
 export interface ExampleObjects {
-  /** The objects of each cluster, by its name. */
-  readonly ofCluster: ReadonlyMap<string, readonly Manifest[]>;
-  /** Files that name clusters which this fleet does not have. */
-  readonly leftOut: readonly { readonly path: string; readonly missing: readonly string[] }[];
+  /** The objects of each cluster, by cluster name. */
+  readonly byCluster: ReadonlyMap<string, readonly Manifest[]>;
+  /** Files that were skipped because they refer to clusters outside this fleet. */
+  readonly skipped: readonly { readonly path: string; readonly missing: readonly string[] }[];
 }
 
 // In a clone, edits to `examples/` apply without a build.
@@ -39,12 +39,12 @@ export async function readExampleObjects(
   const shared = fitting.flatMap((file) => file.manifests);
   const perCluster = new Map((await manifestFiles(folder, "per-cluster")).map((file) => [file.path, file]));
 
-  const ofCluster = new Map<string, readonly Manifest[]>();
+  const byCluster = new Map<string, readonly Manifest[]>();
   for (const [index, name] of clusters.entries()) {
     const file = perCluster.get(`per-cluster/${name}.yaml`);
     const own = file === undefined ? generatedStatus(shared, index) : parseManifests(file);
     const names = new Set(shared.map((manifest) => manifest.metadata.name));
-    ofCluster.set(
+    byCluster.set(
       name,
       withStatus(
         shared,
@@ -53,8 +53,8 @@ export async function readExampleObjects(
     );
   }
   return {
-    ofCluster,
-    leftOut: files
+    byCluster,
+    skipped: files
       .filter((file) => !fitting.includes(file))
       .map(({ path, manifests }) => ({ path, missing: missingClusters(manifests, clusters) })),
   };

@@ -2,7 +2,7 @@ import { decodeText, type Endpoint } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 import type { Addressing } from "./fleet-layout.ts";
 
-/** What a script needs to know of a running cluster. */
+/** A running cluster, as listed in `fleet.json`. */
 export interface FleetFileCluster {
   readonly name: string;
   readonly geoTag: string;
@@ -11,16 +11,16 @@ export interface FleetFileCluster {
   readonly kubeconfig: string;
   /** `https://address:port` */
   readonly apiServer: string;
-  /** `https://address:port` of the operator's own endpoint; it takes the bearer token of the kubeconfig. */
+  /** `https://address:port` of the operator's endpoint, which accepts the kubeconfig's bearer token. */
   readonly operator: string;
   readonly dns: Endpoint;
   /** `http://address:port/metrics` */
   readonly metrics: string;
 }
 
-/** `fleet.json`: written when everything answers, rewritten when a process was replaced, removed at the end. */
+/** `fleet.json`: written when all servers are ready, rewritten when a process restarts, and removed on shutdown. */
 export interface FleetFile {
-  /** The process of `meridian up`. */
+  /** The process ID of `meridian up`. */
   readonly pid: number;
   readonly zone: string;
   readonly addressing: Addressing["kind"];
@@ -28,10 +28,8 @@ export interface FleetFile {
   readonly parent: { readonly pid: number; readonly dns: Endpoint };
 }
 
-/** Name of the file within the data folder. */
 export const fleetFileName = "fleet.json";
 
-/** The file's content; `decodeFleetFile` reads it. */
 export function encodeFleetFile(fleet: FleetFile): Uint8Array {
   return new TextEncoder().encode(`${JSON.stringify(fleet, undefined, 2)}\n`);
 }
@@ -41,7 +39,7 @@ export function decodeFleetFile(content: Uint8Array, path: string): FleetFile {
   try {
     const value: unknown = JSON.parse(decodeText(content));
     if (typeof value === "object" && value !== null && "clusters" in value && "parent" in value) {
-      return value as FleetFile; // written by ourselves, whole or not at all
+      return value as FleetFile; // Meridian writes this file atomically
     }
   } catch (error) {
     throw new MeridianError(

@@ -20,7 +20,7 @@ function endpoints(layout: FleetLayout): string[] {
   return [layout.parent.dns, layout.claim, ...ofClusters].map(formatEndpoint);
 }
 
-test("with own addresses every DNS server has the same port and an address of its own", () => {
+test("with separate addresses, all DNS servers use the same port", () => {
   const layout = fleetLayout({ kind: "own-addresses", network: 10 }, { clusterCount: 3, dnsPort: 5300 });
   assert.deepEqual(
     layout.clusters.map((cluster) => `${cluster.name} ${formatEndpoint(cluster.dns)}`),
@@ -55,7 +55,7 @@ test("two single-address fleets, one step apart, share no endpoint", () => {
   );
 });
 
-test("NS names are those that every k8gb computes", () => {
+test("NS names match k8gb's", () => {
   assert.equal(nameServerName("eu"), "gslb-ns-eu-cloud.example.com");
 });
 

@@ -1,10 +1,10 @@
 import { defaultNameServerPrefix, nameServerName as gslbNameServerName } from "@meridian/gslb/decide";
 import type { Endpoint } from "@meridian/runtime";
 
-/** The names that a playground's clusters get, in order; the name is the geo tag as well. */
+/** The names of the playground's clusters, in order. Each name is also the cluster's geo tag. */
 export const clusterNames: readonly string[] = ["eu", "us", "za", "ap", "af", "ru", "uk", "ca"];
 
-/** The zone that the playground balances, and the zone that delegates it. */
+/** The playground's load-balanced zone and its parent zone. */
 export const playgroundZone: {
   readonly name: string;
   readonly parent: string;
@@ -20,46 +20,46 @@ export interface ClusterPlace {
   readonly name: string;
   readonly geoTag: string;
   readonly apiServer: Endpoint;
-  /** The operator's own endpoint, which `meridian explain` asks. */
+  /** The operator's HTTPS endpoint, which `meridian explain` queries. */
   readonly operator: Endpoint;
   readonly dns: Endpoint;
-  /** Where the cluster tells its metrics and health in the clear. */
+  /** Metrics and health checks, over plain HTTP. */
   readonly metrics: Endpoint;
 }
 
-/** Where everything of a fleet listens. */
+/** The listen addresses of all servers in a fleet. */
 export interface FleetLayout {
-  /** With a loopback address for each cluster every DNS server has the same port, as on a real network. */
+  /** With one loopback address per cluster, all DNS servers use the same port, as on a real network. */
   readonly addressing: Addressing;
   readonly clusters: readonly ClusterPlace[];
   readonly parent: { readonly dns: Endpoint };
-  /** A TCP endpoint that `meridian up` holds while it runs, so that two fleets never choose the same places. */
+  /** A TCP endpoint that `meridian up` listens on as a lock, so that two fleets never choose the same addresses. */
   readonly claim: Endpoint;
 }
 
 /**
- * How the servers of a fleet are told apart: by addresses `127.0.<network>.*`, or by ports of one address, those of the
- * API servers and operators moved by an offset.
+ * How a fleet's servers are separated: by addresses in `127.0.<network>.*`, or by ports on one address. In the latter
+ * case, `offset` shifts the ports of the API servers and operators.
  */
 export type Addressing =
   | { readonly kind: "own-addresses"; readonly network: number }
   | { readonly kind: "single-address"; readonly offset: number };
 
-/** How many clusters, and their DNS port. */
+/** The options of `fleetLayout`. */
 export interface LayoutOptions {
   readonly clusterCount: number;
-  /** Of every DNS server, or with a single address of the parent's: the clusters have the next ones. */
+  /** The port of every DNS server. In single-address mode it is the parent's, and the clusters use the next ones. */
   readonly dnsPort: number;
 }
 
-/** How far apart the ports of two single-address fleets are. */
+/** The distance between the ports of two single-address fleets. */
 export const singleAddressStep = 30;
 const singleAddress = "127.0.0.1";
 const apiPort = 6443;
 const operatorPort = 6444;
 const metricsPort = 6445;
 
-/** The places of a fleet; the same input gives the same places. */
+/** Computes the listen addresses of a fleet, deterministically. */
 export function fleetLayout(addressing: Addressing, options: LayoutOptions): FleetLayout {
   const names = clusterNames.slice(0, options.clusterCount);
   if (addressing.kind === "own-addresses") {
@@ -95,7 +95,7 @@ export function fleetLayout(addressing: Addressing, options: LayoutOptions): Fle
   };
 }
 
-/** The name of a cluster's DNS server, whose address the parent zone gives. */
+/** The NS name of a cluster's DNS server, for which the parent zone has glue. */
 export function nameServerName(geoTag: string): string {
   const { name: loadBalancedZone, parent: parentZone } = playgroundZone;
   return gslbNameServerName({ loadBalancedZone, parentZone }, geoTag, defaultNameServerPrefix);

@@ -14,23 +14,21 @@ import { playgroundZone, type ClusterPlace, type FleetLayout } from "./fleet-lay
 import { parentZoneText } from "./parent-zone.ts";
 import { SupervisedChild, type ChildChange } from "./supervised-child.ts";
 
-/** What to run, where, and whom to tell. */
 export interface FleetOptions {
   /** Absolute path of the data folder. */
   readonly folder: string;
   readonly layout: FleetLayout;
   readonly storage: StorageKind;
-  /** How the clusters answer datagrams, in turn: the last of two is that of the second, the fourth and so on. */
+  /** Assigned to the clusters in rotation. */
   readonly datapaths: readonly Datapath[];
-  /** Whether processes that die are started again. */
+  /** Whether to restart processes that exit. */
   readonly restart: boolean;
-  /** The environment of the command: the operators' own settings are taken from it. */
+  /** The command's environment, from which operator settings are inherited. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly progress: (line: string) => void;
-  readonly complain: (line: string) => void;
+  readonly printError: (line: string) => void;
 }
 
-/** One cluster of a running fleet, as the command sees it. */
 export interface FleetCluster extends ClusterPlace {
   readonly kubeconfigPath: string;
 }
@@ -41,7 +39,7 @@ export class Fleet {
   readonly #runtime: Runtime;
   readonly #options: FleetOptions;
   readonly #children: ReadonlyMap<string, SupervisedChild>;
-  /** The last process of each child; a dead one keeps its number until there is a new one. */
+  /** The latest process ID of each child. It is kept after an exit until the child restarts. */
   readonly #pids = new Map<string, number>();
   #published = false;
   #writing: Promise<void> = Promise.resolve();
@@ -72,31 +70,31 @@ export class Fleet {
     return new Fleet(runtime, options, clusters);
   }
 
-  /** Starts all processes; resolves when each says it is ready. @throws MeridianError of the first that fails */
+  /** Starts all processes, and resolves when all are ready. @throws MeridianError of the first one that fails */
   async start(): Promise<void> {
     await Promise.all(
       [...this.#children.values()].map(async (child) => {
         const since = this.#runtime.clock.monotonicMs();
         await child.start();
-        this.#note(child);
+        this.#recordPid(child);
         const seconds = ((this.#runtime.clock.monotonicMs() - since) / 1000).toFixed(1);
         this.#options.progress(`  ${child.label.padEnd(7)} ready after ${seconds} s`);
       }),
     );
   }
 
-  /** Writes `fleet.json` now and whenever a process is replaced. */
+  /** Writes `fleet.json` now and whenever a process restarts. */
   async publish(): Promise<void> {
     this.#published = true;
     await this.#write();
   }
 
   /** Starts every process that is down; returns their labels. */
-  wake(): readonly string[] {
-    return [...this.#children.values()].filter((child) => child.wake()).map((child) => child.label);
+  restartNow(): readonly string[] {
+    return [...this.#children.values()].filter((child) => child.restartNow()).map((child) => child.label);
   }
 
-  /** Removes `fleet.json` and ends all processes; at once when `forced` aborts. */
+  /** Removes `fleet.json` and stops all processes. Kills them when `forced` aborts. */
   async stop(forced: AbortSignal): Promise<void> {
     this.#published = false;
     await this.#writing;
@@ -170,13 +168,13 @@ export class Fleet {
         : `restarting in ${inMs / 1000} s`;
     switch (change.kind) {
       case "died":
-        this.#options.complain(`${label} exited (${change.how}); ${again(change.restartInMs)}`);
+        this.#options.printError(`${label} exited (${change.how}); ${again(change.restartInMs)}`);
         return;
       case "start failed":
-        this.#options.complain(`${change.message}; ${again(change.restartInMs)}`);
+        this.#options.printError(`${change.message}; ${again(change.restartInMs)}`);
         return;
       case "started": {
-        this.#options.complain(`${label} restarted (PID ${change.pid})`);
+        this.#options.printError(`${label} restarted (PID ${change.pid})`);
         this.#pids.set(label, change.pid);
         if (this.#published) void this.#write();
         return;
@@ -184,7 +182,7 @@ export class Fleet {
     }
   }
 
-  #note(child: SupervisedChild): void {
+  #recordPid(child: SupervisedChild): void {
     if (child.pid !== undefined) this.#pids.set(child.label, child.pid);
   }
 
@@ -194,7 +192,7 @@ export class Fleet {
       try {
         await replacePrivateFile(path, encodeFleetFile(this.describe()));
       } catch (error) {
-        this.#options.complain(messageOf(error));
+        this.#options.printError(messageOf(error));
       }
     });
     return this.#writing;

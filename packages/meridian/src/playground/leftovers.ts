@@ -4,20 +4,20 @@ import { isAlive } from "../data-folder/folder-lock.ts";
 import { readTextIfPresent, removeFile } from "../data-folder/private-file.ts";
 import { decodeFleetFile, fleetFileName } from "./fleet-file.ts";
 
-const withinMs = 10_000;
+const timeoutMs = 10_000;
 const pollMs = 50;
 
 /**
- * Clears what a `meridian up` that was killed has left in its folder: its processes are about to end and still hold ports
- * and data, and its `fleet.json` would tell scripts of a fleet that is not there. Call it with the folder locked.
+ * Cleans up after a killed `meridian up`: waits for its children, which still hold ports and data, to exit, and removes
+ * its stale `fleet.json`. The caller must hold the folder lock.
  */
 export async function clearLeftovers(clock: Clock, folder: string): Promise<void> {
   const path = join(folder, fleetFileName);
   const text = await readTextIfPresent(path);
   if (text === undefined) return;
-  const deadline = clock.monotonicMs() + withinMs;
+  const deadline = clock.monotonicMs() + timeoutMs;
   for (const pid of pidsIn(text, path)) {
-    // A number that was given to another process since is waited for in vain, but not for ever.
+    // The deadline limits the wait if the ID has been reused by another process.
     while ((await isAlive({ pid })) && clock.monotonicMs() < deadline) await clock.sleep(pollMs);
   }
   await removeFile(path);

@@ -2,20 +2,20 @@ import { objectKey, type KubeObject } from "@meridian/kube";
 import { readYamlDocuments, YamlError, yamlToJson } from "@meridian/runtime/yaml";
 import { MeridianError } from "../meridian-error.ts";
 
-/** A file with manifests, as it stands in the examples' folder. */
+/** A YAML file in the examples folder. */
 export interface ManifestFile {
   /** Path within the folder, for messages. */
   readonly path: string;
   readonly text: string | Uint8Array;
 }
 
-/** An object of a manifest, with the status that only the playground sets. */
+/** An object from a manifest. Only the playground applies its status. */
 export interface Manifest extends KubeObject {
   readonly spec?: unknown;
   readonly status?: unknown;
 }
 
-/** Reads the objects of a file, in their order. @throws MeridianError `BadFile` with file and line */
+/** Parses the objects of a file, in order. @throws MeridianError `BadFile` with the file and line */
 export function parseManifests(file: ManifestFile): readonly Manifest[] {
   try {
     return readYamlDocuments(file.text).map((document) => {
@@ -31,12 +31,12 @@ export function parseManifests(file: ManifestFile): readonly Manifest[] {
   }
 }
 
-/** Names an object as kubectl's users do: `Gslb demo/failover`. */
+/** Names an object for messages: `Gslb demo/failover`. */
 export function describeManifest(manifest: KubeObject): string {
   return `${manifest.kind} ${objectKey(manifest.metadata)}`;
 }
 
-/** The objects of one cluster: what all clusters have, with the status that this one adds. */
+/** Merges a cluster's own manifests into the shared ones: sets the status of matching objects, and appends the rest. */
 export function withStatus(shared: readonly Manifest[], own: readonly Manifest[]): readonly Manifest[] {
   const statusOf = new Map(own.map((manifest) => [identity(manifest), manifest.status]));
   const known = new Set(shared.map(identity));
@@ -50,9 +50,9 @@ export function withStatus(shared: readonly Manifest[], own: readonly Manifest[]
   ];
 }
 
-/** What an ingress controller would report in a cluster that the examples have no file for. */
+/** Generates Ingress statuses for a cluster that has no file in `per-cluster/`. */
 export function generatedStatus(shared: readonly Manifest[], clusterIndex: number): readonly Manifest[] {
-  // 198.18.0.0/15 is for tests between networks (RFC 2544), so nothing real has these addresses.
+  // 198.18.0.0/15 is reserved for benchmarking (RFC 2544), so no real host has these addresses.
   const ingress = [1, 2].map((host) => ({ ip: `198.18.${clusterIndex}.${host}` }));
   return shared
     .filter((manifest) => manifest.kind === "Ingress")
@@ -64,7 +64,7 @@ export function generatedStatus(shared: readonly Manifest[], clusterIndex: numbe
     }));
 }
 
-/** The clusters that a file's objects name by geo tag and that a fleet does not have. */
+/** The geo tags that the manifests refer to and that are not in `geoTags`. */
 export function missingClusters(
   manifests: readonly Manifest[],
   geoTags: readonly string[],

@@ -7,7 +7,7 @@ import { readTextIfPresent } from "../data-folder/private-file.ts";
 import { MeridianError } from "../meridian-error.ts";
 import { decodeFleetFile, fleetFileName, type FleetFile, type FleetFileCluster } from "./fleet-file.ts";
 
-/** Reads `fleet.json` of a running fleet. @throws MeridianError `NotRunning` where there is none */
+/** Reads the `fleet.json` of a running fleet. @throws MeridianError `NotRunning` if there is none */
 export async function openFleet(folder: string): Promise<FleetFile> {
   const path = join(resolve(folder), fleetFileName);
   const text = await readTextIfPresent(path);
@@ -26,7 +26,7 @@ export async function clusterClient(runtime: Runtime, cluster: FleetFileCluster)
   return clientFromKubeconfig(runtime, decodeText(await readFile(cluster.kubeconfig)));
 }
 
-/** A client of the operator's own endpoint, and the token that it asks for. */
+/** An HTTP client for the operator's endpoint, and the bearer token to send. */
 export async function operatorClient(
   runtime: Runtime,
   cluster: FleetFileCluster,

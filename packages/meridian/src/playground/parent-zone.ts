@@ -1,8 +1,8 @@
 import { nameServerName, playgroundZone, type FleetLayout } from "./fleet-layout.ts";
 
 /**
- * The parent zone's file: it delegates the balanced zone to every cluster, with glue. In a single-address fleet the
- * glue names the one address, and a resolver cannot follow it, since glue carries no port.
+ * The parent's zone file, which delegates the load-balanced zone to every cluster, with glue. In single-address mode
+ * resolvers cannot follow the delegation, because glue records have no port.
  */
 export function parentZoneText(layout: FleetLayout): string {
   const { name, parent } = playgroundZone;

@@ -2,58 +2,58 @@ import type { KubeClient } from "@meridian/controller";
 import type { DnsClient, Verdict } from "@meridian/dns";
 import { NetworkError, type Endpoint } from "@meridian/runtime";
 
-/** Whether a server answered as it should, and in one phrase what it said. */
+/** Whether a server is ready, and a short description of its response. */
 export interface ProbeResult {
   readonly ok: boolean;
-  readonly said: string;
+  readonly detail: string;
 }
 
 const deadlineMs = 2_000;
 
-/** Asks an API server whether it is ready. */
+/** Requests an API server's `/readyz`. */
 export async function probeApiServer(client: KubeClient): Promise<ProbeResult> {
   try {
     await client.getRaw("/readyz", { deadlineMs });
-    return { ok: true, said: "ready" };
+    return { ok: true, detail: "ready" };
   } catch (error) {
-    return { ok: false, said: describeRefusal(error) };
+    return { ok: false, detail: describeProbeError(error) };
   }
 }
 
-/** The whole message tells what to do about one request; beside an address in a table only the reason is new. */
-function describeRefusal(error: unknown): string {
+/** Shortens a network error to its code, because the status table already shows the address. */
+function describeProbeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.cause instanceof NetworkError ? `no answer (${error.cause.code})` : error.message;
 }
 
-/** Asks a DNS server for a zone's SOA record: it must answer with authority. */
+/** Queries a DNS server for a zone's SOA record, and requires an authoritative answer. */
 export async function probeDnsServer(
   client: DnsClient,
-  asked: { readonly server: Endpoint; readonly zone: string },
+  query: { readonly server: Endpoint; readonly zone: string },
 ): Promise<ProbeResult> {
-  const verdict = await client.query({ name: asked.zone, type: "SOA", servers: [asked.server], deadlineMs });
+  const verdict = await client.query({ name: query.zone, type: "SOA", servers: [query.server], deadlineMs });
   const ok = verdict.state === "answered" && verdict.outcome === "data" && verdict.authoritative;
-  return { ok, said: ok ? "ready" : describeVerdict(verdict) };
+  return { ok, detail: ok ? "ready" : describeVerdict(verdict) };
 }
 
-/** The A or AAAA records that one server gives for a name, sorted; or what it said instead. */
-export async function askAddresses(
+/** Queries one server for A or AAAA records. Returns the sorted addresses and the full result. */
+export async function queryAddresses(
   client: DnsClient,
-  asked: {
+  query: {
     readonly server: Endpoint;
     readonly name: string;
     readonly type: "A" | "AAAA";
     readonly deadlineMs?: number;
-    /** Whom it is asked for. */
+    /** Sent as EDNS Client Subnet. */
     readonly clientAddress?: string | undefined;
   },
 ): Promise<{ readonly addresses: readonly string[]; readonly verdict: Verdict }> {
-  const { server, name, type, clientAddress } = asked;
+  const { server, name, type, clientAddress } = query;
   const verdict = await client.query({
     name,
     type,
     servers: [server],
-    deadlineMs: asked.deadlineMs ?? deadlineMs,
+    deadlineMs: query.deadlineMs ?? deadlineMs,
     ...(clientAddress === undefined ? {} : { clientAddress }),
   });
   const records = verdict.state === "answered" ? verdict.records : [];
@@ -66,7 +66,7 @@ export async function askAddresses(
   };
 }
 
-/** What a server said, in one phrase. */
+/** A short description of a query result. */
 export function describeVerdict(verdict: Verdict): string {
   switch (verdict.state) {
     case "answered":

@@ -5,14 +5,13 @@ import type { Clock } from "@meridian/runtime";
 import { MeridianError, messageOf } from "../meridian-error.ts";
 import type { ChildReport, ChildRole } from "./child-protocol.ts";
 
-/** What to run, where its log goes, and who hears of its deaths. */
 export interface SupervisedChildOptions {
-  /** How the process is called towards people: `eu`, `parent`. */
+  /** The name of the process in messages: `eu`, `parent`. */
   readonly label: string;
   readonly role: ChildRole;
-  /** Its standard error, so its log; moved aside at a start when it is over 10 MiB. */
+  /** Receives standard output and standard error. It is rotated at each start if it exceeds 10 MiB. */
   readonly logPath: string;
-  /** Whether it is started again when it dies. */
+  /** Whether to restart the process when it exits. */
   readonly restart: boolean;
   readonly onChange: (change: ChildChange) => void;
 }
@@ -23,29 +22,29 @@ export type ChildChange =
   | { readonly kind: "started"; readonly pid: number }
   | { readonly kind: "start failed"; readonly message: string; readonly restartInMs: number | undefined };
 
-type Place =
-  | { readonly at: "new" | "down" | "stopped" }
-  | { readonly at: "starting" | "up"; readonly child: ChildProcess; readonly since: number }
-  | { readonly at: "waiting"; readonly cancel: () => void };
+type State =
+  | { readonly phase: "new" | "down" | "stopped" }
+  | { readonly phase: "starting" | "up"; readonly child: ChildProcess; readonly since: number }
+  | { readonly phase: "waiting"; readonly cancel: () => void };
 
-const readyWithinMs = 60_000;
-const stopWithinMs = 10_000;
-const wakeReachMs = 1_000;
-const steadyAfterMs = 60_000;
+const readyTimeoutMs = 60_000;
+const stopTimeoutMs = 10_000;
+const restartRequestWindowMs = 1_000;
+const backoffResetMs = 60_000;
 const logBytesMax = 10 * 1024 * 1024;
 
-/** How long a child that died for the nth time in a row waits for its restart: 0.5 s, doubled each time, at most 30 s. */
-export function restartDelayMs(deathsInARow: number): number {
-  return Math.min(500 * 2 ** Math.min(deathsInARow - 1, 10), 30_000);
+/** The backoff before a restart: 0.5 s, doubled for each consecutive failure, up to 30 s. */
+export function restartDelayMs(consecutiveFailures: number): number {
+  return Math.min(500 * 2 ** Math.min(consecutiveFailures - 1, 10), 30_000);
 }
 
-/** One child process, kept running until it is stopped. It ends by itself when this process dies. */
+/** A child process that is kept running until it is stopped. It exits by itself if this process dies. */
 export class SupervisedChild {
   readonly #clock: Clock;
   readonly #options: SupervisedChildOptions;
-  #place: Place = { at: "new" };
-  #deathsInARow = 0;
-  #wokenAt = -Infinity;
+  #state: State = { phase: "new" };
+  #consecutiveFailures = 0;
+  #restartRequestedAt = -Infinity;
 
   constructor(clock: Clock, options: SupervisedChildOptions) {
     this.#clock = clock;
@@ -56,67 +55,71 @@ export class SupervisedChild {
     return this.#options.label;
   }
 
-  /** The process that is up, if one is. */
+  /** The process ID, while the child is up. */
   get pid(): number | undefined {
-    return this.#place.at === "up" ? this.#place.child.pid : undefined;
+    return this.#state.phase === "up" ? this.#state.child.pid : undefined;
   }
 
-  /** Starts it for the first time. @throws MeridianError with what the child reports, or `StartFailed` */
+  /**
+   * Starts the child for the first time.
+   *
+   * @throws MeridianError with the code that the child reports, or `StartFailed`
+   */
   async start(): Promise<void> {
     await this.#launch();
   }
 
-  /** Starts it again at once if it is down, or if its end arrives within a second; says whether it was down. */
-  wake(): boolean {
-    this.#wokenAt = this.#clock.monotonicMs();
-    if (this.#place.at !== "down" && this.#place.at !== "waiting") return false;
-    if (this.#place.at === "waiting") this.#place.cancel();
+  /** Restarts the child without backoff if it is down or exits within a second. Returns whether it was down. */
+  restartNow(): boolean {
+    this.#restartRequestedAt = this.#clock.monotonicMs();
+    if (this.#state.phase !== "down" && this.#state.phase !== "waiting") return false;
+    if (this.#state.phase === "waiting") this.#state.cancel();
     void this.#relaunch();
     return true;
   }
 
-  /** Ends it with SIGTERM, and with SIGKILL when that takes over 10 s or `forced` aborts. */
+  /** Sends SIGTERM, then SIGKILL after 10 s or when `forced` aborts. */
   async stop(forced: AbortSignal): Promise<void> {
-    const place = this.#place;
-    this.#place = { at: "stopped" };
-    if (place.at === "waiting") place.cancel();
-    if (place.at === "starting" || place.at === "up")
-      await endProcess(place.child, { clock: this.#clock, forced });
+    const state = this.#state;
+    this.#state = { phase: "stopped" };
+    if (state.phase === "waiting") state.cancel();
+    if (state.phase === "starting" || state.phase === "up")
+      await endProcess(state.child, { clock: this.#clock, forced });
   }
 
   async #launch(): Promise<void> {
     const { label, role, logPath } = this.#options;
     const child = forkChild(label, role, logPath);
-    this.#place = { at: "starting", child, since: this.#clock.monotonicMs() };
+    this.#state = { phase: "starting", child, since: this.#clock.monotonicMs() };
     child.on("exit", (code, signal) => this.#onExit(child, signal ?? `exit code ${code}`));
     const report = await firstReport(child, this.#clock);
     if (report.kind === "failed") {
       child.kill("SIGKILL");
       throw new MeridianError(report.code, `${label}: ${report.message}`);
     }
-    if (this.#place.at === "starting" && this.#place.child === child) {
-      this.#place = { at: "up", child, since: this.#clock.monotonicMs() };
+    if (this.#state.phase === "starting" && this.#state.child === child) {
+      this.#state = { phase: "up", child, since: this.#clock.monotonicMs() };
     }
   }
 
   #onExit(child: ChildProcess, how: string): void {
-    const place = this.#place;
-    // While starting, the start itself reports the failure.
-    if (place.at !== "up" || place.child !== child) return;
-    const lived = this.#clock.monotonicMs() - place.since;
-    this.#deathsInARow = lived >= steadyAfterMs ? 1 : this.#deathsInARow + 1;
+    const state = this.#state;
+    // An exit during start-up is reported by `#launch`.
+    if (state.phase !== "up" || state.child !== child) return;
+    const uptimeMs = this.#clock.monotonicMs() - state.since;
+    this.#consecutiveFailures = uptimeMs >= backoffResetMs ? 1 : this.#consecutiveFailures + 1;
     this.#options.onChange({ kind: "died", how, restartInMs: this.#scheduleRestart() });
   }
 
   #scheduleRestart(): number | undefined {
-    // Who kills and at once asks for a start may be heard before the system reports the death.
-    const woken = this.#clock.monotonicMs() - this.#wokenAt < wakeReachMs;
-    if (!this.#options.restart && !woken) {
-      this.#place = { at: "down" };
+    // After `kill` and an immediate `meridian start`, the restart request can arrive before the exit event.
+    const isRequested = this.#clock.monotonicMs() - this.#restartRequestedAt < restartRequestWindowMs;
+    if (!this.#options.restart && !isRequested) {
+      this.#state = { phase: "down" };
       return undefined;
     }
-    const delay = woken ? 0 : restartDelayMs(this.#deathsInARow);
-    this.#place = { at: "waiting", cancel: this.#clock.after(delay, () => void this.#relaunch()) };
+    const delay = isRequested ? 0 : restartDelayMs(this.#consecutiveFailures);
+    this.#state = { phase: "waiting", cancel: this.#clock.after(delay, () => void this.#relaunch()) };
     return delay;
   }
 
@@ -124,8 +127,8 @@ export class SupervisedChild {
     try {
       await this.#launch();
     } catch (error) {
-      if (this.#place.at === "stopped") return;
-      this.#deathsInARow += 1;
+      if (this.#state.phase === "stopped") return;
+      this.#consecutiveFailures += 1;
       const message = messageOf(error);
       this.#options.onChange({ kind: "start failed", message, restartInMs: this.#scheduleRestart() });
       return;
@@ -142,7 +145,7 @@ function forkChild(label: string, role: ChildRole, logPath: string): ChildProces
   try {
     const words = role.kind === "cluster" ? ["cluster", label] : ["parent"];
     const child = fork(main, words, { stdio: ["ignore", log, log, "ipc"], serialization: "json" });
-    child.on("error", () => {}); // a failed spawn or send is seen as an exit, or as the channel's end
+    child.on("error", () => {}); // a failed spawn or send also shows as an exit or a disconnect
     child.send(role, () => {});
     return child;
   } finally {
@@ -158,15 +161,15 @@ function moveLargeLogAside(path: string): void {
 function firstReport(child: ChildProcess, clock: Clock): Promise<ChildReport> {
   return new Promise((resolve) => {
     const fail = (message: string): void => resolve({ kind: "failed", code: "StartFailed", message });
-    const cancel = clock.after(readyWithinMs, () =>
-      fail(`not ready within ${readyWithinMs / 1000} s; see its log`),
+    const cancel = clock.after(readyTimeoutMs, () =>
+      fail(`not ready within ${readyTimeoutMs / 1000} s; see its log`),
     );
     child.once("message", (message) => resolve(message as ChildReport));
     child.once("exit", (code, signal) => {
       cancel();
-      // So ends a process whose mapped file is shorter than it should be, or holds something else.
-      const isTorn = signal === "SIGBUS" || signal === "SIGSEGV" || signal === "SIGABRT";
-      const remedy = isTorn
+      // These signals are typical of a truncated or corrupt memory-mapped file.
+      const isCrash = signal === "SIGBUS" || signal === "SIGSEGV" || signal === "SIGABRT";
+      const remedy = isCrash
         ? "if its log shows no cause, its data folder may be corrupt: restore the folder, or move it away to start empty"
         : "see its log";
       fail(`exited during start-up (${signal ?? `exit code ${code}`}); ${remedy}`);
@@ -182,7 +185,7 @@ async function endProcess(
 ): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
   const kill = (): void => void child.kill("SIGKILL");
-  const cancel = options.clock.after(stopWithinMs, kill);
+  const cancel = options.clock.after(stopTimeoutMs, kill);
   options.forced.addEventListener("abort", kill);
   const exited = new Promise<void>((resolve) => child.once("exit", () => resolve()));
   child.kill(options.forced.aborted ? "SIGKILL" : "SIGTERM");

@@ -5,14 +5,14 @@ import type { Endpoint } from "@meridian/runtime";
 import { zoneName } from "./loopback-fleet.ts";
 
 /**
- * A cluster that runs k8gb, as far as peers see it: CoreDNS with k8gb's plugin, which answers over UDP without AA, heeds no
- * signature, knows no view, and says NXDOMAIN where a host has no target; and an operator that asks as k8gb's does: A only,
- * RD, no EDNS, 2 s, no TCP, whatever the first answer is.
+ * A fake k8gb cluster, as its peers see it. Like CoreDNS with k8gb's plugin, it answers over UDP without AA, ignores
+ * TSIG, has no view zone, and returns NXDOMAIN for a host without targets. Like k8gb's operator, it queries for A only,
+ * with RD, without EDNS or TCP and with a 2 s timeout, and accepts the first response.
  */
 export class K8gbPeer implements AsyncDisposable {
-  /** What it serves, by host. */
+  /** The targets of each host. */
   readonly targets: Map<string, readonly string[]> = new Map();
-  /** Names and types that it was asked for. */
+  /** The names and types of the queries received. */
   readonly asked: string[] = [];
   readonly #socket: Socket = createSocket("udp4");
 
@@ -51,15 +51,18 @@ export class K8gbPeer implements AsyncDisposable {
     const plainOpt =
       question.edns === undefined ? {} : { edns: { ...question.edns, payloadSize: 512, options: [] } };
     return composeMessage({
-      ...{ id: question.id, response: true, recursionDesired: question.recursionDesired ?? false },
-      ...{ questions: question.questions, rcode: targets.length > 0 || name === zoneName ? 0 : 3 },
+      id: question.id,
+      response: true,
+      recursionDesired: question.recursionDesired ?? false,
+      questions: question.questions,
+      rcode: targets.length > 0 || name === zoneName ? 0 : 3,
       answers: isApexSoa ? authority : answers,
       authority: isApexSoa ? [] : authority,
       ...plainOpt,
     });
   }
 
-  /** What k8gb's operator reads from a peer about a host: its targets, none where it says anything else, or nothing. */
+  /** Reads a host's targets from a peer as k8gb's operator does. Any other response, or a timeout, means no targets. */
   async read(
     peer: Endpoint,
     host: string,
@@ -68,7 +71,8 @@ export class K8gbPeer implements AsyncDisposable {
   > {
     const socket = createSocket("udp4");
     const question = composeMessage({
-      ...{ id: 4711, recursionDesired: true },
+      id: 4711,
+      recursionDesired: true,
       questions: [{ name: `localtargets-${host}`, type: "A", class: 1 }],
     });
     const reply = await new Promise<Uint8Array | undefined>((resolve) => {

@@ -4,7 +4,14 @@ import { once } from "node:events";
 import { openMemoryStorage } from "@meridian/apiserver";
 import { DnsClient, type Verdict } from "@meridian/dns";
 import { dnsKeysLabel, gslbType } from "@meridian/gslb";
-import { endpointSliceType, ingressType, namespaceType, secretType, serviceType, type KubeObject } from "@meridian/kube";
+import {
+  endpointSliceType,
+  ingressType,
+  namespaceType,
+  secretType,
+  serviceType,
+  type KubeObject,
+} from "@meridian/kube";
 import { silentLogger, type Endpoint, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { startCluster, type Cluster } from "../playground/cluster/cluster.ts";
@@ -37,14 +44,14 @@ export class LoopbackFleet implements AsyncDisposable {
   readonly #storages: AsyncDisposable[] = [];
   readonly #client = new DnsClient(this.runtime, { from: address });
 
-  /** Takes a place for the DNS server of each of these, ours or not. */
+  /** Picks a DNS address for each cluster, whether Meridian or k8gb. */
   static async open(tags: readonly string[]): Promise<LoopbackFleet> {
     const fleet = new LoopbackFleet();
     for (const tag of tags) fleet.dns.set(tag, { address, port: await freePort() });
     return fleet;
   }
 
-  /** Starts a cluster; resolves when it answers. */
+  /** Starts a cluster, and resolves when it is ready. */
   async start(tag: string, settings: Readonly<Record<string, string>> = {}): Promise<Cluster> {
     const peers = [...this.dns].filter(([other]) => other !== tag);
     const storage = await openMemoryStorage(this.runtime, { persistent: false });
@@ -69,18 +76,19 @@ export class LoopbackFleet implements AsyncDisposable {
     return cluster;
   }
 
-  /** Gives every cluster, or these, the fleet's key. */
+  /** Installs the fleet's key in the given clusters, by default all. */
   async shareKey(tags: Iterable<string> = this.clusters.keys()): Promise<void> {
     const secret = Buffer.alloc(32, "A").toString("base64");
     for (const tag of tags)
       await this.clusters.get(tag)!.client.create(secretType, {
-        ...{ apiVersion: "v1", kind: "Secret" },
+        apiVersion: "v1",
+        kind: "Secret",
         metadata: { namespace: "k8gb", name: "peers", labels: { [dnsKeysLabel]: "tsig" } },
         stringData: { "peers.key": `key "meridian-peers" { algorithm hmac-sha256; secret "${secret}"; };` },
       });
   }
 
-  /** Makes an application: a Gslb on an Ingress with a Service, ready or not, at these addresses. */
+  /** Creates a Gslb with its Ingress, Service and endpoint. */
   async apply(
     tag: string,
     app: {
@@ -106,23 +114,29 @@ export class LoopbackFleet implements AsyncDisposable {
       spec: { ports: [{ port: 80 }] },
     });
     await client.create(endpointSliceType, {
-      ...{ apiVersion: "discovery.k8s.io/v1", kind: "EndpointSlice", addressType: "IPv4" as const },
+      apiVersion: "discovery.k8s.io/v1",
+      kind: "EndpointSlice",
+      addressType: "IPv4" as const,
       metadata: { ...metadata, labels: { "kubernetes.io/service-name": name } },
       endpoints: [{ addresses: ["10.244.0.1"], conditions: { ready } }],
     });
     const made = await client.create(ingressType, {
-      ...{ ...reference, metadata, spec: { rules: [{ host: `${name}.${zoneName}`, http }] } },
+      ...reference,
+      metadata,
+      spec: { rules: [{ host: `${name}.${zoneName}`, http }] },
     });
     const status = { loadBalancer: { ingress: targets.map((ip) => ({ ip })) } };
     await client.updateStatus(ingressType, { ...made, status });
     const gslb: KubeObject & { readonly spec: object } = {
-      ...{ apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata },
+      apiVersion: "k8gb.io/v1beta1",
+      kind: "Gslb",
+      metadata,
       spec: { resourceRef: { ...reference, name }, strategy },
     };
     await client.create(gslbType, gslb);
   }
 
-  /** Marks an application's only endpoint. */
+  /** Sets the readiness of an application's only endpoint. */
   async setReady(tag: string, name: string, ready: boolean): Promise<void> {
     const endpoints = [{ addresses: ["10.244.0.1"], conditions: { ready } }];
     const ref = { namespace: "demo", name };
@@ -131,12 +145,12 @@ export class LoopbackFleet implements AsyncDisposable {
       .client.patch(endpointSliceType, ref, { type: "merge", body: { endpoints } });
   }
 
-  /** What a DNS server says of a name. */
+  /** Queries a DNS server. */
   ask(tag: string, name: string, type = "A"): Promise<Verdict> {
     return this.#client.query({ name, type, servers: [this.dns.get(tag)!], deadlineMs: 2_000 });
   }
 
-  /** The sorted addresses that it answers, or the kind of its answer where there are none. */
+  /** The sorted addresses in the answer, or the kind of response if there are none. */
   async answer(tag: string, name: string): Promise<string> {
     const verdict = await this.ask(tag, name);
     if (verdict.state !== "answered") return verdict.state;
@@ -144,12 +158,12 @@ export class LoopbackFleet implements AsyncDisposable {
     return targets.length === 0 ? verdict.outcome : targets.join(" ");
   }
 
-  /** Waits until something is so; what it was last is told where it never is. */
-  async until<T>(read: () => Promise<T> | T, isSo: (value: T) => boolean): Promise<T> {
+  /** Polls `read` until its value matches. Unlike `eventually`, it fails at once if `read` throws. */
+  async until<T>(read: () => Promise<T> | T, predicate: (value: T) => boolean): Promise<T> {
     for (let tries = 0; ; tries++) {
       const value = await read();
-      if (isSo(value)) return value;
-      if (tries === 600) throw new Error(`it never came about; last: ${JSON.stringify(value)}`);
+      if (predicate(value)) return value;
+      if (tries === 600) throw new Error(`timed out; last value: ${JSON.stringify(value)}`);
       await this.runtime.clock.sleep(25);
     }
   }

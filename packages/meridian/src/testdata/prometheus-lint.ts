@@ -2,17 +2,15 @@ import type { MetricObjectWithValues, MetricValue, Registry } from "prom-client"
 
 type Family = MetricObjectWithValues<MetricValue<string> & { readonly metricName?: string }>;
 
-/** promlint's abbreviations and its units that are no base units. */
-const abbreviations = new Set(
-  "s ms us ns sec b kb mb gb tb pb m h d msec usec nsec".split(" "),
-);
+/** The abbreviations and non-base units that promlint rejects. */
+const abbreviations = new Set("s ms us ns sec b kb mb gb tb pb m h d msec usec nsec".split(" "));
 const otherUnits = new Set(
   "minute minutes hour hours day days milliseconds microseconds nanoseconds kilobytes megabytes gigabytes bits percent milliamperes".split(
     " ",
   ),
 );
 
-/** What Prometheus' own linter (`promtool check metrics`, promlint) has against metrics, by its rules on names, labels and helps. */
+/** Checks metric names, labels and help texts by the rules of `promtool check metrics` (promlint). */
 export async function lintMetrics(registry: Registry): Promise<string[]> {
   const families = (await registry.getMetricsAsJSON()) as unknown as Family[];
   return families.flatMap((family) => lint(family));
@@ -37,9 +35,15 @@ function lint({ name, help, type, values }: Family): string[] {
     words.some((word) => ["gauge", "counter", "histogram", "summary"].includes(word)),
     "metric name should not include its type",
   );
-  check(words.some((word) => abbreviations.has(word)), "metric names should not contain abbreviated units");
-  check(words.some((word) => otherUnits.has(word)), "use base units");
-  // Of some families the labels stand within the names of lines.
+  check(
+    words.some((word) => abbreviations.has(word)),
+    "metric names should not contain abbreviated units",
+  );
+  check(
+    words.some((word) => otherUnits.has(word)),
+    "use base units",
+  );
+  // Some metric types have labels that only appear in their samples.
   const inNames = values.flatMap(({ metricName = "" }) =>
     [...metricName.matchAll(/([A-Za-z0-9_]+)="/g)].map(([, label = ""]) => label),
   );

@@ -6,27 +6,27 @@ import { Registry } from "prom-client";
 import { startCluster, type Cluster } from "../playground/cluster/cluster.ts";
 import { operatorEnvironment } from "../playground/cluster/operator-environment.ts";
 import { startParent } from "../playground/cluster/parent.ts";
-import { applyAbsent } from "../playground/create-missing.ts";
+import { createMissing } from "../playground/create-missing.ts";
 import { examplesFolder, readExampleObjects } from "../playground/example-objects.ts";
 import { fleetLayout } from "../playground/fleet-layout.ts";
 import { parentZoneText } from "../playground/parent-zone.ts";
-import { askAddresses } from "../playground/probe.ts";
+import { queryAddresses } from "../playground/probe.ts";
 
 const untilMs = 600_000;
 
-/** Clusters on simulated machines, and what is done with them. */
+/** Clusters on simulated machines. */
 export interface SimulatedFleet {
   readonly simulation: Simulation;
-  /** What the first start of each cluster registers its metrics with. */
+  /** The metrics registry of each cluster's first start. */
   readonly registries: ReadonlyMap<string, Registry>;
   readonly clusters: ReadonlyMap<string, Cluster>;
-  /** Stops a cluster, and starts it again on the storage that it left. */
+  /** Restarts a cluster on the same storage. */
   readonly restart: (name: string) => Promise<Cluster>;
-  /** Waits until every cluster answers the failover host like this. */
+  /** Waits until every cluster gives this answer for the failover host. */
   readonly answers: (addresses: readonly string[]) => Promise<void>;
 }
 
-/** The playground without processes: the same assembly on simulated machines. */
+/** Runs the playground's clusters in the simulator. */
 export async function simulatedFleet(seed: number): Promise<SimulatedFleet> {
   const simulation = new Simulation({ seed });
   const layout = fleetLayout({ kind: "own-addresses", network: 10 }, { clusterCount: 2, dnsPort: 5300 });
@@ -65,7 +65,7 @@ export async function simulatedFleet(seed: number): Promise<SimulatedFleet> {
     const cluster = await simulation.complete(start(registry), { untilMs });
     const { signal } = new AbortController();
     await simulation.complete(
-      applyAbsent(cluster.client, examples.ofCluster.get(place.name) ?? [], { signal }),
+      createMissing(cluster.client, examples.byCluster.get(place.name) ?? [], { signal }),
       { untilMs },
     );
     clusters.set(place.name, cluster);
@@ -76,7 +76,7 @@ export async function simulatedFleet(seed: number): Promise<SimulatedFleet> {
   const ask = async (server: Endpoint, addresses: readonly string[]): Promise<void> => {
     const name = "failover.cloud.example.com";
     while (
-      (await askAddresses(dnsClient, { server, name, type: "A" })).addresses.join() !== addresses.join()
+      (await queryAddresses(dnsClient, { server, name, type: "A" })).addresses.join() !== addresses.join()
     ) {
       await client.runtime.clock.sleep(10);
     }
@@ -95,4 +95,3 @@ export async function simulatedFleet(seed: number): Promise<SimulatedFleet> {
     },
   };
 }
-

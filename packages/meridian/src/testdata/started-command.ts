@@ -3,21 +3,21 @@ import { fileURLToPath } from "node:url";
 
 const main = fileURLToPath(new URL("../main.js", import.meta.url));
 
-/** A command that runs as a process of its own. */
+/** A command running in a child process. */
 export interface StartedCommand {
   readonly match: RegExpExecArray;
   readonly stop: () => Promise<number | null>;
   readonly kill: () => Promise<number | null>;
-  readonly nudge: () => void;
+  readonly signalReload: () => void;
   readonly printed: () => string;
-  /** What of it went to standard output, and to standard error. */
+  /** The same output, split into standard output and standard error. */
   readonly streams: { readonly output: string; readonly log: string };
 }
 
-/** Starts a command and resolves when it has printed what `says` matches, with the match and how to stop it. */
+/** Starts a command, and resolves once its output matches `pattern`. */
 export async function startCommand(
   args: readonly string[],
-  says: RegExp,
+  pattern: RegExp,
   environment: Readonly<Record<string, string>> = {},
 ): Promise<StartedCommand> {
   const child = spawn(process.execPath, [main, ...args], {
@@ -30,7 +30,7 @@ export async function startCommand(
   const match = await new Promise<RegExpExecArray>((resolve, reject) => {
     const look = (chunk: Buffer): void => {
       printed += chunk.toString();
-      const found = says.exec(printed);
+      const found = pattern.exec(printed);
       if (found !== null) resolve(found);
     };
     child.stdout.on("data", (chunk: Buffer) => (streams.output += chunk.toString()));
@@ -48,9 +48,8 @@ export async function startCommand(
     match,
     stop,
     kill: () => end("SIGKILL"),
-    nudge: () => child.kill("SIGHUP"),
+    signalReload: () => child.kill("SIGHUP"),
     printed: () => printed,
     streams,
   };
 }
-

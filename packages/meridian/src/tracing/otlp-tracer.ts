@@ -29,10 +29,10 @@ export interface OtlpTracerOptions extends Pick<OtelEnvironment, "url" | "protoc
   readonly log: Logger;
 }
 
-/** A tracer that exports; closing it sends what waits. */
+/** Disposing the tracer flushes its pending spans. */
 export interface OtlpTracer extends Tracer, AsyncDisposable {}
 
-/** What users of k8gb search for. */
+/** Keeps k8gb's service name, which its users search for. */
 const serviceName = "k8gb";
 const scope = "meridian";
 
@@ -55,7 +55,7 @@ export function otlpTracer(options: OtlpTracerOptions): OtlpTracer {
   return {
     start: (name, attributes = {}) => wrap(tracer, tracer.startSpan(name, { attributes, root: true })),
     async [Symbol.asyncDispose]() {
-      // A collector that is not there must not keep the process.
+      // An unreachable collector must not fail the shutdown.
       await provider.shutdown().catch(() => {});
     },
   };

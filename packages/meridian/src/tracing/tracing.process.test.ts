@@ -33,8 +33,11 @@ const address = `127.0.0.1:${(collector.address() as AddressInfo).port}`;
 async function trace(variables: Readonly<Record<string, string>>) {
   const original = process.env;
   process.env = {
-    ...{ CLUSTER_GEO_TAG: "eu", EDGE_DNS_SERVERS: "127.0.0.1", TRACING_ENABLED: "true" },
-    ...{ OTEL_EXPORTER_OTLP_ENDPOINT: address, ...variables },
+    CLUSTER_GEO_TAG: "eu",
+    EDGE_DNS_SERVERS: "127.0.0.1",
+    TRACING_ENABLED: "true",
+    OTEL_EXPORTER_OTLP_ENDPOINT: address,
+    ...variables,
   };
   received = [];
   const warnings: string[] = [];

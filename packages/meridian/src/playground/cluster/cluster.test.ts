@@ -32,7 +32,7 @@ async function failoverAndBack(seed: number): Promise<string> {
   await markReady(false);
   const changedAt = simulation.nowMs;
   await answers(["198.51.100.1", "198.51.100.2"]);
-  // With polling alone it would take up to the period of 30 s: virtual time, so this is no measurement.
+  // Polling alone could take the full 30 s interval. This is virtual time, not a measurement.
   assert(simulation.nowMs - changedAt < 5_000);
   await markReady(true);
   await answers(["192.0.2.1", "192.0.2.2"]);
@@ -42,7 +42,7 @@ async function failoverAndBack(seed: number): Promise<string> {
   return simulation.traceHash;
 }
 
-test("the DNS server takes keys of labelled Secrets while it serves: cookies, TSIG and signing", async () => {
+test("the running DNS server loads cookie, TSIG and signing keys from labelled Secrets", async () => {
   const { simulation, clusters } = await simulatedFleet(3);
   const eu = clusters.get("eu");
   assert(eu !== undefined);
@@ -70,7 +70,10 @@ test("the DNS server takes keys of labelled Secrets while it serves: cookies, TS
   const dnsClient = new DnsClient(asker.runtime, { from: "127.0.10.97" });
   const ask = (key: TsigKey): ReturnType<DnsClient["query"]> =>
     dnsClient.query({
-      ...{ name: "cloud.example.com", type: "DNSKEY", key, deadlineMs: 5000 },
+      name: "cloud.example.com",
+      type: "DNSKEY",
+      key,
+      deadlineMs: 5000,
       servers: [{ address: "127.0.10.1", port: 5300 }],
     });
   const [key] = parseTsigKeyFile(tsigText);
@@ -84,7 +87,7 @@ test("the DNS server takes keys of labelled Secrets while it serves: cookies, TS
   );
 });
 
-test("an operator tells how its controllers, copies and requests are doing", async () => {
+test("the operator exports metrics for its controllers, informers and requests", async () => {
   const { simulation, clusters, registries } = await simulatedFleet(4);
   await simulation.complete(Promise.all([...clusters.values()].map((cluster) => cluster.ready)), { untilMs });
   const text = (await registries.get("eu")?.metrics()) ?? "";
@@ -102,11 +105,11 @@ test("an operator tells how its controllers, copies and requests are doing", asy
   );
 });
 
-test("the same assembly fails over on simulated machines, and a seed replays it", async () => {
+test("clusters fail over in the simulator, and the same seed replays the run", async () => {
   assert.equal(await failoverAndBack(7), await failoverAndBack(7));
 });
 
-test("a cluster that starts again publishes the keys of its peers with its first answer", async () => {
+test("a restarted cluster publishes its peers' keys in its first answer", async () => {
   const { simulation, clusters, restart } = await simulatedFleet(4);
   const { random } = simulation.node({ name: "asker", addresses: ["127.0.10.97"] }).runtime;
   const peersText =

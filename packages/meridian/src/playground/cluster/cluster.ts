@@ -13,33 +13,33 @@ import { Registry } from "prom-client";
 import { ClosingStack } from "../../closing-stack.ts";
 import { MeridianError } from "../../meridian-error.ts";
 import { startBalancer, type BalancerOptions } from "../../operator/balancer.ts";
-import { servedDefinitions } from "../../operator/default-crds.ts";
-import { installDefinitions } from "./install-crds.ts";
+import { defaultCrds } from "../../operator/default-crds.ts";
+import { installCrds } from "./install-crds.ts";
 import { installPeerKey } from "./install-peer-key.ts";
 import { operatorEndpoint } from "./operator-endpoint.ts";
 
-/** What one cluster is made of, and where it listens. */
+/** The options of `startCluster`. */
 export interface ClusterOptions extends Pick<
   BalancerOptions,
   "dnsClient" | "tracer" | "resolveHost" | "openFile" | "openThreads"
 > {
-  /** The truth of this cluster. The caller opens it before and closes it after. */
+  /** The API server's storage. The caller opens and closes it. */
   readonly storage: Storage;
   /** The bearer token of the cluster's administrator; the operator uses it too. */
   readonly token: string;
   readonly apiServer: Endpoint;
-  /** Where the operator tells what it decided and why. */
+  /** Where the operator serves `/explain`, its metrics and its health checks. */
   readonly operator: Endpoint;
   readonly dns: Endpoint;
-  /** Absent in the simulator: plain HTTP. */
+  /** Without it, as in the simulator, the servers use plain HTTP. */
   readonly tls?: { readonly server: TlsServerIdentity; readonly caPem: string };
-  /** The TSIG key of the fleet as a key file, put into a Secret where that is not there yet. Absent: none is made. */
-  readonly peerKey?: string;
-  /** The operator's settings under k8gb's names. */
+  /** The fleet's TSIG key in key file format. If given, it is stored in a Secret unless that already exists. */
+  readonly peerKey?: string | undefined;
+  /** The operator's settings, keyed by k8gb's environment variable names. */
   readonly operatorEnvironment: Readonly<Record<string, string>>;
-  /** Where `/metrics`, `/healthz` and `/readyz` are served over plain HTTP. Absent: nowhere. */
-  readonly metrics?: Endpoint;
-  /** Where the metrics of the DNS server and of the operator are added; what is in it is served. Absent: one of its own. */
+  /** Where `/metrics`, `/healthz` and `/readyz` are served over plain HTTP. Default: not served. */
+  readonly metrics?: Endpoint | undefined;
+  /** The registry that the operator and DNS server add their metrics to and serve. Default: a new one. */
   readonly registry?: Registry;
 }
 
@@ -48,23 +48,22 @@ export interface Cluster extends AsyncDisposable {
   readonly client: KubeClient;
   readonly authority: Authority;
   readonly operator: Operator;
-  /** Resolves when the DNS server answers from the objects of the API server. */
+  /** Resolves once the DNS server answers from the API server's objects. */
   readonly ready: Promise<void>;
 }
 
 /**
- * Starts one cluster on any runtime, so the same assembly runs as a process and as a node of the simulator. Disposing it
- * stops the parts in the reverse order and leaves the storage open.
+ * Starts one cluster on any runtime, so the same code runs as a process and as a node of the simulator. Disposing it
+ * stops its components in reverse order and leaves the storage open. If start-up fails, it stops what it has started.
  *
- * @throws MeridianError `StartFailed` when the settings are refused, NetworkError when an endpoint cannot be bound;
- *   what was started until then is stopped again
+ * @throws MeridianError `StartFailed` if the settings are invalid; NetworkError if an endpoint cannot be bound
  */
 export async function startCluster(runtime: Runtime, options: ClusterOptions): Promise<Cluster> {
   const closing = new ClosingStack();
   try {
     return await assemble(runtime, options, closing);
   } catch (error) {
-    await closing.close().catch(() => {}); // the first failure says more
+    await closing.close().catch(() => {}); // report the original error
     throw error;
   }
 }
@@ -83,7 +82,7 @@ async function assemble(runtime: Runtime, options: ClusterOptions, closing: Clos
   const { registry = new Registry() } = options;
   const network = meterRequests(runtime, registry);
   const client = closing.use(new KubeClient({ clock: runtime.clock, network }, clientOptions(options)));
-  await installDefinitions(runtime, client, servedDefinitions());
+  await installCrds(runtime, client, defaultCrds());
   if (options.peerKey !== undefined)
     await installPeerKey(client, { namespace: config.podNamespace, keyFile: options.peerKey });
 

@@ -8,21 +8,21 @@ import {
 import type { Runtime } from "@meridian/runtime";
 import { MeridianError } from "../../meridian-error.ts";
 
-const establishedWithinMs = 10_000;
+const establishTimeoutMs = 10_000;
 const pollMs = 20;
 
-/** Creates or updates CRDs and waits until the server serves their kinds. @throws MeridianError `StartFailed` */
-export async function installDefinitions(
+/** Creates or updates CRDs and waits until they are established. @throws MeridianError `StartFailed` */
+export async function installCrds(
   runtime: Pick<Runtime, "clock">,
   client: KubeClient,
   definitions: readonly KubeObject[],
 ): Promise<void> {
   for (const desired of definitions)
     await createOrUpdate<KubeObject>(client, customResourceDefinitionType, { desired });
-  const deadline = runtime.clock.monotonicMs() + establishedWithinMs;
+  const deadline = runtime.clock.monotonicMs() + establishTimeoutMs;
   for (const { metadata } of definitions) {
     const name = metadata.name ?? "";
-    while (!(await isServed(client, name))) {
+    while (!(await isEstablished(client, name))) {
       if (runtime.clock.monotonicMs() > deadline) {
         throw new MeridianError(
           "StartFailed",
@@ -34,7 +34,7 @@ export async function installDefinitions(
   }
 }
 
-async function isServed(client: KubeClient, name: string): Promise<boolean> {
+async function isEstablished(client: KubeClient, name: string): Promise<boolean> {
   const { status } = await client.get<CustomResourceDefinition>(customResourceDefinitionType, { name });
   return findCondition(status?.conditions, "Established")?.status === "True";
 }

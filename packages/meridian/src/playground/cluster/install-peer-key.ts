@@ -3,21 +3,21 @@ import { dnsKeysLabel, peerKeyName } from "@meridian/gslb";
 import { isAlreadyExists, namespaceType, secretType, type Namespace, type Secret } from "@meridian/kube";
 
 /**
- * Makes the Secret that has the key of the fleet, with its namespace. One that is there stays as it is: a person may have
- * given the clusters another key.
+ * Creates the Secret with the fleet's TSIG key, and its namespace. An existing Secret is left unchanged, because the
+ * user may have replaced the key.
  */
 export async function installPeerKey(
   client: Pick<KubeClient, "create">,
   { namespace, keyFile }: { readonly namespace: string; readonly keyFile: string },
 ): Promise<void> {
-  await unlessThere(
+  await ignoreAlreadyExists(
     client.create<Namespace>(namespaceType, {
       apiVersion: "v1",
       kind: "Namespace",
       metadata: { name: namespace },
     }),
   );
-  await unlessThere(
+  await ignoreAlreadyExists(
     client.create<Secret>(secretType, {
       apiVersion: "v1",
       kind: "Secret",
@@ -27,7 +27,7 @@ export async function installPeerKey(
   );
 }
 
-async function unlessThere(created: Promise<unknown>): Promise<void> {
+async function ignoreAlreadyExists(created: Promise<unknown>): Promise<void> {
   try {
     await created;
   } catch (error) {

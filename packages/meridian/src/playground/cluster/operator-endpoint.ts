@@ -3,17 +3,16 @@ import { DnsError } from "@meridian/dns";
 import type { Operator } from "@meridian/gslb";
 import type { HttpHandler, HttpResponse } from "@meridian/runtime";
 
-/** Who may ask, and what else is told. */
 export interface OperatorEndpointOptions {
-  /** Whoever explains knows what this token opens: the same as the API server's. */
+  /** The bearer token that clients must send; the same as the API server's. */
   readonly token: string;
-  /** Answers `/metrics`, `/healthz` and `/readyz`. */
+  /** Serves `/metrics`, `/healthz` and `/readyz`. */
   readonly metrics: HttpHandler;
 }
 
 /**
- * The operator's own endpoint: `GET /explain?host=NAME` tells why a host is answered as it is, as JSON, and `/metrics`
- * tells numbers, both to bearers of the token; `/healthz` and `/readyz` are for everybody. Nothing can be changed here.
+ * The operator's read-only HTTP endpoint. `GET /explain?host=NAME` returns the reasons for a host's DNS answer as JSON.
+ * It and `/metrics` require the bearer token; `/healthz` and `/readyz` do not.
  */
 export function operatorEndpoint(
   operator: Pick<Operator, "explain">,
@@ -40,7 +39,7 @@ export function operatorEndpoint(
   };
 }
 
-/** Compares digests, which have one length, so that the time taken tells nothing about the token. */
+/** Compares fixed-length digests in constant time, so that timing reveals nothing about the token. */
 function authorized(header: string | undefined, token: string): boolean {
   const given = /^Bearer (.+)$/i.exec(header ?? "")?.[1];
   return given !== undefined && timingSafeEqual(digest(given), digest(token));

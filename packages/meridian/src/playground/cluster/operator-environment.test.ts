@@ -21,7 +21,7 @@ const role: ClusterRole = {
 
 const cases = [
   {
-    name: "with own addresses peers are found through the parent",
+    name: "with separate addresses, peers are discovered through the parent",
     role,
     expect: { EDGE_DNS_SERVERS: "127.0.10.53:5300" },
   },
@@ -47,7 +47,7 @@ const cases = [
     expect: { EDGE_DNS_SERVERS: "192.0.2.53", MERIDIAN_RFC2136_SERVERS: "192.0.2.54" },
   },
   {
-    name: "where the clusters are is not for a person to change",
+    name: "the user cannot override the playground's topology",
     role: { ...role, operatorSettings: operatorSettings({ CLUSTER_GEO_TAG: "xx" }) },
     expect: { CLUSTER_GEO_TAG: "eu" },
   },

@@ -2,7 +2,7 @@ import { formatEndpoint } from "@meridian/runtime";
 import type { ClusterRole } from "../child-protocol.ts";
 import { playgroundZone } from "../fleet-layout.ts";
 
-/** What a playground cluster's operator is told, under the names that k8gb's users know. */
+/** The settings of a playground cluster's operator, keyed by k8gb's environment variable names. */
 export function operatorEnvironment(role: ClusterRole): Readonly<Record<string, string>> {
   const { name, parent, negativeTtl } = playgroundZone;
   return {
@@ -19,8 +19,8 @@ export function operatorEnvironment(role: ClusterRole): Readonly<Record<string, 
 }
 
 /**
- * What a person may set for all operators of a playground, another parent than the playground's own included; where the
- * clusters are, the playground knows itself.
+ * The variables that the user can set for all playground operators, including those that select another parent DNS
+ * server. The playground sets the geo tags and peer addresses itself.
  */
 const tunable = [
   "EDGE_DNS_SERVERS",
@@ -49,7 +49,7 @@ const tunable = [
   "OTEL_EXPORTER_OTLP_ENDPOINT",
 ] as const;
 
-/** The settings for operators that stand in an environment. */
+/** Picks the tunable operator settings from an environment. */
 export function operatorSettings(
   environment: Readonly<Record<string, string | undefined>>,
 ): Record<string, string> {

@@ -12,7 +12,7 @@ import type { ChildRole, ClusterRole } from "../child-protocol.ts";
 import { startCluster } from "./cluster.ts";
 import { operatorEnvironment } from "./operator-environment.ts";
 
-/** Makes this process one cluster; resolves when its DNS server answers. @throws MeridianError, NetworkError */
+/** Runs a cluster in this process. Resolves once its DNS server is ready. @throws MeridianError, NetworkError */
 export async function startClusterProcess(
   role: ClusterRole & Pick<ChildRole, "logLevel">,
 ): Promise<AsyncDisposable> {
@@ -33,20 +33,20 @@ export async function startClusterProcess(
       operator: role.operator,
       dns: role.dns,
       tls: { server, caPem },
-      ...(peerKey === undefined ? {} : { peerKey }),
-      ...(role.metrics === undefined ? {} : { metrics: role.metrics }),
+      peerKey,
+      metrics: role.metrics,
       operatorEnvironment: environment,
-      ...(tracer === undefined ? {} : { tracer }),
+      tracer,
       openFile: watchedFile,
       resolveHost,
-      // One thread: the clusters of a playground share a machine.
+      // One thread is enough, because all playground clusters share one machine.
       openThreads: (authority) => openDatapath(runtime, authority, { datapath: role.datapath, workers: 1 }),
       registry,
     });
     closing.use(cluster);
     await cluster.ready;
   } catch (error) {
-    await closing.close().catch(() => {}); // the first failure says more
+    await closing.close().catch(() => {}); // report the original error
     throw error;
   }
   return { [Symbol.asyncDispose]: () => closing.close() };

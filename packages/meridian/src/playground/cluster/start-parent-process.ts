@@ -3,7 +3,7 @@ import { pinoLogger } from "../../pino-logger.ts";
 import type { ChildRole, ParentRole } from "../child-protocol.ts";
 import { startParent } from "./parent.ts";
 
-/** Makes this process the parent DNS server. @throws NetworkError */
+/** Runs the parent DNS server in this process. @throws NetworkError */
 export async function startParentProcess(
   role: ParentRole & Pick<ChildRole, "logLevel">,
 ): Promise<AsyncDisposable> {

@@ -10,12 +10,12 @@ const asked = (...data: readonly string[]): Invocation => ({
   positionals: [],
 });
 
-test("the data folder is absolute, and .meridian where none is named", () => {
+test("the data folder is absolute, and defaults to .meridian", () => {
   assert.equal(dataFolder(asked()), resolve(".meridian"));
   assert.equal(dataFolder(asked("some/where")), resolve("some/where"));
 });
 
-test("an empty name is a mistake, not the working directory", () => {
+test("an empty --data is a usage error, not the working directory", () => {
   for (const empty of ["", " "])
     assert.throws(() => dataFolder(asked(empty)), { code: "Usage", message: /--data is empty/ });
 });

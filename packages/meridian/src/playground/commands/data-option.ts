@@ -4,7 +4,7 @@ import { MeridianError } from "../../meridian-error.ts";
 
 const defaultFolder = ".meridian";
 
-/** `--data DIR`, which every command about a fleet has. */
+/** `--data DIR`, shared by all playground commands. */
 export const dataOption: OptionDefinition = {
   name: "data",
   value: "DIR",
@@ -12,16 +12,16 @@ export const dataOption: OptionDefinition = {
   default: defaultFolder,
 };
 
-/** The data folder that a command line means, as an absolute path. @throws MeridianError `Usage` */
+/** The absolute path of the data folder. @throws MeridianError `Usage` */
 export function dataFolder(invocation: Invocation): string {
   const given = lastText(invocation, dataOption.name) ?? defaultFolder;
-  // An empty variable in a script must not fill, or stop, whatever is in the working directory.
+  // An unset variable in a script must not make the command write to, or stop, the working directory's playground.
   if (given.trim() === "")
     throw new MeridianError("Usage", "--data is empty; specify a folder or omit the option");
   return resolve(given);
 }
 
-/** What to append to a suggested command so that it finds the same fleet. */
+/** The `--data` argument to append to a suggested command; empty for the default folder. */
 export function dataArgument(folder: string): string {
   return folder === resolve(defaultFolder) ? "" : ` --data ${folder}`;
 }

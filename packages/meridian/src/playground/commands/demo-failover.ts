@@ -9,15 +9,15 @@ import { ClosingStack } from "../../closing-stack.ts";
 import { MeridianError } from "../../meridian-error.ts";
 import type { FleetFile } from "../fleet-file.ts";
 import { clusterClient, openFleet } from "../open-fleet.ts";
-import { askAddresses } from "../probe.ts";
+import { queryAddresses } from "../probe.ts";
 import { dataArgument, dataFolder, dataOption } from "./data-option.ts";
 
-const withinMs = 60_000;
+const timeoutMs = 60_000;
 const pollMs = 2;
 const pauseMs = 2_000;
 const application = { namespace: "demo", name: "failover" };
 
-/** `meridian demo failover`: takes an application down in the primary cluster and back, and times every DNS server. */
+/** `meridian demo failover`: fails an application in the primary cluster, restores it, and times each DNS server. */
 export const demoFailoverCommand: Command = {
   words: ["demo", "failover"],
   positionals: [],
@@ -44,8 +44,8 @@ export const demoFailoverCommand: Command = {
     const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
     const closing = new ClosingStack();
     try {
-      const stage = await setStage(runtime, fleet, closing);
-      await play(runtime, terminal, stage);
+      const demo = await prepareDemo(runtime, fleet, closing);
+      await runDemo(runtime, terminal, demo);
     } catch (error) {
       if (terminal.stopping.aborted) return 130;
       const host = `${application.name}.${fleet.zone}`;
@@ -61,8 +61,8 @@ export const demoFailoverCommand: Command = {
   },
 };
 
-/** Everything that the demonstration needs, looked up once. */
-interface Stage {
+/** The clients and addresses that the demo needs, looked up once. */
+interface Demo {
   readonly host: string;
   readonly primary: { readonly name: string; readonly client: KubeClient; readonly slice: EndpointSlice };
   readonly primaryAddresses: readonly string[];
@@ -71,11 +71,11 @@ interface Stage {
   readonly dnsClient: DnsClient;
 }
 
-async function setStage(runtime: Runtime, fleet: FleetFile, closing: ClosingStack): Promise<Stage> {
+async function prepareDemo(runtime: Runtime, fleet: FleetFile, closing: ClosingStack): Promise<Demo> {
   const clusters = await Promise.all(
     fleet.clusters.map(async (cluster) => {
       const client = closing.use(await clusterClient(runtime, cluster));
-      const ingress = await found(client.get<Ingress>(ingressType, application));
+      const ingress = await requireExample(client.get<Ingress>(ingressType, application));
       return {
         ...cluster,
         client,
@@ -85,7 +85,7 @@ async function setStage(runtime: Runtime, fleet: FleetFile, closing: ClosingStac
   );
   const [first, ...others] = clusters;
   if (first === undefined) throw new MeridianError("NotRunning", "the playground has no clusters");
-  const slice = await found(first.client.get<EndpointSlice>(endpointSliceType, application));
+  const slice = await requireExample(first.client.get<EndpointSlice>(endpointSliceType, application));
   return {
     host: `${application.name}.${fleet.zone}`,
     primary: { name: first.name, client: first.client, slice },
@@ -96,30 +96,30 @@ async function setStage(runtime: Runtime, fleet: FleetFile, closing: ClosingStac
   };
 }
 
-async function play(runtime: Runtime, terminal: Terminal, stage: Stage): Promise<void> {
-  const { host, primary } = stage;
+async function runDemo(runtime: Runtime, terminal: Terminal, demo: Demo): Promise<void> {
+  const { host, primary } = demo;
   terminal.print(`${host}: ${primary.name} is the primary cluster`);
-  await waitAtAll(runtime, terminal, { stage, expected: stage.primaryAddresses, onAnswer: () => {} });
-  for (const { name } of stage.servers)
-    terminal.print(`            ${name} answers ${stage.primaryAddresses.join(" ")}`);
+  await waitForAnswers(runtime, terminal, { demo, expected: demo.primaryAddresses, onAnswer: () => {} });
+  for (const { name } of demo.servers)
+    terminal.print(`            ${name} answers ${demo.primaryAddresses.join(" ")}`);
   try {
-    await act(runtime, terminal, { stage, ready: false, expected: stage.secondaryAddresses });
-    // Peers act on the first NOTIFY at once and check at most once a second after it: a change by itself is to be seen.
+    await setReadiness(runtime, terminal, { demo, ready: false, expected: demo.secondaryAddresses });
+    // Peers act on the first NOTIFY immediately, then at most once a second. Pause so the recovery is not throttled.
     await runtime.clock.sleep(pauseMs, terminal.stopping);
   } finally {
-    // Also after Ctrl-C and after a failure: a demonstration leaves nothing behind.
-    await act(runtime, terminal, { stage, ready: true, expected: stage.primaryAddresses });
+    // Restore the endpoints even after Ctrl-C or a failure.
+    await setReadiness(runtime, terminal, { demo, ready: true, expected: demo.primaryAddresses });
   }
 }
 
-/** One change and the first right answers to it. Time starts when the change is sent, so the write itself is in it. */
-async function act(
+/** Sets the endpoints' readiness and prints when each server's answer changes. The times include the API request. */
+async function setReadiness(
   runtime: Runtime,
   terminal: Terminal,
-  change: { readonly stage: Stage; readonly ready: boolean; readonly expected: readonly string[] },
+  change: { readonly demo: Demo; readonly ready: boolean; readonly expected: readonly string[] },
 ): Promise<void> {
-  const { stage, ready, expected } = change;
-  const endpoints = (stage.primary.slice.endpoints ?? []).map((endpoint) => ({
+  const { demo, ready, expected } = change;
+  const endpoints = (demo.primary.slice.endpoints ?? []).map((endpoint) => ({
     ...endpoint,
     conditions: { ...endpoint.conditions, ready },
   }));
@@ -129,12 +129,12 @@ async function act(
   };
   terminal.print("");
   line(
-    `${stage.primary.name}: marking the endpoints of ${application.namespace}/${application.name} ${ready ? "ready" : "not ready"}`,
+    `${demo.primary.name}: marking the endpoints of ${application.namespace}/${application.name} ${ready ? "ready" : "not ready"}`,
   );
   await Promise.all([
-    stage.primary.client.patch(endpointSliceType, application, { type: "merge", body: { endpoints } }),
-    waitAtAll(runtime, terminal, {
-      stage,
+    demo.primary.client.patch(endpointSliceType, application, { type: "merge", body: { endpoints } }),
+    waitForAnswers(runtime, terminal, {
+      demo,
       expected,
       onAnswer: (name) =>
         line(`${name} answers ${expected.length === 0 ? "with no addresses" : expected.join(" ")}`),
@@ -142,23 +142,23 @@ async function act(
   ]);
 }
 
-async function waitAtAll(
+async function waitForAnswers(
   runtime: Runtime,
   terminal: Terminal,
   wait: {
-    readonly stage: Stage;
+    readonly demo: Demo;
     readonly expected: readonly string[];
     readonly onAnswer: (name: string) => void;
   },
 ): Promise<void> {
-  const { stage, expected, onAnswer } = wait;
-  const deadline = runtime.clock.monotonicMs() + withinMs;
+  const { demo, expected, onAnswer } = wait;
+  const deadline = runtime.clock.monotonicMs() + timeoutMs;
   await Promise.all(
-    stage.servers.map(async ({ name, dns }) => {
+    demo.servers.map(async ({ name, dns }) => {
       for (;;) {
-        const { addresses } = await askAddresses(stage.dnsClient, {
+        const { addresses } = await queryAddresses(demo.dnsClient, {
           server: dns,
-          name: stage.host,
+          name: demo.host,
           type: "A",
           deadlineMs: 1_000,
         });
@@ -167,7 +167,7 @@ async function waitAtAll(
         if (runtime.clock.monotonicMs() > deadline) {
           throw new MeridianError(
             "TimedOut",
-            `timed out after ${withinMs / 1000} s: ${name} answers [${addresses.join(" ")}] for ${stage.host}, expected [${expected.join(" ")}]`,
+            `timed out after ${timeoutMs / 1000} s: ${name} answers [${addresses.join(" ")}] for ${demo.host}, expected [${expected.join(" ")}]`,
           );
         }
         await runtime.clock.sleep(pollMs);
@@ -176,7 +176,7 @@ async function waitAtAll(
   );
 }
 
-async function found<T>(answer: Promise<T>): Promise<T> {
+async function requireExample<T>(answer: Promise<T>): Promise<T> {
   try {
     return await answer;
   } catch (error) {

@@ -5,10 +5,10 @@ import { isAlive, lockHolder } from "../../data-folder/folder-lock.ts";
 import { MeridianError } from "../../meridian-error.ts";
 import { dataArgument, dataFolder, dataOption } from "./data-option.ts";
 
-const withinMs = 20_000;
+const timeoutMs = 20_000;
 const pollMs = 50;
 
-/** `meridian down`: ends a fleet from another terminal. */
+/** `meridian down`: stops the playground from another terminal. */
 export const downCommand: Command = {
   words: ["down"],
   positionals: [],
@@ -37,12 +37,12 @@ export const downCommand: Command = {
     }
     const { clock } = nodeRuntime({ dataFolder: folder, log: silentLogger });
     process.kill(holder.pid, "SIGTERM");
-    const deadline = clock.monotonicMs() + withinMs;
+    const deadline = clock.monotonicMs() + timeoutMs;
     while (await isAlive(holder)) {
       if (clock.monotonicMs() > deadline) {
         throw new MeridianError(
           "TimedOut",
-          `process ${holder.pid} did not stop within ${withinMs / 1000} s; ` +
+          `process ${holder.pid} did not stop within ${timeoutMs / 1000} s; ` +
             `run "${terminal.self} down${dataArgument(folder)}" again to force it, or kill -9 ${holder.pid}`,
         );
       }

@@ -9,7 +9,7 @@ import { OptionReader } from "../../cli/option-values.ts";
 import { messageOf } from "../../meridian-error.ts";
 import type { FleetFileCluster } from "../fleet-file.ts";
 import { openFleet, operatorClient } from "../open-fleet.ts";
-import { askAddresses, describeVerdict } from "../probe.ts";
+import { queryAddresses, describeVerdict } from "../probe.ts";
 import { dataFolder, dataOption } from "./data-option.ts";
 import {
   explanationText,
@@ -85,43 +85,45 @@ export const explainCommand: Command = {
     const runtime = nodeRuntime({ dataFolder: dataFolder(invocation), log: silentLogger });
     await using dnsClient = new DnsClient(runtime);
     const clusters = await Promise.all(
-      fleet.clusters.map((cluster) => askCluster(runtime, cluster, { host, dnsClient, types, client })),
+      fleet.clusters.map((cluster) => explainCluster(runtime, cluster, { host, dnsClient, types, client })),
     );
     if (output === "json") terminal.print(JSON.stringify({ host, clusters }, undefined, 2));
     else for (const line of explanationText(host, clusters, runtime.clock.now())) terminal.print(line);
     const problem = unknownHostText(host, clusters);
-    if (problem !== undefined) terminal.complain(problem);
-    const isAsked = clusters.every((cluster) => cluster.unreachable === undefined);
-    return isAsked && problem === undefined ? 0 : 1;
+    if (problem !== undefined) terminal.printError(problem);
+    const allReachable = clusters.every((cluster) => cluster.unreachable === undefined);
+    return allReachable && problem === undefined ? 0 : 1;
   },
 };
 
-async function askCluster(
+async function explainCluster(
   runtime: Runtime,
   cluster: FleetFileCluster,
-  asked: {
+  query: {
     readonly host: string;
     readonly dnsClient: DnsClient;
     readonly types: readonly AddressType[];
     readonly client: string | undefined;
   },
 ): Promise<ClusterExplanation> {
-  const { client, types } = asked;
-  const [told, ...answers] = await Promise.all([
-    askOperator(runtime, cluster, asked.host),
+  const { client, types } = query;
+  const [fromOperator, ...answers] = await Promise.all([
+    fetchExplanation(runtime, cluster, query.host),
     ...types.map(async (type): Promise<ServedAnswer> => {
-      const about = { server: cluster.dns, name: asked.host, type, clientAddress: client };
-      const { verdict, addresses } = await askAddresses(asked.dnsClient, about);
+      const about = { server: cluster.dns, name: query.host, type, clientAddress: client };
+      const { verdict, addresses } = await queryAddresses(query.dnsClient, about);
       return {
-        ...{ type, said: describeVerdict(verdict), addresses },
-        ...(client === undefined ? {} : { client }),
+        type,
+        said: describeVerdict(verdict),
+        addresses,
+        client,
       };
     }),
   ]);
-  return { name: cluster.name, geoTag: cluster.geoTag, ...told, answers };
+  return { name: cluster.name, geoTag: cluster.geoTag, ...fromOperator, answers };
 }
 
-async function askOperator(
+async function fetchExplanation(
   runtime: Runtime,
   cluster: FleetFileCluster,
   host: string,

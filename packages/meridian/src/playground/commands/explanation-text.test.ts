@@ -72,7 +72,7 @@ const za: ClusterExplanation = {
   answers: [{ type: "A", said: "no answer (no reply in 2000 ms)", addresses: [] }],
 };
 
-test("each cluster is explained with its answer first and then the reasons, and one that cannot be asked says so", () => {
+test("each cluster shows its answer before the reasons, and an unreachable one is marked", () => {
   assert.equal(
     explanationText("failover.cloud.example.com", [us, za], now).join("\n"),
     `failover.cloud.example.com
@@ -94,10 +94,12 @@ cluster za
   );
 });
 
-test("W-02: where there are weights, it is told why one client does not see their shares, and which TTL is advised", () => {
+test("with weights, the output explains why one client does not see them, and recommends a TTL", () => {
   const linesFor = (dnsTtlSeconds: number, weight?: Readonly<Record<string, number>>): readonly string[] => {
     const strategy = {
-      ...{ type: "roundRobin", dnsTtlSeconds, splitBrainThresholdSeconds: 0 },
+      type: "roundRobin",
+      dnsTtlSeconds,
+      splitBrainThresholdSeconds: 0,
       ...(weight === undefined ? {} : { weight }),
     };
     const explanation = { ...us.explanation!, strategy };
@@ -113,11 +115,17 @@ test("W-02: where there are weights, it is told why one client does not see thei
   assert.deepEqual(linesFor(300), []);
 });
 
-test("a host is unknown where no cluster that could be asked knows it, and those that they know are told", () => {
+test("a host that no reachable cluster knows is reported with the known hosts", () => {
   const told = (knownHosts?: readonly string[]): ClusterExplanation => ({
-    ...{ name: "eu", geoTag: "eu", answers: [] },
+    name: "eu",
+    geoTag: "eu",
+    answers: [],
     explanation: {
-      ...{ host: "x.example", geoTag: "eu", peers: [], dns: [], warnings: [] },
+      host: "x.example",
+      geoTag: "eu",
+      peers: [],
+      dns: [],
+      warnings: [],
       ...(knownHosts === undefined ? {} : { knownHosts }),
     },
   });

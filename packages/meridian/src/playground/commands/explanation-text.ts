@@ -1,26 +1,26 @@
 import type { ExplainedPeer, Explanation } from "@meridian/gslb";
 import { textTable } from "../../cli/text-table.ts";
 
-/** What one DNS server says about a host when it is really asked. */
+/** A DNS server's live answer for a host. */
 export interface ServedAnswer {
   readonly type: "A" | "AAAA";
   readonly said: string;
   readonly addresses: readonly string[];
-  /** Whom it was asked for, where that was said. */
-  readonly client?: string;
+  /** The client address sent as EDNS Client Subnet, if any. */
+  readonly client?: string | undefined;
 }
 
-/** How one cluster sees a host: its operator's explanation, or why there is none, and what its DNS server says. */
+/** One cluster's view of a host: its operator's explanation and its DNS server's answers. */
 export interface ClusterExplanation {
   readonly name: string;
   readonly geoTag: string;
   readonly explanation?: Explanation;
-  /** Why the operator could not be asked. */
+  /** The error, if the request to the operator failed. */
   readonly unreachable?: string;
   readonly answers: readonly ServedAnswer[];
 }
 
-/** The explanations of all clusters as lines for a person; `now` dates what was seen when. */
+/** Formats the explanations of all clusters. Timestamps are shown relative to `now`. */
 export function explanationText(
   host: string,
   clusters: readonly ClusterExplanation[],
@@ -29,11 +29,14 @@ export function explanationText(
   return [host, ...clusters.flatMap((cluster) => ["", ...clusterText(cluster, now)])];
 }
 
-/** That no cluster which could be asked knows a host, and which they know; `undefined` where one does, or none could be. */
+/** An error message that lists the known hosts, if at least one cluster is reachable and none of those knows `host`. */
 export function unknownHostText(host: string, clusters: readonly ClusterExplanation[]): string | undefined {
-  const told = clusters.flatMap(({ explanation }) => (explanation === undefined ? [] : [explanation]));
-  if (told.length === 0 || told.some(({ knownHosts }) => knownHosts === undefined)) return undefined;
-  const hosts = [...new Set(told.flatMap(({ knownHosts = [] }) => knownHosts))].sort();
+  const explanations = clusters.flatMap(({ explanation }) =>
+    explanation === undefined ? [] : [explanation],
+  );
+  if (explanations.length === 0 || explanations.some(({ knownHosts }) => knownHosts === undefined))
+    return undefined;
+  const hosts = [...new Set(explanations.flatMap(({ knownHosts = [] }) => knownHosts))].sort();
   const list = hosts.length === 0 ? "no Gslb has a host yet" : `known hosts: ${hosts.join(", ")}`;
   return `host ${host} not found in any cluster; ${list}`;
 }
@@ -110,13 +113,13 @@ function strategyText(explanation: Explanation): string {
   return parts.join(", ");
 }
 
-/** Why a loop of requests does not show the shares. */
+/** Explains why repeated requests from one client do not reflect the weights. */
 function weightsText(ttlSeconds: number): string {
   const hint = ttlSeconds > 30 ? "; a TTL of 30 s or less evens out traffic sooner" : "";
   return `apply across many resolvers; each resolver and client caches its answer for ${ttlSeconds} s${hint}`;
 }
 
-/** A family of which there never was anything is left out, unless nothing else would be said of the peer. */
+/** One line per address family. AAAA is omitted if the peer has no IPv6 targets. */
 function peerTexts(peer: ExplainedPeer, now: number): readonly string[] {
   const interesting = peer.views.filter((view) => view.family === "A" || view.targets.length > 0);
   return interesting.map((view) => {
@@ -124,7 +127,7 @@ function peerTexts(peer: ExplainedPeer, now: number): readonly string[] {
     const since =
       view.unreachableSince === undefined ? "" : `, unreachable since ${agoText(view.unreachableSince, now)}`;
     const asked = peer.servers.length === 0 ? "no known server" : `queried at ${peer.servers.join(", ")}`;
-    // The verdict of an answer names the server that gave it.
+    // For these states, the verdict already names the server.
     const where = view.state === "fresh" || view.state === "empty" ? "" : `; ${asked}`;
     // The verdict of a fresh view names the record type.
     const family = view.state === "fresh" ? "" : `${view.family}, `;

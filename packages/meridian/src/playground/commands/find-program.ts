@@ -1,7 +1,7 @@
 import { access, constants } from "node:fs/promises";
 import { delimiter, join } from "node:path";
 
-/** Whether a program can be started by its name. */
+/** Whether `name` is an executable in one of the folders of `path`. */
 export async function findProgram(name: string, path: string | undefined): Promise<boolean> {
   for (const folder of (path ?? "").split(delimiter)) {
     if (folder === "") continue;

@@ -2,7 +2,7 @@ import { commandGroups, type Command } from "../../cli/command.ts";
 import { openFleet } from "../open-fleet.ts";
 import { dataFolder, dataOption } from "./data-option.ts";
 
-/** `meridian start`: has the processes started again that died under `up --no-restart`. */
+/** `meridian start`: restarts the processes that exited under `up --no-restart`. */
 export const startCommand: Command = {
   words: ["start"],
   positionals: [],

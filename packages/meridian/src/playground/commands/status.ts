@@ -18,7 +18,7 @@ interface ServerStatus {
   readonly apiServer?: ProbeResult & { readonly at: string };
 }
 
-/** `meridian status`: whether everything of a fleet answers. */
+/** `meridian status`: reports whether each playground server is ready. */
 export const statusCommand: Command = {
   words: ["status"],
   positionals: [],
@@ -39,23 +39,25 @@ export const statusCommand: Command = {
     const folder = dataFolder(invocation);
     const fleet = await openFleet(folder);
     const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
-    const servers = await askEverything(runtime, fleet);
+    const servers = await probeServers(runtime, fleet);
     const rows = servers.map((server) => [
       server.name,
       `${server.pid}${server.alive ? "" : " (exited)"}`,
-      `${server.dns.at} ${server.dns.said}`,
-      server.apiServer === undefined ? "" : `${server.apiServer.at} ${server.apiServer.said}`,
+      `${server.dns.at} ${server.dns.detail}`,
+      server.apiServer === undefined ? "" : `${server.apiServer.at} ${server.apiServer.detail}`,
     ]);
     for (const line of textTable([["NAME", "PID", "DNS SERVER", "API SERVER"], ...rows], ""))
       terminal.print(line);
-    const well = servers.every((server) => server.alive && server.dns.ok && server.apiServer?.ok !== false);
-    return well && (await isAlive({ pid: fleet.pid })) ? 0 : 1;
+    const allReady = servers.every(
+      (server) => server.alive && server.dns.ok && server.apiServer?.ok !== false,
+    );
+    return allReady && (await isAlive({ pid: fleet.pid })) ? 0 : 1;
   },
 };
 
-async function askEverything(runtime: Runtime, fleet: FleetFile): Promise<readonly ServerStatus[]> {
+async function probeServers(runtime: Runtime, fleet: FleetFile): Promise<readonly ServerStatus[]> {
   await using dnsClient = new DnsClient(runtime);
-  const askDns = async (at: FleetFileCluster["dns"], zone: string): Promise<ServerStatus["dns"]> => ({
+  const probeDns = async (at: FleetFileCluster["dns"], zone: string): Promise<ServerStatus["dns"]> => ({
     at: formatEndpoint(at),
     ...(await probeDnsServer(dnsClient, { server: at, zone })),
   });
@@ -63,11 +65,11 @@ async function askEverything(runtime: Runtime, fleet: FleetFile): Promise<readon
     name: "parent",
     pid: fleet.parent.pid,
     alive: await isAlive({ pid: fleet.parent.pid }),
-    dns: await askDns(fleet.parent.dns, playgroundZone.parent),
+    dns: await probeDns(fleet.parent.dns, playgroundZone.parent),
   });
   const cluster = async (described: FleetFileCluster): Promise<ServerStatus> => {
     await using client = await clusterClient(runtime, described);
-    const [dns, apiServer] = await Promise.all([askDns(described.dns, fleet.zone), probeApiServer(client)]);
+    const [dns, apiServer] = await Promise.all([probeDns(described.dns, fleet.zone), probeApiServer(client)]);
     const alive = await isAlive({ pid: described.pid });
     return {
       name: described.name,

@@ -8,21 +8,20 @@ import type { LabListen } from "../../lab/lab-listen.ts";
 import { clusterNames } from "../fleet-layout.ts";
 import { dataFolder } from "./data-option.ts";
 
-/** What `meridian up` was asked for. */
 export interface UpOptions {
   readonly clusterCount: number;
   readonly folder: string;
   readonly storage: StorageKind;
-  /** One for each cluster, in turn. */
+  /** Assigned to the clusters in rotation. */
   readonly datapaths: readonly Datapath[];
-  readonly dnsPort?: number;
+  readonly dnsPort?: number | undefined;
   readonly singleAddress: boolean;
   readonly examples: boolean;
   readonly restart: boolean;
   readonly lab: LabListen;
 }
 
-/** Understands the options of `meridian up`. @throws MeridianError `Usage` with every problem */
+/** Parses the options of `meridian up`. @throws MeridianError `Usage` that lists every problem */
 export function parseUpOptions(invocation: Invocation): UpOptions {
   const reader = new OptionReader();
   const storage = parseStorageKind(invocation, reader);
@@ -48,7 +47,7 @@ export function parseUpOptions(invocation: Invocation): UpOptions {
     examples: !invocation.switches.has("no-examples"),
     restart: !invocation.switches.has("no-restart"),
     lab: parseLab(invocation, reader),
-    ...(portText === undefined ? {} : { dnsPort: port }),
+    dnsPort: portText === undefined ? undefined : port,
   };
   reader.finish();
   return options;

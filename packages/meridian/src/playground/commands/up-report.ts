@@ -7,7 +7,6 @@ import type { Fleet } from "../fleet.ts";
 import { dataArgument } from "./data-option.ts";
 import { findProgram } from "./find-program.ts";
 
-/** What the report is about. */
 export interface UpReport {
   readonly fleet: Fleet;
   readonly folder: string;
@@ -15,7 +14,7 @@ export interface UpReport {
   readonly labUrl: string | undefined;
 }
 
-/** What is up and what to try next, as the lines that a newcomer reads. */
+/** The summary that `meridian up` prints: the running servers and some commands to try. */
 export async function upReport(terminal: Terminal, report: UpReport): Promise<readonly string[]> {
   const { parent, addressing } = report.fleet.describe();
   const rows = report.fleet.clusters.map((cluster) => [

@@ -8,11 +8,11 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseTsigKeyFile, ZoneTransferClient } from "@meridian/dns";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
+import { eventually } from "../../testdata/eventually.ts";
 import type { FleetFile } from "../fleet-file.ts";
 import { fleetLayout } from "../fleet-layout.ts";
 import { clusterClient } from "../open-fleet.ts";
@@ -21,7 +21,7 @@ const main = fileURLToPath(new URL("../../main.js", import.meta.url));
 const root = await mkdtemp(join(tmpdir(), "meridian-up-"));
 const runtime = nodeRuntime({ dataFolder: root, log: silentLogger });
 const linux = process.platform === "linux";
-/** Both, in turn: of a fleet that is asked as a whole, one cluster answers by threads and the next by its main thread. */
+/** Alternates the datapaths, so that tests of the whole fleet cover both worker threads and the main thread. */
 const datapaths = linux ? "mmsg,dgram" : "dgram";
 after(() => rm(root, { recursive: true, force: true }));
 
@@ -65,19 +65,6 @@ class Up {
   async stop(signal: NodeJS.Signals = "SIGINT"): Promise<Ended> {
     this.process.kill(signal);
     return this.ended;
-  }
-}
-
-/** Repeats a check until it holds, for at most 60 s, and returns what it returned. */
-async function eventually<T>(what: string, check: () => Promise<T>): Promise<T> {
-  const endMs = performance.now() + 60_000;
-  for (;;) {
-    try {
-      return await check();
-    } catch (error) {
-      if (performance.now() > endMs) throw new Error(`never came true: ${what}`, { cause: error });
-      await sleep(100);
-    }
   }
 }
 
@@ -137,7 +124,7 @@ describe("a running fleet", () => {
     await up.stop("SIGKILL");
   });
 
-  test("tells where everything is, and what to try", async () => {
+  test("prints its addresses and commands to try", async () => {
     assert.deepEqual(
       fleet.clusters.map(({ name, geoTag }) => `${name} ${geoTag}`),
       ["eu eu", "us us", "za za"],
@@ -149,7 +136,7 @@ describe("a running fleet", () => {
     assert.equal((await stat(up.folder)).mode & 0o077, 0);
   });
 
-  test("D52: tells metrics and health of each cluster in the clear", async () => {
+  test("serves each cluster's metrics and health checks over plain HTTP", async () => {
     for (const { metrics, geoTag } of fleet.clusters) {
       const text = await (await fetch(metrics)).text();
       assert.match(
@@ -162,7 +149,7 @@ describe("a running fleet", () => {
     }
   });
 
-  test("O-03: answers to status, explain and demo failover", async () => {
+  test("works with status, explain and demo failover", async () => {
     const status = await meridian(["status", "--data", up.folder]);
     assert.equal(status.code, 0, status.printed);
     assert.match(status.printed, /za +\d+ +\S+ ready +\S+ ready/);
@@ -209,7 +196,7 @@ describe("a running fleet", () => {
       assert.match(demo.printed, new RegExp(`ms ${name} answers 198\\.51\\.100\\.1`));
   });
 
-  test("has clusters that copy each other's views by a key of their own, and give them to nobody else", async () => {
+  test("transfers views between its clusters with a generated key, and refuses other clients", async () => {
     const keyFile = await readFile(join(up.folder, "peers.key"), "utf8");
     assert.equal((await stat(join(up.folder, "peers.key"))).mode & 0o077, 0);
     const [key] = parseTsigKeyFile(keyFile);
@@ -232,7 +219,7 @@ describe("a running fleet", () => {
     assert.ok(!up.printed.includes(secret));
   });
 
-  test("keeps its folder against a second start", async () => {
+  test("locks its folder against a second start", async () => {
     const second = await new Up(up.folder).ended;
     assert.equal(second.code, 1);
     assert.match(second.printed, new RegExp(`in use by process ${up.process.pid} .*meridian down --data`));
@@ -247,7 +234,7 @@ describe("a running fleet", () => {
     await allGone(pidsOf(second));
   });
 
-  test("starts a killed cluster again, says so, and loses nothing", async () => {
+  test("restarts a killed cluster, reports it, and loses no data", async () => {
     const killed = fleet.clusters[1];
     assert(killed !== undefined);
     process.kill(killed.pid, "SIGKILL");
@@ -263,7 +250,7 @@ describe("a running fleet", () => {
     assert.equal((await client.list(type)).items.length, 4);
   });
 
-  test("ends at meridian down, and finds its data and addresses again", async () => {
+  test("stops on meridian down, and keeps its data and addresses for the next start", async () => {
     const token = await readFile(join(up.folder, "eu", "token"), "utf8");
     const peerKey = await readFile(join(up.folder, "peers.key"), "utf8");
     const [eu] = fleet.clusters;
@@ -296,10 +283,10 @@ describe("a running fleet", () => {
     );
   });
 
-  test("leaves no process behind when it is killed itself, and starts again at once", async () => {
+  test("leaves no orphans when it is killed, and can be restarted immediately", async () => {
     const before = await up.file();
     await up.stop("SIGKILL");
-    // At once, while the processes of the killed one are still ending.
+    // Restart immediately, while the old children are still exiting.
     up = new Up(up.folder);
     const fleet = await up.ready();
     assert.deepEqual(pidsOf(before).filter(alive), []);
@@ -309,7 +296,7 @@ describe("a running fleet", () => {
   });
 });
 
-test("with --no-restart a killed cluster stays down until it is told to start", async () => {
+test("with --no-restart, a killed cluster stays down until a restart is requested", async () => {
   const up = new Up(join(root, "no-restart"), ["--clusters", "2", "--no-restart", "--ephemeral"]);
   try {
     const [eu] = (await up.ready()).clusters;
@@ -331,7 +318,7 @@ test("with --no-restart a killed cluster stays down until it is told to start", 
 
     const again = (await up.file()).clusters[0]?.pid ?? 0;
     process.kill(again, "SIGKILL");
-    up.process.kill("SIGHUP"); // perhaps before the death is known
+    up.process.kill("SIGHUP"); // may arrive before the exit event
     await eventually("it is up once more", async () =>
       assert.notEqual((await up.file()).clusters[0]?.pid, again),
     );
@@ -357,7 +344,7 @@ test("with a single address every server has its own port, and the clusters stil
   }
 });
 
-test("a port that is taken everywhere is named, and nothing is left running", async () => {
+test("a port that is in use on all addresses is reported, and nothing is left running", async () => {
   const holder = createSocket("udp4");
   await new Promise<void>((resolve) => holder.bind(0, "0.0.0.0", resolve));
   const { port } = holder.address();
@@ -372,7 +359,7 @@ test("a port that is taken everywhere is named, and nothing is left running", as
   }
 });
 
-test("interrupted while starting it stops what it has started", async () => {
+test("an interrupt during start-up stops the processes that have started", async () => {
   const up = new Up(join(root, "interrupted"), ["--ephemeral"]);
   await eventually("it starts", async () => assert.match(up.printed, /Starting 3 clusters/));
   const ended = await up.stop("SIGTERM");

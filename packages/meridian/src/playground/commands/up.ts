@@ -18,7 +18,7 @@ import { dataOption } from "./data-option.ts";
 import { parseUpOptions, type UpOptions } from "./up-options.ts";
 import { upReport } from "./up-report.ts";
 
-/** `meridian up`: the playground, from an empty folder to answers. */
+/** `meridian up`: starts the playground and supervises it until stopped. */
 export const upCommand: Command = {
   words: ["up"],
   positionals: [],
@@ -120,15 +120,16 @@ async function runFleet(
   const fleet = await Fleet.prepare(runtime, {
     folder: options.folder,
     layout,
-    ...{ storage: options.storage, datapaths: options.datapaths },
+    storage: options.storage,
+    datapaths: options.datapaths,
     restart: options.restart,
     environment: terminal.environment,
     progress: (line) => terminal.print(line),
-    complain: (line) => terminal.complain(line),
+    printError: (line) => terminal.printError(line),
   });
   closing.defer(() => fleet.stop(terminal.forced));
-  terminal.onNudge(() => {
-    for (const label of fleet.wake()) terminal.print(`starting ${label}`);
+  terminal.onReloadSignal(() => {
+    for (const label of fleet.restartNow()) terminal.print(`starting ${label}`);
   });
 
   const count = layout.clusters.length;
@@ -136,16 +137,16 @@ async function runFleet(
   const interrupted = untilAborted(terminal.stopping).then(() => "interrupted" as const);
   const started = bringUp(runtime, { fleet, terminal, examples });
   if ((await Promise.race([started, interrupted])) === "interrupted") {
-    started.catch(() => {}); // its processes are being ended under it
+    started.catch(() => {}); // it fails because its processes are being stopped
     terminal.print("Interrupted during start-up; stopping");
     return 130;
   }
   await fleet.publish();
-  // Loaded when it is needed: the API server has nothing else to do in this process.
-  const { openLabBeside } = await import("../../lab/start-playground-lab.ts");
-  const lab = await openLabBeside(runtime, {
+  // Loaded lazily, because only the lab runs an API server in this process.
+  const { startPlaygroundLab } = await import("../../lab/start-playground-lab.ts");
+  const lab = await startPlaygroundLab(runtime, {
     listen: options.lab,
-    complain: (line) => terminal.complain(line),
+    printError: (line) => terminal.printError(line),
   });
   if (lab !== undefined) closing.use(lab);
   for (const line of await upReport(terminal, {
@@ -169,27 +170,27 @@ async function findLayout(
 ): Promise<FleetLayout> {
   const { options, closing, terminal } = given;
   const path = join(options.folder, layoutFileName);
-  const remembered = parseAddressing(await readTextIfPresent(path));
+  const previous = parseAddressing(await readTextIfPresent(path));
   const chosen = await chooseLayout(runtime.network, {
     clusterCount: options.clusterCount,
     singleAddress: options.singleAddress,
-    ...(options.dnsPort === undefined ? {} : { dnsPort: options.dnsPort }),
-    ...(remembered === undefined ? {} : { remembered }),
+    dnsPort: options.dnsPort,
+    previous,
   });
   closing.use(chosen.claim);
-  for (const note of chosen.notes) terminal.complain(note);
+  for (const note of chosen.notes) terminal.printError(note);
   await replacePrivateFile(path, `${JSON.stringify(chosen.layout.addressing)}\n`);
   return chosen.layout;
 }
 
-/** A damaged file costs nothing but the old addresses. */
+/** Ignores a corrupt file, which only means that the previous addresses are not reused. */
 function parseAddressing(text: string | undefined): Addressing | undefined {
   try {
     const value = JSON.parse(text ?? "null") as Addressing | null;
     if (value?.kind === "own-addresses" && Number.isInteger(value.network)) return value;
     if (value?.kind === "single-address" && Number.isInteger(value.offset)) return value;
   } catch {
-    // The same as none.
+    // Treat it as missing.
   }
   return undefined;
 }
@@ -197,7 +198,7 @@ function parseAddressing(text: string | undefined): Addressing | undefined {
 async function readExamples(options: UpOptions, terminal: Terminal): Promise<ExampleObjects | undefined> {
   if (!options.examples) return undefined;
   const examples = await readExampleObjects(examplesFolder, clusterNames.slice(0, options.clusterCount));
-  for (const { path, missing } of examples.leftOut) {
+  for (const { path, missing } of examples.skipped) {
     terminal.print(
       `Skipping examples/${path}: it refers to clusters that are not in this playground (${missing.join(", ")})`,
     );
