@@ -141,9 +141,9 @@ export async function startBalancer(
         // Without configured cookie secrets, keep the random one from start-up.
         if (cookies !== undefined) authority.cookieSecrets.set(cookies);
       },
-      ...(before === undefined ? {} : { lastGoodGeo: before.lastGoodGeo() }),
-      ...(options.tracer === undefined ? {} : { tracer: options.tracer }),
-      ...(options.openFile === undefined ? {} : { openFile: options.openFile }),
+      lastGoodGeo: before?.lastGoodGeo(),
+      tracer: options.tracer,
+      openFile: options.openFile,
       ...(options.proxyFor === undefined ? {} : { proxyFor: options.proxyFor }),
       ...(options.resolveHost === undefined ? {} : { resolveHost: options.resolveHost }),
     });
