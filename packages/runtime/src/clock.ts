@@ -1,11 +1,14 @@
-/** Wall time, measuring time and waiting. Nothing outside `runtime/node` reads a real clock. */
+/** Wall-clock time, monotonic time and timers. Only `runtime/node` reads the system clock. */
 export interface Clock {
   /** Wall time in milliseconds since the Unix epoch. It may jump in both directions. */
   now(): number;
-  /** Milliseconds since an arbitrary start. It only rises: measure durations and deadlines with this one. */
+  /** Monotonic time in milliseconds since an arbitrary origin. Use it for durations and deadlines. */
   monotonicMs(): number;
   /** Resolves after `ms`, never earlier by `monotonicMs`; rejects with `signal.reason` as soon as the signal aborts. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
-  /** Calls `callback` once after `ms`, never earlier by `monotonicMs`. The returned function cancels it and may be called at any time. */
+  /**
+   * Calls `callback` once after `ms`, never earlier by `monotonicMs`. Returns a function that cancels the timer and is
+   * safe to call at any time.
+   */
   after(ms: number, callback: () => void): () => void;
 }

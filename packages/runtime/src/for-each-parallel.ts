@@ -1,4 +1,7 @@
-/** Calls `task` for each item, at most `limit` at once, in order of the items; stops taking items when one rejects. */
+/**
+ * Calls `task` for each item in order, with at most `limit` calls in flight. Rejects with the first failure; the other
+ * workers are not stopped.
+ */
 export async function forEachParallel<T>(
   items: Iterable<T>,
   limit: number,

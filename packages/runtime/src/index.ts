@@ -1,5 +1,5 @@
 /**
- * The outside world as small interfaces: clock, random numbers, network, disk and log.
+ * Interfaces for all I/O: clock, random numbers, network, disk and logging.
  *
  * @module @meridian/runtime
  */
@@ -26,11 +26,12 @@ export { ReusedClient } from "./reused-client.ts";
 export { metricsHandler, serveMetrics } from "./metrics-listener.ts";
 export type { MetricsHandlerOptions, MetricsListenerOptions, MetricsText } from "./metrics-listener.ts";
 export { deferred, NetworkError, readBody } from "./network.ts";
+export type { Endpoint } from "./endpoint-text.ts";
+export type { TlsClientOptions, TlsServerIdentity } from "./tls-options.ts";
 export type {
   AnswerDatagram,
   DatagramClient,
   DeferDatagram,
-  Endpoint,
   HttpClient,
   HttpClientOptions,
   HttpClientRequest,
@@ -46,8 +47,6 @@ export type {
   NetworkErrorCode,
   TcpConnection,
   TcpListener,
-  TlsClientOptions,
-  TlsServerIdentity,
   UdpServer,
   UdpServerOptions,
   UdpSocket,

@@ -1,25 +1,25 @@
-/** `010` is 8 to some readers and 10 to others, so it is nobody's address. */
+/** Rejects leading zeros, because some parsers read `010` as 8 and others as 10. */
 const dotted = /^(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})$/;
 
-/** The four octets of an IPv4 address in dotted form without leading zeros, or `undefined`. */
+/** Parses a dotted IPv4 address without leading zeros into 4 bytes. Returns `undefined` if it is invalid. */
 export function ipv4FromText(text: string): Uint8Array | undefined {
   const parts = dotted.exec(text);
   if (parts === null) return undefined;
-  const octets = new Uint8Array(4);
+  const bytes = new Uint8Array(4);
   for (let index = 0; index < 4; index++) {
     const value = Number(parts[index + 1]);
     if (value > 255) return undefined;
-    octets[index] = value;
+    bytes[index] = value;
   }
-  return octets;
+  return bytes;
 }
 
-/** Writes an IPv4 address in dotted form. */
-export function ipv4ToText(octets: Uint8Array): string {
-  return octets.join(".");
+/** Formats an IPv4 address in dotted form. */
+export function ipv4ToText(bytes: Uint8Array): string {
+  return bytes.join(".");
 }
 
-/** The sixteen octets of an IPv6 address (RFC 4291 §2.2), without zone, or `undefined`. */
+/** Parses an IPv6 address without a zone (RFC 4291 §2.2) into 16 bytes. Returns `undefined` if it is invalid. */
 export function ipv6FromText(text: string): Uint8Array | undefined {
   let hex = text;
   const lastColon = text.lastIndexOf(":");
@@ -37,18 +37,18 @@ export function ipv6FromText(text: string): Uint8Array | undefined {
   if (head === undefined || tail === undefined) return undefined;
   const missing = 8 - head.length - tail.length;
   if (halves.length === 2 ? missing < 1 : missing !== 0) return undefined;
-  const octets = new Uint8Array(16);
+  const bytes = new Uint8Array(16);
   [...head, ...Array<number>(missing).fill(0), ...tail].forEach((group, index) => {
-    octets[2 * index] = group >>> 8;
-    octets[2 * index + 1] = group & 0xff;
+    bytes[2 * index] = group >>> 8;
+    bytes[2 * index + 1] = group & 0xff;
   });
-  return octets;
+  return bytes;
 }
 
-/** Writes an IPv6 address as RFC 5952 wants it. */
-export function ipv6ToText(octets: Uint8Array): string {
+/** Formats an IPv6 address in the canonical form of RFC 5952. */
+export function ipv6ToText(bytes: Uint8Array): string {
   const groups: number[] = [];
-  for (let index = 0; index < 16; index += 2) groups.push((octets[index]! << 8) | octets[index + 1]!);
+  for (let index = 0; index < 16; index += 2) groups.push((bytes[index]! << 8) | bytes[index + 1]!);
   let best = { start: -1, length: 1 };
   for (let start = 0; start < 8; start++) {
     let length = 0;

@@ -1,13 +1,13 @@
-/** A command to run to its end. */
+/** A command to run to completion. */
 export interface Command {
-  /** A path, or a name that the system looks up. */
+  /** A path, or a name to look up in `PATH`. */
   readonly file: string;
   readonly args: readonly string[];
-  /** The whole environment of the command. */
+  /** The command's complete environment. Nothing is inherited. */
   readonly environment: Readonly<Record<string, string>>;
-  /** It is killed after so long. */
+  /** The command is killed after this time. */
   readonly timeoutMs: number;
-  /** Kills it. */
+  /** Kills the command on abort. */
   readonly signal?: AbortSignal;
   /** Also copies its standard error to this process's, as it is written. */
   readonly forwardStderr?: boolean;
@@ -15,7 +15,7 @@ export interface Command {
   readonly interactive?: boolean;
 }
 
-/** What a command did. */
+/** The exit code and output of a command. */
 export interface CommandResult {
   readonly exitCode: number;
   readonly stdout: string;
@@ -23,29 +23,29 @@ export interface CommandResult {
 }
 
 /**
- * The machine as its user set it up: environment, files by their path, commands. What runs under the simulator needs
- * none of it; a kubeconfig with its files and plugins does.
+ * Access to the local environment, files and commands. Loading a kubeconfig and running its credential plugins needs
+ * it; code that runs in the simulator does not.
  */
 export interface LocalSystem {
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Absolute. */
+  /** The absolute path of the user's home folder. */
   readonly homeFolder: string;
-  /** What separates the paths in a variable like `PATH`. */
+  /** The separator in path lists such as `PATH`. */
   readonly pathListSeparator: ":" | ";";
   /** Whether standard input is a terminal. Default false. */
   readonly hasTerminal?: boolean;
-  /** Rejects with an error whose `code` is `ENOENT` where there is no such file. */
+  /** Rejects with code `ENOENT` if the file does not exist. */
   readFile(path: string): Promise<Uint8Array>;
-  /** Replaces a file that exists, keeping its mode, so that a reader sees the old or the new content. */
+  /** Atomically replaces an existing file and keeps its mode. */
   replaceFile(path: string, content: Uint8Array): Promise<void>;
-  /** Makes a file, and returns false where there is one already: a lock between processes. */
+  /** Creates a file exclusively, for use as a lock between processes. Returns false if it already exists. */
   createFile(path: string): Promise<boolean>;
-  /** Removes a file; an absent one is fine. */
+  /** Removes a file if it exists. */
   removeFile(path: string): Promise<void>;
   /**
-   * Resolves when the command has ended and its output is read; processes that it leaves behind with its output open are
-   * not waited for. Rejects (`code` `ENOENT`) where there is no such command, and when it takes too long or writes over
-   * 1 MiB to standard output. Of standard error, the last 1 MiB is kept.
+   * Resolves when the command has exited and its output has been read. Does not wait for background processes that keep
+   * its output open. Rejects if the command does not exist (code `ENOENT`), times out or writes more than 1 MiB to
+   * standard output. Only the last 1 MiB of standard error is kept.
    */
   runCommand(command: Command): Promise<CommandResult>;
 }

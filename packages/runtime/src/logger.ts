@@ -2,9 +2,10 @@
 export type LogFields = Readonly<Record<string, unknown>>;
 
 /**
- * A structured logger. The message is a constant string, everything else is a field, so that lines can be counted.
+ * A structured logger. Messages are constant strings and all variable data goes in fields, so lines can be aggregated.
  *
- * `error`: a person must act. `warn`: degraded, heals itself. `info`: a state changed. `debug`: the rest.
+ * `error`: an operator must act. `warn`: degraded, but recovers by itself. `info`: a state change. `debug`: anything
+ * else.
  */
 export interface Logger {
   error(message: string, fields?: LogFields): void;
@@ -15,7 +16,7 @@ export interface Logger {
   child(fields: LogFields): Logger;
 }
 
-/** A logger that says nothing; for tests and for callers that do not care. */
+/** A logger that discards everything. */
 export const silentLogger: Logger = {
   error() {},
   warn() {},

@@ -1,31 +1,35 @@
-import type { Endpoint, HttpHandler, HttpResponse, HttpServer, Network } from "./network.ts";
+import type { Endpoint } from "./endpoint-text.ts";
+import type { HttpHandler, HttpResponse, HttpServer, Network } from "./network.ts";
 
-/** What yields the metrics in the Prometheus text format: a `Registry` of prom-client. */
+/** A source of metrics in the Prometheus text format, such as a prom-client `Registry`. */
 export interface MetricsText {
   metrics(): Promise<string>;
   readonly contentType: string;
 }
 
-/** What is told of a process. */
+/** The metrics and health checks of a process. */
 export interface MetricsHandlerOptions {
   readonly registry: MetricsText;
-  /** Whether there is work that it should be given: zones loaded, ports bound, copies up to date; or what is missing. */
+  /**
+   * Readiness check. Returns true if the process can serve (for example, zones are loaded, ports are bound and caches
+   * are synced), otherwise false or the reason.
+   */
   readonly ready: () => boolean | string;
   /** Problems that `/readyz` lists below its result, one per line. They do not change the status code. */
   readonly warnings?: (() => readonly string[]) | undefined;
-  /** Whether it works at all; what it answers otherwise has it restarted. Default: it does, since it answers. */
+  /** Liveness check. Any result other than true fails `/healthz`, which restarts the pod. Default: always true. */
   readonly alive?: () => boolean | string;
 }
 
-/** Where metrics and health are told, in the clear: for a port that only the cluster reaches. */
+/** Options of {@link serveMetrics}. The listener uses plain HTTP, so expose its port only inside the cluster. */
 export interface MetricsListenerOptions extends MetricsHandlerOptions {
   readonly listen: Endpoint;
 }
 
 /**
- * Serves `/metrics` in the Prometheus text format, `/healthz` (the process works) and `/readyz` (it should be asked).
+ * Serves `/metrics` in the Prometheus text format, `/healthz` (liveness) and `/readyz` (readiness).
  *
- * @throws NetworkError when the endpoint cannot be bound
+ * @throws NetworkError if the endpoint cannot be bound
  */
 export function serveMetrics(
   runtime: { readonly network: Pick<Network, "serveHttp"> },
@@ -39,7 +43,7 @@ export function serveMetrics(
   });
 }
 
-/** Answers `/metrics`, `/healthz` and `/readyz`, for a listener that answers more than these. */
+/** Returns a handler for `/metrics`, `/healthz` and `/readyz`, for servers that also serve other paths. */
 export function metricsHandler({
   registry,
   ready,
@@ -53,31 +57,35 @@ export function metricsHandler({
       case "/metrics":
         return text(200, await registry.metrics(), { "content-type": registry.contentType });
       case "/healthz":
-        return verdict(alive(), "not alive");
+        return probeResponse(alive(), "not alive");
       case "/readyz":
-        return verdict(ready(), "not ready", warnings?.());
+        return probeResponse(ready(), "not ready", warnings?.());
       default:
         return text(404, "not found; try /metrics, /healthz or /readyz\n");
     }
   };
 }
 
-function verdict(state: boolean | string, otherwise: string, warnings: readonly string[] = []): HttpResponse {
+function probeResponse(
+  state: boolean | string,
+  otherwise: string,
+  warnings: readonly string[] = [],
+): HttpResponse {
   const details = warnings.map((warning) => `${warning}\n`).join("");
   if (state === true) return text(200, `ok\n${details}`);
   return text(503, state === false ? `${otherwise}\n${details}` : `${otherwise}: ${state}\n${details}`);
 }
 
 function text(status: number, body: string, headers: Record<string, string> = {}): HttpResponse {
-  const octets = new TextEncoder().encode(body);
+  const bytes = new TextEncoder().encode(body);
   return {
     status,
     headers: {
       "content-type": "text/plain; charset=utf-8",
-      "content-length": String(octets.length),
+      "content-length": String(bytes.length),
       "cache-control": "no-store",
       ...headers,
     },
-    body: octets,
+    body: bytes,
   };
 }

@@ -1,33 +1,32 @@
+import type { Endpoint } from "./endpoint-text.ts";
 import type { StreamServer, StreamServerOptions } from "./stream-server.ts";
+import type { TlsClientOptions, TlsServerIdentity } from "./tls-options.ts";
 
-/** An IP address in text form and a port. Names are never resolved by the network: that is the caller's business. */
-export interface Endpoint {
-  readonly address: string;
-  readonly port: number;
-}
-
-/** Where a message comes from, as the answering code sees it. The server reuses one object for all datagrams. */
+/** The sender of a message. The server reuses one object for all datagrams. */
 export interface DatagramClient {
-  /** May be made on demand from the octets: ask only where text is needed. */
+  /** May be formatted lazily from `octets`, so read it only if the text form is needed. */
   readonly address: string;
   readonly port: number;
-  /** `udp`, or what carries the frames or requests that the same function answers. */
+  /** `udp`, or the stream transport if the same handler also answers framed messages or HTTP requests. */
   readonly transport: "udp" | "tcp" | "tls" | "https";
-  /** The address in network order, 16 octets of room; an IPv4 address takes the first 4. Valid until the next message. */
+  /**
+   * The address in network byte order, in a 16-byte buffer of which IPv4 uses the first 4. Valid until the next
+   * message.
+   */
   readonly octets: Uint8Array;
   readonly octetCount: 4 | 16;
 }
 
-/** What an `AnswerDatagram` returns for a message that needs more than it can do at once. */
+/** Returned by an `AnswerDatagram` for a message that cannot be answered synchronously. */
 export const deferred = -1;
 
 /**
- * Answers one message: reads `length` octets at `offset` of `input`, writes the answer at the start of `output` and
- * returns its length; 0 means no answer, `deferred` that the server should hand it on (`DeferDatagram`). Synchronous,
- * allocates nothing it keeps, never throws.
+ * Handles one message: reads `length` bytes at `offset` of `input`, writes the response at the start of `output` and
+ * returns its length. 0 means no response, and `deferred` passes the message to the server's `DeferDatagram`. It must
+ * be synchronous, retain no allocations and never throw.
  *
- * Both buffers belong to the caller, who may reuse them as soon as the function returns; so a server can run it over
- * a batch of received datagrams.
+ * The caller owns both buffers and may reuse them as soon as the function returns, which lets a server process
+ * datagrams in batches.
  */
 // oxlint-disable-next-line max-params -- an options object per datagram would be the hot path's only allocation
 export type AnswerDatagram = (
@@ -39,24 +38,24 @@ export type AnswerDatagram = (
 ) => number;
 
 /**
- * Takes a message that was `deferred`: copies of its octets and of its client, so both may be kept. `reply` sends one
- * datagram back, at any time; after the server has closed, it does nothing.
+ * Handles a `deferred` message. `message` and `client` are copies and may be retained. `reply` sends one datagram back
+ * at any time, and does nothing after the server has closed.
  */
 export type DeferDatagram = (
   message: Uint8Array,
   client: DatagramClient,
-  reply: (octets: Uint8Array) => void,
+  reply: (response: Uint8Array) => void,
 ) => void;
 
-/** Where to answer datagrams, and how. */
+/** Options of {@link Network.serveUdp}. */
 export interface UdpServerOptions {
   readonly address: string;
-  /** 0 takes a free port. */
+  /** 0 picks a free port. */
   readonly port: number;
   readonly answer: AnswerDatagram;
-  /** Without it, what is `deferred` gets no answer. */
-  readonly defer?: DeferDatagram;
-  /** Called for each answer that is dropped, since too many wait for the network to take them. */
+  /** Handles `deferred` messages. If unset, they are dropped. */
+  readonly defer?: DeferDatagram | undefined;
+  /** Called for each response that is dropped because the send queue is full. */
   readonly onLost?: () => void;
 }
 
@@ -65,10 +64,10 @@ export interface UdpServer extends AsyncDisposable {
   readonly local: Endpoint;
 }
 
-/** A UDP socket for clients: sends, and hands over what arrives. */
+/** A client UDP socket. */
 export interface UdpSocket extends AsyncDisposable {
   readonly local: Endpoint;
-  /** Sends one datagram; loss is normal, and errors of the network are reported as loss. */
+  /** Sends one datagram, best effort. Network errors are treated as packet loss. */
   send(datagram: Uint8Array, to: Endpoint): void;
 }
 
@@ -76,29 +75,19 @@ export interface UdpSocket extends AsyncDisposable {
 export interface TcpConnection extends AsyncDisposable {
   readonly local: Endpoint;
   readonly remote: Endpoint;
-  /** The octets received; ends when the peer has closed its side, throws when the connection broke. One reader. */
+  /** The received bytes. Ends when the peer closes its side and throws if the connection breaks. Single reader only. */
   readonly received: AsyncIterable<Uint8Array>;
-  /** Resolves when the octets were accepted for sending; waits while the send buffer is full; rejects when broken. */
-  write(octets: Uint8Array): Promise<void>;
-  /** Closes our side after everything written was sent. */
+  /**
+   * Resolves when the bytes are queued. Waits while the send buffer is full and rejects if the connection is broken.
+   */
+  write(bytes: Uint8Array): Promise<void>;
+  /** Closes the sending side after flushing pending writes. */
   end(): Promise<void>;
-  /** Breaks the connection at once. */
+  /** Aborts the connection immediately. */
   destroy(): void;
 }
 
-/** Whom a TLS client trusts, and what it speaks. */
-export interface TlsClientOptions {
-  /** PEM of the CAs to trust; absent: the system's. */
-  readonly caPem?: string;
-  /** The name or address that the certificate must have; absent: the address connected to. */
-  readonly serverName?: string;
-  /** Takes any certificate. Default false. */
-  readonly insecureSkipVerify?: boolean;
-  /** ALPN names in order of preference; absent: none is asked for. */
-  readonly protocols?: readonly string[];
-}
-
-/** A bound TCP port. Disposing it stops accepting and breaks the connections that are open. */
+/** A TCP listener. Disposing it stops accepting and aborts open connections. */
 export interface TcpListener extends AsyncDisposable {
   readonly local: Endpoint;
 }
@@ -106,7 +95,7 @@ export interface TcpListener extends AsyncDisposable {
 /** Header fields by lower-case name. */
 export type HttpHeaders = Readonly<Record<string, string>>;
 
-/** A request as an HTTP server sees it. The body has been read whole, within the server's limit. */
+/** A request received by an HTTP server. The body is fully buffered, up to the server's limit. */
 export interface HttpRequest {
   readonly method: string;
   /** Path and query exactly as sent, starting with `/`. */
@@ -114,46 +103,46 @@ export interface HttpRequest {
   readonly headers: HttpHeaders;
   readonly body: Uint8Array;
   readonly client: Endpoint;
-  /** Common name and organisations of a client certificate that the server's `clientCa` vouches for. */
+  /** The subject of the client certificate, if it was verified against the server's `clientCaPem`. */
   readonly clientCertificate?: { readonly commonName: string; readonly organizations: readonly string[] };
-  /** Aborts when the client has gone away or the server closes. */
+  /** Aborts when the client disconnects or the server closes. */
   readonly signal: AbortSignal;
 }
 
-/** An answer. A streamed body is flushed chunk by chunk; the headers leave before its first chunk is asked for. */
+/**
+ * A handler's response. A streamed body is flushed chunk by chunk, and the headers are sent before the first chunk is
+ * read.
+ */
 export interface HttpResponse {
   readonly status: number;
   readonly headers: HttpHeaders;
   readonly body: Uint8Array | AsyncIterable<Uint8Array>;
 }
 
-/** Serves one request. A rejection is answered 500 and logged by the server. */
+/** Serves one request. If it rejects, the server logs the error and responds with 500. */
 export type HttpHandler = (request: HttpRequest) => Promise<HttpResponse>;
-
-/** PEM texts of a server's identity. */
-export interface TlsServerIdentity {
-  readonly certificatePem: string;
-  readonly privateKeyPem: string;
-  /** Asks for client certificates and verifies them with this CA; a connection without one is still accepted. */
-  readonly clientCaPem?: string;
-}
 
 export interface HttpServerOptions {
   readonly address: string;
-  /** 0 takes a free port. */
+  /** 0 picks a free port. */
   readonly port: number;
-  /** Absent: plain HTTP/1.1. Present: HTTPS with HTTP/2 and HTTP/1.1 by ALPN. */
-  readonly tls?: TlsServerIdentity;
+  /** If set, serves HTTPS with HTTP/2 and HTTP/1.1 (negotiated by ALPN). Otherwise serves plain HTTP/1.1. */
+  readonly tls?: TlsServerIdentity | undefined;
   readonly handler: HttpHandler;
-  /** Bodies over this are answered 413. */
+  /** Requests with a larger body get a 413 response. */
   readonly bodyBytesMax: number;
-  /** Open connections; for one more the one that is idle longest is closed, or that one where all are in use. Default 4,096. */
+  /**
+   * Maximum number of open connections. At the limit, a new connection evicts the one that has been idle longest, or is
+   * refused if all are busy. Default 4,096.
+   */
   readonly connectionsMax?: number;
-  /** Requests at once on one connection; over HTTP/1.1 one more ends it. Default 1,000. */
+  /** Maximum concurrent requests per connection. Exceeding it over HTTP/1.1 closes the connection. Default 1,000. */
   readonly streamsMax?: number;
-  /** How long a request may take to arrive whole. Default 120,000. */
+  /** Timeout for receiving a complete request. Default 120,000. */
   readonly requestMs?: number;
-  /** Silent connections are closed after this long. Default: 120,000 over HTTP/1.1, never over HTTP/2 while the peer lives. */
+  /**
+   * Idle timeout of a connection. Default: 120,000 for HTTP/1.1; none for HTTP/2, as long as the peer answers PINGs.
+   */
   readonly idleMs?: number;
 }
 
@@ -170,9 +159,9 @@ export interface HttpServerOptions {
 export interface HttpServer extends AsyncDisposable {
   readonly local: Endpoint;
   /**
-   * Uses another certificate from the next handshake on; of no effect without TLS.
+   * Replaces the certificate for new handshakes. Has no effect without TLS.
    *
-   * @throws NetworkError `Broken` when certificate and key do not fit; the one before stays
+   * @throws NetworkError `Broken` if the certificate and key do not match; the previous certificate stays in use
    */
   setTls(tls: TlsServerIdentity): void;
 }
@@ -181,8 +170,8 @@ export interface HttpClientOptions {
   /** `https://address:port` or `http://address:port`; the host may be a name. */
   readonly origin: string;
   /**
-   * All connections go through this proxy: `http://`, `https://` (both by CONNECT) or `socks5://`, `[user:password@]host:port`.
-   * The simulated network has none.
+   * Proxy for all connections: `http://` or `https://` (using CONNECT), or `socks5://`, followed by
+   * `[user:password@]host:port`. The simulated network does not support proxies.
    */
   readonly proxyUrl?: string;
   readonly tls?: {
@@ -202,43 +191,43 @@ export interface HttpClientOptions {
 export interface HttpClientRequest {
   readonly method: string;
   readonly target: string;
-  /** A field with several values is sent that many times. */
+  /** A header with several values is sent once per value. */
   readonly headers?: Readonly<Record<string, string | readonly string[]>>;
   readonly body?: Uint8Array;
-  /** Lets the server compress the answer (gzip); the body is what it was before. Default false; of no effect in the simulation. */
+  /** Accepts a gzip response and decompresses it transparently. Default false. Has no effect in the simulator. */
   readonly compressed?: boolean;
-  /** Ends the exchange, the body's stream included; the call or the stream then rejects with its reason. */
-  readonly signal?: AbortSignal;
+  /** Cancels the request, including the response body. The call or the body then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface HttpClientResponse {
   readonly status: number;
   readonly headers: HttpHeaders;
-  /** The body as it arrives; throws when the exchange breaks before its end. One reader; read it or abort. */
+  /** The streamed body. Throws if the response is cut off. Single reader only; either read it or abort the request. */
   readonly body: HttpBody;
 }
 
-/** The body of an answer. */
+/** A streamed response body. */
 export interface HttpBody extends AsyncIterable<Uint8Array> {
   /**
-   * For whoever can take each chunk at once: hands it over as it arrives, without a turn of the event loop for each, and
-   * resolves at the end. Throws as the iteration does, and what `take` throws. Where it is missing, `readBody` iterates.
+   * Fast path for synchronous consumers: calls `take` with each chunk as it arrives, without an event loop turn per
+   * chunk, and resolves at the end. Rejects with the errors that iteration would throw, or with what `take` throws.
    */
   drain?(take: (chunk: Uint8Array) => void): Promise<void>;
 }
 
-/** Reads a body by `drain` where it can be, else by iteration. */
+/** Calls `take` with each chunk of a body. Uses `drain` if available, and iterates otherwise. */
 export async function readBody(body: HttpBody, take: (chunk: Uint8Array) => void): Promise<void> {
   if (body.drain !== undefined) return body.drain(take);
   for await (const chunk of body) take(chunk);
 }
 
 /**
- * A client of one origin. It keeps its connections (HTTP/2 over TLS where offered, with a PING after 15 s of silence
- * and 10 s to answer it; else HTTP/1.1 with keep-alive) and opens new ones after a failure.
+ * An HTTP client for one origin. It reuses connections and reconnects after a failure. It uses HTTP/2 over TLS if the
+ * server offers it (with a PING after 15 s idle and a 10 s PING timeout), and otherwise HTTP/1.1 with keep-alive.
  */
 export interface HttpClient extends AsyncDisposable {
-  /** @throws NetworkError when no answer could be had. */
+  /** @throws NetworkError if no response was received */
   request(request: HttpClientRequest): Promise<HttpClientResponse>;
 }
 
@@ -248,7 +237,7 @@ export interface Network {
   bindUdp(options: {
     readonly address: string;
     readonly port: number;
-    /** The octets are valid until the call returns. */
+    /** The buffer is valid only until the callback returns. */
     readonly onDatagram: (datagram: Uint8Array, from: Endpoint) => void;
   }): Promise<UdpSocket>;
   listenTcp(options: {
@@ -256,20 +245,20 @@ export interface Network {
     readonly port: number;
     readonly onConnection: (connection: TcpConnection) => void;
   }): Promise<TcpListener>;
-  /** Accepts connections whose octets are handed over synchronously: what a busy server wants in place of `listenTcp`. */
+  /** Like `listenTcp`, but delivers received bytes synchronously, which is faster for a busy server. */
   serveStreams(options: StreamServerOptions): Promise<StreamServer>;
   connectTcp(options: {
     readonly to: Endpoint;
-    /** The address to leave from; any when absent. */
-    readonly from?: string;
-    readonly signal?: AbortSignal;
+    /** The source address. Default: any. */
+    readonly from?: string | undefined;
+    readonly signal?: AbortSignal | undefined;
   }): Promise<TcpConnection>;
-  /** As `connectTcp`, and then TLS. Rejects, too, when the server does not prove to be whom the options name. */
+  /** Like `connectTcp`, followed by a TLS handshake. Also rejects if certificate verification fails. */
   connectTls(options: {
     readonly to: Endpoint;
-    readonly from?: string;
+    readonly from?: string | undefined;
     readonly tls: TlsClientOptions;
-    readonly signal?: AbortSignal;
+    readonly signal?: AbortSignal | undefined;
   }): Promise<TcpConnection>;
   serveHttp(options: HttpServerOptions): Promise<HttpServer>;
   httpClient(options: HttpClientOptions): HttpClient;
@@ -294,7 +283,7 @@ export type NetworkErrorCode =
   /** Connecting, an HTTP/2 PING or a TCP keepalive timed out. Check that the server is running and reachable. */
   | "Timeout";
 
-/** A failure of the network, the same from the real and from the simulated one. */
+/** A network failure. The real and the simulated network use the same codes. */
 export class NetworkError extends Error {
   override readonly name = "NetworkError";
   readonly code: NetworkErrorCode;

@@ -11,7 +11,7 @@ const cases: readonly { text: string; octets: readonly number[]; back?: string }
 ];
 
 for (const { text, octets, back = text } of cases) {
-  test(`a client at ${text} has its address in both forms, whichever was given`, () => {
+  test(`the address ${text} is available as text and as bytes, whichever was set`, () => {
     const client = new ReusedClient("udp", { address: "198.51.100.7", port: 1 });
     assert.equal(client.octetCount, 4);
     client.setText(text, 53);

@@ -1,9 +1,10 @@
 import { ipv4FromText, ipv4ToText, ipv6FromText, ipv6ToText } from "./ip-address.ts";
-import type { DatagramClient, Endpoint } from "./network.ts";
+import type { Endpoint } from "./endpoint-text.ts";
+import type { DatagramClient } from "./network.ts";
 
 /**
- * A client whose address is set anew for each message, as text or as octets; the other form is made when it is asked
- * for, since most messages are answered without it.
+ * A mutable `DatagramClient` that is reused for each message. The address is set as text or as bytes, and converted to
+ * the other form lazily, because most messages do not need it.
  */
 export class ReusedClient implements DatagramClient {
   port = 0;
@@ -26,7 +27,7 @@ export class ReusedClient implements DatagramClient {
     this.port = port;
   }
 
-  /** Takes the address from `count` octets at `source[at]`. */
+  /** Sets the address from `count` bytes at `source[at]`. */
   // oxlint-disable-next-line max-params -- an options object per datagram would be the hot path's only allocation
   setOctets(source: Uint8Array, at: number, count: 4 | 16, port: number): void {
     const octets = this.#octets;
@@ -52,7 +53,7 @@ export class ReusedClient implements DatagramClient {
     return this.#octetCount;
   }
 
-  /** One of its own, which stays as it is. */
+  /** Returns an independent copy that may be retained. */
   copy(): ReusedClient {
     return new ReusedClient(this.transport, this);
   }

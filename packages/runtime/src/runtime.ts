@@ -4,7 +4,7 @@ import type { Logger } from "./logger.ts";
 import type { Network } from "./network.ts";
 import type { Random } from "./random.ts";
 
-/** The outside world of one node: everything that is not a pure function of its input. */
+/** All I/O and other sources of nondeterminism of one node. */
 export interface Runtime {
   readonly clock: Clock;
   readonly random: Random;

@@ -1,70 +1,75 @@
-import type { Endpoint, TlsServerIdentity } from "./network.ts";
+import type { Endpoint } from "./endpoint-text.ts";
+import type { TlsServerIdentity } from "./tls-options.ts";
 
 /**
- * One accepted connection whose octets are handed over within the read itself: no promise, no iterator and no copy lies
- * between the network and the `StreamSink`.
+ * An accepted connection that delivers received bytes to its `StreamSink` synchronously, without promises, iterators or
+ * copies.
  */
 export interface StreamConnection {
   readonly local: Endpoint;
   readonly remote: Endpoint;
   /**
-   * Sends the octets, without waiting. True when they are free again; else the network still reads them, and they must
-   * stay as they are.
+   * Sends bytes without blocking. Returns true if the buffer may be reused. Otherwise it is still queued and must not
+   * be modified.
    */
-  send(octets: Uint8Array): boolean;
-  /** Whether so much is unsent that the next `send` should wait for `onDrain`. */
+  send(bytes: Uint8Array): boolean;
+  /** Whether the send buffer is full, so that the next `send` should wait for `onDrain`. */
   readonly congested: boolean;
-  /** Takes no more from the peer until `resume`; octets that were read already may still come. */
+  /** Stops reading until `resume`. Bytes that were already read may still be delivered. */
   pause(): void;
   resume(): void;
   /**
-   * Begins TLS as the server's options say, with octets that came before and belong to the handshake. From then on all
-   * octets are those inside. Call it once, before anything is sent, on a server with `tls`.
+   * Starts TLS with the server's `tls` options. `received` holds handshake bytes that were already delivered. After
+   * this call, the connection sends and delivers plaintext inside the TLS session. Call it at most once, before sending
+   * anything.
    */
   secure(received: Uint8Array): void;
-  /** Closes our side after everything sent has left. */
+  /** Closes the sending side after flushing pending writes. */
   end(): void;
-  /** Breaks the connection at once. */
+  /** Aborts the connection immediately. */
   destroy(): void;
 }
 
-/** What becomes of a connection. None of these may throw. */
+/** Receives the events of a connection. The callbacks must not throw. */
 export interface StreamSink {
-  /** The octets are valid until the call returns. */
-  onOctets(octets: Uint8Array): void;
-  /** What was `congested` is no longer. */
+  /** Called with received bytes. The buffer is valid only until the callback returns. */
+  onOctets(bytes: Uint8Array): void;
+  /** Called when the connection is no longer `congested`. */
   onDrain(): void;
-  /** The peer has closed its side, or broken the connection behind its last octets. End ours, and `onClose` follows. */
+  /**
+   * Called when the peer has closed its side, or reset the connection after its last bytes. Call `end`, and `onClose`
+   * follows.
+   */
   onEnd(): void;
-  /** The connection is gone, whoever ended it. The last call. */
+  /** Called last, when the connection has closed for any reason. */
   onClose(): void;
 }
 
-/** TLS of a stream server. */
+/** The TLS settings of a stream server. */
 export interface StreamTls extends TlsServerIdentity {
-  /** ALPN names in order of preference; clients that offer none are served as well. */
+  /** ALPN protocols in order of preference. Clients without ALPN are also accepted. */
   readonly protocols: readonly string[];
 }
 
-/** Where to accept connections, and what to do with each. */
+/** Options of `Network.serveStreams`. */
 export interface StreamServerOptions {
   readonly address: string;
-  /** 0 takes a free port. */
+  /** 0 picks a free port. */
   readonly port: number;
-  /** Allows `secure`. Connections begin in the clear, since what comes first may be for us (the PROXY protocol). */
+  /** Enables `secure`. Connections start in plaintext, because a PROXY protocol header may precede the handshake. */
   readonly tls?: StreamTls;
   readonly onConnection: (connection: StreamConnection) => StreamSink;
 }
 
-/** A bound port. Disposing it stops accepting and breaks the connections that are open. */
+/** A listening stream server. Disposing it stops accepting and aborts open connections. */
 export interface StreamServer extends AsyncDisposable {
   readonly local: Endpoint;
-  /** Accepts no more; the open connections go on, and the port is free. */
+  /** Stops accepting and frees the port. Open connections continue. */
   stop(): void;
   /**
-   * Uses another certificate from the next handshake on.
+   * Replaces the certificate for new handshakes.
    *
-   * @throws NetworkError `Broken` when certificate and key do not fit; the one before stays
+   * @throws NetworkError `Broken` if the certificate and key do not match; the previous certificate stays in use
    */
   setTls(tls: StreamTls): void;
 }

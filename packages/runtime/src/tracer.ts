@@ -1,26 +1,26 @@
-/** What is told of a span beside its name. Never put a secret here. */
+/** The attributes of a span. Never put a secret here. */
 export type SpanAttributes = Readonly<Record<string, string | number | boolean>>;
 
-/** A piece of work as it is traced: it ends once, well or with an error, and may have parts. */
+/** A traced operation. It ends once, successfully or with an error, and may have child spans. */
 export interface Span {
   child(name: string, attributes?: SpanAttributes): Span;
   set(attributes: SpanAttributes): void;
-  /** With an error: the work failed. Only the first call counts. */
+  /** Ends the span, as failed if `error` is given. Only the first call has an effect. */
   end(error?: unknown): void;
 }
 
-/** Where pieces of work are told to, so that a person sees what took how long. */
+/** Creates spans, which record how long operations take. */
 export interface Tracer {
-  /** Starts a trace of its own. */
+  /** Starts the root span of a new trace. */
   start(name: string, attributes?: SpanAttributes): Span;
 }
 
 const silentSpan: Span = { child: () => silentSpan, set() {}, end() {} };
 
-/** A tracer that tells nobody. */
+/** A tracer that records nothing. */
 export const silentTracer: Tracer = { start: () => silentSpan };
 
-/** Runs a piece of work that waits for nothing within its span. */
+/** Runs synchronous `work` and ends the span when it returns or throws. */
 export function tracedNow<T>(span: Span, work: () => T): T {
   try {
     const result = work();
@@ -32,7 +32,7 @@ export function tracedNow<T>(span: Span, work: () => T): T {
   }
 }
 
-/** Runs a piece of work within its span, which ends with it, however it ends. */
+/** Runs asynchronous `work` and ends the span when it resolves or rejects. */
 export async function traced<T>(span: Span, work: (span: Span) => Promise<T>): Promise<T> {
   try {
     const result = await work(span);

@@ -1,6 +1,6 @@
 /**
- * The outcome of work that goes on whoever waits for it: a signal ends the waiting, by a rejection with its reason, and not the
- * work, which must end by itself. A failure that nobody waits for any more is nobody's. Leaves no listener behind.
+ * Waits for `work`, but rejects with the signal's reason if it aborts first. The work itself is not cancelled, and if
+ * it fails after the abort, the error is ignored. The abort listener is removed when the work settles.
  */
 export function whileWaiting<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return work;

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import type { ContractSubject } from "./contract-subject.ts";
-import { Moment } from "./contract-subject.ts";
+import { Latch } from "./contract-subject.ts";
 
-/** What every clock keeps. */
+/** Contract tests for every `Clock`. */
 export function describeClock(subject: ContractSubject): void {
   const on = subject.run;
 
   describe(`the clock of ${subject.name}`, () => {
-    // Waits of nearly one length end in any order on a machine that has no time for them.
+    // On a loaded machine, sleeps of similar length may end in any order.
     it("ends a short wait before a long one", () =>
       on(async ({ client: { clock } }) => {
         const abort = new AbortController();
@@ -19,7 +19,7 @@ export function describeClock(subject: ContractSubject): void {
         await Promise.allSettled(waits);
       }));
 
-    it("never ends a wait before its time, as its own measure has it", () =>
+    it("never ends a sleep early by its own monotonic time", () =>
       on(async ({ client: { clock } }) => {
         const early: number[] = [];
         const wait = async (ms: number): Promise<void> => {
@@ -31,14 +31,14 @@ export function describeClock(subject: ContractSubject): void {
         assert.deepEqual(early, []);
       }));
 
-    it("takes a wait of nothing, of less than nothing and of no number as a short one", () =>
+    it("treats a zero, negative or NaN duration as a short sleep", () =>
       on(async ({ client: { clock } }) => {
         await clock.sleep(0);
         await clock.sleep(-1);
         await clock.sleep(Number.NaN);
       }));
 
-    it("rejects a wait whose signal has aborted already", () =>
+    it("rejects a sleep whose signal has already aborted", () =>
       on(async ({ client: { clock } }) => {
         const reason = new Error("no need");
         await assert.rejects(clock.sleep(1_000_000, AbortSignal.abort(reason)), reason);
@@ -52,7 +52,7 @@ export function describeClock(subject: ContractSubject): void {
         await assert.rejects(clock.sleep(1_000_000, abort.signal), reason);
       }));
 
-    it("leaves a wait alone that had ended before its signal aborted", () =>
+    it("ignores an abort after the sleep has ended", () =>
       on(async ({ client: { clock } }) => {
         const abort = new AbortController();
         const wait = clock.sleep(1, abort.signal);
@@ -64,7 +64,7 @@ export function describeClock(subject: ContractSubject): void {
     it("calls back once, and not when cancelled", () =>
       on(async ({ client: { clock } }) => {
         const calls: string[] = [];
-        const kept = new Moment();
+        const kept = new Latch();
         const cancelLate = clock.after(2, () => {
           calls.push("kept");
           kept.now();
@@ -72,7 +72,7 @@ export function describeClock(subject: ContractSubject): void {
         const cancel = clock.after(1, () => calls.push("cancelled"));
         cancel();
         cancel();
-        await kept.come;
+        await kept.opened;
         cancelLate();
         await clock.sleep(5);
         assert.deepEqual(calls, ["kept"]);

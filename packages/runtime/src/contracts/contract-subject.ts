@@ -1,6 +1,6 @@
 import type { Runtime } from "../runtime.ts";
 
-/** Two nodes that can reach each other; on a real machine both are the same. */
+/** Two nodes that can reach each other. With the Node runtime, both are the same machine. */
 export interface ContractNodes {
   readonly server: Runtime;
   readonly client: Runtime;
@@ -8,14 +8,14 @@ export interface ContractNodes {
   readonly clientAddress: string;
 }
 
-/** An implementation of the runtime that a contract is checked on. */
+/** A runtime implementation under test. */
 export interface ContractSubject {
   readonly name: string;
-  /** Runs `body` on fresh nodes, lets time go on until it has settled, and cleans up. */
+  /** Runs `body` on fresh nodes, advances time until it settles, and cleans up. */
   readonly run: (body: (nodes: ContractNodes) => Promise<void>) => Promise<void>;
 }
 
-/** Collects a stream, e.g. the body of an answer. */
+/** Reads a stream, such as a response body, into one buffer. */
 export async function collect(stream: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const chunks: Uint8Array[] = [];
   for await (const chunk of stream) chunks.push(chunk);
@@ -28,23 +28,21 @@ export async function collect(stream: AsyncIterable<Uint8Array>): Promise<Uint8A
   return whole;
 }
 
-/** A text as UTF-8. */
 export function toBytes(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-/** UTF-8 as a text. */
 export function toText(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
-/** Something that happens once, to be waited for. */
-export class Moment {
-  readonly come: Promise<void>;
+/** A one-time event that a test can await. */
+export class Latch {
+  readonly opened: Promise<void>;
   #resolve: () => void = () => {};
 
   constructor() {
-    this.come = new Promise((resolve) => (this.#resolve = resolve));
+    this.opened = new Promise((resolve) => (this.#resolve = resolve));
   }
 
   now(): void {
@@ -52,9 +50,9 @@ export class Moment {
   }
 }
 
-/** Goes to the server and back on a connection of its own: what was sent before has had its chance to come. */
-export async function goRound({ server, client, serverAddress }: ContractNodes): Promise<void> {
-  const far = new Moment();
+/** Makes a round trip on a new connection, which gives data that was sent earlier time to arrive. */
+export async function roundTrip({ server, client, serverAddress }: ContractNodes): Promise<void> {
+  const far = new Latch();
   await using listener = await server.network.listenTcp({
     address: serverAddress,
     port: 0,
@@ -67,18 +65,18 @@ export async function goRound({ server, client, serverAddress }: ContractNodes):
   await using near = await client.network.connectTcp({ to: listener.local });
   await near.end();
   await collect(near.received);
-  await far.come;
+  await far.opened;
 }
 
-/** Resolves when a number no longer grows while others go round ten times. */
-export async function untilStill(nodes: ContractNodes, read: () => number): Promise<void> {
+/** Resolves when a counter has not changed during ten round trips. */
+export async function untilStable(nodes: ContractNodes, read: () => number): Promise<void> {
   for (let before = Number.NaN; before !== read();) {
     before = read();
-    for (let round = 0; round < 10; round++) await goRound(nodes);
+    for (let round = 0; round < 10; round++) await roundTrip(nodes);
   }
 }
 
-/** Octets that tell their place, so that loss, doubling and disorder show. */
+/** Position-dependent bytes, which reveal loss, duplication and reordering. */
 export function pattern(length: number, start = 0): Uint8Array {
   const bytes = new Uint8Array(length);
   for (let i = 0; i < length; i++) bytes[i] = ((start + i) * 31 + ((start + i) >> 8)) & 0xff;

@@ -4,12 +4,12 @@ import { describe, it } from "node:test";
 import type { ContractSubject } from "./contract-subject.ts";
 import { pattern, toBytes, toText } from "./contract-subject.ts";
 
-/** What every disk keeps while nothing crashes. */
+/** Contract tests for every `Disk`, without crashes. */
 export function describeDisk(subject: ContractSubject): void {
   const on = subject.run;
 
   describe(`the disk of ${subject.name}`, () => {
-    it("has nothing at first", () =>
+    it("is empty at first", () =>
       on(async ({ server: { disk } }) => {
         assert.equal(await disk.read("absent"), undefined);
         assert.equal(await disk.read("no/such/folder"), undefined);
@@ -19,14 +19,14 @@ export function describeDisk(subject: ContractSubject): void {
         await disk.remove("no/such/folder");
       }));
 
-    it("replaces a file by the last content", () =>
+    it("keeps the content of the last replace", () =>
       on(async ({ server: { disk } }) => {
         await disk.replace("a/b/state", toBytes("one"));
         await disk.replace("a/b/state", toBytes("2"));
         assert.equal(toText((await disk.read("a/b/state")) ?? toBytes("")), "2");
       }));
 
-    it("does not keep the caller's octets", () =>
+    it("does not retain the caller's buffer", () =>
       on(async ({ server: { disk } }) => {
         const content = toBytes("mine");
         const replaced = disk.replace("file", content);
@@ -52,7 +52,7 @@ export function describeDisk(subject: ContractSubject): void {
         assert.equal(await disk.read("b"), undefined);
       }));
 
-    it("applies the operations of a file in the order of the calls", () =>
+    it("applies the operations on a file in call order", () =>
       on(async ({ server: { disk } }) => {
         const log = await disk.openLog("log");
         const appends = Array.from({ length: 20 }, (_, i) => log.append(pattern(100, i * 100)));
@@ -69,7 +69,7 @@ export function describeDisk(subject: ContractSubject): void {
         assert.equal(await disk.read("file"), undefined);
       }));
 
-    it("opens a log again where it ended", () =>
+    it("appends at the end of a reopened log", () =>
       on(async ({ server: { disk } }) => {
         const first = await disk.openLog("logs/one");
         assert.equal(first.sizeBytes, 0);
@@ -86,7 +86,7 @@ export function describeDisk(subject: ContractSubject): void {
         await second.close();
       }));
 
-    it("cuts a log, and goes on behind the cut", () =>
+    it("truncates a log and appends at the new end", () =>
       on(async ({ server: { disk } }) => {
         const log = await disk.openLog("log");
         await log.append(toBytes("whole torn"));
@@ -99,7 +99,7 @@ export function describeDisk(subject: ContractSubject): void {
         await log.close();
       }));
 
-    it("has room behind durable appends at most, which is cut like any end", () =>
+    it("may preallocate space after durable appends, which truncate removes", () =>
       on(async ({ server: { disk } }) => {
         const texts = Array.from({ length: 5 }, (_, i) => `${i}`.repeat(1 + i * 30_000));
         let whole = "";
@@ -131,7 +131,7 @@ export function describeDisk(subject: ContractSubject): void {
         await assert.rejects(log.truncate(0), /closed/);
       }));
 
-    it("never leaves its root", () =>
+    it("rejects paths outside its root", () =>
       on(async ({ server: { disk } }) => {
         for (const path of ["/etc/passwd", "../outside", "a/../../outside"]) {
           await assert.rejects(disk.read(path), /relative/, path);

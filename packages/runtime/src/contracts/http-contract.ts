@@ -1,40 +1,34 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import type {
-  HttpClient,
-  HttpClientOptions,
-  HttpHandler,
-  HttpRequest,
-  HttpServer,
-  TlsServerIdentity,
-} from "../network.ts";
+import type { TlsServerIdentity } from "../tls-options.ts";
+import type { HttpClient, HttpClientOptions, HttpHandler, HttpRequest, HttpServer } from "../network.ts";
 import { readBody } from "../network.ts";
 import type { ContractNodes, ContractSubject } from "./contract-subject.ts";
-import { Moment, collect, goRound, pattern, toBytes, toText, untilStill } from "./contract-subject.ts";
+import { Latch, collect, roundTrip, pattern, toBytes, toText, untilStable } from "./contract-subject.ts";
 
-/** How server and client of the contract speak; plain where nothing is given. */
+/** The protocol variant under test. Without TLS settings it is plain HTTP. */
 export interface HttpVariant {
   readonly name: string;
   readonly serverTls?: TlsServerIdentity;
   readonly clientTls?: HttpClientOptions["tls"];
 }
 
-/** What every network keeps for HTTP. */
+/** Contract tests for the HTTP client and server of every `Network`. */
 export function describeHttp(subject: ContractSubject, variant: HttpVariant): void {
-  const withServer = (handler: HttpHandler, body: (world: HttpWorld) => Promise<void>): Promise<void> =>
+  const withServer = (handler: HttpHandler, body: (fixture: HttpFixture) => Promise<void>): Promise<void> =>
     subject.run(async (nodes) => {
-      const world = await openWorld(nodes, variant, handler);
+      const fixture = await openFixture(nodes, variant, handler);
       try {
-        await body(world);
+        await body(fixture);
       } finally {
-        await world.client[Symbol.asyncDispose]();
-        await world.server[Symbol.asyncDispose]();
+        await fixture.client[Symbol.asyncDispose]();
+        await fixture.server[Symbol.asyncDispose]();
       }
     });
 
   describe(`HTTP (${variant.name}) on ${subject.name}`, () => {
-    it("hands the request over as it was sent", () => {
+    it("passes the request to the handler unchanged", () => {
       let seen: HttpRequest | undefined;
       const handler: HttpHandler = async (request) => {
         seen = request;
@@ -60,7 +54,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       });
     });
 
-    it("carries methods and bodies of all kinds", () =>
+    it("supports all methods and bodies", () =>
       withServer(describeRequest, async ({ client }) => {
         for (const method of ["GET", "POST", "PUT", "PATCH", "DELETE"]) {
           const { body } = await client.request({ method, target: "/" });
@@ -70,7 +64,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
         }
       }));
 
-    it("carries an empty answer", () =>
+    it("delivers an empty response", () =>
       withServer(
         async () => ({ status: 204, headers: {}, body: new Uint8Array() }),
         async ({ client }) => {
@@ -80,7 +74,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
         },
       ));
 
-    it("carries big bodies both ways", () =>
+    it("transfers large bodies in both directions", () =>
       withServer(
         async (request) => ({ status: 200, headers: {}, body: request.body }),
         async ({ client }) => {
@@ -90,7 +84,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
         },
       ));
 
-    it("answers 413 to a body over the limit, and goes on", () =>
+    it("responds with 413 to an oversized body and keeps serving", () =>
       withServer(describeRequest, async ({ client }) => {
         const body = new Uint8Array(bodyBytesMax + 1);
         const response = await client.request({ method: "POST", target: "/", body });
@@ -100,7 +94,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
         assert.equal(toText(await collect(next.body)), "POST / 1048576");
       }));
 
-    it("answers 500 when the handler rejects", () =>
+    it("responds with 500 when the handler rejects", () =>
       withServer(
         async () => {
           throw new Error("secret details");
@@ -129,16 +123,16 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
         },
       ));
 
-    it("sends the head before the first chunk, and each chunk when it comes", () => {
-      const headSeen = new Moment();
-      const chunkSeen = new Moment();
+    it("sends the headers before the first chunk, and each chunk immediately", () => {
+      const headSeen = new Latch();
+      const chunkSeen = new Latch();
       const handler: HttpHandler = async () => ({
         status: 200,
         headers: { "content-type": "application/json" },
         body: (async function* () {
-          await headSeen.come;
+          await headSeen.opened;
           yield toBytes("first");
-          await chunkSeen.come;
+          await chunkSeen.opened;
           yield toBytes("second");
         })(),
       });
@@ -156,11 +150,11 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       });
     });
 
-    it("hands over chunks as they come, and says how it ended", () => {
-      const more = new Moment();
+    it("delivers chunks as they arrive and reports how the body ended", () => {
+      const more = new Latch();
       async function* body(target: string): AsyncGenerator<Uint8Array> {
         yield toBytes("one ");
-        await more.come;
+        await more.opened;
         yield toBytes("two");
         if (target === "/broken") throw new Error("broken on purpose");
       }
@@ -201,7 +195,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       );
     });
 
-    it("lets a stream wait for its reader", () => {
+    it("applies backpressure to a streamed body", () => {
       const total = 256;
       let sent = 0;
       const handler: HttpHandler = async () => ({
@@ -213,15 +207,15 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       });
       return withServer(handler, async ({ client, nodes }) => {
         const { body } = await client.request({ method: "GET", target: "/" });
-        await untilStill(nodes, () => sent);
+        await untilStable(nodes, () => sent);
         assert.ok(sent < total, "the whole stream was taken although nobody reads");
         assert.equal((await collect(body)).length, total * 256 * 1024);
       });
     });
 
-    it("tells the handler when the client aborts", () => {
-      const gone = new Moment();
-      const ended = new Moment();
+    it("notifies the handler when the client aborts", () => {
+      const gone = new Latch();
+      const ended = new Latch();
       const handler: HttpHandler = async ({ signal }) => {
         signal.addEventListener("abort", () => gone.now(), { once: true });
         return { status: 200, headers: {}, body: endless(signal, ended) };
@@ -233,13 +227,13 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
         await assert.rejects(async () => {
           for await (const chunk of body) if (chunk.length > 0) abort.abort(reason);
         }, reason);
-        await Promise.all([gone.come, ended.come]);
+        await Promise.all([gone.opened, ended.opened]);
       });
     });
 
-    it("tells the handler when the client stops reading", () => {
-      const gone = new Moment();
-      const ended = new Moment();
+    it("notifies the handler when the client stops reading", () => {
+      const gone = new Latch();
+      const ended = new Latch();
       const handler: HttpHandler = async ({ signal }) => {
         signal.addEventListener("abort", () => gone.now(), { once: true });
         return { status: 200, headers: {}, body: endless(signal, ended) };
@@ -247,13 +241,13 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       return withServer(handler, async ({ client }) => {
         const { body } = await client.request({ method: "GET", target: "/" });
         for await (const chunk of body) if (chunk.length > 0) break;
-        await Promise.all([gone.come, ended.come]);
+        await Promise.all([gone.opened, ended.opened]);
       });
     });
 
-    it("aborts a request that is not answered yet, and rejects with the signal's reason", () => {
-      const came = new Moment();
-      const gone = new Moment();
+    it("aborts a pending request and rejects with the signal's reason", () => {
+      const came = new Latch();
+      const gone = new Latch();
       const handler: HttpHandler = async ({ signal }) => {
         came.now();
         await aborted(signal);
@@ -264,9 +258,9 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
         const abort = new AbortController();
         const reason = new Error("too slow");
         const asked = client.request({ method: "GET", target: "/", signal: abort.signal });
-        void came.come.then(() => abort.abort(reason));
+        void came.opened.then(() => abort.abort(reason));
         await assert.rejects(asked, reason);
-        await gone.come;
+        await gone.opened;
         await assert.rejects(
           client.request({ method: "GET", target: "/", signal: AbortSignal.abort(reason) }),
           reason,
@@ -274,7 +268,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       });
     });
 
-    it("does not abort the signal of an exchange that ended well", () => {
+    it("does not abort the signal of a completed exchange", () => {
       const signals: AbortSignal[] = [];
       const handler: HttpHandler = async (request) => {
         signals.push(request.signal);
@@ -287,7 +281,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
           const response = await client.request({ method: "GET", target });
           await collect(response.body);
         }
-        await goRound(nodes);
+        await roundTrip(nodes);
         assert.deepEqual(
           signals.map((signal) => signal.aborted),
           [false, false],
@@ -295,7 +289,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       });
     });
 
-    it("throws at the reader when the stream fails in the middle", () => {
+    it("fails the reader when the body throws partway", () => {
       const delaysMs = [0, 1, 10];
       return subject.run(async (nodes) => {
         for (const ms of delaysMs) {
@@ -308,7 +302,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
               throw new Error("the other half is lost");
             })(),
           });
-          const { client, server } = await openWorld(nodes, variant, handler);
+          const { client, server } = await openFixture(nodes, variant, handler);
           const { body } = await client.request({ method: "GET", target: "/" });
           await assert.rejects(collect(body), { name: "NetworkError", code: "Broken" }, `after ${ms} ms`);
           await client[Symbol.asyncDispose]();
@@ -317,7 +311,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       });
     });
 
-    it("asks open streams to end when the server closes, and lets them say goodbye", () => {
+    it("signals open streams on shutdown and delivers their final chunks", () => {
       const handler: HttpHandler = async ({ signal }) => ({
         status: 200,
         headers: {},
@@ -341,7 +335,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       });
     });
 
-    it("breaks streams that do not end when the server closes", () => {
+    it("resets streams that are still open after shutdown", () => {
       const handler: HttpHandler = async () => ({
         status: 200,
         headers: {},
@@ -361,7 +355,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       });
     });
 
-    it("comes back to a server that was restarted", () =>
+    it("reconnects to a restarted server", () =>
       withServer(describeRequest, async ({ client, server, nodes }) => {
         await collect((await client.request({ method: "GET", target: "/" })).body);
         const { local } = server;
@@ -372,7 +366,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
         await again[Symbol.asyncDispose]();
       }));
 
-    it("is refused where nothing listens", () =>
+    it("fails with Refused if nothing listens", () =>
       withServer(describeRequest, async ({ nodes, server }) => {
         await server[Symbol.asyncDispose]();
         const client = openClient(nodes, variant, server);
@@ -383,23 +377,23 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
         await client[Symbol.asyncDispose]();
       }));
 
-    it("fails everything of a client that was disposed", () => {
-      const gone = new Moment();
+    it("fails all requests of a disposed client", () => {
+      const gone = new Latch();
       const handler: HttpHandler = async ({ signal }) => {
         signal.addEventListener("abort", () => gone.now(), { once: true });
-        return { status: 200, headers: {}, body: endless(signal, new Moment()) };
+        return { status: 200, headers: {}, body: endless(signal, new Latch()) };
       };
       return withServer(handler, async ({ client }) => {
         const { body } = await client.request({ method: "GET", target: "/" });
         const reading = assert.rejects(collect(body), { name: "NetworkError" });
         await client[Symbol.asyncDispose]();
         await reading;
-        await gone.come;
+        await gone.opened;
         await assert.rejects(client.request({ method: "GET", target: "/" }), { code: "Closed" });
       });
     });
 
-    it("refuses a port that is taken", () =>
+    it("rejects a port that is in use", () =>
       withServer(describeRequest, async ({ nodes, server }) => {
         await assert.rejects(serve(nodes, variant, { handler: describeRequest, port: server.local.port }), {
           code: "AddressInUse",
@@ -410,17 +404,17 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
 
 const bodyBytesMax = 1024 * 1024;
 
-interface HttpWorld {
+interface HttpFixture {
   readonly nodes: ContractNodes;
   readonly server: HttpServer;
   readonly client: HttpClient;
 }
 
-async function openWorld(
+async function openFixture(
   nodes: ContractNodes,
   variant: HttpVariant,
   handler: HttpHandler,
-): Promise<HttpWorld> {
+): Promise<HttpFixture> {
   const server = await serve(nodes, variant, { handler, port: 0 });
   return { nodes, server, client: openClient(nodes, variant, server) };
 }
@@ -435,7 +429,7 @@ function serve(
     address: serverAddress,
     bodyBytesMax,
     ...options,
-    ...(tls === undefined ? {} : { tls }),
+    tls,
   });
 }
 
@@ -454,8 +448,8 @@ const describeRequest: HttpHandler = async ({ method, target, body }) => ({
   body: toBytes(`${method} ${target} ${body.length}`),
 });
 
-/** One chunk, then silence until the signal aborts. */
-async function* endless(signal: AbortSignal, ended: Moment): AsyncGenerator<Uint8Array, void, undefined> {
+/** Yields one chunk, then blocks until the signal aborts. */
+async function* endless(signal: AbortSignal, ended: Latch): AsyncGenerator<Uint8Array, void, undefined> {
   try {
     yield toBytes("tick");
     await aborted(signal);

@@ -3,12 +3,12 @@ import { describe, it } from "node:test";
 
 import type { ContractSubject } from "./contract-subject.ts";
 
-/** What every source of random numbers keeps. */
+/** Contract tests for every `Random`. */
 export function describeRandom(subject: ContractSubject): void {
   const on = subject.run;
 
   describe(`the random numbers of ${subject.name}`, () => {
-    it("are integers of 32 bits that fill their range", () =>
+    it("are 32-bit integers that cover the whole range", () =>
       on(async ({ client: { random } }) => {
         const quarters = [0, 0, 0, 0];
         for (let i = 0; i < 4_000; i++) {
@@ -19,7 +19,7 @@ export function describeRandom(subject: ContractSubject): void {
         for (const count of quarters) assert.ok(count > 800, `an uneven spread: ${quarters.join(", ")}`);
       }));
 
-    it("are fractions from 0 up to 1", () =>
+    it("are floats in [0, 1)", () =>
       on(async ({ client: { random } }) => {
         let sum = 0;
         for (let i = 0; i < 4_000; i++) {
@@ -30,7 +30,7 @@ export function describeRandom(subject: ContractSubject): void {
         assert.ok(Math.abs(sum / 4_000 - 0.5) < 0.05, `the mean is ${sum / 4_000}`);
       }));
 
-    it("are octets that the caller owns", () =>
+    it("are bytes in a buffer that the caller owns", () =>
       on(async ({ client: { random } }) => {
         const first = random.bytes(32);
         const copy = first.slice();
@@ -40,7 +40,7 @@ export function describeRandom(subject: ContractSubject): void {
         assert.equal(random.bytes(0).length, 0);
       }));
 
-    it("are UUIDs of version 4 that differ", () =>
+    it("are unique version 4 UUIDs", () =>
       on(async ({ client: { random } }) => {
         const uuids = new Set<string>();
         for (let i = 0; i < 1_000; i++) {

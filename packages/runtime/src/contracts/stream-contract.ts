@@ -3,19 +3,19 @@ import { describe, it } from "node:test";
 
 import type { StreamConnection, StreamServer, StreamSink } from "../stream-server.ts";
 import type { ContractNodes, ContractSubject } from "./contract-subject.ts";
-import { Moment, collect, goRound, pattern, toBytes, toText } from "./contract-subject.ts";
+import { Latch, collect, roundTrip, pattern, toBytes, toText } from "./contract-subject.ts";
 
-/** What every network keeps for connections whose octets are handed over within the read. */
+/** Contract tests for `serveStreams` of every `Network`. */
 export function describeStreams(subject: ContractSubject): void {
   const on = subject.run;
 
   describe(`streams on ${subject.name}`, () => {
-    it("hand octets over, send answers, and go on after the peer's half-close", () =>
+    it("deliver bytes, send responses and continue after the peer's half-close", () =>
       on(async (nodes) => {
         let text = "";
         await using server = await serve(nodes, (connection) => ({
           ...idleSink,
-          onOctets: (octets) => (text += toText(octets)),
+          onOctets: (bytes) => (text += toText(bytes)),
           onEnd: () => {
             connection.send(toBytes(`got ${text}`));
             connection.end();
@@ -28,9 +28,9 @@ export function describeStreams(subject: ContractSubject): void {
         assert.equal(toText(await collect(near.received)), "got one two");
       }));
 
-    it("tell both ends, and the close once", () =>
+    it("report both endpoints, and report the close once", () =>
       on(async (nodes) => {
-        const closed = new Moment();
+        const closed = new Latch();
         let closes = 0;
         let ends: readonly unknown[] = [];
         await using server = await serve(nodes, (connection) => {
@@ -47,13 +47,13 @@ export function describeStreams(subject: ContractSubject): void {
         const near = await nodes.client.network.connectTcp({ to: server.local });
         await near.write(toBytes("x"));
         near.destroy();
-        await closed.come;
-        await goRound(nodes);
+        await closed.opened;
+        await roundTrip(nodes);
         assert.equal(closes, 1);
         assert.deepEqual(ends, [near.remote, near.local]);
       }));
 
-    it("break at once when destroyed", () =>
+    it("abort immediately when destroyed", () =>
       on(async (nodes) => {
         await using server = await serve(nodes, (connection) => ({
           ...idleSink,
@@ -69,10 +69,10 @@ export function describeStreams(subject: ContractSubject): void {
         const total = 32 * 1024 * 1024;
         const step = 60 * 1024;
         let sent = 0;
-        const congested = new Moment();
+        const congested = new Latch();
         const fill = (connection: StreamConnection): void => {
           while (sent < total && !connection.congested) {
-            // Never used again, whatever `send` says.
+            // The buffer is never reused, so the result of `send` does not matter.
             connection.send(pattern(Math.min(step, total - sent), sent));
             sent += Math.min(step, total - sent);
           }
@@ -86,25 +86,25 @@ export function describeStreams(subject: ContractSubject): void {
         }));
         await using near = await nodes.client.network.connectTcp({ to: server.local });
         await near.write(toBytes("go"));
-        await congested.come;
+        await congested.opened;
         assert.ok(sent < total);
         const received = await collect(near.received);
         assert.equal(received.length, total);
         assert.deepEqual(received, pattern(total));
       }));
 
-    it("bring nothing while they are paused", () =>
+    it("deliver nothing while paused", () =>
       on(async (nodes) => {
         let text = "";
         let server: StreamConnection | undefined;
-        const first = new Moment();
-        const last = new Moment();
+        const first = new Latch();
+        const last = new Latch();
         await using listener = await serve(nodes, (connection) => {
           server = connection;
           return {
             ...idleSink,
-            onOctets: (octets) => {
-              text += toText(octets);
+            onOctets: (bytes) => {
+              text += toText(bytes);
               connection.pause();
               first.now();
               if (text === "onetwo") last.now();
@@ -113,29 +113,29 @@ export function describeStreams(subject: ContractSubject): void {
         });
         await using near = await nodes.client.network.connectTcp({ to: listener.local });
         await near.write(toBytes("one"));
-        await first.come;
+        await first.opened;
         await near.write(toBytes("two"));
-        await goRound(nodes);
+        await roundTrip(nodes);
         assert.equal(text, "one");
         server!.resume();
-        await last.come;
+        await last.opened;
       }));
 
-    it("stop taking connections, and let the open ones go on", () =>
+    it("stop accepting but keep open connections", () =>
       on(async (nodes) => {
-        const accepted = new Moment();
+        const accepted = new Latch();
         await using server = await serve(nodes, (connection) => {
           accepted.now();
           return {
             ...idleSink,
-            onOctets: (octets) => {
-              connection.send(octets.slice());
+            onOctets: (bytes) => {
+              connection.send(bytes.slice());
               connection.end();
             },
           };
         });
         await using near = await nodes.client.network.connectTcp({ to: server.local });
-        await accepted.come;
+        await accepted.opened;
         server.stop();
         await assert.rejects(nodes.client.network.connectTcp({ to: server.local }), { code: "Refused" });
         await near.write(toBytes("still here"));

@@ -3,14 +3,14 @@ import { describe, it } from "node:test";
 
 import type { TcpConnection } from "../network.ts";
 import type { ContractNodes, ContractSubject } from "./contract-subject.ts";
-import { Moment, collect, goRound, pattern, toBytes, toText, untilStill } from "./contract-subject.ts";
+import { Latch, collect, roundTrip, pattern, toBytes, toText, untilStable } from "./contract-subject.ts";
 
-/** What every network keeps for connections. */
+/** Contract tests for the TCP connections of every `Network`. */
 export function describeTcp(subject: ContractSubject): void {
   const on = subject.run;
 
   describe(`TCP on ${subject.name}`, () => {
-    it("carries octets both ways and knows both ends", () =>
+    it("transfers bytes in both directions and reports both endpoints", () =>
       on(async (nodes) => {
         await using pair = await connectPair(nodes);
         await pair.near.write(toBytes("ping"));
@@ -22,20 +22,20 @@ export function describeTcp(subject: ContractSubject): void {
         assert.equal(pair.near.local.address, nodes.clientAddress);
       }));
 
-    it("goes on in the other direction after one side has ended", () =>
+    it("keeps the other direction open after a half-close", () =>
       on(async (nodes) => {
         await using pair = await connectPair(nodes);
         await pair.near.write(toBytes("that is all"));
         await pair.near.end();
         assert.equal(toText(await collect(pair.far.received)), "that is all");
         await pair.far.write(toBytes("still "));
-        await goRound(nodes);
+        await roundTrip(nodes);
         await pair.far.write(toBytes("talking"));
         await pair.far.end();
         assert.equal(toText(await collect(pair.near.received)), "still talking");
       }));
 
-    it("refuses to write after the end", () =>
+    it("rejects a write after end", () =>
       on(async (nodes) => {
         await using pair = await connectPair(nodes);
         await pair.near.end();
@@ -43,7 +43,7 @@ export function describeTcp(subject: ContractSubject): void {
         await assert.rejects(pair.near.write(toBytes("more")), { code: "Closed" });
       }));
 
-    it("lets the writer wait for a slow reader, and loses nothing", () =>
+    it("applies backpressure for a slow reader and loses nothing", () =>
       on(async (nodes) => {
         await using pair = await connectPair(nodes);
         const total = 32 * 1024 * 1024;
@@ -56,28 +56,28 @@ export function describeTcp(subject: ContractSubject): void {
           }
           await pair.near.end();
         })();
-        await untilStill(nodes, () => writtenBytes);
+        await untilStable(nodes, () => writtenBytes);
         assert.ok(writtenBytes < total, "everything was accepted although nobody reads");
         let readBytes = 0;
-        for await (const octets of pair.far.received) {
-          assert.equal(octets[0], pattern(1, readBytes)[0]);
-          readBytes += octets.length;
+        for await (const bytes of pair.far.received) {
+          assert.equal(bytes[0], pattern(1, readBytes)[0]);
+          readBytes += bytes.length;
         }
         await writing;
         assert.equal(readBytes, total);
       }));
 
-    it("does not keep the caller's octets", () =>
+    it("does not retain the caller's buffer", () =>
       on(async (nodes) => {
         await using pair = await connectPair(nodes);
-        const octets = toBytes("mine");
-        const written = pair.near.write(octets);
-        octets.fill(0);
+        const bytes = toBytes("mine");
+        const written = pair.near.write(bytes);
+        bytes.fill(0);
         await written;
         assert.equal(toText(await firstOf(pair.far)), "mine");
       }));
 
-    it("throws at both readers when one side destroys it", () =>
+    it("fails both readers when one side destroys the connection", () =>
       on(async (nodes) => {
         await using pair = await connectPair(nodes);
         await pair.near.write(toBytes("x"));
@@ -91,7 +91,7 @@ export function describeTcp(subject: ContractSubject): void {
         await assert.rejects(pair.far.write(toBytes("late")), { code: "Broken" });
       }));
 
-    it("breaks the open connections when the listener is disposed", () =>
+    it("aborts open connections when the listener is disposed", () =>
       on(async (nodes) => {
         await using pair = await connectPair(nodes);
         const near = assert.rejects(collect(pair.near.received), { code: "Broken" });
@@ -100,13 +100,13 @@ export function describeTcp(subject: ContractSubject): void {
         await assert.rejects(nodes.client.network.connectTcp({ to: pair.near.remote }), { code: "Refused" });
       }));
 
-    it("is refused where nothing listens", () =>
+    it("fails with Refused if nothing listens", () =>
       on(async ({ client, serverAddress }) => {
         const attempt = client.network.connectTcp({ to: { address: serverAddress, port: 9 } });
         await assert.rejects(attempt, { name: "NetworkError", code: "Refused" });
       }));
 
-    it("does not start with an aborted signal", () =>
+    it("does not connect if the signal has already aborted", () =>
       on(async ({ client, serverAddress }) => {
         const reason = new Error("not now");
         const attempt = client.network.connectTcp({
@@ -116,7 +116,7 @@ export function describeTcp(subject: ContractSubject): void {
         await assert.rejects(attempt, reason);
       }));
 
-    it("cannot leave from an address that the node does not have", () =>
+    it("rejects a source address that the node does not have", () =>
       on(async ({ client, serverAddress }) => {
         const attempt = client.network.connectTcp({
           to: { address: serverAddress, port: 9 },
@@ -125,7 +125,7 @@ export function describeTcp(subject: ContractSubject): void {
         await assert.rejects(attempt, { code: "AddressNotAvailable" });
       }));
 
-    it("refuses a port that is taken, and gives it again once it is free", () =>
+    it("rejects a port that is in use, and accepts it once it is free", () =>
       on(async ({ server, serverAddress }) => {
         const onConnection = (): void => {};
         const first = await server.network.listenTcp({ address: serverAddress, port: 0, onConnection });
@@ -146,7 +146,7 @@ interface Pair extends AsyncDisposable {
 }
 
 async function connectPair({ server, client, serverAddress, clientAddress }: ContractNodes): Promise<Pair> {
-  const accepted = new Moment();
+  const accepted = new Latch();
   let far: TcpConnection | undefined;
   const listener = await server.network.listenTcp({
     address: serverAddress,
@@ -157,7 +157,7 @@ async function connectPair({ server, client, serverAddress, clientAddress }: Con
     },
   });
   const near = await client.network.connectTcp({ to: listener.local, from: clientAddress });
-  await accepted.come;
+  await accepted.opened;
   assert.ok(far !== undefined);
   return {
     near,
@@ -170,7 +170,7 @@ async function connectPair({ server, client, serverAddress, clientAddress }: Con
   };
 }
 
-/** The first octets to arrive; reading may go on later. */
+/** Reads the first chunk, and leaves the connection readable. */
 async function firstOf(connection: TcpConnection): Promise<Uint8Array> {
   const iterator = connection.received[Symbol.asyncIterator]();
   const next = await iterator.next();

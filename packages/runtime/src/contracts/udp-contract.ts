@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { deferred, type AnswerDatagram, type Endpoint } from "../network.ts";
+import type { Endpoint } from "../endpoint-text.ts";
+import { deferred, type AnswerDatagram } from "../network.ts";
 import type { Runtime } from "../runtime.ts";
 import type { ContractSubject } from "./contract-subject.ts";
-import { Moment, goRound, pattern, toBytes, toText } from "./contract-subject.ts";
+import { Latch, roundTrip, pattern, toBytes, toText } from "./contract-subject.ts";
 
 // oxlint-disable-next-line max-params -- AnswerDatagram has five, so that a datagram costs no object
 const echo: AnswerDatagram = (input, offset, length, _client, output) => {
@@ -12,7 +13,7 @@ const echo: AnswerDatagram = (input, offset, length, _client, output) => {
   return length;
 };
 
-/** What every network keeps for datagrams, when none is lost. */
+/** Contract tests for UDP on every `Network`, without packet loss. */
 export function describeUdp(subject: ContractSubject): void {
   const on = subject.run;
 
@@ -42,7 +43,7 @@ export function describeUdp(subject: ContractSubject): void {
         assert.deepEqual(asked, [local]);
       }));
 
-    it("hands on what is deferred, and sends the reply whenever it comes", () =>
+    it("passes deferred messages to the defer handler and sends its late reply", () =>
       on(async ({ server, client, serverAddress, clientAddress }) => {
         const asked: Endpoint[] = [];
         await using udp = await server.network.serveUdp({
@@ -70,7 +71,7 @@ export function describeUdp(subject: ContractSubject): void {
         assert.deepEqual(asked, [local]);
       }));
 
-    it("sends nothing where the answer is empty", () =>
+    it("sends nothing if the response is empty", () =>
       on(async ({ server, client, serverAddress, clientAddress }) => {
         await using udp = await server.network.serveUdp({
           address: serverAddress,
@@ -78,7 +79,7 @@ export function describeUdp(subject: ContractSubject): void {
           answer: (input, offset, ...rest) => (input[offset] === 0x21 ? 0 : echo(input, offset, ...rest)),
         });
         const got: string[] = [];
-        const last = new Moment();
+        const last = new Latch();
         await using socket = await client.network.bindUdp({
           address: clientAddress,
           port: 0,
@@ -90,16 +91,16 @@ export function describeUdp(subject: ContractSubject): void {
         socket.send(toBytes("! not this"), udp.local);
         await ask(client, { to: udp.local, from: clientAddress, text: "what came before is answered" });
         socket.send(toBytes("last"), udp.local);
-        await last.come;
+        await last.opened;
         assert.deepEqual(got, ["last"]);
       }));
 
-    it("keeps the octets of many datagrams apart, small and large", () =>
+    it("does not mix up the contents of many small and large datagrams", () =>
       on(async ({ server, client, serverAddress, clientAddress }) => {
         await using udp = await server.network.serveUdp({ address: serverAddress, port: 0, answer: echo });
         const sizes = [1, 512, 1_232, 4_096, 9_000, 1];
         const got = new Map<number, Uint8Array>();
-        const all = new Moment();
+        const all = new Latch();
         await using socket = await client.network.bindUdp({
           address: clientAddress,
           port: 0,
@@ -113,11 +114,11 @@ export function describeUdp(subject: ContractSubject): void {
           socket.send(datagram, udp.local);
           datagram.fill(0xff);
         });
-        await all.come;
+        await all.opened;
         sizes.forEach((size, i) => assert.deepEqual(got.get(i), pattern(size, i)));
       }));
 
-    it("refuses a port that is taken, and gives it again once it is free", () =>
+    it("rejects a port that is in use, and accepts it once it is free", () =>
       on(async ({ server, serverAddress }) => {
         const first = await server.network.serveUdp({ address: serverAddress, port: 0, answer: echo });
         const again = { address: serverAddress, port: first.local.port };
@@ -129,7 +130,7 @@ export function describeUdp(subject: ContractSubject): void {
         assert.deepEqual(second.local, again);
       }));
 
-    it("refuses an address that the node does not have", () =>
+    it("rejects an address that the node does not have", () =>
       on(async ({ server }) => {
         const asked = { address: "192.0.2.250", port: 0 };
         await assert.rejects(server.network.serveUdp({ ...asked, answer: echo }), {
@@ -138,7 +139,7 @@ export function describeUdp(subject: ContractSubject): void {
         });
       }));
 
-    it("takes what cannot be sent for lost", () =>
+    it("drops a datagram that cannot be sent", () =>
       on(async (nodes) => {
         const { client, serverAddress, clientAddress } = nodes;
         const socket = await client.network.bindUdp({ address: clientAddress, port: 0, onDatagram() {} });
@@ -147,10 +148,10 @@ export function describeUdp(subject: ContractSubject): void {
         socket.send(toBytes("no address"), { address: "not an address", port: 9 });
         socket.send(toBytes("of the other family"), { address: "2001:db8::1", port: 9 });
         socket.send(new Uint8Array(70_000), { address: serverAddress, port: 9 });
-        await goRound(nodes);
+        await roundTrip(nodes);
         await socket[Symbol.asyncDispose]();
         socket.send(toBytes("too late"), { address: serverAddress, port: 9 });
-        await goRound(nodes);
+        await roundTrip(nodes);
       }));
   });
 }

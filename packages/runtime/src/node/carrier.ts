@@ -1,19 +1,19 @@
 import type { HttpClientRequest, HttpClientResponse } from "../network.ts";
 
-/** What carries exchanges to the origin. */
-export interface Carrier {
-  /** Takes requests. */
+/** An HTTP/2 connection or an HTTP/1.1 connection pool to one origin. */
+export interface HttpTransport {
+  /** Whether it accepts new requests. */
   readonly usable: boolean;
-  /** Takes one more than it has, without letting it wait. */
+  /** Whether it can send another request without queueing it. */
   readonly hasRoom: boolean;
-  /** Has neither connection nor exchanges any more. */
+  /** Whether its connection and all its exchanges have ended. */
   readonly gone: boolean;
-  /** `declined` when the request may be sent again: the server did not look at it, or it does no harm. */
+  /** Returns `declined` if the request is safe to retry: the server did not process it, or its method is safe. */
   exchange(request: HttpClientRequest): Promise<HttpClientResponse | "declined">;
   close(): Promise<void>;
 }
 
-/** Whether a request may be sent twice without doing more than once. */
-export function isRepeatable(method: string): boolean {
+/** Whether the method is safe, so that the request may be retried. */
+export function isSafeMethod(method: string): boolean {
   return method === "GET" || method === "HEAD" || method === "OPTIONS";
 }

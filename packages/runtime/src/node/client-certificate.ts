@@ -2,7 +2,7 @@ import type { TLSSocket } from "node:tls";
 
 import type { HttpRequest } from "../network.ts";
 
-/** Who a verified client certificate speaks for; nothing where there is none or the CA does not vouch for it. */
+/** Returns the subject of the client certificate, or `undefined` if there is none or it failed verification. */
 export function clientCertificateOf(socket: TLSSocket): HttpRequest["clientCertificate"] {
   if (!socket.authorized) return undefined;
   const { subject } = socket.getPeerCertificate();
@@ -12,7 +12,7 @@ export function clientCertificateOf(socket: TLSSocket): HttpRequest["clientCerti
   return { commonName, organizations: textsOf(subject.O) };
 }
 
-/** A repeated attribute comes as an array, whatever the declared type says. */
+/** Node returns a repeated attribute as an array, despite the declared type. */
 function textsOf(attribute: unknown): readonly string[] {
   if (typeof attribute === "string") return [attribute];
   return Array.isArray(attribute) ? attribute.filter((value) => typeof value === "string") : [];

@@ -1,8 +1,8 @@
 import type { LogFields, Logger } from "../logger.ts";
 
-/** What to print, and where. */
+/** Options of {@link consoleLogger}. */
 export interface ConsoleLoggerOptions {
-  /** The least that is printed. Default `info`. */
+  /** The lowest level that is printed. Default `info`. */
   readonly level?: "error" | "warn" | "info" | "debug";
   /** Default: standard error. */
   readonly write?: (line: string) => void;
@@ -11,8 +11,8 @@ export interface ConsoleLoggerOptions {
 const levels = ["error", "warn", "info", "debug"] as const;
 
 /**
- * A logger for a person at a terminal: `2026-01-01T00:00:00.000Z WARN  message key=value`. Errors are printed with their
- * causes and without stacks. Services that keep their logs wrap a logger of their own, as pino.
+ * A human-readable logger: `2026-01-01T00:00:00.000Z WARN  message key=value`. Errors are printed with their causes but
+ * without stack traces. Services that need structured logs should wrap a logger such as pino instead.
  */
 export function consoleLogger(options: ConsoleLoggerOptions = {}): Logger {
   const { level = "info", write = (line) => process.stderr.write(line) } = options;
@@ -59,6 +59,6 @@ function jsonText(value: unknown): string {
   try {
     return JSON.stringify(value) ?? String(value);
   } catch {
-    return String(value); // a circle, or a bigint
+    return String(value); // a circular reference or a bigint
   }
 }

@@ -4,12 +4,12 @@ import type { Gunzip } from "node:zlib";
 
 import type { HttpBody, HttpClientResponse } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
-import { plainOctets } from "./octets.ts";
+import { plainBytes } from "./octets.ts";
 
-/** Octets that come out at once: fewer and larger pieces cost less, and a reader of objects wants several in each. */
+/** Size of decompressed chunks. Large chunks have less overhead and give a decoder several objects at a time. */
 const chunkBytes = 128 * 1024;
 
-/** The answer with its body unpacked, where the server has packed it; else the same. `attempt` is for errors. */
+/** Decompresses a gzip response, and returns any other unchanged. `attempt` is the prefix of error messages. */
 export function gunzipped(response: HttpClientResponse, attempt: string): HttpClientResponse {
   const { "content-encoding": encoding, "content-length": _, ...headers } = response.headers;
   if (encoding?.toLowerCase() !== "gzip") return response;
@@ -22,11 +22,11 @@ function gunzippedBody(body: HttpBody, attempt: string): HttpBody {
       const gunzip = createGunzip({ chunkSize: chunkBytes });
       const feeding = feed(body, gunzip);
       try {
-        for await (const chunk of gunzip as AsyncIterable<Uint8Array>) yield plainOctets(chunk);
+        for await (const chunk of gunzip as AsyncIterable<Uint8Array>) yield plainBytes(chunk);
       } catch (error) {
         throw await causeOf(feeding, networkFailure(attempt, error));
       } finally {
-        gunzip.destroy(); // which ends the feeding, too
+        gunzip.destroy(); // also stops feed()
         await feeding.catch(() => {});
       }
       await feeding;
@@ -34,30 +34,30 @@ function gunzippedBody(body: HttpBody, attempt: string): HttpBody {
     async drain(take) {
       const gunzip = createGunzip({ chunkSize: chunkBytes });
       const feeding = feed(body, gunzip);
-      let refusal: { readonly reason: unknown } | undefined;
+      let consumerError: { readonly reason: unknown } | undefined;
       gunzip.on("data", (chunk: Uint8Array) => {
-        if (refusal !== undefined) return;
+        if (consumerError !== undefined) return;
         try {
-          take(plainOctets(chunk));
+          take(plainBytes(chunk));
         } catch (reason) {
-          refusal = { reason };
+          consumerError = { reason };
           gunzip.destroy();
         }
       });
       let failure: unknown;
       gunzip.once("error", (error) => (failure = error));
       await once(gunzip, "close").catch(() => {});
-      if (refusal === undefined && failure !== undefined) {
+      if (consumerError === undefined && failure !== undefined) {
         throw await causeOf(feeding, networkFailure(attempt, failure));
       }
       await feeding.catch((error: unknown) => (failure = error));
-      if (refusal !== undefined) throw refusal.reason;
+      if (consumerError !== undefined) throw consumerError.reason;
       if (failure !== undefined) throw failure;
     },
   };
 }
 
-/** What the server's own stream failed with comes first; that its packing is cut short is only what follows from it. */
+/** Prefers the error of the underlying body, because a truncated gzip stream is only its symptom. */
 async function causeOf(feeding: Promise<void>, otherwise: unknown): Promise<unknown> {
   return feeding.then(
     () => otherwise,
@@ -65,7 +65,7 @@ async function causeOf(feeding: Promise<void>, otherwise: unknown): Promise<unkn
   );
 }
 
-/** Hands the body to the unpacking as fast as that takes it. Resolves when it was handed over, or is not wanted any more. */
+/** Writes the body to `gunzip` with backpressure. Resolves at the end of the body, or when `gunzip` is destroyed. */
 async function feed(body: HttpBody, gunzip: Gunzip): Promise<void> {
   try {
     for await (const chunk of body) {
@@ -79,7 +79,7 @@ async function feed(body: HttpBody, gunzip: Gunzip): Promise<void> {
   }
 }
 
-/** Resolves when there is room again, or never will be. */
+/** Resolves when the stream drains or closes. */
 function drained(gunzip: Gunzip): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 
-/** How a connection is recognised by a request: a socket of HTTP/2 and TLS is another object than that which was accepted. */
+/** Identifies a request's connection. With TLS and HTTP/2, the request's socket is not the accepted socket object. */
 export type ConnectionEnds = Pick<Socket, "remoteAddress" | "remotePort">;
 
 interface Connection {
@@ -9,12 +9,12 @@ interface Connection {
 }
 
 /**
- * The connections of an HTTP server, at most so many: at the limit the one that is idle longest makes room. Where all are
- * in use, the newcomer is refused.
+ * Limits the connections of an HTTP server. At the limit, a new connection evicts the one that has been idle longest,
+ * or is refused if all are busy.
  */
 export class HttpConnections {
   readonly #max: number;
-  /** By their ends, those used last at the end. */
+  /** Keyed by remote address and port, least recently used first. */
   readonly #connections = new Map<string, Connection>();
 
   constructor(max: number) {
@@ -22,7 +22,7 @@ export class HttpConnections {
   }
 
   add(socket: Socket): void {
-    if (this.#connections.size >= this.#max && !this.#makeRoom()) {
+    if (this.#connections.size >= this.#max && !this.#evictIdle()) {
       socket.destroy();
       return;
     }
@@ -30,17 +30,17 @@ export class HttpConnections {
     const connection = { socket, exchanges: 0 };
     this.#connections.set(key, connection);
     socket.once("close", () => {
-      // Another client may have the same ends by now.
+      // A new connection may have reused the address and port.
       if (this.#connections.get(key) === connection) this.#connections.delete(key);
     });
   }
 
-  /** How many exchanges are under way on a connection. */
+  /** The number of exchanges in flight on a connection. */
   exchangesOn(ends: ConnectionEnds): number {
     return this.#connections.get(keyOf(ends))?.exchanges ?? 0;
   }
 
-  /** An exchange begins; the function returned is called at its end. */
+  /** Marks the start of an exchange. Call the returned function when it ends. */
   use(ends: ConnectionEnds): () => void {
     const key = keyOf(ends);
     const connection = this.#connections.get(key);
@@ -58,7 +58,7 @@ export class HttpConnections {
     for (const { socket } of this.#connections.values()) socket.destroy();
   }
 
-  #makeRoom(): boolean {
+  #evictIdle(): boolean {
     for (const [key, { socket, exchanges }] of this.#connections) {
       if (exchanges > 0) continue;
       this.#connections.delete(key);

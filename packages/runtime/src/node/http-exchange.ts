@@ -3,15 +3,14 @@ import type { Http2ServerResponse } from "node:http2";
 import { constants } from "node:http2";
 
 import type { Logger } from "../logger.ts";
-import type { Endpoint, HttpHandler, HttpHeaders, HttpRequest, HttpResponse } from "../network.ts";
+import type { Endpoint } from "../endpoint-text.ts";
+import type { HttpHandler, HttpHeaders, HttpRequest, HttpResponse } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import type { NodeRequest } from "./request-body.ts";
 import { readRequestBody } from "./request-body.ts";
 
-/** An answer, seen through the interface that Node gives to both protocols. */
 export type NodeResponse = ServerResponse | Http2ServerResponse;
 
-/** What one exchange of a server needs. */
 export interface ExchangeOptions {
   readonly handler: HttpHandler;
   readonly bodyBytesMax: number;
@@ -20,7 +19,7 @@ export interface ExchangeOptions {
   readonly log: Logger;
 }
 
-/** One request and its answer, from the first octet to the last. */
+/** One request and its response, on the server side. */
 export class HttpExchange {
   readonly #request: NodeRequest;
   readonly #response: NodeResponse;
@@ -29,7 +28,7 @@ export class HttpExchange {
   readonly #closed: Promise<void>;
   readonly #client: Endpoint;
   #isClosed = false;
-  /** The whole answer was handed to Node. (Its own flags also call a stream finished that was cancelled.) */
+  /** Whether the complete response was passed to Node. Node's own flags also report a cancelled stream as finished. */
   #answered = false;
   #body: AsyncIterator<Uint8Array> | undefined;
 
@@ -45,22 +44,22 @@ export class HttpExchange {
         resolve();
       });
     });
-    request.on("error", () => {}); // told by "close", too
+    request.on("error", () => {}); // also reported by "close"
     response.on("error", () => {});
   }
 
-  /** Tells the handler to end. */
+  /** Aborts the handler's signal. */
   abort(reason: NetworkError): void {
     this.#abort.abort(reason);
   }
 
-  /** Reads the request, asks the handler and sends its answer. Resolves when the exchange is over; never rejects. */
+  /** Reads the request, calls the handler and sends the response. Resolves when the exchange ends; never rejects. */
   async run(): Promise<void> {
     try {
       const body = await readRequestBody(this.#request, this.#options);
       if (this.#isClosed) return;
       if (body.kind === "too large") await this.#refuseBody(body.unread);
-      else await this.#send(await this.#ask(body.octets));
+      else await this.#send(await this.#callHandler(body.bytes));
     } catch (error) {
       this.#options.log.debug("http request aborted", { target: this.#request.url, error });
       this.#break();
@@ -68,7 +67,7 @@ export class HttpExchange {
     await this.#closed;
   }
 
-  async #ask(body: Uint8Array): Promise<HttpResponse> {
+  async #callHandler(body: Uint8Array): Promise<HttpResponse> {
     const { handler, log, clientCertificate } = this.#options;
     const request = this.#request;
     const target = request.url ?? "/";
@@ -89,13 +88,13 @@ export class HttpExchange {
     }
   }
 
-  /** Says no, and ends what the rest of the body would come over. */
+  /** Responds with 413, and closes the connection or stream if more of the body may follow. */
   async #refuseBody(unread: boolean): Promise<void> {
     const response = this.#response;
     const answer = plainText(413, `the request body is larger than ${this.#options.bodyBytesMax} bytes\n`);
     const close = unread && !isHttp2(response) ? { connection: "close" } : {};
     await this.#send({ ...answer, headers: { ...answer.headers, ...close } });
-    // RFC 9113 §8.1: a server that has answered in full asks for no more of the request this way.
+    // RFC 9113 §8.1: after a complete response, a reset with NO_ERROR asks the client to stop sending.
     if (unread && isHttp2(response)) setImmediate(() => response.stream?.close(constants.NGHTTP2_NO_ERROR));
   }
 
@@ -141,17 +140,17 @@ export class HttpExchange {
     if (this.#body !== undefined) this.#drop(this.#body);
   }
 
-  /** Ends the handler's stream. One that waits for something hears of it by the request's signal only. */
+  /** Closes the handler's body iterator. An iterator that is blocked is only notified through the request's signal. */
   #drop(body: AsyncIterator<Uint8Array>): void {
     void body.return?.().catch(() => {});
   }
 
-  /** Breaks the answer off, so that the client does not take what it has got for the whole. */
+  /** Aborts the response, so that the client does not mistake a partial body for a complete one. */
   #break(): void {
     const response = this.#response;
     if (!isHttp2(response)) response.destroy();
-    // Not by `close`, which may end the stream properly before it resets it. In a later turn, since a reset from
-    // within the delivery of the connection's data may stay unsent (Node 20).
+    // `close` may end the stream normally before resetting it, so use `destroy`. Defer it, because Node 20 may not send
+    // a reset that is issued while it delivers the connection's data.
     else setImmediate(() => response.stream?.destroy(new Error("the response was aborted")));
   }
 }
@@ -165,7 +164,7 @@ function writeHead(response: NodeResponse, status: number, headers: OutgoingHttp
   else response.writeHead(status, headers);
 }
 
-/** Sends the head now, ahead of a body that may be long in coming. */
+/** Sends the headers immediately, because the first chunk of the body may take a long time. */
 function flushHead(response: NodeResponse): void {
   if (isHttp2(response)) return; // sent by writeHead
   response.flushHeaders();
@@ -179,7 +178,7 @@ function headersOf(request: NodeRequest): HttpHeaders {
   const headers: Record<string, string> = {};
   for (const [name, value] of Object.entries(request.headers)) {
     if (value === undefined) continue;
-    // HTTP/2 has the host in a pseudo-header; handlers find it where HTTP/1.1 has it.
+    // Expose HTTP/2's `:authority` as `host`, so that handlers see the same header for both protocols.
     if (name === ":authority") headers["host"] ??= String(value);
     else if (!name.startsWith(":")) headers[name] = Array.isArray(value) ? value.join(", ") : value;
   }

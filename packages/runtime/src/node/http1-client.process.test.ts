@@ -16,7 +16,7 @@ after(() => {
 });
 
 describe("the HTTP/1.1 client", () => {
-  it("takes over where a TLS server does not offer HTTP/2", async () => {
+  it("is used if a TLS server does not offer HTTP/2", async () => {
     const certificates = await createTestCertificates();
     const { certificatePem: cert, privateKeyPem: key } = certificates.server;
     const server = createTlsServer({ cert, key }, (request, response) => {
@@ -34,7 +34,7 @@ describe("the HTTP/1.1 client", () => {
     server.closeAllConnections();
   });
 
-  it("fails where the server answers with a protocol that nobody asked for", async () => {
+  it("fails on an unsolicited protocol switch", async () => {
     const server = createServer((socket) => {
       socket.on("error", () => {});
       socket.once("data", () =>
@@ -46,8 +46,8 @@ describe("the HTTP/1.1 client", () => {
     await assert.rejects(client.request({ method: "GET", target: "/" }), { code: "Broken" });
   });
 
-  it("sends a GET again when a kept connection was closed under it, but no POST", async () => {
-    // Answers the first request of each connection, and breaks it at the second one.
+  it("retries a GET but not a POST when a reused connection was closed", async () => {
+    // Answers the first request of each connection, and drops the connection on the second.
     let broken = 0;
     const server = createServer((socket) => {
       let requests = 0;
@@ -61,11 +61,11 @@ describe("the HTTP/1.1 client", () => {
     });
     const port = await listen(server);
     await using client = new NodeHttpClient({ origin: `http://127.0.0.1:${port}` });
-    // A connection is kept from a moment on that nobody is told of: until then a request opens another one.
+    // Node does not report when a connection returns to the pool, and an earlier request opens a new one.
     const askUntilBroken = async (method: "GET" | "POST", times: number): Promise<void> => {
       broken = 0;
-      for (let asked = 0; broken < times; asked++) {
-        assert.ok(asked < 1_000, "no connection was ever kept");
+      for (let requested = 0; broken < times; requested++) {
+        assert.ok(requested < 1_000, "no connection was ever kept");
         const { body } = await client.request({ method, target: "/" });
         assert.equal(toText(await collect(body)), "ok");
       }
@@ -74,7 +74,7 @@ describe("the HTTP/1.1 client", () => {
     await assert.rejects(askUntilBroken("POST", 1), { name: "NetworkError", code: "Broken" });
   });
 
-  it("survives a signal that aborts at whatever moment of an answer's end", async () => {
+  it("survives an abort at any point around the end of a response", async () => {
     const server = createHttpServer((_, response) => {
       response.write("a");
       setImmediate(() => response.end("b"));
@@ -94,12 +94,12 @@ describe("the HTTP/1.1 client", () => {
       controller.abort(new Error("enough"));
       await chunks.return?.().catch(() => {});
     }
-    // An error that nobody listens for would have ended this process.
+    // An unhandled socket error would have crashed this process.
     const { body } = await client.request({ method: "GET", target: "/" });
     assert.equal(toText(await collect(body)), "ab");
   });
 
-  it("does not take a body for whole that ends early", async () => {
+  it("fails on a truncated body", async () => {
     const server = createServer((socket) => {
       socket.on("error", () => {});
       socket.once("data", () => socket.end("HTTP/1.1 200 OK\r\ncontent-length: 10\r\n\r\nhalf"));
@@ -110,7 +110,7 @@ describe("the HTTP/1.1 client", () => {
     await assert.rejects(collect(body), { name: "NetworkError", code: "Broken" });
   });
 
-  it("says when the peer does not speak HTTP", async () => {
+  it("fails if the peer does not speak HTTP", async () => {
     const server = createServer((socket) => {
       socket.on("error", () => {});
       socket.end("220 mail.example.com ESMTP\r\n");

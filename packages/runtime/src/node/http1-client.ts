@@ -7,17 +7,17 @@ import type { TLSSocket } from "node:tls";
 import type { HttpClientOptions, HttpClientRequest, HttpClientResponse, HttpHeaders } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
-import { plainOctets } from "./octets.ts";
-import type { Carrier } from "./carrier.ts";
-import { isRepeatable } from "./carrier.ts";
+import { plainBytes } from "./octets.ts";
+import type { HttpTransport } from "./carrier.ts";
+import { isSafeMethod } from "./carrier.ts";
 import { connectTls, connectTunnel, hostAndPort, tlsOptions } from "./tls-dialing.ts";
 
 const connectTimeoutMs = 10_000;
-/** After this silence the kernel probes, once a second; ten probes without an answer end the connection: 25 s in all. */
+/** After this idle time the kernel probes once a second and gives up after ten probes, or 25 s in total. */
 const keepAliveIdleMs = 15_000;
 
-/** HTTP/1.1 to one origin, with a pool of kept connections. */
-export class Http1Connections implements Carrier {
+/** A pool of HTTP/1.1 keep-alive connections to one origin. */
+export class Http1Connections implements HttpTransport {
   readonly #options: HttpClientOptions;
   readonly #agent: PlainAgent | TlsAgent;
   readonly #closing = new AbortController();
@@ -26,7 +26,7 @@ export class Http1Connections implements Carrier {
   readonly hasRoom: boolean = true;
   readonly gone: boolean = false;
 
-  /** A TLS connection on which the server chose HTTP/1.1 tells the protocol; it is closed, the pool opens its own. */
+  /** `probe` is the TLS connection on which the server chose HTTP/1.1. It is closed, and the pool opens its own. */
   constructor(options: HttpClientOptions, probe?: TLSSocket) {
     probe?.destroy();
     this.#options = options;
@@ -51,7 +51,7 @@ export class Http1Connections implements Carrier {
       method,
       path: target,
       headers: { ...headers, ...(body === undefined ? {} : { "content-length": body.length }) },
-      ...(signal === undefined ? {} : { signal }),
+      signal,
     });
     const connecting = setTimeout(() => outgoing.destroy(timedOut()), connectTimeoutMs);
     outgoing.on("socket", (socket) => {
@@ -73,8 +73,8 @@ export class Http1Connections implements Carrier {
       };
     } catch (error) {
       if (signal?.aborted === true) throw signal.reason;
-      // The server closed a kept connection just when we chose it: it has not seen the request.
-      if (outgoing.reusedSocket && isReset(error) && isRepeatable(method)) return "declined";
+      // The server closed the idle connection just as it was reused, so it has not seen the request.
+      if (outgoing.reusedSocket && isReset(error) && isSafeMethod(method)) return "declined";
       throw networkFailure(`${method} ${target} to ${this.#options.origin} failed`, error);
     } finally {
       clearTimeout(connecting);
@@ -87,8 +87,8 @@ export class Http1Connections implements Carrier {
   }
 
   /**
-   * Between the end of an answer and its return to the pool a socket has nobody who listens for errors: a signal that
-   * aborts just then would end the process. Whoever uses the socket hears of its errors by the request.
+   * A socket has no error listener between the end of a response and its return to the pool, so an abort at that moment
+   * would crash the process. While the socket is in use, its errors are still reported through the request.
    */
   #guard(socket: Socket): void {
     if (this.#guarded.has(socket)) return;
@@ -114,7 +114,7 @@ export class Http1Connections implements Carrier {
     take: (chunk: Uint8Array) => void,
     signal: AbortSignal | undefined,
   ): Promise<void> {
-    let refusal: { readonly reason: unknown } | undefined;
+    let consumerError: { readonly reason: unknown } | undefined;
     try {
       await new Promise<void>((resolve, reject) => {
         incoming.once("error", reject);
@@ -123,19 +123,20 @@ export class Http1Connections implements Carrier {
           reject(new Error("the connection closed before the response was complete")),
         );
         incoming.on("data", (chunk: Uint8Array) => {
-          if (refusal !== undefined || signal?.aborted === true) return;
+          if (consumerError !== undefined || signal?.aborted === true) return;
           try {
-            take(plainOctets(chunk));
+            take(plainBytes(chunk));
           } catch (reason) {
-            refusal = { reason };
+            consumerError = { reason };
             incoming.destroy();
           }
         });
         if (incoming.destroyed && !incoming.readableEnded) reject(new Error("the connection is closed"));
       });
-      if (refusal !== undefined || signal?.aborted === true) throw new Error("the response was cancelled");
+      if (consumerError !== undefined || signal?.aborted === true)
+        throw new Error("the response was cancelled");
     } catch (error) {
-      if (refusal !== undefined) throw refusal.reason;
+      if (consumerError !== undefined) throw consumerError.reason;
       if (signal?.aborted === true) throw signal.reason;
       throw networkFailure(`cannot read the response from ${this.#options.origin}`, error);
     }
@@ -146,7 +147,7 @@ export class Http1Connections implements Carrier {
     signal: AbortSignal | undefined,
   ): AsyncGenerator<Uint8Array, void, undefined> {
     try {
-      for await (const chunk of incoming as AsyncIterable<Uint8Array>) yield plainOctets(chunk);
+      for await (const chunk of incoming as AsyncIterable<Uint8Array>) yield plainBytes(chunk);
     } catch (error) {
       if (signal?.aborted === true) throw signal.reason;
       throw networkFailure(`cannot read the response from ${this.#options.origin}`, error);
@@ -158,7 +159,7 @@ function head(outgoing: ClientRequest): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     outgoing.once("response", resolve);
     outgoing.on("error", reject);
-    // After `101 Switching Protocols`, which nobody asked for, Node closes without an error.
+    // After an unsolicited `101 Switching Protocols`, Node closes the request without an error.
     outgoing.once("close", () => reject(new Error("the server closed the connection without a response")));
   });
 }

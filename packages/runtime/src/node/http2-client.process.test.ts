@@ -20,7 +20,7 @@ const certificates = await createTestCertificates();
 const tls = { caPem: certificates.caPem };
 
 describe("the HTTP/2 client", () => {
-  it("fails the streams of a peer that does not answer a PING, and connects anew", async () => {
+  it("fails the streams and reconnects if the peer does not answer a PING", async () => {
     const server = await startServer((stream) => {
       stream.respond({ ":status": 200 });
       if (stream.id === 1 && sessions(server) === 1) stream.write("open");
@@ -29,7 +29,7 @@ describe("the HTTP/2 client", () => {
     const proxy = await startProxy(portOf(server));
     await using client = new NodeHttpClient(
       { origin: `https://127.0.0.1:${proxy.port}`, tls },
-      { silenceMs: 50, answerMs: 1_000 },
+      { idleMs: 50, timeoutMs: 1_000 },
     );
     const { body } = await client.request({ method: "GET", target: "/watch" });
     await assert.rejects(
@@ -42,7 +42,7 @@ describe("the HTTP/2 client", () => {
     assert.equal(toText(await collect(response.body)), "done");
   });
 
-  it("keeps a silent stream of a peer that answers its PINGs", async () => {
+  it("keeps an idle stream while the peer answers PINGs", async () => {
     let pings = 0;
     const server = await startServer((stream) => {
       stream.session?.on("ping", () => {
@@ -53,13 +53,13 @@ describe("the HTTP/2 client", () => {
     });
     await using client = new NodeHttpClient(
       { origin: originOf(server), tls },
-      { silenceMs: 20, answerMs: 5_000 },
+      { idleMs: 20, timeoutMs: 5_000 },
     );
     const { body } = await client.request({ method: "GET", target: "/watch" });
     assert.equal(toText(await collect(body)), "still here");
   });
 
-  it("finishes the old streams of a connection that says GOAWAY, and opens new ones elsewhere", async () => {
+  it("finishes open streams after GOAWAY and uses a new connection for new ones", async () => {
     let watch: ServerHttp2Stream | undefined;
     let goneAway: Promise<void> | undefined;
     const server = await startServer((stream, path) => {
@@ -84,7 +84,7 @@ describe("the HTTP/2 client", () => {
     assert.equal(toText(await collect(body)), "open and closed");
   });
 
-  it("ends with all its connections, those that drain included", async () => {
+  it("closes all connections on dispose, including draining ones", async () => {
     const closed: Promise<unknown>[] = [];
     let goneAway: Promise<void> | undefined;
     const server = await startServer((stream, path) => {
@@ -105,7 +105,7 @@ describe("the HTTP/2 client", () => {
     await Promise.all(closed);
   });
 
-  it("sends a request again that the server has refused to look at", async () => {
+  it("retries a request after REFUSED_STREAM", async () => {
     let refused = 0;
     const server = await startServer((stream) => {
       if (refused++ < 2) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
@@ -119,7 +119,7 @@ describe("the HTTP/2 client", () => {
     await assert.rejects(client.request({ method: "POST", target: "/" }), { code: "Closed" });
   });
 
-  it("sends a GET again over a kept connection that broke, but no POST", async () => {
+  it("retries a GET but not a POST when a reused connection breaks", async () => {
     const server = await startServer((stream, path) => {
       if (path === "/break" && sessions(server) === 1) return stream.session?.destroy();
       stream.respond({ ":status": 200 });
@@ -140,7 +140,7 @@ describe("the HTTP/2 client", () => {
     await assert.rejects(otherClient.request({ method: "POST", target: "/break" }), { code: "Broken" });
   });
 
-  it("asks on another connection after an answer to a body that the server did not read", async () => {
+  it("switches to a new connection after the server responds without reading the request body", async () => {
     let watch: ServerHttp2Stream | undefined;
     const server = await startServer((stream, path) => {
       stream.respond({ ":status": path === "/large" ? 413 : 200 });
@@ -165,7 +165,7 @@ describe("the HTTP/2 client", () => {
     assert.equal(toText(await collect(watched.body)), "open and closed");
   });
 
-  it("does not take a body for whole that was cancelled", async () => {
+  it("fails on a body that the server cancelled", async () => {
     const server = await startServer((stream) => {
       stream.respond({ ":status": 200 });
       stream.write("half".repeat(500_000)); // more than fits, so that nothing ends the stream before its reset
@@ -176,7 +176,7 @@ describe("the HTTP/2 client", () => {
     await assert.rejects(collect(body), { name: "NetworkError", code: "Broken" });
   });
 
-  it("opens another connection where the server lets no more streams on the one", async () => {
+  it("opens another connection at the server's stream limit", async () => {
     const server = await startServer(
       (stream, path) => {
         stream.respond({ ":status": 200 });
@@ -200,7 +200,7 @@ describe("the HTTP/2 client", () => {
     stop.abort(new Error("enough"));
   });
 
-  it("does not trust a server of another CA, and says so", async () => {
+  it("rejects a certificate from another CA with a clear error", async () => {
     const server = await startServer((stream) => stream.close());
     await using client = new NodeHttpClient({ origin: originOf(server) });
     await assert.rejects(client.request({ method: "GET", target: "/" }), {
@@ -214,7 +214,7 @@ describe("the HTTP/2 client", () => {
     });
   });
 
-  it("checks the certificate's name against the asked server name", async () => {
+  it("verifies the certificate against the configured server name", async () => {
     const server = await startServer((stream) => {
       stream.respond({ ":status": 200 });
       stream.end();
@@ -268,8 +268,8 @@ async function startServer(
 }
 
 /**
- * Says GOAWAY, and resolves once the client has heard of it, which may be behind the answer: frames are read in their
- * order, and the PING that follows is answered.
+ * Sends GOAWAY and resolves once the client has received it, which may be after the response. Frames are processed in
+ * order, so the acknowledgement of a following PING proves receipt.
  */
 function goAway(session: Http2Session): Promise<void> {
   session.goaway(constants.NGHTTP2_NO_ERROR);
@@ -290,7 +290,7 @@ function originOf(server: Http2SecureServer): string {
   return `https://127.0.0.1:${portOf(server)}`;
 }
 
-/** Forwards connections; `freeze` makes those that are open forward nothing any more, without closing them. */
+/** A TCP proxy. `freeze` stops forwarding on the open connections without closing them. */
 async function startProxy(to: number): Promise<{ readonly port: number; freeze(): void }> {
   const pairs: (readonly [Socket, Socket])[] = [];
   const proxy = createServer((near) => {

@@ -10,16 +10,16 @@ import type { TLSSocket } from "node:tls";
 import type { HttpClientRequest, HttpClientResponse, HttpHeaders } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
-import { plainOctets } from "./octets.ts";
-import type { Carrier } from "./carrier.ts";
-import { isRepeatable } from "./carrier.ts";
+import { plainBytes } from "./octets.ts";
+import type { HttpTransport } from "./carrier.ts";
+import { isSafeMethod } from "./carrier.ts";
 import type { PingTimes } from "./session-ping.ts";
 import { watchSession } from "./session-ping.ts";
 
-/** What one stream and all streams together may receive ahead of their readers. */
+/** Flow control windows, per stream and per connection. */
 const streamWindowBytes = 1024 * 1024;
 const sessionWindowBytes = 16 * 1024 * 1024;
-/** What all streams together may hold in memory. Past it Node refuses answers that the server has given. */
+/** Memory limit of a session. Above it, Node rejects responses that the server has already sent. */
 const sessionMemoryMegabytes = 128;
 
 /** Headers that belong to HTTP/1.1 connections and are errors in HTTP/2 (RFC 9113 §8.2.2). */
@@ -33,16 +33,16 @@ const connectionHeaders: ReadonlySet<string> = new Set([
 ]);
 
 /** One HTTP/2 connection. */
-export class Http2Connection implements Carrier {
+export class Http2Connection implements HttpTransport {
   /**
-   * Resolves when the server has said how much it takes, which is the first thing it says (RFC 9113 §3.4); rejects where the
-   * connection ends before that. Who sends before it may send more than the server takes.
+   * Resolves when the server's SETTINGS arrive, which is its first frame (RFC 9113 §3.4), and rejects if the connection
+   * closes first. Requests sent earlier could exceed the server's stream limit.
    */
   readonly settled: Promise<void>;
   readonly #session: ClientHttp2Session;
   readonly #origin: string;
-  readonly #heard: () => void;
-  /** Those whose answers are still to be read. */
+  readonly #noteActivity: () => void;
+  /** Streams whose responses have not been fully read. */
   readonly #reading = new Set<ClientHttp2Stream>();
   #failure: unknown;
   #draining = false;
@@ -55,7 +55,7 @@ export class Http2Connection implements Carrier {
       settings: { enablePush: false, initialWindowSize: streamWindowBytes },
       maxSessionMemory: sessionMemoryMegabytes,
     });
-    this.#heard = watchSession(this.#session, options.pingTimes);
+    this.#noteActivity = watchSession(this.#session, options.pingTimes);
     this.#session.once("connect", () => this.#session.setLocalWindowSize(sessionWindowBytes));
     this.#session.on("goaway", () => {
       this.#draining = true;
@@ -67,14 +67,14 @@ export class Http2Connection implements Carrier {
       this.#session.once("remoteSettings", () => resolve());
       this.#session.once("close", () => reject(this.#broken(`cannot connect to ${this.#origin}`, undefined)));
     });
-    this.settled.catch(() => {}); // for whoever waits
+    this.settled.catch(() => {}); // avoids an unhandled rejection if it is never awaited
   }
 
   get usable(): boolean {
     return !this.#draining && !this.#session.closed && !this.#session.destroyed;
   }
 
-  /** Whether the server takes one more stream at once (RFC 9113 §6.5.2). */
+  /** Whether the server's limit on concurrent streams allows one more (RFC 9113 §6.5.2). */
   get hasRoom(): boolean {
     const { maxConcurrentStreams } = this.#session.remoteSettings;
     return maxConcurrentStreams === undefined || this.#reading.size < maxConcurrentStreams;
@@ -97,9 +97,9 @@ export class Http2Connection implements Carrier {
     const headers = await this.#head(stream, request);
     if (headers === "declined") return "declined";
     this.#answered = true;
-    // Node (20) never lets go of what a server did not want to read, however the stream ends.
+    // Node 20 never frees request data that the server did not read, regardless of how the stream ends.
     if (!stream.writableFinished && request.body !== undefined) this.#retire();
-    this.#heard();
+    this.#noteActivity();
     return {
       status: headers[":status"] ?? 0,
       headers: headersOf(headers),
@@ -137,7 +137,7 @@ export class Http2Connection implements Carrier {
     return stream;
   }
 
-  /** Takes no more requests, and ends once the answers of those that it took are read. */
+  /** Stops accepting requests, and closes the connection once the pending responses have been read. */
   #retire(): void {
     this.#draining = true;
     if (this.#reading.size === 0) this.#session.destroy();
@@ -162,16 +162,16 @@ export class Http2Connection implements Carrier {
         failure = error;
       });
       stream.once("close", () => {
-        // One side holds more for this connection than it likes to.
+        // One side has hit its memory limit for this connection.
         if (stream.rstCode === constants.NGHTTP2_ENHANCE_YOUR_CALM) this.#retire();
-        if (answered) return; // what ended it is told to the reader
+        if (answered) return; // the body's reader gets the error
         if (signal?.aborted === true) return reject(signal.reason);
         // RFC 9113 §8.7: a refused stream was not processed, whatever its method.
         if (stream.rstCode === constants.NGHTTP2_REFUSED_STREAM) return resolve("declined");
         const error = this.#broken(`${method} ${target} to ${this.#origin} failed`, failure);
-        // A kept connection that breaks under the next request was closed before it came.
+        // If a reused connection breaks on the next request, assume that it was closed before the request arrived.
         const stale = answeredBefore && error.code === "Broken" && this.#session.destroyed;
-        if (stale && isRepeatable(method)) resolve("declined");
+        if (stale && isSafeMethod(method)) resolve("declined");
         else reject(error);
       });
     });
@@ -182,22 +182,22 @@ export class Http2Connection implements Carrier {
     signal: AbortSignal | undefined,
   ): AsyncGenerator<Uint8Array, void, undefined> {
     let failure: unknown;
-    let whole = false;
+    let complete = false;
     try {
       for await (const chunk of stream.iterator({ destroyOnReturn: false }) as AsyncIterable<Uint8Array>) {
         if (signal?.aborted === true) break;
-        this.#heard();
-        yield plainOctets(chunk);
+        this.#noteActivity();
+        yield plainBytes(chunk);
       }
-      whole = true;
+      complete = true;
     } catch (error) {
       failure = error;
     } finally {
-      if (!whole)
+      if (!complete)
         cancel(stream); // the reader has stopped early, or cannot go on
       else this.#done(stream);
     }
-    this.#checkWhole(stream, failure, signal);
+    this.#checkComplete(stream, failure, signal);
   }
 
   async #drain(
@@ -206,7 +206,7 @@ export class Http2Connection implements Carrier {
     signal: AbortSignal | undefined,
   ): Promise<void> {
     let failure: unknown;
-    let refusal: { readonly reason: unknown } | undefined;
+    let consumerError: { readonly reason: unknown } | undefined;
     await new Promise<void>((resolve) => {
       const onClose = (): void => {
         if (!stream.readableEnded)
@@ -218,24 +218,24 @@ export class Http2Connection implements Carrier {
       stream.once("end", resolve);
       stream.once("close", onClose);
       stream.on("data", (chunk: Uint8Array) => {
-        if (refusal !== undefined || signal?.aborted === true) return;
-        this.#heard();
+        if (consumerError !== undefined || signal?.aborted === true) return;
+        this.#noteActivity();
         try {
-          take(plainOctets(chunk));
+          take(plainBytes(chunk));
         } catch (reason) {
-          refusal = { reason };
+          consumerError = { reason };
           cancel(stream);
         }
       });
     });
     this.#done(stream);
-    if (refusal !== undefined) throw refusal.reason;
-    this.#checkWhole(stream, failure, signal);
+    if (consumerError !== undefined) throw consumerError.reason;
+    this.#checkComplete(stream, failure, signal);
   }
 
-  #checkWhole(stream: ClientHttp2Stream, failure: unknown, signal: AbortSignal | undefined): void {
+  #checkComplete(stream: ClientHttp2Stream, failure: unknown, signal: AbortSignal | undefined): void {
     if (signal?.aborted === true) throw signal.reason;
-    // Node ends the body of a cancelled stream as if it were whole.
+    // Node ends the body of a cancelled stream as if it were complete.
     if (failure !== undefined || stream.aborted || stream.rstCode !== constants.NGHTTP2_NO_ERROR) {
       throw this.#broken(`cannot read the response from ${this.#origin}`, failure);
     }
@@ -247,8 +247,8 @@ export class Http2Connection implements Carrier {
 }
 
 /**
- * Tells the server that the rest is not wanted. In a later turn: a cancellation from within the delivery of this
- * connection's own data stays unsent until more data comes (Node 20).
+ * Resets the stream with CANCEL. The reset is deferred: if it is issued while Node 20 delivers this connection's data,
+ * it is not sent until more data arrives.
  */
 function cancel(stream: ClientHttp2Stream): void {
   setImmediate(() => {

@@ -1,5 +1,5 @@
 /**
- * The outside world of this machine.
+ * The runtime for Node.js, backed by the system's clock, network and disk.
  *
  * @module @meridian/runtime/node
  */

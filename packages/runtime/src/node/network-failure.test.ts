@@ -27,7 +27,7 @@ describe("networkFailure", () => {
     { cause: "no error at all", code: "Broken", says: /no error at all/ },
   ];
   for (const { cause, code, says } of cases) {
-    it(`takes ${describeCause(cause)} for ${code}`, () => {
+    it(`maps ${describeCause(cause)} to ${code}`, () => {
       const error = networkFailure("cannot listen on 127.0.0.1:53", cause);
       assert.equal(error.code, code);
       assert.equal(error.cause, cause);
@@ -37,7 +37,7 @@ describe("networkFailure", () => {
     });
   }
 
-  it("leaves a NetworkError as it is", () => {
+  it("returns a NetworkError unchanged", () => {
     const error = new NetworkError("Closed", "closed");
     assert.equal(networkFailure("cannot do it", error), error);
   });

@@ -1,27 +1,27 @@
 import type { NetworkErrorCode } from "../network.ts";
 import { NetworkError } from "../network.ts";
 
-interface Meaning {
+interface Diagnosis {
   readonly code: NetworkErrorCode;
   readonly remedy: string;
 }
 
-const closed: Meaning = { code: "Broken", remedy: "connection lost" };
-const unreachable: Meaning = {
+const closed: Diagnosis = { code: "Broken", remedy: "connection lost" };
+const unreachable: Diagnosis = {
   code: "Unreachable",
   remedy: "host or network unreachable; check the address and routes",
 };
-const timeout: Meaning = {
+const timeout: Diagnosis = {
   code: "Timeout",
   remedy: "timed out; check that the server is running and reachable",
 };
-const exhausted: Meaning = {
+const exhausted: Diagnosis = {
   code: "Unreachable",
   remedy: "out of system resources; raise the limits or retry later",
 };
 
-/** What the errors of Node mean, by their code. */
-const meanings: ReadonlyMap<string, Meaning> = new Map([
+/** Keyed by Node's error code. */
+const diagnoses: ReadonlyMap<string, Diagnosis> = new Map([
   [
     "EADDRINUSE",
     {
@@ -63,22 +63,21 @@ const meanings: ReadonlyMap<string, Meaning> = new Map([
 ]);
 
 /**
- * Turns an error of Node's network into a `NetworkError`.
+ * Wraps a Node network error in a `NetworkError`, and returns an existing `NetworkError` unchanged.
  *
- * `attempt` says what was tried and with which values, e.g. `cannot listen on 127.0.0.1:53`. A `NetworkError` stays
- * as it is.
+ * `attempt` describes the failed operation, e.g. `cannot listen on 127.0.0.1:53`.
  */
 export function networkFailure(attempt: string, cause: unknown): NetworkError {
   if (cause instanceof NetworkError) return cause;
-  const { code, remedy } = meaningOf(cause);
+  const { code, remedy } = diagnose(cause);
   return new NetworkError(code, `${attempt}: ${remedy} (${describe(cause)})`, { cause });
 }
 
-function meaningOf(cause: unknown): Meaning {
+function diagnose(cause: unknown): Diagnosis {
   const code = codeOf(cause);
   if (code === undefined) return closed;
-  const meaning = meanings.get(code);
-  if (meaning !== undefined) return meaning;
+  const diagnosis = diagnoses.get(code);
+  if (diagnosis !== undefined) return diagnosis;
   if (isCertificateCode(code)) {
     return {
       code: "Broken",
@@ -94,7 +93,7 @@ function codeOf(cause: unknown): string | undefined {
   return undefined;
 }
 
-/** OpenSSL's verification results, and Node's own check of the names. */
+/** Matches OpenSSL's verification errors and Node's host name check. */
 function isCertificateCode(code: string): boolean {
   return /CERT|SELF_SIGNED|UNABLE_TO|ERR_TLS_/.test(code);
 }

@@ -10,8 +10,8 @@ import { NodeDisk } from "./node-disk.ts";
 
 const noFullDevice = existsSync("/dev/full") ? false : "there is no /dev/full on this system";
 
-describe("the disk of this machine", () => {
-  it("hides what an interrupted replacement has left behind, and writes over it", () =>
+describe("NodeDisk", () => {
+  it("hides and overwrites the temporary file of an interrupted replace", () =>
     inFolder(async (folder) => {
       const disk = new NodeDisk(folder);
       await disk.replace("state", toBytes("old"));
@@ -22,7 +22,7 @@ describe("the disk of this machine", () => {
       assert.deepEqual(await readdir(folder), ["state"]);
     }));
 
-  it("creates its root and all folders as they are needed", () =>
+  it("creates its root and other folders on demand", () =>
     inFolder(async (folder) => {
       const disk = new NodeDisk(join(folder, "not", "there", "yet"));
       assert.deepEqual(await disk.list(""), []);
@@ -46,7 +46,7 @@ describe("the disk of this machine", () => {
 
   for (const durableAppends of [false, true]) {
     const what = durableAppends ? "a log with durable appends" : "a log";
-    it(`writes no more to ${what} after one write has failed`, { skip: noFullDevice }, () =>
+    it(`stops writing to ${what} after a failed write`, { skip: noFullDevice }, () =>
       inFolder(async (folder) => {
         await symlink("/dev/full", join(folder, "log"));
         const log = await new NodeDisk(folder).openLog("log", { durableAppends });

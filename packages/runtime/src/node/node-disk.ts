@@ -3,13 +3,13 @@ import { type FileHandle, mkdir, open, readFile, readdir, rename, rm, stat } fro
 import { dirname, join } from "node:path";
 
 import type { Disk, DiskLog, DiskLogOptions } from "../disk.ts";
-import { copyOctets, plainOctets } from "./octets.ts";
+import { copyBytes, plainBytes } from "./octets.ts";
 
-/** Files that a `replace` had not finished when the process ended; `list` hides them. */
+/** Suffix of the temporary file of a `replace`. `list` hides any that a crash left behind. */
 const unfinishedSuffix = ".unfinished";
-/** Room made ahead in a log with durable appends: some hundred small ones. */
+/** Space preallocated in a log with durable appends, enough for a few hundred small records. */
 const reservedBytes = 64 * 1024;
-/** Each write waits for the disk. Elsewhere than on Linux this does not reach through the disk's own cache, as a sync does. */
+/** Makes each write synchronous. Only on Linux does it also flush the drive's cache, as a sync does. */
 const durableFlag = process.platform === "linux" ? constants.O_DSYNC : undefined;
 
 /** A folder of the local file system. */
@@ -24,7 +24,7 @@ export class NodeDisk implements Disk {
   async read(path: string): Promise<Uint8Array | undefined> {
     return this.#inOrder(path, async (file) => {
       try {
-        return plainOctets(await readFile(file));
+        return plainBytes(await readFile(file));
       } catch (error) {
         if (isAbsent(error)) return undefined;
         throw error;
@@ -33,7 +33,7 @@ export class NodeDisk implements Disk {
   }
 
   async replace(path: string, content: Uint8Array): Promise<void> {
-    const copy = copyOctets(content);
+    const copy = copyBytes(content);
     return this.#inOrder(path, async (file) => {
       await makeFolder(dirname(file));
       const unfinished = file + unfinishedSuffix;
@@ -87,7 +87,7 @@ export class NodeDisk implements Disk {
     }
   }
 
-  /** Runs the work of one file after the earlier work of that file. */
+  /** Serializes the operations on one file. */
   #inOrder<T>(path: string, work: (file: string) => Promise<T>): Promise<T> {
     const file = this.#locate(path);
     const earlier = this.#lastByPath.get(file) ?? Promise.resolve();
@@ -125,11 +125,11 @@ class NodeDiskLog implements DiskLog {
   readonly #inOrder: LogOptions["inOrder"];
   readonly #durableAppends: boolean;
   #sizeBytes: number;
-  /** What the file has on the disk, room made ahead included; only for durable appends. */
+  /** The file's size on disk, including preallocated space. Only used with durable appends. */
   #reservedToBytes: number;
   #closed = false;
   #failure: unknown;
-  /** The sync that waits for its turn, and that later calls may share as long as nothing was appended since. */
+  /** The queued sync, which later calls share until the next append. */
   #waitingSync: Promise<void> | undefined;
 
   constructor(path: string, handle: FileHandle, options: LogOptions) {
@@ -147,7 +147,7 @@ class NodeDiskLog implements DiskLog {
 
   async append(bytes: Uint8Array): Promise<void> {
     this.#checkOpen();
-    const copy = copyOctets(bytes);
+    const copy = copyBytes(bytes);
     const atBytes = this.#sizeBytes;
     this.#sizeBytes += copy.length;
     this.#waitingSync = undefined;
@@ -183,7 +183,7 @@ class NodeDiskLog implements DiskLog {
     return this.#inOrder(() => this.#handle.close());
   }
 
-  /** Into the room made ahead, where that suffices; else with new room behind. */
+  /** Writes into the preallocated space, and extends it if it is too small. */
   async #writeDurably(bytes: Uint8Array, atBytes: number): Promise<void> {
     let content = bytes;
     if (atBytes + bytes.length > this.#reservedToBytes) {
@@ -197,8 +197,8 @@ class NodeDiskLog implements DiskLog {
   }
 
   /**
-   * Writes in order; after a failure nothing is written any more. A kernel may drop the pages of a failed sync and
-   * report the next one as fine, so only reading the file again tells what is there.
+   * Writes in order, and refuses all writes after a failure. The kernel may drop the pages of a failed sync and report
+   * success for the next one, so the content is unknown until the file is read again.
    */
   #write(work: () => Promise<void>): Promise<void> {
     return this.#inOrder(async () => {

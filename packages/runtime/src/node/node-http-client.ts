@@ -1,7 +1,7 @@
 import type { HttpClient, HttpClientOptions, HttpClientRequest, HttpClientResponse } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { whileWaiting } from "../while-waiting.ts";
-import type { Carrier } from "./carrier.ts";
+import type { HttpTransport } from "./carrier.ts";
 import { gunzipped } from "./gunzipped-body.ts";
 import { Http1Connections } from "./http1-client.ts";
 import { Http2Connection } from "./http2-client.ts";
@@ -10,20 +10,20 @@ import type { PingTimes } from "./session-ping.ts";
 import { defaultPingTimes } from "./session-ping.ts";
 import { connectTls } from "./tls-dialing.ts";
 
-/** A request that the server did not look at is sent again on another connection, so often in all. */
+/** Total attempts for a request that is safe to retry on another connection. */
 const triesMax = 3;
-/** HTTP/2 connections to one origin; with more streams than they carry, the rest waits its turn. */
+/** Maximum HTTP/2 connections to one origin. Once all are full, further requests are queued. */
 const connectionsMax = 16;
 
 /**
- * A client of one origin: HTTP/2 over TLS where the server offers it, else HTTP/1.1 with keep-alive. There is one HTTP/2
- * connection as long as the server lets all requests and streams on it, and then another.
+ * An HTTP client for one origin: HTTP/2 over TLS if the server offers it, otherwise HTTP/1.1 with keep-alive. It opens
+ * another HTTP/2 connection only when the existing ones reach the server's stream limit.
  */
 export class NodeHttpClient implements HttpClient {
   readonly #options: HttpClientOptions;
   readonly #origin: URL;
   readonly #pingTimes: PingTimes;
-  readonly #carriers = new Set<Carrier>();
+  readonly #transports = new Set<HttpTransport>();
   #opening: Promise<void> | undefined;
   readonly #closing = new AbortController();
 
@@ -43,12 +43,12 @@ export class NodeHttpClient implements HttpClient {
   async #exchange(request: HttpClientRequest): Promise<HttpClientResponse> {
     const { signal } = request;
     for (let tries = 1; ; tries++) {
-      let carrier = this.#ready(signal);
-      while (carrier === undefined) {
+      let transport = this.#ready(signal);
+      while (transport === undefined) {
         await whileWaiting(this.#open(), signal);
-        carrier = this.#ready(signal);
+        transport = this.#ready(signal);
       }
-      const response = await carrier.exchange(request);
+      const response = await transport.exchange(request);
       if (response !== "declined") return response;
       if (tries === triesMax) {
         throw new NetworkError(
@@ -64,29 +64,29 @@ export class NodeHttpClient implements HttpClient {
       new NetworkError("Closed", `the HTTP client for ${this.#options.origin} is closed; create a new one`),
     );
     await this.#opening?.catch(() => {});
-    await Promise.all([...this.#carriers].map((carrier) => carrier.close()));
+    await Promise.all([...this.#transports].map((transport) => transport.close()));
   }
 
-  /** A connection that takes a request now. To be used at once, since others ask for it, too. */
-  #ready(signal: AbortSignal | undefined): Carrier | undefined {
+  /** Returns a transport that can take a request. Use it synchronously, before another request fills it. */
+  #ready(signal: AbortSignal | undefined): HttpTransport | undefined {
     signal?.throwIfAborted();
     this.#closing.signal.throwIfAborted();
-    let full: Carrier | undefined;
-    for (const carrier of this.#carriers) {
-      if (carrier.gone) this.#carriers.delete(carrier);
-      else if (carrier.usable && carrier.hasRoom) return carrier;
-      else if (carrier.usable) full = carrier;
+    let full: HttpTransport | undefined;
+    for (const transport of this.#transports) {
+      if (transport.gone) this.#transports.delete(transport);
+      else if (transport.usable && transport.hasRoom) return transport;
+      else if (transport.usable) full = transport;
     }
-    return this.#carriers.size < connectionsMax ? undefined : full;
+    return this.#transports.size < connectionsMax ? undefined : full;
   }
 
-  /** Opens a connection; requests that come meanwhile wait for the same one. */
+  /** Opens a connection. Concurrent requests share the attempt. */
   #open(): Promise<void> {
     this.#opening ??= this.#connect()
-      .then(async (carrier) => {
-        this.#carriers.add(carrier);
+      .then(async (transport) => {
+        this.#transports.add(transport);
         if (!this.#closing.signal.aborted) return;
-        await carrier.close();
+        await transport.close();
         throw this.#closing.signal.reason;
       })
       .finally(() => {
@@ -95,7 +95,7 @@ export class NodeHttpClient implements HttpClient {
     return this.#opening;
   }
 
-  /** Many requests may wait for this connection: none is sent before it is known how many it takes. */
+  /** Waits for the server's SETTINGS, so that the queued requests do not exceed its stream limit. */
   async #settled(connection: Http2Connection): Promise<Http2Connection> {
     const onClosing = (): void => void connection.close();
     this.#closing.signal.addEventListener("abort", onClosing, { once: true });
@@ -107,7 +107,7 @@ export class NodeHttpClient implements HttpClient {
     return connection;
   }
 
-  async #connect(): Promise<Carrier> {
+  async #connect(): Promise<HttpTransport> {
     if (this.#origin.protocol === "http:") return new Http1Connections(this.#options);
     try {
       const socket = await connectTls(this.#options, this.#closing.signal);

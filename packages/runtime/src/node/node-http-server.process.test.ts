@@ -7,13 +7,8 @@ import { describe, it } from "node:test";
 
 import { collect, toBytes, toText } from "../contracts/contract-subject.ts";
 import { silentLogger } from "../logger.ts";
-import type {
-  HttpClientOptions,
-  HttpHandler,
-  HttpServer,
-  HttpServerOptions,
-  TlsServerIdentity,
-} from "../network.ts";
+import type { TlsServerIdentity } from "../tls-options.ts";
+import type { HttpClientOptions, HttpHandler, HttpServer, HttpServerOptions } from "../network.ts";
 import { NodeHttpClient } from "./node-http-client.ts";
 import { serveNodeHttp } from "./node-http-server.ts";
 import type { PemIdentity } from "./testdata/test-certificates.ts";
@@ -22,21 +17,21 @@ import { createTestCertificates } from "./testdata/test-certificates.ts";
 const certificates = await createTestCertificates();
 
 describe("the HTTPS server", () => {
-  it("speaks HTTP/1.1 to who does not offer HTTP/2", async () => {
+  it("serves HTTP/1.1 to clients that do not offer HTTP/2", async () => {
     await using server = await serve(whoAmI, certificates.server);
     assert.equal(await askHttp1(server), "nobody");
   });
 
   const clients: readonly { name: string; identity?: PemIdentity; answer: string }[] = [
     {
-      name: "knows a client by its certificate",
+      name: "identifies a client by its certificate",
       identity: certificates.client,
       answer: "ada of engineers, mathematicians",
     },
-    { name: "knows nobody without a certificate", answer: "nobody" },
+    { name: "treats a client without a certificate as anonymous", answer: "nobody" },
     {
-      name: "knows nobody whose certificate another CA has signed",
-      identity: certificates.stranger,
+      name: "treats a certificate from another CA as anonymous",
+      identity: certificates.untrusted,
       answer: "nobody",
     },
   ];
@@ -59,21 +54,21 @@ describe("the HTTPS server", () => {
     assert.equal(toText(await collect(body)), "nobody");
   });
 
-  it("lives through garbage, half a handshake and vanishing clients", async () => {
+  it("survives garbage, incomplete handshakes and vanishing clients", async () => {
     await using server = await serve(whoAmI, certificates.server);
     for (const text of ["GET / HTTP/1.1\r\n\r\n", "\x16\x03\x01", "\0".repeat(1000), ""]) {
       const socket = connect(server.local.port, server.local.address);
       socket.on("error", () => {});
       await once(socket, "connect");
       socket.write(text);
-      // What came before this connection was read before it.
+      // A response on this connection shows that the earlier data has been read.
       assert.equal(await askHttp1(server), "nobody");
       socket.resetAndDestroy();
     }
     assert.equal(await askHttp1(server), "nobody");
   });
 
-  it("refuses headers without measure and goes on", async () => {
+  it("rejects oversized headers and keeps serving", async () => {
     await using server = await serve(whoAmI, certificates.server);
     await using client = openClient(server, { caPem: certificates.caPem });
     const headers = { "x-large": "x".repeat(100_000) };
@@ -86,7 +81,7 @@ describe("the HTTPS server", () => {
     assert.equal(toText(await collect(body)), "nobody");
   });
 
-  it("ends a stream whose body grows over the limit, after it has answered", async () => {
+  it("responds to an oversized body and then closes its stream", async () => {
     await using server = await serve(whoAmI, certificates.server);
     const session = connectHttp2(`https://127.0.0.1:${server.local.port}`, { ca: certificates.caPem });
     session.on("error", () => {});
@@ -102,7 +97,7 @@ describe("the HTTPS server", () => {
     session.destroy();
   });
 
-  it("ends a stream whose body stalls, and serves the others of its connection", async () => {
+  it("closes a stream whose body stalls, and keeps serving the connection's other streams", async () => {
     await using server = await serve(whoAmI, certificates.server, { requestMs: 100 });
     const session = connectHttp2(`https://127.0.0.1:${server.local.port}`, { ca: certificates.caPem });
     session.on("error", () => {});
@@ -117,14 +112,14 @@ describe("the HTTPS server", () => {
     session.destroy();
   });
 
-  it("closes an HTTP/2 connection that falls silent where it is told to", async () => {
+  it("closes an idle HTTP/2 connection if idleMs is set", async () => {
     await using server = await serve(whoAmI, certificates.server, { idleMs: 100 });
     const session = connectHttp2(`https://127.0.0.1:${server.local.port}`, { ca: certificates.caPem });
     session.on("error", () => {});
     await new Promise((resolve) => session.once("close", resolve));
   });
 
-  it("closes the connection that is idle longest for a newcomer, and refuses it where all are in use", async () => {
+  it("evicts the longest idle connection at the limit, and refuses new ones if all are busy", async () => {
     const held: (() => void)[] = [];
     let onBothHeld: () => void;
     const bothHeld = new Promise<void>((resolve) => (onBothHeld = resolve));
@@ -157,20 +152,20 @@ describe("the HTTPS server", () => {
     const third = open();
     await third.ask("/");
     await second.closed;
-    const asked = [first.ask("/hold"), third.ask("/hold")];
+    const requested = [first.ask("/hold"), third.ask("/hold")];
     await bothHeld;
     const refused = open();
     await refused.closed;
     for (const release of held) release();
-    await Promise.all(asked);
+    await Promise.all(requested);
     first.session.destroy();
     third.session.destroy();
   });
 
-  it("does not serve a connection that opens and resets streams without measure", async () => {
-    let asked = 0;
+  it("stops serving a connection that floods it with stream resets", async () => {
+    let requested = 0;
     const handler: HttpHandler = async () => {
-      asked++;
+      requested++;
       return { status: 200, headers: {}, body: new Uint8Array() };
     };
     await using server = await serve(handler, certificates.server);
@@ -187,12 +182,12 @@ describe("the HTTPS server", () => {
     session.destroy();
     await using client = openClient(server, { caPem: certificates.caPem });
     await collect((await client.request({ method: "GET", target: "/" })).body);
-    assert.ok(asked < 2_000, `${asked} of 5000 requests got through`);
+    assert.ok(requested < 2_000, `${requested} of 5000 requests got through`);
   });
 });
 
-describe("the HTTP server in the clear", () => {
-  it("tells the client's address, and the host asked for", async () => {
+describe("the plain HTTP server", () => {
+  it("reports the client's address and the requested host", async () => {
     const handler: HttpHandler = async ({ client, headers }) => ({
       status: 200,
       headers: {},
@@ -204,7 +199,7 @@ describe("the HTTP server in the clear", () => {
     assert.equal(toText(await collect(body)), `127.0.0.1 asks 127.0.0.1:${server.local.port}`);
   });
 
-  it("answers 413 to a client that reads nothing before it has sent all", async () => {
+  it("responds with 413 to a client that sends its whole body before reading", async () => {
     await using server = await serve(whoAmI);
     for (const sizeBytes of [2_000, 8 * 1024 * 1024]) {
       const socket = connect(server.local.port, server.local.address);
@@ -217,7 +212,7 @@ describe("the HTTP server in the clear", () => {
     }
   });
 
-  it("ends a connection that would send a body without measure", async () => {
+  it("closes a connection that sends an endless body", async () => {
     await using server = await serve(whoAmI);
     const socket = connect(server.local.port, server.local.address);
     socket.on("error", () => {});
@@ -228,7 +223,7 @@ describe("the HTTP server in the clear", () => {
     );
   });
 
-  it("ends a connection that sends requests without measure before it has their answers", async () => {
+  it("closes a connection that pipelines too many requests", async () => {
     let underWay = 0;
     const handler: HttpHandler = async ({ signal }) => {
       underWay++;
@@ -247,11 +242,11 @@ describe("the HTTP server in the clear", () => {
     assert.equal(underWay, 20);
   });
 
-  it("closes without waiting for its grace time although a kept connection idles", async (context) => {
+  it("does not wait for the grace period if a keep-alive connection is idle", async (context) => {
     const server = await serve(whoAmI);
     await using client = openClient(server);
     await collect((await client.request({ method: "GET", target: "/" })).body);
-    // The grace time never ends: who waits for it waits for ever.
+    // With mocked timers the grace period never ends, so waiting for it would hang.
     context.mock.timers.enable({ apis: ["setTimeout"] });
     await server[Symbol.asyncDispose]();
     context.mock.timers.reset();
@@ -270,7 +265,7 @@ function serve(
   limits: Partial<Pick<HttpServerOptions, "requestMs" | "idleMs" | "connectionsMax">> = {},
 ): Promise<HttpServer> {
   const options = { address: "127.0.0.1", port: 0, bodyBytesMax: 1_000, handler, ...limits };
-  return serveNodeHttp({ ...options, ...(tls === undefined ? {} : { tls }) }, silentLogger);
+  return serveNodeHttp({ ...options, tls }, silentLogger);
 }
 
 function openClient({ local }: HttpServer, tls?: HttpClientOptions["tls"]): NodeHttpClient {

@@ -5,7 +5,8 @@ import type { Server, Socket } from "node:net";
 import { type SecureContextOptions, Server as TlsServer, TLSSocket } from "node:tls";
 
 import type { Logger } from "../logger.ts";
-import type { HttpRequest, HttpServer, HttpServerOptions, TlsServerIdentity } from "../network.ts";
+import type { TlsServerIdentity } from "../tls-options.ts";
+import type { HttpRequest, HttpServer, HttpServerOptions } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { clientCertificateOf } from "./client-certificate.ts";
 import type { NodeResponse } from "./http-exchange.ts";
@@ -16,17 +17,17 @@ import { networkFailure } from "./network-failure.ts";
 import type { NodeRequest } from "./request-body.ts";
 import { watchSession } from "./session-ping.ts";
 
-/** How long open exchanges may go on after the server began to close. */
+/** Grace period for open exchanges during shutdown. */
 const closeGraceMs = 2_000;
 const connectionsMax = 4_096;
 const streamsMax = 1_000;
-/** Kept longer than clients keep idle connections, so that they rarely meet one that is just being closed. */
+/** Longer than clients' idle timeouts, so that they rarely reuse a connection that is being closed. */
 const keepAliveTimeoutMs = 120_000;
 const headerBytesMax = 32 * 1024;
-/** To send a request, not to be answered. */
+/** Timeout for receiving a request. Responses have no timeout. */
 const requestMs = 120_000;
 
-/** Limits against hostile peers; long exchanges are none of these. */
+/** Limits against hostile peers. They do not restrict long-running responses. */
 const http1Limits = {
   maxHeaderSize: headerBytesMax,
   headersTimeout: 20_000,
@@ -42,27 +43,27 @@ const http2Limits = {
   unknownProtocolTimeout: 10_000,
 } as const;
 
-/** Serves HTTP/1.1 in the clear, or HTTP/2 and HTTP/1.1 over TLS. */
+/** Serves plain HTTP/1.1, or HTTP/2 and HTTP/1.1 over TLS. */
 export async function serveNodeHttp(options: HttpServerOptions, log: Logger): Promise<HttpServer> {
-  const door = new HttpDoor(options, log);
-  const local = await listenOn(door.server, options, { attempt: "serve HTTP", log });
+  const http = new NodeHttpServer(options, log);
+  const local = await listenOn(http.server, options, { attempt: "serve HTTP", log });
   let closing: Promise<void> | undefined;
   return {
     local,
-    setTls: (tls) => door.setTls(tls),
-    [Symbol.asyncDispose]: () => (closing ??= door.close()),
+    setTls: (tls) => http.setTls(tls),
+    [Symbol.asyncDispose]: () => (closing ??= http.close()),
   };
 }
 
 /** A server with its connections and open exchanges. */
-class HttpDoor {
+class NodeHttpServer {
   readonly server: Server;
   readonly #options: HttpServerOptions;
   readonly #log: Logger;
   readonly #connections: HttpConnections;
   readonly #sessions = new Set<ServerHttp2Session>();
   readonly #exchanges = new Set<HttpExchange>();
-  /** By the connection, which is a session or a socket. */
+  /** Keyed by the HTTP/2 session or the HTTP/1.1 socket. */
   readonly #certificates = new WeakMap<object, { readonly found: HttpRequest["clientCertificate"] }>();
   #closing = false;
 
@@ -78,17 +79,17 @@ class HttpDoor {
     });
   }
 
-  /** Stops accepting, asks the open exchanges to end, gives them a moment, and breaks what is left. */
+  /** Stops accepting, aborts the handlers' signals, and destroys the connections that remain after the grace period. */
   async close(): Promise<void> {
     this.#closing = true;
     const stopped = new Promise<void>((resolve) => this.server.close(() => resolve()));
     for (const exchange of this.#exchanges) exchange.abort(closingError());
-    for (const session of this.#sessions) session.close(); // says GOAWAY and waits for its streams
+    for (const session of this.#sessions) session.close(); // sends GOAWAY and waits for its streams
     const grace = setTimeout(() => {
       for (const session of this.#sessions) session.destroy();
       this.#connections.destroyAll();
     }, closeGraceMs);
-    // A kept HTTP/1.1 connection that falls idle now would hold the server until it times out.
+    // A keep-alive connection that becomes idle now would otherwise delay shutdown until it times out.
     const sweep = setInterval(() => this.#closeIdle(), 20);
     await stopped;
     clearTimeout(grace);
@@ -158,16 +159,16 @@ class HttpDoor {
     });
     this.#exchanges.add(exchange);
     if (this.#closing) exchange.abort(closingError());
-    const unused = this.#connections.use(request.socket);
+    const release = this.#connections.use(request.socket);
     void exchange.run().then(() => {
       this.#exchanges.delete(exchange);
-      unused();
+      release();
     });
   }
 
   /**
-   * Whether an HTTP/1.1 client sends more requests without waiting for answers than it could have streams over HTTP/2, where the
-   * protocol bounds them. Nobody does that in good faith.
+   * Whether an HTTP/1.1 client has pipelined more requests than the HTTP/2 stream limit allows. Legitimate clients
+   * never do this.
    */
   #isFlood(request: NodeRequest): boolean {
     if ("stream" in request) return false;
@@ -177,7 +178,7 @@ class HttpDoor {
     );
   }
 
-  /** Asked once for each connection, since it means parsing a certificate. */
+  /** Cached per connection, because it parses a certificate. */
   #clientCertificate(request: NodeRequest): HttpRequest["clientCertificate"] {
     if (this.#options.tls?.clientCaPem === undefined) return undefined;
     const session = "stream" in request ? request.stream.session : undefined;
@@ -202,7 +203,7 @@ function secureContextOf(tls: TlsServerIdentity): SecureContextOptions {
     cert: tls.certificatePem,
     key: tls.privateKeyPem,
     minVersion: "TLSv1.2",
-    ...(tls.clientCaPem === undefined ? {} : { ca: tls.clientCaPem }),
+    ca: tls.clientCaPem,
   };
 }
 

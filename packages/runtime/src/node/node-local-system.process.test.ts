@@ -21,8 +21,8 @@ const command = (script: string, more: object = {}): Parameters<typeof system.ru
   ...more,
 });
 
-describe("this machine", () => {
-  it("replaces a file as a whole, behind a link, with its mode", async () => {
+describe("nodeLocalSystem", () => {
+  it("replaces a file atomically through a symlink and keeps its mode", async () => {
     const file = join(folder, "config");
     const link = join(folder, "link");
     await writeFile(file, "old");
@@ -35,7 +35,7 @@ describe("this machine", () => {
     await assert.rejects(system.replaceFile(join(folder, "none"), new Uint8Array()), { code: "ENOENT" });
   });
 
-  it("makes a file for one of those who want to", async () => {
+  it("creates a file for only one of several concurrent callers", async () => {
     const lock = join(folder, "lock");
     const made = await Promise.all(Array.from({ length: 5 }, () => system.createFile(lock)));
     assert.equal(made.filter(Boolean).length, 1);
@@ -44,14 +44,14 @@ describe("this machine", () => {
     assert.equal(await system.createFile(lock), true);
   });
 
-  it("runs a command with this environment and no other, and hands over what it says", async () => {
+  it("runs a command with exactly the given environment and returns its output", async () => {
     const result = await system.runCommand(
       command('echo "$A-$HOME"; echo oops >&2; exit 3', { environment: { ...environment, A: "a b" } }),
     );
     assert.deepEqual(result, { exitCode: 3, stdout: "a b-\n", stderr: "oops\n" });
   });
 
-  it("does not wait for what a command leaves behind with its output open, and has all that the command said", async () => {
+  it("returns the complete output without waiting for background processes that hold the pipes", async () => {
     const written = "x".repeat(400_000);
     for (const exitCode of [0, 3]) {
       const script = `sleep 600 & echo $!; head -c ${written.length} /dev/zero | tr '\\0' x; exit ${exitCode}`;
@@ -84,13 +84,13 @@ describe("this machine", () => {
     assert.deepEqual([stderr.length, stderr.slice(-5)], [1024 * 1024, "last\n"]);
   });
 
-  it("says that there is no such command", async () => {
+  it("rejects if the command does not exist", async () => {
     await assert.rejects(system.runCommand({ ...command(""), file: join(folder, "none") }), {
       code: "ENOENT",
     });
   });
 
-  it("kills a command that takes too long, or that nobody waits for any more", async () => {
+  it("kills a command on timeout or abort", async () => {
     await assert.rejects(
       system.runCommand(command("exec sleep 600", { timeoutMs: 50 })),
       /timed out after 50 ms/,
@@ -102,11 +102,11 @@ describe("this machine", () => {
     await assert.rejects(running, reason);
   });
 
-  it("kills a command that says too much", async () => {
+  it("kills a command whose output is too large", async () => {
     await assert.rejects(system.runCommand(command("exec yes")), /maxBuffer/);
   });
 
-  it("keeps arguments, and what a command printed, out of its errors", async () => {
+  it("keeps a command's arguments and output out of its errors", async () => {
     const scripts: Readonly<Record<string, readonly [words: RegExp, timeoutMs: number]>> = {
       "kill -9 $$": [/sh was terminated by SIGKILL/, 20_000],
       "exec sleep 600": [/timed out after 300 ms/, 300],

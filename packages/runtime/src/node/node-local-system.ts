@@ -7,10 +7,10 @@ import { isatty } from "node:tty";
 import type { Command, CommandResult, LocalSystem } from "../local-system.ts";
 
 const outputBytesMax = 1024 * 1024;
-/** How long the output of a command that has ended is waited for while somebody whom it has started holds it open. */
+/** How long to wait for more output after a command exits, if one of its child processes keeps the pipes open. */
 const heldOutputMs = 500;
 
-/** The machine that this process runs on, with the environment that it was started in. */
+/** Returns the `LocalSystem` of this machine. `environment` defaults to a copy of `process.env`. */
 export function nodeLocalSystem(environment: LocalSystem["environment"] = { ...process.env }): LocalSystem {
   return {
     environment,
@@ -26,7 +26,7 @@ export function nodeLocalSystem(environment: LocalSystem["environment"] = { ...p
 }
 
 async function replaceFile(path: string, content: Uint8Array): Promise<void> {
-  // Beside the file itself, not beside a link to it: the link stays one.
+  // Resolve symlinks first, so that the target is replaced and the link is kept.
   const target = await realpath(path);
   const { mode } = await stat(target);
   const next = `${target}.${process.pid}.new`;

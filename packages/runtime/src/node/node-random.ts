@@ -4,7 +4,7 @@ import type { Random } from "../random.ts";
 
 const poolBytes = 4096;
 
-/** Cryptographic random numbers, drawn from the system a page at a time. */
+/** Cryptographically secure random numbers, fetched from the system one page at a time. */
 export class NodeRandom implements Random {
   readonly #pool = Buffer.alloc(poolBytes);
   #used = poolBytes;
@@ -12,7 +12,7 @@ export class NodeRandom implements Random {
   uint32(): number {
     const offset = this.#take(4);
     const value = this.#pool.readUInt32LE(offset);
-    this.#pool.fill(0, offset, offset + 4); // a drawn number cannot be read out of memory later
+    this.#pool.fill(0, offset, offset + 4); // so that it cannot be recovered from memory later
     return value;
   }
 

@@ -10,7 +10,7 @@ import { serveNodeStreams } from "./node-streams.ts";
 import { connectNodeTcp, listenNodeTcp } from "./node-tcp.ts";
 import { bindNodeUdp, serveNodeUdp } from "./node-udp.ts";
 
-/** The real outside world: this machine's clock, network and the files below `dataFolder`. */
+/** Returns a runtime that uses the system's clock and network, and the files under `dataFolder`. */
 export function nodeRuntime(options: { readonly dataFolder: string; readonly log: Logger }): Runtime {
   const { dataFolder, log } = options;
   return {

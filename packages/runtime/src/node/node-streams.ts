@@ -2,7 +2,7 @@ import { createServer, type Socket } from "node:net";
 import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 
 import type { Logger } from "../logger.ts";
-import type { Endpoint } from "../network.ts";
+import type { Endpoint } from "../endpoint-text.ts";
 import { NetworkError } from "../network.ts";
 import type {
   StreamConnection,
@@ -13,13 +13,13 @@ import type {
 } from "../stream-server.ts";
 import { listenOn } from "./listening.ts";
 import { networkFailure } from "./network-failure.ts";
-import { copyOctets, plainOctets } from "./octets.ts";
+import { copyBytes, plainBytes } from "./octets.ts";
 
 const keepAliveMs = 30_000;
-/** From here on a connection is congested. */
+/** A connection is congested once this many bytes are unsent. */
 const unsentBytes = 64 * 1024;
 
-/** Accepts connections and hands their octets over as they come. */
+/** Accepts connections and delivers their bytes synchronously. */
 export async function serveNodeStreams(options: StreamServerOptions, log: Logger): Promise<StreamServer> {
   let handshake = options.tls === undefined ? undefined : handshakeOf(options.tls);
   const open = new Set<NodeStreamConnection>();
@@ -66,7 +66,7 @@ function handshakeOf(tls: StreamTls): Handshake {
       cert: tls.certificatePem,
       key: tls.privateKeyPem,
       minVersion: "TLSv1.2",
-      ...(tls.clientCaPem === undefined ? {} : { ca: tls.clientCaPem }),
+      ca: tls.clientCaPem,
     });
     return { secureContext, ALPNProtocols: [...tls.protocols] };
   } catch (error) {
@@ -99,7 +99,7 @@ class NodeStreamConnection implements StreamConnection {
     raw.once("close", () => this.#close());
   }
 
-  /** Begins to read. */
+  /** Starts reading. */
   attach(sink: StreamSink): void {
     this.#sink = sink;
     if (this.#socket === this.#raw) this.#listen();
@@ -109,12 +109,12 @@ class NodeStreamConnection implements StreamConnection {
     return this.#socket.writableNeedDrain;
   }
 
-  send(octets: Uint8Array): boolean {
+  send(bytes: Uint8Array): boolean {
     const socket = this.#socket;
     if (!socket.writable) return true;
-    if (socket !== this.#raw) return this.#sendSecured(socket, octets);
-    socket.write(octets);
-    // The kernel mostly takes it all at once, and then nobody reads the octets any more.
+    if (socket !== this.#raw) return this.#sendSecured(socket, bytes);
+    socket.write(bytes);
+    // The kernel usually accepts the whole write immediately, and the caller can then reuse the buffer.
     return socket.writableLength === 0;
   }
 
@@ -139,7 +139,7 @@ class NodeStreamConnection implements StreamConnection {
     raw.pause();
     if (received.length > 0) raw.unshift(received.slice());
     const secured = new TLSSocket(raw, { isServer: true, ...this.#handshake });
-    secured.on("error", () => this.destroy()); // a failed handshake, mostly
+    secured.on("error", () => this.destroy()); // usually a failed handshake
     secured.once("close", () => this.#close());
     this.#socket = secured;
     this.#listen();
@@ -154,19 +154,19 @@ class NodeStreamConnection implements StreamConnection {
     if (this.#socket !== this.#raw) this.#socket.destroy();
   }
 
-  /** TLS brings each record by itself: what answers those of one turn leaves as one. */
-  #sendSecured(socket: Socket, octets: Uint8Array): boolean {
+  /** TLS delivers each record separately, so the responses of one event loop turn are corked into one write. */
+  #sendSecured(socket: Socket, bytes: Uint8Array): boolean {
     if (socket.writableCorked === 0) {
       socket.cork();
       setImmediate(() => socket.uncork());
     }
-    socket.write(copyOctets(octets));
+    socket.write(copyBytes(bytes));
     return true;
   }
 
   #listen(): void {
     const socket = this.#socket;
-    socket.on("data", (octets: Buffer) => this.#sink?.onOctets(plainOctets(octets)));
+    socket.on("data", (bytes: Buffer) => this.#sink?.onOctets(plainBytes(bytes)));
     socket.on("drain", () => this.#sink?.onDrain());
     socket.on("end", () => this.#sink?.onEnd());
   }

@@ -2,16 +2,17 @@ import { type Socket, connect, createServer } from "node:net";
 import { connect as connectTls, TLSSocket, type ConnectionOptions } from "node:tls";
 
 import type { Logger } from "../logger.ts";
-import type { Endpoint, TcpConnection, TcpListener, TlsClientOptions } from "../network.ts";
+import { formatEndpoint, type Endpoint } from "../endpoint-text.ts";
+import type { TlsClientOptions } from "../tls-options.ts";
+import type { TcpConnection, TcpListener } from "../network.ts";
 import { NetworkError } from "../network.ts";
-import { formatEndpoint } from "../endpoint-text.ts";
 import { listenOn } from "./listening.ts";
 import { networkFailure } from "./network-failure.ts";
-import { copyOctets, plainOctets } from "./octets.ts";
+import { copyBytes, plainBytes } from "./octets.ts";
 import { tlsClientOptions } from "./tls-client-options.ts";
 
 const keepAliveMs = 30_000;
-/** Chunks read ahead of the reader stay below this. */
+/** Limit on the bytes buffered ahead of the reader. */
 const readAheadBytes = 64 * 1024;
 
 /** Accepts connections on a bound port. */
@@ -46,7 +47,7 @@ export async function listenNodeTcp(options: {
   };
 }
 
-/** Connects to an address, with TLS where its options say so. */
+/** Connects to an address, with TLS if `tls` is set. */
 export async function connectNodeTcp(options: {
   readonly to: Endpoint;
   readonly from?: string | undefined;
@@ -62,7 +63,7 @@ export async function connectNodeTcp(options: {
     noDelay: true,
     keepAlive: true,
     keepAliveInitialDelay: keepAliveMs,
-    ...(from === undefined ? {} : { localAddress: from }),
+    localAddress: from,
   };
   const socket: Socket = tls === undefined ? connect(tcp) : connectTls({ ...tcp, ...tlsOptions(to, tls) });
   return new Promise((resolve, reject) => {
@@ -72,10 +73,10 @@ export async function connectNodeTcp(options: {
     };
     const onError = (error: Error): void => {
       signal?.removeEventListener("abort", onAbort);
-      const leaving = from === undefined ? "" : ` from ${from}`;
+      const source = from === undefined ? "" : ` from ${from}`;
       reject(
         networkFailure(
-          `cannot connect to ${tls === undefined ? "TCP" : "TLS"} ${formatEndpoint(to)}${leaving}`,
+          `cannot connect to ${tls === undefined ? "TCP" : "TLS"} ${formatEndpoint(to)}${source}`,
           error,
         ),
       );
@@ -116,13 +117,13 @@ class NodeTcpConnection implements TcpConnection {
     });
   }
 
-  async write(octets: Uint8Array): Promise<void> {
+  async write(bytes: Uint8Array): Promise<void> {
     this.#throwIfUnusable();
     if (this.#ended !== undefined) {
       throw new NetworkError("Closed", `${this.#attempt("write to")}: write after end`);
     }
-    // Copied: the caller may reuse the octets as soon as they were accepted.
-    if (this.#socket.write(copyOctets(octets))) return;
+    // Copy, because the caller may reuse the buffer as soon as the write is accepted.
+    if (this.#socket.write(copyBytes(bytes))) return;
     await this.#drained();
   }
 
@@ -137,7 +138,7 @@ class NodeTcpConnection implements TcpConnection {
 
   destroy(): void {
     this.#destroyed = true;
-    // Only bare TCP can be reset; inside TLS closing is as sudden.
+    // Only a plain TCP socket can be reset. Destroying a TLS socket is just as abrupt.
     if (this.#socket instanceof TLSSocket) this.#socket.destroy();
     else this.#socket.resetAndDestroy();
   }
@@ -152,9 +153,9 @@ class NodeTcpConnection implements TcpConnection {
 
   async *#read(): AsyncGenerator<Uint8Array, void, undefined> {
     try {
-      // The socket must outlive its reader, who may stop reading and still write.
+      // The socket must outlive the iterator, because the caller may stop reading and keep writing.
       const chunks = this.#socket.iterator({ destroyOnReturn: false }) as AsyncIterable<Uint8Array>;
-      for await (const chunk of chunks) yield plainOctets(chunk);
+      for await (const chunk of chunks) yield plainBytes(chunk);
     } catch (error) {
       throw this.#destroyed
         ? this.#broken()

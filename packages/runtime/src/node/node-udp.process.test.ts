@@ -15,7 +15,7 @@ const echo: AnswerDatagram = (input, offset, length, _client, output) => {
   return length;
 };
 
-test("G2: answers over the limit of what may wait to be sent are dropped and counted", async (context) => {
+test("responses over the send queue limit are dropped and counted", async (context) => {
   let waiting = 0;
   context.mock.method(Socket.prototype, "getSendQueueSize", () => waiting);
   let lost = 0;
@@ -24,7 +24,9 @@ test("G2: answers over the limit of what may wait to be sent are dropped and cou
   const reply = (): Promise<number> => new Promise((resolve) => (onReply = resolve));
   await using server = await serveNodeUdp(
     {
-      ...{ address, port: 0, answer: echo },
+      address,
+      port: 0,
+      answer: echo,
       defer: (message, _client, answer) => answer(message),
       onLost: () => {
         lost++;
@@ -34,7 +36,9 @@ test("G2: answers over the limit of what may wait to be sent are dropped and cou
     silentLogger,
   );
   await using client = await bindNodeUdp({
-    ...{ address, port: 0, log: silentLogger },
+    address,
+    port: 0,
+    log: silentLogger,
     onDatagram: ([first = -1]) => onReply(first),
   });
   const send = (first: number): void => {

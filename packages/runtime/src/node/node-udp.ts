@@ -2,21 +2,15 @@ import { type Socket, createSocket } from "node:dgram";
 import { isIP, isIPv6 } from "node:net";
 
 import type { Logger } from "../logger.ts";
-import {
-  deferred,
-  type Endpoint,
-  type UdpServer,
-  type UdpServerOptions,
-  type UdpSocket,
-} from "../network.ts";
-import { formatEndpoint } from "../endpoint-text.ts";
+import { formatEndpoint, type Endpoint } from "../endpoint-text.ts";
+import { deferred, type UdpServer, type UdpServerOptions, type UdpSocket } from "../network.ts";
 import { ReusedClient } from "../reused-client.ts";
 import { networkFailure } from "./network-failure.ts";
-import { copyOctets, plainOctets } from "./octets.ts";
+import { copyBytes, plainBytes } from "./octets.ts";
 
-/** Asked of the kernel, which may give less: room for the datagrams that arrive while we are busy elsewhere. */
+/** The requested receive buffer size, which absorbs bursts while the thread is busy. The kernel may grant less. */
 const receiveBufferBytes = 4 * 1024 * 1024;
-/** What the kernel does not take at once waits here; over this, datagrams are lost, as on any full queue. */
+/** Limit on datagrams queued in Node because the kernel's buffer is full. Above it, datagrams are dropped. */
 const sendQueueBytesMax = 4 * 1024 * 1024;
 const datagramBytesMax = 65_535;
 
@@ -41,20 +35,20 @@ export async function serveNodeUdp(options: UdpServerOptions, log: Logger): Prom
     onLost?.();
     return false;
   };
-  const replyTo = (to: Endpoint) => (octets: Uint8Array) => {
-    if (open && hasRoom()) socket.send(copyOctets(octets), to.port, to.address, ignoreFailure);
+  const replyTo = (to: Endpoint) => (bytes: Uint8Array) => {
+    if (open && hasRoom()) socket.send(copyBytes(bytes), to.port, to.address, ignoreFailure);
   };
   socket.on("message", (input, from) => {
-    if (from.port === 0) return; // nobody can be answered there; only forgers send from it
+    if (from.port === 0) return; // only spoofed packets use port 0, and it cannot be replied to
     client.setText(from.address, from.port);
-    const length = answer(plainOctets(input), 0, input.length, client, output);
+    const length = answer(plainBytes(input), 0, input.length, client, output);
     if (length === deferred) {
-      defer?.(copyOctets(input), client.copy(), replyTo(from));
+      defer?.(copyBytes(input), client.copy(), replyTo(from));
       return;
     }
     if (length === 0 || !hasRoom()) return;
     socket.send(output, 0, length, from.port, from.address);
-    // The kernel takes a datagram at once, unless its buffer is full: then the octets stay in use until later.
+    // If the kernel's buffer was full, Node has queued the datagram and still uses `output`.
     if (socket.getSendQueueCount() > 0) output = new Uint8Array(datagramBytesMax);
   });
   return {
@@ -66,7 +60,7 @@ export async function serveNodeUdp(options: UdpServerOptions, log: Logger): Prom
   };
 }
 
-/** A socket that sends, and hands over what arrives. */
+/** Binds a client socket. */
 export async function bindNodeUdp(options: {
   readonly address: string;
   readonly port: number;
@@ -77,15 +71,15 @@ export async function bindNodeUdp(options: {
   const socket = await bindSocket(options, log);
   let open = true;
   socket.on("message", (datagram, from) =>
-    onDatagram(plainOctets(datagram), { address: from.address, port: from.port }),
+    onDatagram(plainBytes(datagram), { address: from.address, port: from.port }),
   );
   return {
     local: localOf(socket),
     send(datagram, to) {
       if (!open || to.port === 0 || isIP(to.address) === 0) return;
       if (socket.getSendQueueSize() > sendQueueBytesMax) return;
-      // Copied: the caller's octets are free again when this returns, whether or not the kernel took them.
-      socket.send(copyOctets(datagram), to.port, to.address, ignoreFailure);
+      // Copy, because the caller may reuse the buffer even if the datagram is still queued.
+      socket.send(copyBytes(datagram), to.port, to.address, ignoreFailure);
     },
     [Symbol.asyncDispose]: async () => {
       open = false;
@@ -94,26 +88,26 @@ export async function bindNodeUdp(options: {
   };
 }
 
-async function bindSocket(asked: Endpoint, log: Logger): Promise<Socket> {
-  const { address, port } = asked;
+async function bindSocket(requested: Endpoint, log: Logger): Promise<Socket> {
+  const { address, port } = requested;
   const v6 = isIPv6(address);
   const socket = createSocket({
     type: v6 ? "udp6" : "udp4",
     ipv6Only: v6,
-    // Addresses are never names here; without this each send would wait for a turn of the event loop.
+    // Addresses are always IP literals. The default lookup would delay each send by one event loop turn.
     lookup: (host, _options, callback) => callback(null, host, v6 ? 6 : 4),
   });
   await new Promise<void>((resolve, reject) => {
     socket.once("error", (error) => {
       socket.close();
-      reject(networkFailure(`cannot listen on UDP ${formatEndpoint(asked)}`, error));
+      reject(networkFailure(`cannot listen on UDP ${formatEndpoint(requested)}`, error));
     });
     socket.bind({ address, port }, () => {
       socket.removeAllListeners("error");
       resolve();
     });
   });
-  // A socket may report that an earlier datagram did not arrive; that is loss, and loss is normal.
+  // A socket may report that an earlier datagram was not delivered. Treat that as ordinary packet loss.
   socket.on("error", (error) => log.debug("udp socket error", { error }));
   try {
     socket.setRecvBufferSize(receiveBufferBytes);
@@ -128,7 +122,7 @@ function closeSocket(socket: Socket): Promise<void> {
     try {
       socket.close(() => resolve());
     } catch {
-      resolve(); // closed already
+      resolve(); // already closed
     }
   });
 }

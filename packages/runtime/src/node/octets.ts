@@ -1,12 +1,12 @@
 /**
- * The same octets as a plain `Uint8Array`. Node's `Buffer` is a `Uint8Array` whose `slice` does not copy, which
- * would surprise whoever relies on the interfaces; so no `Buffer` leaves this folder.
+ * Returns a plain `Uint8Array` view of the same memory. `Buffer.slice` does not copy, unlike `Uint8Array.slice`, so no
+ * `Buffer` may be passed to users of the runtime's interfaces.
  */
-export function plainOctets(octets: Uint8Array): Uint8Array {
-  return new Uint8Array(octets.buffer, octets.byteOffset, octets.byteLength);
+export function plainBytes(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** A copy that nobody else writes to, also of a `Buffer`. */
-export function copyOctets(octets: Uint8Array): Uint8Array {
-  return new Uint8Array(octets);
+/** Returns a copy, even of a `Buffer`. */
+export function copyBytes(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes);
 }

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
 import { collect, toBytes, toText } from "../contracts/contract-subject.ts";
-import type { HttpClientOptions, HttpServer, TlsServerIdentity } from "../network.ts";
+import type { TlsServerIdentity } from "../tls-options.ts";
+import type { HttpClientOptions, HttpServer } from "../network.ts";
 import { silentLogger } from "../logger.ts";
 import { NodeHttpClient } from "./node-http-client.ts";
 import { serveNodeHttp } from "./node-http-server.ts";
@@ -17,7 +18,7 @@ function serve(tls?: TlsServerIdentity): Promise<HttpServer> {
       address: "127.0.0.1",
       port: 0,
       bodyBytesMax: 1024,
-      ...(tls === undefined ? {} : { tls }),
+      tls,
       handler: async ({ target }) => ({ status: 200, headers: {}, body: toBytes(`at ${target}`) }),
     },
     silentLogger,
@@ -40,24 +41,24 @@ describe("a client behind a proxy", () => {
     socks5: { start: startSocksProxy, url: (port: number) => `socks5://127.0.0.1:${port}` },
   };
   for (const [name, { start, url }] of Object.entries(proxies)) {
-    it(`speaks HTTP/2 through one connection of a ${name} proxy`, async () => {
+    it(`uses HTTP/2 over one connection through a ${name} proxy`, async () => {
       await using server = await serve(certificates.server);
       await using proxy = await start();
       const origin = `https://localhost:${server.local.port}`;
       const options = { origin, proxyUrl: url(proxy.port), tls: { caPem: certificates.caPem } };
       assert.deepEqual(await ask(options, ["/a", "/b"]), ["at /a", "at /b"]);
-      assert.deepEqual(proxy.asked, [`localhost:${server.local.port}`]);
+      assert.deepEqual(proxy.requested, [`localhost:${server.local.port}`]);
     });
 
-    it(`speaks plain HTTP/1.1 through kept connections of a ${name} proxy`, async () => {
+    it(`uses plain HTTP/1.1 with keep-alive through a ${name} proxy`, async () => {
       await using server = await serve();
       await using proxy = await start();
       const origin = `http://127.0.0.1:${server.local.port}`;
       assert.deepEqual(await ask({ origin, proxyUrl: url(proxy.port) }, ["/a", "/b"]), ["at /a", "at /b"]);
-      assert.deepEqual(proxy.asked, [`127.0.0.1:${server.local.port}`]);
+      assert.deepEqual(proxy.requested, [`127.0.0.1:${server.local.port}`]);
     });
 
-    it(`logs in to a ${name} proxy, and says when it is not let through, without the password`, async () => {
+    it(`authenticates to a ${name} proxy, and reports a rejection without the password`, async () => {
       await using server = await serve(certificates.server);
       await using proxy = await start({ login: "me@home:s3cr3t" });
       const origin = `https://127.0.0.1:${server.local.port}`;
@@ -71,7 +72,7 @@ describe("a client behind a proxy", () => {
           ["/a"],
         );
       assert.deepEqual(await through("me%40home:s3cr3t"), ["at /a"]);
-      assert.deepEqual(proxy.asked, [`me@home:s3cr3t@127.0.0.1:${server.local.port}`]);
+      assert.deepEqual(proxy.requested, [`me@home:s3cr3t@127.0.0.1:${server.local.port}`]);
       await assert.rejects(through("me%40home:wr0ng"), (error: Error) => {
         assert.match(error.message, /the proxy .* failed to connect to 127\.0\.0\.1:\d+/);
         assert.ok(!error.message.includes("wr0ng"));
@@ -79,14 +80,14 @@ describe("a client behind a proxy", () => {
       });
     });
 
-    it(`says that the server behind a ${name} proxy is not there`, async () => {
+    it(`reports an unreachable server behind a ${name} proxy`, async () => {
       await using proxy = await start();
       const options = { origin: "https://127.0.0.1:1", proxyUrl: url(proxy.port) };
       await assert.rejects(ask(options, ["/a"]), { name: "NetworkError" });
     });
   }
 
-  it("goes through a proxy that is itself behind TLS", async () => {
+  it("connects through an HTTPS proxy", async () => {
     await using server = await serve(certificates.server);
     await using proxy = await startConnectProxy({ tls: certificates.server });
     const options = {
@@ -107,7 +108,7 @@ describe("a client behind a proxy", () => {
     await assert.rejects(ask(options, ["/a"]), /HTTP 407/);
   });
 
-  it("says that there is no proxy", async () => {
+  it("reports an unreachable proxy", async () => {
     const options = { origin: "https://127.0.0.1:2", proxyUrl: "http://127.0.0.1:1" };
     await assert.rejects(ask(options, ["/a"]), { name: "NetworkError", code: "Refused" });
   });

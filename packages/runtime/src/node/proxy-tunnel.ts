@@ -8,20 +8,20 @@ import { ipv4FromText, ipv6FromText } from "../ip-address.ts";
 import { NetworkError } from "../network.ts";
 import { systemCertificates } from "./system-certificates.ts";
 
-/** Where a tunnel ends, and who may vouch for a proxy on the way, beside those whom the system trusts. */
-export interface TunnelEnd {
+/** The target of a tunnel. `caPem` is trusted for an HTTPS proxy, in addition to the system's CAs. */
+export interface TunnelTarget {
   readonly hostname: string;
   readonly port: number;
   readonly caPem?: string | undefined;
 }
 
 /**
- * Opens a connection to `to` through a proxy: by CONNECT (RFC 9110 §9.3.6) through `http:` and `https:` ones, by SOCKS 5
- * (RFC 1928, RFC 1929) through others. Names are looked up by the proxy.
+ * Opens a connection to `to` through a proxy. `http:` and `https:` proxies use CONNECT (RFC 9110 §9.3.6), and others
+ * use SOCKS5 (RFC 1928, RFC 1929). The proxy resolves host names.
  *
- * @throws NetworkError when the proxy refuses; Node's error, or the signal's reason, when it cannot be reached
+ * @throws NetworkError if the proxy refuses; Node's error or the signal's reason if it cannot be reached
  */
-export async function openTunnel(proxyUrl: string, to: TunnelEnd, signal: AbortSignal): Promise<Socket> {
+export async function openTunnel(proxyUrl: string, to: TunnelTarget, signal: AbortSignal): Promise<Socket> {
   signal.throwIfAborted();
   const proxy = new URL(proxyUrl);
   const isSocks = proxy.protocol.startsWith("socks5");
@@ -31,7 +31,7 @@ export async function openTunnel(proxyUrl: string, to: TunnelEnd, signal: AbortS
   return socket;
 }
 
-function openByConnect(proxy: URL, to: TunnelEnd, signal: AbortSignal): Promise<Socket> {
+function openByConnect(proxy: URL, to: TunnelTarget, signal: AbortSignal): Promise<Socket> {
   const target = `${isIP(to.hostname) === 6 ? `[${to.hostname}]` : to.hostname}:${to.port}`;
   const send = proxy.protocol === "https:" ? requestTls : requestPlain;
   const { user, password } = loginOf(proxy);
@@ -67,7 +67,7 @@ function openByConnect(proxy: URL, to: TunnelEnd, signal: AbortSignal): Promise<
 }
 
 /** Without `servername`, Node would verify the proxy's certificate against the `Host` header, which names the target. */
-function proxyTlsOptions(proxy: URL, { caPem }: TunnelEnd): ConnectionOptions {
+function proxyTlsOptions(proxy: URL, { caPem }: TunnelTarget): ConnectionOptions {
   const host = hostOf(proxy);
   return { ca: systemCertificates().concat(caPem ?? []), servername: isIP(host) === 0 ? host : "" };
 }
@@ -85,13 +85,13 @@ const socksFailures: readonly string[] = [
   "address type not supported",
 ];
 
-async function openBySocks(proxy: URL, to: TunnelEnd, signal: AbortSignal): Promise<Socket> {
+async function openBySocks(proxy: URL, to: TunnelTarget, signal: AbortSignal): Promise<Socket> {
   const socket = connect({ host: hostOf(proxy), port: portOf(proxy), signal });
   const reader = new SocketReader(socket);
   const target = `${to.hostname}:${to.port}`;
   try {
     const { user, password } = loginOf(proxy);
-    // Methods: 0 is nobody, 2 is name and password.
+    // Authentication methods: 0 is none, 2 is username and password.
     socket.write(user === "" ? Buffer.of(socksVersion, 1, 0) : Buffer.of(socksVersion, 2, 0, 2));
     const [version, method] = await reader.read(2);
     if (version !== socksVersion) throw refused(proxy, target, "not a SOCKS5 proxy");
@@ -117,7 +117,7 @@ async function openBySocks(proxy: URL, to: TunnelEnd, signal: AbortSignal): Prom
   }
 }
 
-/** RFC 1928 §5: an address, or a name that the proxy looks up. */
+/** Encodes an IP address, or a host name for the proxy to resolve (RFC 1928 §5). */
 function socksAddress(hostname: string): Buffer {
   const ipv4 = ipv4FromText(hostname);
   if (ipv4 !== undefined) return Buffer.of(1, ...ipv4);
@@ -127,7 +127,7 @@ function socksAddress(hostname: string): Buffer {
   return Buffer.concat([Buffer.of(3, name.length), name]);
 }
 
-/** Reads so many octets at a time. */
+/** Reads an exact number of bytes at a time. */
 class SocketReader {
   readonly #socket: Socket;
   #failure: Error | undefined;
@@ -144,13 +144,13 @@ class SocketReader {
   async read(length: number): Promise<Buffer> {
     for (;;) {
       if (this.#failure !== undefined) throw this.#failure;
-      const octets = this.#socket.read(length) as Buffer | null;
-      if (octets !== null) return octets;
+      const bytes = this.#socket.read(length) as Buffer | null;
+      if (bytes !== null) return bytes;
       await new Promise<void>((resolve) => (this.#wake = resolve));
     }
   }
 
-  /** Leaves the socket to somebody else. */
+  /** Removes the listeners, so that the caller can take over the socket. */
   release(): void {
     this.#socket.off("readable", this.#onReadable).off("error", this.#onError).off("end", this.#onEnd);
   }
@@ -169,8 +169,8 @@ function loginOf(url: URL): { readonly user: string; readonly password: string }
   return { user: decodeURIComponent(url.username), password: decodeURIComponent(url.password) };
 }
 
-/** Without name and password of the proxy. */
-function refused(proxy: URL, target: string, said: string): NetworkError {
-  const message = `the proxy ${proxy.protocol}//${proxy.host} failed to connect to ${target}: ${said}; check the proxy and its exclusion list`;
+/** The message omits the proxy's credentials. */
+function refused(proxy: URL, target: string, reason: string): NetworkError {
+  const message = `the proxy ${proxy.protocol}//${proxy.host} failed to connect to ${target}: ${reason}; check the proxy and its exclusion list`;
   return new NetworkError("Refused", message);
 }

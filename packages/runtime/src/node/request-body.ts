@@ -1,24 +1,22 @@
 import type { IncomingMessage } from "node:http";
 import type { Http2ServerRequest } from "node:http2";
 
-import { plainOctets } from "./octets.ts";
+import { plainBytes } from "./octets.ts";
 
-/** A request, seen through the interface that Node gives to both protocols. */
 export type NodeRequest = IncomingMessage | Http2ServerRequest;
 
-/** The body of a request, or why it was not taken. */
 export type RequestBody =
-  | { readonly kind: "whole"; readonly octets: Uint8Array }
-  /** `unread`: more of it may come, so that the connection (or the stream) has to be ended. */
+  | { readonly kind: "complete"; readonly bytes: Uint8Array }
+  /** `unread` means that more of the body may arrive, so the connection or stream must be closed. */
   | { readonly kind: "too large"; readonly unread: boolean };
 
 /**
- * How much of an oversized body is read and thrown away over HTTP/1.1. Many clients read no answer before they have
- * sent all, and a connection closed with octets unread is reset, which takes the answer away from its reader.
+ * How much of an oversized HTTP/1.1 body is read and discarded. Many clients send the whole body before reading the
+ * response, and closing a connection with unread data resets it, so they would never see the 413.
  */
 const discardBytesMax = 16 * 1024 * 1024;
 
-/** Reads a request's body up to a limit. Rejects when the client breaks off, or takes longer than `requestMs`. */
+/** Reads a request body up to a limit. Rejects if the client disconnects or takes longer than `requestMs`. */
 export function readRequestBody(
   request: NodeRequest,
   { bodyBytesMax, requestMs }: { readonly bodyBytesMax: number; readonly requestMs: number },
@@ -41,12 +39,12 @@ export function readRequestBody(
     request.once("end", () => {
       if (sizeBytes > bodyBytesMax) return resolve({ kind: "too large", unread: false });
       const [only] = chunks;
-      const octets = only !== undefined && chunks.length === 1 ? only : Buffer.concat(chunks, sizeBytes);
-      return resolve({ kind: "whole", octets: plainOctets(octets) });
+      const bytes = only !== undefined && chunks.length === 1 ? only : Buffer.concat(chunks, sizeBytes);
+      return resolve({ kind: "complete", bytes: plainBytes(bytes) });
     });
     request.once("error", reject);
     request.once("close", () => reject(new Error("the client disconnected before the request was complete")));
-    // HTTP/2 knows no such limit of its own.
+    // Node's HTTP/2 server has no request timeout of its own.
     const timer = setTimeout(() => reject(new Error("timed out reading the request")), requestMs);
     timer.unref();
     const cancel = (): void => clearTimeout(timer);

@@ -2,45 +2,47 @@ import type { Http2Session } from "node:http2";
 
 import { NetworkError } from "../network.ts";
 
-/** When an HTTP/2 connection is taken for dead: no answer within `answerMs` to a PING sent after `silenceMs`. */
+/**
+ * A PING is sent after `idleMs` without activity. The connection is dead if it is not acknowledged within `timeoutMs`.
+ */
 export interface PingTimes {
-  readonly silenceMs: number;
-  readonly answerMs: number;
+  readonly idleMs: number;
+  readonly timeoutMs: number;
 }
 
-/** A half-open connection is noticed within 25 s. (The HTTP/2 client of client-go asks after 30 s and waits for 15.) */
-export const defaultPingTimes: PingTimes = { silenceMs: 15_000, answerMs: 10_000 };
+/** Detects a half-open connection within 25 s. For comparison, client-go pings after 30 s and waits 15 s. */
+export const defaultPingTimes: PingTimes = { idleMs: 15_000, timeoutMs: 10_000 };
 
 /**
- * Asks the peer for a sign of life when nothing was heard for a while, and destroys the session when none comes: its
- * streams then fail. The returned function notes that something was heard.
+ * Pings an idle session and destroys it on timeout, which fails its streams. Call the returned function whenever data
+ * is received.
  */
 export function watchSession(session: Http2Session, times: PingTimes = defaultPingTimes): () => void {
-  let heardMs = performance.now();
+  let lastActivityMs = performance.now();
   let timer: ReturnType<typeof setTimeout>;
 
   const wait = (ms: number): void => {
     timer = setTimeout(check, ms);
     timer.unref();
   };
-  const heard = (): void => {
-    heardMs = performance.now();
+  const noteActivity = (): void => {
+    lastActivityMs = performance.now();
   };
   const check = (): void => {
     if (session.destroyed) return; // its "close" is still to come
-    const restMs = heardMs + times.silenceMs - performance.now();
-    if (restMs > 1) return wait(restMs);
+    const remainingMs = lastActivityMs + times.idleMs - performance.now();
+    if (remainingMs > 1) return wait(remainingMs);
     const deadline = setTimeout(() => {
       session.destroy(
-        new NetworkError("Timeout", `connection lost: HTTP/2 PING timed out after ${times.answerMs} ms`),
+        new NetworkError("Timeout", `connection lost: HTTP/2 PING timed out after ${times.timeoutMs} ms`),
       );
-    }, times.answerMs);
+    }, times.timeoutMs);
     deadline.unref();
     const sent = session.ping((error) => {
       clearTimeout(deadline);
       if (error !== null || session.destroyed) return;
-      heard();
-      wait(times.silenceMs);
+      noteActivity();
+      wait(times.idleMs);
     });
     if (!sent) {
       clearTimeout(deadline);
@@ -48,7 +50,7 @@ export function watchSession(session: Http2Session, times: PingTimes = defaultPi
     }
   };
 
-  wait(times.silenceMs);
+  wait(times.idleMs);
   session.once("close", () => clearTimeout(timer));
-  return heard;
+  return noteActivity;
 }

@@ -19,8 +19,8 @@ export function tlsClientOptions(host: string, tls: HttpClientOptions["tls"] = {
     checkServerIdentity: (_host, certificate) => checkServerIdentity(serverName, certificate),
     // SNI cannot carry an IP address (RFC 6066 §3).
     ...(isIP(serverName) === 0 ? { servername: serverName } : {}),
-    ...(cert === undefined ? {} : { cert }),
-    ...(key === undefined ? {} : { key }),
+    cert,
+    key,
   } satisfies ConnectionOptions;
   if (caPem !== undefined) return { ...options, ca: caPem };
   if (!rejectUnauthorized) return options;

@@ -7,10 +7,10 @@ import { NetworkError } from "../network.ts";
 import { openTunnel } from "./proxy-tunnel.ts";
 import { tlsClientOptions } from "./tls-client-options.ts";
 
-/** Long enough for any network that works; a connection that opened later than this is of no use to a watch. */
+/** Long enough for any working network. A connection that takes longer is of no use to a watch. */
 const connectTimeoutMs = 10_000;
 
-/** Opens a TLS connection that offers these protocols, through the proxy where there is one. */
+/** Opens a TLS connection that offers `protocols` by ALPN, through the proxy if one is configured. */
 export async function connectTls(
   options: HttpClientOptions,
   signal: AbortSignal,
@@ -19,8 +19,8 @@ export async function connectTls(
   const { proxyUrl } = options;
   const tunnel = proxyUrl === undefined ? undefined : await connectTunnel(options, signal);
   try {
-    return await withinTime(options, signal, (bound) =>
-      shakeHands(options, { tunnel, protocols, signal: bound }),
+    return await withConnectTimeout(options, signal, (stepSignal) =>
+      handshake(options, { tunnel, protocols, signal: stepSignal }),
     );
   } catch (error) {
     tunnel?.destroy();
@@ -28,13 +28,17 @@ export async function connectTls(
   }
 }
 
-/** Opens a connection to the origin through the proxy that the options name. */
+/** Opens a connection to the origin through the configured proxy. */
 export function connectTunnel(
   options: HttpClientOptions & { readonly proxyUrl?: string },
   signal: AbortSignal,
 ): Promise<Socket> {
-  return withinTime(options, signal, (bound) =>
-    openTunnel(options.proxyUrl ?? "", { ...hostAndPort(options.origin), caPem: options.tls?.caPem }, bound),
+  return withConnectTimeout(options, signal, (stepSignal) =>
+    openTunnel(
+      options.proxyUrl ?? "",
+      { ...hostAndPort(options.origin), caPem: options.tls?.caPem },
+      stepSignal,
+    ),
   );
 }
 
@@ -44,15 +48,12 @@ interface Handshake {
   readonly signal: AbortSignal;
 }
 
-function shakeHands(
-  options: HttpClientOptions,
-  { tunnel, protocols, signal }: Handshake,
-): Promise<TLSSocket> {
+function handshake(options: HttpClientOptions, { tunnel, protocols, signal }: Handshake): Promise<TLSSocket> {
   const { hostname, port } = hostAndPort(options.origin);
   const socket = connect({
     host: hostname,
     port,
-    ...(tunnel === undefined ? {} : { socket: tunnel }),
+    socket: tunnel,
     ALPNProtocols: [...protocols],
     ...tlsOptions(options),
   });
@@ -81,22 +82,22 @@ function shakeHands(
   });
 }
 
-/** Runs a step of a connection under the caller's signal and the time that such a step may take. */
-async function withinTime<T>(
+/** Runs one connection step with the caller's signal and the connect timeout. */
+async function withConnectTimeout<T>(
   { origin }: HttpClientOptions,
   signal: AbortSignal,
   step: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const bound = new AbortController();
-  const onAbort = (): void => bound.abort(signal.reason);
+  const controller = new AbortController();
+  const onAbort = (): void => controller.abort(signal.reason);
   if (signal.aborted) onAbort();
   signal.addEventListener("abort", onAbort, { once: true });
   const timer = setTimeout(() => {
     const message = `cannot connect to ${origin}: timed out after ${connectTimeoutMs} ms; check that the server is running and reachable`;
-    bound.abort(new NetworkError("Timeout", message));
+    controller.abort(new NetworkError("Timeout", message));
   }, connectTimeoutMs);
   try {
-    return await step(bound.signal);
+    return await step(controller.signal);
   } finally {
     clearTimeout(timer);
     signal.removeEventListener("abort", onAbort);
@@ -123,7 +124,7 @@ function pinMismatch({ origin, tls }: HttpClientOptions, socket: TLSSocket): Net
   );
 }
 
-/** Where an origin is, without the brackets of an IPv6 address. */
+/** Returns the host and port of an origin, without the brackets of an IPv6 address. */
 export function hostAndPort(origin: string): { readonly hostname: string; readonly port: number } {
   const url = new URL(origin);
   const port = Number(url.port) || (url.protocol === "https:" ? 443 : 80);

@@ -1,16 +1,14 @@
-import type { Endpoint } from "../network.ts";
+import { formatEndpoint, type Endpoint } from "../endpoint-text.ts";
 import { NetworkError } from "../network.ts";
 import type { Boot } from "./boot.ts";
 import { never } from "./boot.ts";
 import type { Fabric } from "./fabric.ts";
 import type { Host } from "./host.ts";
-import { formatEndpoint } from "../endpoint-text.ts";
 import { isLoopback } from "./host.ts";
 import { drawDelayMs } from "./links.ts";
 import { WireEnd } from "./wire.ts";
 
-/** Where a connection attempt starts and where it goes. */
-export interface Dialing {
+export interface DialOptions {
   readonly fabric: Fabric;
   readonly host: Host;
   readonly boot: Boot;
@@ -23,14 +21,14 @@ export interface Dialing {
 const firstRetryMs = 1_000;
 
 /**
- * Connects two hosts. A closed port refuses after a round trip; a cut link or a machine without power says nothing,
- * and the attempt is repeated with growing pauses until it gets through, times out or is aborted.
+ * Connects two hosts. A closed port refuses after one round trip. A cut link or a powered-off machine does not respond,
+ * so the attempt is retried with exponential backoff until it succeeds, times out or is aborted.
  */
-export async function dial(dialing: Dialing): Promise<WireEnd> {
-  const { fabric, host, boot, to, signal } = dialing;
+export async function dial(options: DialOptions): Promise<WireEnd> {
+  const { fabric, host, boot, to, signal } = options;
   signal?.throwIfAborted();
   if (!boot.alive) return never();
-  const from = dialing.from ?? host.sourceFor(to.address);
+  const from = options.from ?? host.sourceFor(to.address);
   if (!host.owns(from)) {
     throw new NetworkError(
       "AddressNotAvailable",
@@ -41,13 +39,13 @@ export async function dial(dialing: Dialing): Promise<WireEnd> {
   const end = new WireEnd(fabric, boot, { host, local });
   return new Promise((resolve, reject) => {
     const { world } = fabric;
-    const attempt = new Attempt(dialing, end, {
+    const attempt = new Attempt(options, end, {
       onOpen: () => finish(() => resolve(end)),
       onRefused: refuse,
     });
     const onAbort = (): void => giveUp(signal?.reason);
-    const deadline = Number.isFinite(dialing.timeoutMs)
-      ? world.timers.schedule(world.nowMs + dialing.timeoutMs, expire, boot)
+    const deadline = Number.isFinite(options.timeoutMs)
+      ? world.timers.schedule(world.nowMs + options.timeoutMs, expire, boot)
       : undefined;
     const forget = boot.onEnd(() => signal?.removeEventListener("abort", onAbort));
     signal?.addEventListener("abort", onAbort, { once: true });
@@ -65,7 +63,7 @@ export async function dial(dialing: Dialing): Promise<WireEnd> {
       finish(() => reject(reason));
     }
     function expire(): void {
-      const message = `cannot connect to ${formatEndpoint(to)}: timed out after ${dialing.timeoutMs} ms; check that the server is running and reachable`;
+      const message = `cannot connect to ${formatEndpoint(to)}: timed out after ${options.timeoutMs} ms; check that the server is running and reachable`;
       giveUp(new NetworkError("Timeout", message));
     }
     function refuse(): void {
@@ -75,23 +73,23 @@ export async function dial(dialing: Dialing): Promise<WireEnd> {
   });
 }
 
-/** One connection attempt with its repeated first packets. */
+/** One connection attempt, including its SYN retransmissions. */
 class Attempt {
-  readonly #dialing: Dialing;
+  readonly #options: DialOptions;
   readonly #end: WireEnd;
   readonly #listener: { readonly onOpen: () => void; readonly onRefused: () => void };
   #cancelRetry: () => void = () => {};
   #stopped = false;
   #accepted = false;
 
-  constructor(dialing: Dialing, end: WireEnd, listener: { onOpen: () => void; onRefused: () => void }) {
-    this.#dialing = dialing;
+  constructor(options: DialOptions, end: WireEnd, listener: { onOpen: () => void; onRefused: () => void }) {
+    this.#options = options;
     this.#end = end;
     this.#listener = listener;
   }
 
   start(retryMs: number): void {
-    const { fabric, host, boot, to } = this.#dialing;
+    const { fabric, host, boot, to } = this.#options;
     const { world, links } = fabric;
     const peer = fabric.route(host, to.address);
     const timer = world.timers.schedule(world.nowMs + retryMs, () => this.start(retryMs * 2), boot);
@@ -101,7 +99,7 @@ class Attempt {
     const random = world.random(`connection/${host.name}>${peer.name}`);
     const conditions = links.conditions(host.name, peer.name);
     if (random.chance(conditions.loss)) return;
-    world.timers.schedule(world.nowMs + drawDelayMs(random, conditions), () => this.#knock(peer));
+    world.timers.schedule(world.nowMs + drawDelayMs(random, conditions), () => this.#deliverSyn(peer));
   }
 
   stop(): void {
@@ -109,11 +107,11 @@ class Attempt {
     this.#cancelRetry();
   }
 
-  /** The first packet arrives at the other host. */
-  #knock(peer: Host): void {
-    const { fabric, host, boot, to } = this.#dialing;
+  /** Handles the arrival of the SYN at the peer. */
+  #deliverSyn(peer: Host): void {
+    const { fabric, host, boot, to } = this.#options;
     const { world, links } = fabric;
-    // What cannot be answered is treated as not having arrived: both sides then know the same.
+    // If the reply cannot get back, treat the SYN as lost, so that both sides agree on the state.
     if (this.#stopped || this.#accepted || !fabric.reachable(host, peer)) return;
     const sink = peer.connectionPorts.lookup(to);
     if (sink === undefined || peer.boot === undefined) {

@@ -1,23 +1,22 @@
-import type { Endpoint } from "../network.ts";
+import { formatEndpoint, type Endpoint } from "../endpoint-text.ts";
 import type { Host } from "./host.ts";
-import { formatEndpoint } from "../endpoint-text.ts";
 import { isLoopback } from "./host.ts";
 import type { Links } from "./links.ts";
 import { drawDelayMs } from "./links.ts";
 import type { World } from "./world.ts";
 
-/** The timing of simulated connections; the defaults are those of Linux. */
+/** Timing of simulated TCP connections. The defaults match Linux. */
 export interface TcpConditions {
-  /** The first pause before something is sent again; it doubles up to `retransmitMaxMs`. */
+  /** The initial retransmission timeout. It doubles up to `retransmitMaxMs`. */
   readonly retransmitMinMs: number;
   readonly retransmitMaxMs: number;
-  /** How long unacknowledged data is sent again before the connection breaks. */
+  /** How long unacknowledged data is retransmitted before the connection fails. */
   readonly giveUpMs: number;
-  /** How long a connection attempt tries. `Infinity` leaves it to the caller's signal alone. */
+  /** Timeout of a connection attempt. With `Infinity`, only the caller's signal ends it. */
   readonly connectTimeoutMs: number;
 }
 
-/** The timing of Linux with its default settings. */
+/** Linux's default settings. */
 export const defaultTcpConditions: TcpConditions = {
   retransmitMinMs: 200,
   retransmitMaxMs: 120_000,
@@ -25,10 +24,10 @@ export const defaultTcpConditions: TcpConditions = {
   connectTimeoutMs: 127_000,
 };
 
-/** 65,535 octets less the headers of IPv4 and UDP. */
+/** 65,535 bytes minus the IPv4 and UDP headers. */
 const datagramBytesMax = 65_507;
 
-/** What connects the hosts of a simulation: who owns an address, and how packets get there. */
+/** The simulated network: maps addresses to hosts and delivers packets. */
 export class Fabric {
   readonly world: World;
   readonly links: Links;
@@ -66,12 +65,14 @@ export class Fabric {
     return host;
   }
 
-  /** The host that a packet from `from` to `address` is for. An owned loopback address belongs to its owner alone. */
+  /**
+   * Returns the host that `address` routes to. A loopback address routes to `from`, unless it is assigned to a host.
+   */
   route(from: Host, address: string): Host | undefined {
     return this.#byAddress.get(address) ?? (isLoopback(address) ? from : undefined);
   }
 
-  /** Whether packets travel in both directions now. */
+  /** Whether packets can currently travel in both directions. */
   reachable(a: Host, b: Host): boolean {
     return a.powered && b.powered && !this.links.isCut(a.name, b.name) && !this.links.isCut(b.name, a.name);
   }
@@ -88,18 +89,18 @@ export class Fabric {
     if (random.chance(conditions.loss)) return;
     const copies = random.chance(conditions.duplication) ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
-      const octets = new Uint8Array(datagram);
+      const bytes = new Uint8Array(datagram);
       world.timers.schedule(world.nowMs + drawDelayMs(random, conditions), () => {
         if (receiver.boot === undefined) return;
-        world.trace.add(world.nowMs, `datagram ${formatEndpoint(from)}>${formatEndpoint(to)}`, octets);
-        receiver.boot.enter(() => receiver.datagramPorts.lookup(to)?.receive(octets, from));
+        world.trace.add(world.nowMs, `datagram ${formatEndpoint(from)}>${formatEndpoint(to)}`, bytes);
+        receiver.boot.enter(() => receiver.datagramPorts.lookup(to)?.receive(bytes, from));
       });
     }
   }
 
-  /** Lets the ends of all connections between the two hosts find out that the other side may be gone. */
+  /** Schedules keepalive checks on both ends of every connection between the two hosts. */
   suspectBetween(a: Host, b: Host): void {
-    for (const end of a.wireEnds) if (end.peerIs(b)) end.suspectPeer();
-    for (const end of b.wireEnds) if (end.peerIs(a)) end.suspectPeer();
+    for (const end of a.connectionEnds) if (end.peerIs(b)) end.suspectPeer();
+    for (const end of b.connectionEnds) if (end.peerIs(a)) end.suspectPeer();
   }
 }

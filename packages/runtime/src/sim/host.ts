@@ -1,33 +1,30 @@
-import { formatEndpoint } from "../endpoint-text.ts";
-import type { Endpoint } from "../network.ts";
+import { formatEndpoint, type Endpoint } from "../endpoint-text.ts";
 import { NetworkError } from "../network.ts";
 import type { Boot } from "./boot.ts";
 import type { Prng } from "./prng.ts";
-import type { WireEnd } from "./wire.ts";
+import type { ConnectionEnd } from "./connection-end.ts";
 
-/** What receives datagrams on a bound port. */
 export interface DatagramSink {
   readonly local: Endpoint;
   receive(datagram: Uint8Array, from: Endpoint): void;
 }
 
-/** What accepts connections on a bound port. */
 export interface ConnectionSink {
   readonly local: Endpoint;
-  accept(end: WireEnd): void;
+  accept(end: ConnectionEnd): void;
 }
 
-/** The machine under a node: its addresses and bound ports. It outlives the node's boots. */
+/** A node's machine, with its addresses and bound ports. It persists across restarts. */
 export class Host {
   readonly name: string;
   readonly addresses: readonly string[];
   readonly datagramPorts: PortTable<DatagramSink>;
   readonly connectionPorts: PortTable<ConnectionSink>;
-  /** Both ends of a connection are listed at their own host, until they are broken or closed. */
-  readonly wireEnds: Set<WireEnd> = new Set();
-  /** The running process; none after a crash. */
+  /** This host's ends of all open connections. */
+  readonly connectionEnds: Set<ConnectionEnd> = new Set();
+  /** The running process, or `undefined` after a crash. */
   boot: Boot | undefined;
-  /** False while the machine has no power: it then answers nothing, not even that a port is closed. */
+  /** False while the machine is powered off. It then sends nothing, not even a reset for a closed port. */
   powered: boolean = true;
 
   constructor(name: string, addresses: readonly string[], random: Prng) {
@@ -42,7 +39,7 @@ export class Host {
     return isWildcard(address) || isLoopback(address) || this.addresses.includes(address);
   }
 
-  /** The address that packets to `destination` leave from. */
+  /** The source address of packets to `destination`. */
   sourceFor(destination: string): string {
     if (this.addresses.includes(destination) || isLoopback(destination)) return destination;
     const family = isV6(destination);
@@ -50,7 +47,7 @@ export class Host {
   }
 }
 
-/** The bound ports of one transport of one host. */
+/** A host's bound ports for one protocol. */
 class PortTable<T extends { readonly local: Endpoint }> {
   readonly #host: Host;
   readonly #random: Prng;
@@ -61,21 +58,21 @@ class PortTable<T extends { readonly local: Endpoint }> {
     this.#random = random;
   }
 
-  /** Binds what `create` makes of the chosen endpoint. Port 0 takes a free one from the ephemeral range. */
-  bind(asked: Endpoint, create: (local: Endpoint) => T): T {
-    const { address } = asked;
+  /** Binds the sink that `create` returns. Port 0 picks a free ephemeral port. */
+  bind(requested: Endpoint, create: (local: Endpoint) => T): T {
+    const { address } = requested;
     if (!this.#host.owns(address)) {
       throw new NetworkError(
         "AddressNotAvailable",
-        `cannot bind ${formatEndpoint(asked)}: node ${this.#host.name} has only ${this.#host.addresses.join(", ")}; ` +
+        `cannot bind ${formatEndpoint(requested)}: node ${this.#host.name} has only ${this.#host.addresses.join(", ")}; ` +
           "bind one of these or give the address to the node",
       );
     }
-    const port = asked.port === 0 ? this.#freePort(address) : asked.port;
+    const port = requested.port === 0 ? this.#freePort(address) : requested.port;
     if (this.#taken(address, port)) {
       throw new NetworkError(
         "AddressInUse",
-        `cannot bind ${formatEndpoint(asked)}: address already in use; stop the other listener or choose another port`,
+        `cannot bind ${formatEndpoint(requested)}: address already in use; stop the other listener or choose another port`,
       );
     }
     const bound = create({ address, port });
@@ -94,7 +91,7 @@ class PortTable<T extends { readonly local: Endpoint }> {
     this.#byPort.clear();
   }
 
-  /** Who gets what arrives for `to`: an exact address wins over a wildcard. */
+  /** Finds the sink for `to`. An exact address takes precedence over a wildcard. */
   lookup(to: Endpoint): T | undefined {
     const bound = this.#byPort.get(to.port);
     return (
@@ -103,7 +100,7 @@ class PortTable<T extends { readonly local: Endpoint }> {
     );
   }
 
-  /** A free port for the near end of a connection; nothing is bound to it. */
+  /** Picks a free source port for an outgoing connection, without binding it. */
   ephemeralPort(address: string): number {
     return this.#freePort(address);
   }
@@ -128,12 +125,10 @@ function isV6(address: string): boolean {
   return address.includes(":");
 }
 
-/** Whether an address never leaves its node. */
 export function isLoopback(address: string): boolean {
   return address.startsWith("127.") || address === "::1";
 }
 
-/** Whether an address to listen on means all of the node's. */
 export function isWildcard(address: string): boolean {
   return address === "0.0.0.0" || address === "::";
 }

@@ -6,13 +6,13 @@ import { streamWindowBytes } from "./http-frames.ts";
 
 interface StreamOptions {
   readonly signal: AbortSignal | undefined;
-  /** Tells the server that the stream is no longer wanted. */
+  /** Cancels the stream on the server. */
   readonly cancel: () => void;
-  /** Tells the server how many octets were read. */
+  /** Sends a flow control update for the bytes that were read. */
   readonly credit: (bytes: number) => void;
 }
 
-/** One exchange at the client: first the answer's head, then its body as it arrives. */
+/** One request and its streamed response, on the client side. */
 export class ClientStream {
   readonly response: Promise<HttpClientResponse | "declined">;
   readonly #options: StreamOptions;
@@ -21,7 +21,7 @@ export class ClientStream {
   #settle: { resolve: (value: HttpClientResponse | "declined") => void; reject: (reason: unknown) => void };
   #ended = false;
   #failure: { readonly reason: unknown } | undefined;
-  #unreadBytes = 0;
+  #uncreditedBytes = 0;
   #wake: () => void = () => {};
 
   constructor(boot: Boot, options: StreamOptions) {
@@ -44,7 +44,7 @@ export class ClientStream {
     };
   }
 
-  /** No frame is expected any more. */
+  /** Whether the stream has ended, so that no more frames are expected. */
   get ended(): boolean {
     return this.#ended;
   }
@@ -57,7 +57,7 @@ export class ClientStream {
         return;
       }
       case "chunk":
-        this.#chunks.push(frame.octets);
+        this.#chunks.push(frame.bytes);
         return this.#wake();
       case "end":
         this.#end();
@@ -94,7 +94,7 @@ export class ClientStream {
         }
       }
     } finally {
-      // The reader stopped early: the rest is not wanted.
+      // The reader stopped early, so cancel the rest.
       if (!this.#ended) {
         this.#end();
         this.#options.cancel();
@@ -103,10 +103,10 @@ export class ClientStream {
   }
 
   #countRead(bytes: number): void {
-    this.#unreadBytes += bytes;
-    if (this.#ended || this.#unreadBytes < streamWindowBytes / 2) return;
-    this.#options.credit(this.#unreadBytes);
-    this.#unreadBytes = 0;
+    this.#uncreditedBytes += bytes;
+    if (this.#ended || this.#uncreditedBytes < streamWindowBytes / 2) return;
+    this.#options.credit(this.#uncreditedBytes);
+    this.#uncreditedBytes = 0;
   }
 
   #end(): void {

@@ -8,45 +8,45 @@ import type { Host } from "./host.ts";
 import type { ClientFrame, ServerFrame } from "./http-frames.ts";
 import { lowerCased } from "./http-frames.ts";
 import { ClientStream } from "./http-client-stream.ts";
-import type { WireEnd } from "./wire.ts";
+import type { ConnectionEnd } from "./connection-end.ts";
 
 const connectTimeoutMs = 10_000;
 const triesMax = 3;
-/** Requests that may be sent twice without doing more than once. */
-const repeatable: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
+/** Safe methods, whose requests may be retried. */
+const safeMethods: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);
 
-interface ClientPlace {
+interface ClientContext {
   readonly fabric: Fabric;
   readonly host: Host;
   readonly boot: Boot;
 }
 
-/** A client of one origin over one connection at a time, with the PING times of the real one. */
+/** An HTTP client for one origin. It uses one connection at a time, with the same PING timing as the Node client. */
 export class SimHttpClient implements HttpClient {
-  readonly #place: ClientPlace;
+  readonly #context: ClientContext;
   readonly #address: string;
   readonly #port: number;
   readonly #proxied: boolean;
   #session: Promise<ClientSession> | undefined;
   #closed = false;
 
-  constructor(place: ClientPlace, options: HttpClientOptions) {
-    this.#place = place;
+  constructor(context: ClientContext, options: HttpClientOptions) {
+    this.#context = context;
     this.#proxied = options.proxyUrl !== undefined;
     const url = new URL(options.origin);
-    const host = url.hostname.replace(/^\[|\]$/g, "");
+    const host = url.hostname.recontext(/^\[|\]$/g, "");
     this.#address = host === "localhost" ? "127.0.0.1" : host;
     this.#port = Number(url.port) || (url.protocol === "https:" ? 443 : 80);
   }
 
   async request(request: HttpClientRequest): Promise<HttpClientResponse> {
     request.signal?.throwIfAborted();
-    if (!this.#place.boot.alive) return never();
+    if (!this.#context.boot.alive) return never();
     if (this.#proxied)
       throw new NetworkError("Unreachable", "the simulated network does not support proxies");
     for (let tries = 1; ; tries++) {
       if (this.#closed) throw closedError(this.#address);
-      const session = await withSignal(this.#place.boot, this.#openSession(), request.signal);
+      const session = await withSignal(this.#context.boot, this.#openSession(), request.signal);
       const response = await session.exchange(request);
       if (response !== "declined") return response;
       if (tries === triesMax) {
@@ -68,7 +68,7 @@ export class SimHttpClient implements HttpClient {
       if (session?.usable === true) return session;
       if (this.#session !== current) return this.#openSession();
     }
-    const { fabric, host, boot } = this.#place;
+    const { fabric, host, boot } = this.#context;
     const to = { address: this.#address, port: this.#port };
     const opened = dial({ fabric, host, boot, to, timeoutMs: connectTimeoutMs }).then(
       (end) => new ClientSession(boot, end),
@@ -81,16 +81,16 @@ export class SimHttpClient implements HttpClient {
 /** One connection of a client and the exchanges on it. */
 class ClientSession {
   readonly #boot: Boot;
-  readonly #end: WireEnd;
+  readonly #end: ConnectionEnd;
   readonly #streams = new Map<number, ClientStream>();
   #nextId = 1;
   #draining = false;
   #answered = false;
 
-  constructor(boot: Boot, end: WireEnd) {
+  constructor(boot: Boot, end: ConnectionEnd) {
     this.#boot = boot;
     this.#end = end;
-    end.keepalive = { idleMs: 15_000, answerMs: 10_000 };
+    end.keepalive = { idleMs: 15_000, timeoutMs: 10_000 };
     end.reader = {
       receive: (message) => this.#receive(message as ServerFrame),
       broken: (error) => this.#fail(error),
@@ -101,7 +101,7 @@ class ClientSession {
     return this.#end.open && !this.#draining;
   }
 
-  /** Sends a request; `declined` when it may be sent again, on another connection. */
+  /** Sends a request. Returns `declined` if it may be retried on another connection. */
   async exchange(request: HttpClientRequest): Promise<HttpClientResponse | "declined"> {
     const stale = this.#answered;
     try {
@@ -109,12 +109,12 @@ class ClientSession {
       this.#answered = true;
       return response;
     } catch (error) {
-      // A kept connection that breaks under the next request was closed before it came.
+      // If a reused connection breaks on the next request, assume that it was closed before the request arrived.
       if (
         stale &&
         error instanceof NetworkError &&
         error.code === "Broken" &&
-        repeatable.has(request.method)
+        safeMethods.has(request.method)
       ) {
         return "declined";
       }
@@ -138,7 +138,7 @@ class ClientSession {
       method: request.method,
       target: request.target,
       headers: lowerCased(request.headers ?? {}),
-      octets: new Uint8Array(request.body ?? []),
+      bytes: new Uint8Array(request.body ?? []),
     });
     return stream.response;
   }
@@ -184,7 +184,7 @@ function closedError(address: string): NetworkError {
   return new NetworkError("Closed", `the HTTP client for ${address} is closed; create a new one`);
 }
 
-/** The promise's outcome, or the signal's reason if that comes first. */
+/** Like `whileWaiting`, but also removes the abort listener if the node crashes. */
 function withSignal<T>(boot: Boot, promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return promise;
   return new Promise<T>((resolve, reject) => {

@@ -1,11 +1,8 @@
 import type { HttpHeaders } from "../network.ts";
-import type { WireMessage } from "./wire.ts";
+import type { WireMessage } from "./connection-end.ts";
 
-/*
- * A simulated HTTP connection carries streams of one exchange each, as HTTP/2 has them.
- */
+/** A simulated HTTP connection multiplexes one stream per exchange, like HTTP/2. */
 
-/** What a client sends. */
 export type ClientFrame = WireMessage &
   (
     | {
@@ -14,15 +11,15 @@ export type ClientFrame = WireMessage &
         readonly method: string;
         readonly target: string;
         readonly headers: HttpHeaders;
-        readonly octets: Uint8Array;
+        readonly bytes: Uint8Array;
       }
-    /** The stream is no longer wanted. */
+    /** Cancels the stream. */
     | { readonly kind: "cancel"; readonly stream: number }
-    /** So many octets of the body were read. */
+    /** Flow control update: this many bytes of the body were read. */
     | { readonly kind: "credit"; readonly stream: number; readonly bytes: number }
   );
 
-/** What a server sends about one stream. */
+/** A frame that the server sends on one stream. */
 export type StreamFrame = WireMessage &
   (
     | {
@@ -31,21 +28,21 @@ export type StreamFrame = WireMessage &
         readonly status: number;
         readonly headers: HttpHeaders;
       }
-    | { readonly kind: "chunk"; readonly stream: number; readonly octets: Uint8Array }
+    | { readonly kind: "chunk"; readonly stream: number; readonly bytes: Uint8Array }
     | { readonly kind: "end"; readonly stream: number }
-    /** The answer was broken off in the middle. */
+    /** The response was aborted partway. */
     | { readonly kind: "failed"; readonly stream: number }
-    /** Nobody looked at the request, since the server is closing; another connection may be tried. */
+    /** The server is shutting down and did not process the request. It may be retried on another connection. */
     | { readonly kind: "declined"; readonly stream: number }
   );
 
-/** What a server sends: frames of streams, and that it closes and wants no new streams on this connection. */
+/** `goaway` announces that the server is shutting down and accepts no new streams on this connection. */
 export type ServerFrame = StreamFrame | (WireMessage & { readonly kind: "goaway" });
 
-/** How many octets of one body may be under way or unread. */
+/** Flow control window: how many bytes of one body may be in flight or unread. */
 export const streamWindowBytes: number = 256 * 1024;
 
-/** Header names are carried in lower case, as on the wire of HTTP/2; the values of one name arrive as one. */
+/** Lowercases header names, as HTTP/2 does, and joins repeated values. */
 export function lowerCased(headers: Readonly<Record<string, string | readonly string[]>>): HttpHeaders {
   return Object.fromEntries(
     Object.entries(headers).map(([name, value]) => [

@@ -7,24 +7,23 @@ import type { ConnectionSink, Host } from "./host.ts";
 import { formatEndpoint } from "../endpoint-text.ts";
 import type { ClientFrame, ServerFrame } from "./http-frames.ts";
 import { lowerCased, streamWindowBytes } from "./http-frames.ts";
-import type { WireEnd } from "./wire.ts";
+import type { ConnectionEnd } from "./connection-end.ts";
 import type { World } from "./world.ts";
-import { afterIn } from "./world.ts";
+import { scheduleAfter } from "./world.ts";
 
-/** How long open exchanges may go on after the server began to close. */
+/** Grace period for open exchanges during shutdown. */
 const closeGraceMs = 2_000;
 
-/** Where a simulated server runs. */
-export interface SimHttpServerPlace {
+export interface SimHttpServerContext {
   readonly world: World;
   readonly host: Host;
   readonly boot: Boot;
   readonly log: Logger;
 }
 
-/** Serves HTTP on a bound port by passing messages; TLS options are accepted and mean nothing. */
-export function serveSimHttp(place: SimHttpServerPlace, options: HttpServerOptions): HttpServer {
-  const { world, host, boot } = place;
+/** Serves HTTP by passing messages. TLS options are ignored. */
+export function serveSimHttp(context: SimHttpServerContext, options: HttpServerOptions): HttpServer {
+  const { world, host, boot } = context;
   const connections = new Set<ServerConnection>();
   const sink: ConnectionSink = host.connectionPorts.bind(options, (local) => ({
     local,
@@ -32,7 +31,7 @@ export function serveSimHttp(place: SimHttpServerPlace, options: HttpServerOptio
       const connection = new ServerConnection(end, {
         handler: options.handler,
         bodyBytesMax: options.bodyBytesMax,
-        log: place.log,
+        log: context.log,
         onClosed: () => connections.delete(connection),
       });
       connections.add(connection);
@@ -49,7 +48,7 @@ export function serveSimHttp(place: SimHttpServerPlace, options: HttpServerOptio
         for (const connection of connections) connection.destroy();
         resolve();
       };
-      const cancel = afterIn(world, closeGraceMs, { callback: finish, owner: boot });
+      const cancel = scheduleAfter(world, closeGraceMs, { callback: finish, owner: boot });
       for (const connection of connections) {
         connection.whenClosed(() => {
           if (connections.size === 0) finish();
@@ -69,13 +68,13 @@ interface ServerConnectionOptions {
 
 /** The server's side of one connection, with its open streams. */
 class ServerConnection {
-  readonly #end: WireEnd;
+  readonly #end: ConnectionEnd;
   readonly #options: ServerConnectionOptions;
   readonly #streams = new Map<number, ServerStream>();
   #closing = false;
   #whenClosed: () => void = () => {};
 
-  constructor(end: WireEnd, options: ServerConnectionOptions) {
+  constructor(end: ConnectionEnd, options: ServerConnectionOptions) {
     this.#end = end;
     this.#options = options;
     end.reader = {
@@ -123,7 +122,7 @@ class ServerConnection {
       method: frame.method,
       target: frame.target,
       headers: frame.headers,
-      body: frame.octets,
+      body: frame.bytes,
       client: this.#end.remote,
       signal: stream.signal,
     };
@@ -172,17 +171,17 @@ class ServerConnection {
   }
 }
 
-/** One exchange at the server. */
+/** One request and its response, on the server side. */
 class ServerStream {
   readonly #id: number;
-  readonly #end: WireEnd;
+  readonly #end: ConnectionEnd;
   readonly #abort = new AbortController();
   #abandoned = false;
   #body: AsyncIterator<Uint8Array> | undefined;
   #outstandingBytes = 0;
   #wake: () => void = () => {};
 
-  constructor(id: number, end: WireEnd) {
+  constructor(id: number, end: ConnectionEnd) {
     this.#id = id;
     this.#end = end;
   }
@@ -191,12 +190,12 @@ class ServerStream {
     return this.#abort.signal;
   }
 
-  /** Asks the handler to end; what it still says is sent. */
+  /** Aborts the handler's signal. Its remaining output is still sent. */
   abort(reason: NetworkError): void {
     this.#abort.abort(reason);
   }
 
-  /** The client is gone: nothing more is sent. */
+  /** Called when the client is gone. Nothing more is sent. */
   abandon(reason?: NetworkError): void {
     this.#abandoned = true;
     this.#abort.abort(
@@ -240,10 +239,10 @@ class ServerStream {
     }
     if (this.#abandoned || chunk.length === 0) return;
     this.#outstandingBytes += chunk.length;
-    this.#send({ kind: "chunk", stream: this.#id, octets: new Uint8Array(chunk) });
+    this.#send({ kind: "chunk", stream: this.#id, bytes: new Uint8Array(chunk) });
   }
 
-  /** Ends the handler's stream. One that waits for something hears of it by the request's signal only. */
+  /** Closes the handler's body iterator. An iterator that is blocked is only notified through the request's signal. */
   #dropBody(): void {
     const body = this.#body;
     this.#body = undefined;

@@ -1,5 +1,5 @@
 /**
- * A simulated outside world: many nodes in one process, on virtual time, under one seed.
+ * A deterministic simulator that runs many nodes in one process, on virtual time, from one seed.
  *
  * @module @meridian/runtime/sim
  */

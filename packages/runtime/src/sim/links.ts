@@ -1,23 +1,23 @@
 import type { Prng } from "./prng.ts";
 
-/** How packets travel from one node to another. */
+/** The delay and faults of a link between two nodes. */
 export interface LinkConditions {
-  /** One-way delay, uniform between the two. Datagrams overtake each other; connections keep their order. */
+  /** One-way delay, uniformly distributed. Datagrams may be reordered, but connections keep their order. */
   readonly delayMs: { readonly min: number; readonly max: number };
-  /** The chance that a datagram is lost. On a connection a loss costs a retransmission instead. */
+  /** The probability that a datagram is lost. On a connection, a loss causes a retransmission delay instead. */
   readonly loss: number;
-  /** The chance that a datagram arrives twice. */
+  /** The probability that a datagram is delivered twice. */
   readonly duplication: number;
 }
 
-/** A quiet local network. */
+/** An idle local network. */
 export const defaultLinkConditions: LinkConditions = {
   delayMs: { min: 1, max: 10 },
   loss: 0,
   duplication: 0,
 };
 
-/** A node's way to itself: fast and never cut. */
+/** Loopback is fast and cannot be cut. */
 const loopbackConditions: LinkConditions = {
   delayMs: { min: 0.02, max: 0.05 },
   loss: 0,
@@ -60,7 +60,7 @@ export class Links {
   }
 }
 
-/** How long one packet is under way. */
+/** Draws the delay of one packet. */
 export function drawDelayMs(random: Prng, conditions: LinkConditions): number {
   return random.between(conditions.delayMs.min, conditions.delayMs.max);
 }

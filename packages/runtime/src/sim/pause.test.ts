@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "./simulation.ts";
 
-test("a paused process does nothing, and then what is due in order; its clocks have gone on", async () => {
+test("a paused process runs nothing while its clocks advance, then runs overdue timers in order", async () => {
   const simulation = new Simulation({ seed: 1 });
   const node = simulation.node({ name: "a", addresses: ["10.0.0.1"] });
   const { clock } = node.runtime;
@@ -26,7 +26,7 @@ test("a paused process does nothing, and then what is due in order; its clocks h
   assert.equal(simulation.nowMs, 20_000);
 });
 
-test("the monotonic clock of a suspended machine stands still, its wall clock does not", async () => {
+test("suspending a machine stops its monotonic clock but not its wall clock", async () => {
   const simulation = new Simulation({ seed: 1 });
   const node = simulation.node({ name: "a", addresses: ["10.0.0.1"] });
   const { clock } = node.runtime;
@@ -43,7 +43,7 @@ test("the monotonic clock of a suspended machine stands still, its wall clock do
   assert.equal(firedAtMs, 62_000);
 });
 
-test("what comes for a paused process waits for it", async () => {
+test("events for a paused process are queued until it resumes", async () => {
   const simulation = new Simulation({ seed: 1 });
   const server = simulation.node({ name: "server", addresses: ["10.0.0.1"] });
   const { runtime } = simulation.node({ name: "client", addresses: ["10.0.0.2"] });
@@ -64,7 +64,7 @@ test("what comes for a paused process waits for it", async () => {
   assert.ok(simulation.nowMs < 5_100);
 });
 
-test("a fast clock fires early, and says that its time has passed", async () => {
+test("a fast clock fires timers early and reports the full duration as elapsed", async () => {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "a", addresses: ["10.0.0.1"], clockRate: 1.25 });
   const startMs = runtime.clock.monotonicMs();

@@ -1,26 +1,26 @@
 import type { Prng } from "./prng.ts";
 
-/** How a simulated disk behaves. */
+/** The latency and crash behaviour of a simulated disk. */
 export interface DiskConditions {
-  /** The time that one operation takes. */
+  /** The latency of one operation. */
   readonly latencyMs: { readonly min: number; readonly max: number };
-  /** The chance that an append which was not synced is on the disk after a crash; the rest is torn or lost. */
+  /** The probability that an unsynced append survives a power loss. Otherwise it is torn or lost. */
   readonly unsyncedSurvival: number;
 }
 
 interface StoredFile {
-  /** What a crash cannot take. */
+  /** Synced data, which survives any crash. */
   durable: Uint8Array[];
   /** Appends since the last sync, oldest first. */
   unsynced: Uint8Array[];
 }
 
-/** An operation that has begun and whose outcome a crash would leave open. */
+/** An operation in flight. After a crash it may or may not have been applied. */
 export interface PendingEffect {
   readonly apply: () => unknown;
 }
 
-/** What a disk keeps while its node is down: the files, and what of them is durable. */
+/** The storage behind a simulated disk. It tracks synced and unsynced data, and persists across restarts. */
 export class Platter {
   readonly #random: Prng;
   readonly #files = new Map<string, StoredFile>();
@@ -101,7 +101,7 @@ export class Platter {
     return names.sort();
   }
 
-  /** The process is gone: what it had begun happened or not; what reached the operating system stays. */
+  /** Simulates a process crash. Each operation in flight is applied or not at random, and completed writes are kept. */
   loseProcess(): void {
     for (const pending of this.#pending) {
       if (this.#random.chance(0.5)) pending.apply();
@@ -109,7 +109,7 @@ export class Platter {
     this.#pending.clear();
   }
 
-  /** The power is gone: of the unsynced appends each one survives, is torn or is lost, as the seed has it. */
+  /** Simulates a power loss. In addition to a process crash, each unsynced append is kept, torn or lost at random. */
   losePower(): void {
     this.loseProcess();
     for (const file of this.#files.values()) {
@@ -119,7 +119,7 @@ export class Platter {
     }
   }
 
-  /** A lost append in front of a surviving one leaves a hole of zeros, as on file systems that write out of order. */
+  /** A lost append before a surviving one leaves a hole of zeros, as on file systems that reorder writes. */
   #survivors(unsynced: readonly Uint8Array[]): Uint8Array[] {
     const fates = unsynced.map((bytes) => {
       if (this.#random.chance(this.conditions.unsyncedSurvival)) return { bytes, keptBytes: bytes.length };

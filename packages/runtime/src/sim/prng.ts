@@ -1,8 +1,8 @@
 import type { Random } from "../random.ts";
 
 /**
- * A seeded source of numbers for one purpose, e.g. one link or one node. Sources of different purposes are
- * independent of each other: a draw from one never shifts the next draw of another.
+ * A seeded random number generator for one purpose, such as one link or one node. Generators are independent: drawing
+ * from one never affects another.
  */
 export class Prng implements Random {
   // The state of sfc32 (Chris Doty-Humphrey's small fast counting generator).
@@ -57,7 +57,7 @@ export class Prng implements Random {
     return Math.floor(this.float() * end);
   }
 
-  /** True with the given probability. Draws nothing where the outcome is certain. */
+  /** Returns true with the given probability. Consumes no random number if the outcome is certain. */
   chance(probability: number): boolean {
     if (probability <= 0) return false;
     return probability >= 1 || this.float() < probability;

@@ -3,16 +3,16 @@ import type { Boot } from "./boot.ts";
 import { never } from "./boot.ts";
 import type { World } from "./world.ts";
 
-/** How a clock differs from the world's. */
+/** How a node's clock deviates from simulation time. */
 export interface SimClockOptions {
   readonly skewMs: () => number;
-  /** What the monotonic clock shows at the start of the boot. */
+  /** The monotonic time at boot. */
   readonly monotonicStartMs: number;
-  /** How many milliseconds pass on it in one of the world. */
+  /** Clock milliseconds per millisecond of simulation time. */
   readonly rate: number;
 }
 
-/** The clock of one boot: virtual time, seen through the node's own skew. */
+/** The clock of one boot: virtual time with the node's skew and rate applied. */
 export class SimClock implements Clock {
   readonly #world: World;
   readonly #boot: Boot;
@@ -60,7 +60,7 @@ export class SimClock implements Clock {
 
   after(ms: number, callback: () => void): () => void {
     if (!this.#boot.alive || ms === Infinity) return () => {};
-    // As on the real clock nothing waits for less than a millisecond, so a loop of empty waits lets time go on.
+    // Wait at least a millisecond, like the real clock, so that a loop of zero-length waits still advances time.
     const atMs = this.#world.nowMs + Math.max(1, ms || 0) / this.#rate;
     const timer = this.#world.timers.schedule(atMs, callback, this.#boot);
     return () => this.#world.timers.cancel(timer);

@@ -7,7 +7,7 @@ import type { CrashKind, SimNode } from "./sim-node.ts";
 import { Simulation } from "./simulation.ts";
 
 describe("a simulated disk in a crash", () => {
-  it("keeps what was synced, and what was replaced", async () => {
+  it("keeps synced appends and replaced files", async () => {
     for (let seed = 0; seed < 50; seed++) {
       const text = await afterCrash(seed, async (disk) => {
         const log = await disk.openLog("log");
@@ -21,7 +21,7 @@ describe("a simulated disk in a crash", () => {
     }
   });
 
-  it("loses, tears or keeps each append that was not synced", async () => {
+  it("loses, tears or keeps each unsynced append", async () => {
     const outcomes = new Set<string>();
     for (let seed = 0; seed < 400; seed++) {
       const { log } = await afterCrash(seed, async (disk) => {
@@ -38,7 +38,7 @@ describe("a simulated disk in a crash", () => {
     assert.deepEqual([...outcomes].sort(), [...holes, ...kept].sort());
   });
 
-  it("has done or not done what was under way", async () => {
+  it("either applies or drops an operation in flight", async () => {
     const outcomes = new Set<string>();
     for (let seed = 0; seed < 100; seed++) {
       const { state, log } = await afterCrash(seed, async (disk) => {
@@ -53,7 +53,7 @@ describe("a simulated disk in a crash", () => {
     assert.deepEqual([...outcomes].sort(), ["new less", "new whole", "old less", "old whole"]);
   });
 
-  it("loses nothing that was written when only the process ends", async () => {
+  it("keeps all written data if only the process crashes", async () => {
     for (let seed = 0; seed < 20; seed++) {
       const unsynced = async (disk: Disk): Promise<void> => {
         const log = await disk.openLog("log");
@@ -63,7 +63,7 @@ describe("a simulated disk in a crash", () => {
     }
   });
 
-  it("may be told to fail", async () => {
+  it("supports injected failures", async () => {
     const simulation = new Simulation({ seed: 1 });
     const node = simulation.node({ name: "a", addresses: ["10.0.0.1"] });
     const { disk } = node.runtime;

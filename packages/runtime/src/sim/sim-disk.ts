@@ -3,9 +3,9 @@ import type { Boot } from "./boot.ts";
 import { never } from "./boot.ts";
 import type { Platter } from "./platter.ts";
 import type { World } from "./world.ts";
-import { afterIn } from "./world.ts";
+import { scheduleAfter } from "./world.ts";
 
-/** The disk as one boot sees it. Every operation takes virtual time; those of one file are applied in order. */
+/** The disk of one boot. Every operation takes virtual time, and operations on the same file are applied in order. */
 export class SimDisk implements Disk {
   readonly #world: World;
   readonly #boot: Boot;
@@ -43,8 +43,8 @@ export class SimDisk implements Disk {
   }
 
   /**
-   * Applies `effect` after the earlier operations of the file and after its latency. A crash in between makes it
-   * happen or not, as an operation under way at a real crash may or may not have reached the disk.
+   * Applies `effect` after the file's earlier operations and a latency. If the node crashes in between, the effect may
+   * or may not be applied, as with a real disk.
    */
   #inOrder<T>(path: string, effect: () => T): Promise<T> {
     if (!this.#boot.alive) return never();
@@ -75,7 +75,7 @@ export class SimDisk implements Disk {
           reject(error);
         }
       };
-      afterIn(this.#world, this.#platter.latencyMs(), { callback, owner: this.#boot });
+      scheduleAfter(this.#world, this.#platter.latencyMs(), { callback, owner: this.#boot });
     });
   }
 }
@@ -113,7 +113,7 @@ class SimDiskLog implements DiskLog {
     const copy = new Uint8Array(bytes);
     this.#sizeBytes += copy.length;
     const appended = this.#inOrder(() => this.#platter.append(this.#path, copy));
-    // Two effects, so that a crash in between tears it, as it may a write that waits for the disk.
+    // Append and sync are separate effects, so that a crash between them can tear the write, as on a real disk.
     await (this.#durableAppends ? Promise.all([appended, this.sync()]) : appended);
   }
 

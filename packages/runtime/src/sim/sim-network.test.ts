@@ -18,7 +18,7 @@ describe("simulated datagrams", () => {
       check: (got) => assert.deepEqual(got, sequence(100)),
     },
     {
-      name: "overtake each other where the delay varies",
+      name: "are reordered if the delay varies",
       link: { delayMs: { min: 1, max: 50 } },
       check(got) {
         assert.notDeepEqual(got, sequence(100));
@@ -46,7 +46,7 @@ describe("simulated datagrams", () => {
     });
   }
 
-  it("vanish on a cut link, in the cut direction only", async () => {
+  it("are dropped on a cut link, in the cut direction only", async () => {
     const { simulation, a, b } = openPair();
     const got: string[] = [];
     const bind = (node: SimNode) =>
@@ -78,16 +78,16 @@ describe("simulated datagrams", () => {
 });
 
 describe("simulated addresses", () => {
-  it("belong to one node each; 127.0.0.1 is everybody's own", async () => {
+  it("are unique per node, except for each node's own 127.0.0.1", async () => {
     const { simulation, a, b } = openPair();
     assert.throws(() => simulation.node({ name: "c", addresses: ["10.0.0.1"] }), /belongs to a/);
-    const asked: string[] = [];
+    const requested: string[] = [];
     for (const node of [a, b]) {
       await node.runtime.network.serveUdp({
         address: "127.0.0.1",
         port: 53,
         answer: (...args) => {
-          asked.push(`${node.name} from ${args[3].address}`);
+          requested.push(`${node.name} from ${args[3].address}`);
           return 0;
         },
       });
@@ -95,10 +95,10 @@ describe("simulated addresses", () => {
     const socket = await a.runtime.network.bindUdp({ address: "0.0.0.0", port: 0, onDatagram() {} });
     socket.send(toBytes("?"), { address: "127.0.0.1", port: 53 });
     await simulation.run();
-    assert.deepEqual(asked, ["a from 127.0.0.1"]);
+    assert.deepEqual(requested, ["a from 127.0.0.1"]);
   });
 
-  it("may be several of one node, and a wildcard listens on all of its family", async () => {
+  it("can be several per node, and a wildcard covers all addresses of its family", async () => {
     const simulation = new Simulation({ seed: 1 });
     const a = simulation.node({ name: "a", addresses: ["10.0.0.1", "10.0.0.2", "2001:db8::1"] });
     const b = simulation.node({ name: "b", addresses: ["10.0.0.9", "2001:db8::9"] });
@@ -149,25 +149,25 @@ describe("a simulated connection", () => {
 
   const breaks: readonly { name: string; cause: (world: Pair) => void; code: string; withinMs: number }[] = [
     {
-      name: "is noticed dead by both keepalives in a long partition",
+      name: "times out on both sides in a long partition",
       cause: ({ simulation }) => simulation.partition("a", "b"),
       code: "Timeout",
       withinMs: 40_000,
     },
     {
-      name: "is noticed dead after the peer's machine lost its power",
+      name: "times out after the peer loses power",
       cause: ({ b }) => b.crash("power"),
       code: "Timeout",
       withinMs: 40_000,
     },
     {
-      name: "is reset when a peer that lost its power is back and gets a probe",
+      name: "is reset when a rebooted peer receives a keepalive probe",
       cause: ({ b }) => b.restart(),
       code: "Broken",
       withinMs: 40_000,
     },
     {
-      name: "is reset at once when the peer's process ends",
+      name: "is reset immediately when the peer's process exits",
       cause: ({ b }) => b.crash("process"),
       code: "Broken",
       withinMs: 10,
@@ -185,7 +185,7 @@ describe("a simulated connection", () => {
     });
   }
 
-  it("breaks when nothing was acknowledged for too long, although data gets through", async () => {
+  it("breaks when acknowledgements time out, even if data gets through", async () => {
     const { simulation, a, b } = openPair({ tcp: { giveUpMs: 5_000 } });
     const { near, far } = await connectPair(simulation, a, b);
     simulation.partition("b", "a", "one");
@@ -195,7 +195,7 @@ describe("a simulated connection", () => {
     await assert.rejects(simulation.complete(collect(near.received)), { code: "Timeout" });
   });
 
-  it("is not hurt by a partition that heals before the keepalive gives up", async () => {
+  it("survives a partition that heals before the keepalive times out", async () => {
     const { simulation, a, b } = openPair();
     const { near, far } = await connectPair(simulation, a, b);
     simulation.partition("a", "b");
@@ -209,7 +209,7 @@ describe("a simulated connection", () => {
 });
 
 describe("a simulated connection attempt", () => {
-  it("says nothing on a cut link until its signal aborts", async () => {
+  it("hangs on a cut link until its signal aborts", async () => {
     const { simulation, a, b } = openPair({ tcp: { connectTimeoutMs: Infinity } });
     await listen(b);
     simulation.partition("a", "b", "one");
@@ -221,7 +221,7 @@ describe("a simulated connection attempt", () => {
     assert.equal(simulation.nowMs, 3_600_000);
   });
 
-  it("times out as on Linux, also towards a machine without power or an address of nobody", async () => {
+  it("times out as on Linux, also for a powered-off machine or an unassigned address", async () => {
     const { simulation, a, b } = openPair();
     b.crash("power");
     for (const address of ["10.0.0.2", "10.9.9.9"]) {
@@ -232,7 +232,7 @@ describe("a simulated connection attempt", () => {
     }
   });
 
-  it("gets through once the link has healed", async () => {
+  it("succeeds once the link has healed", async () => {
     const { simulation, a, b } = openPair();
     await listen(b);
     simulation.partition("a", "b");
@@ -241,7 +241,7 @@ describe("a simulated connection attempt", () => {
     assert.ok(simulation.nowMs > 10_000);
   });
 
-  it("is refused where the process has ended", async () => {
+  it("is refused after the server's process has exited", async () => {
     const { simulation, a, b } = openPair();
     await listen(b);
     b.crash("process");
@@ -252,7 +252,7 @@ describe("a simulated connection attempt", () => {
 });
 
 describe("simulated HTTP", () => {
-  it("finds a dead connection by PING, at the client within 25 s and at the server within 40 s", async () => {
+  it("detects a dead connection by PING within 25 s on the client and 40 s on the server", async () => {
     const { simulation, a, b } = openPair();
     const watch = await openWatch(simulation, a, b);
     const startMs = simulation.nowMs;
@@ -275,7 +275,7 @@ describe("simulated HTTP", () => {
     assert.equal(toText(value as Uint8Array), "still here");
   });
 
-  it("breaks a stream at once when the server's process ends, and connects again when it is back", async () => {
+  it("fails a stream immediately when the server's process exits, and reconnects after the restart", async () => {
     const { simulation, a, b } = openPair();
     const watch = await openWatch(simulation, a, b);
     const startMs = simulation.nowMs;
@@ -290,7 +290,7 @@ describe("simulated HTTP", () => {
     assert.equal(response.status, 200);
   });
 
-  it("gives up connecting after 10 s, and starts afresh with the next request", async () => {
+  it("times out connecting after 10 s, and tries again on the next request", async () => {
     const { simulation, a, b } = openPair();
     await serveOk(b);
     simulation.partition("a", "b");
@@ -304,7 +304,7 @@ describe("simulated HTTP", () => {
     assert.ok(simulation.nowMs < 10_100);
   });
 
-  it("leaves a request on a cut link to its signal", async () => {
+  it("keeps a request pending on a cut link until its signal aborts", async () => {
     const { simulation, a, b } = openPair();
     await serveOk(b);
     const client = a.runtime.network.httpClient({ origin: "http://10.0.0.2:80" });
@@ -318,7 +318,7 @@ describe("simulated HTTP", () => {
     assert.equal(simulation.nowMs, startMs + 3_000);
   });
 
-  it("hears at the server that a client has crashed", async () => {
+  it("notifies the server when a client has crashed", async () => {
     for (const kind of ["process", "power"] as const) {
       const { simulation, a, b } = openPair();
       const watch = await openWatch(simulation, a, b);
@@ -394,7 +394,7 @@ interface Watch {
   say(text: string): void;
 }
 
-/** Opens a stream from b to a on which the server says what it is told to, and else nothing. */
+/** Opens a stream from b to a on which the server sends only what the test gives it. */
 async function openWatch(simulation: Simulation, a: SimNode, b: SimNode): Promise<Watch> {
   let serverSignal: AbortSignal | undefined;
   let say: (text: string) => void = () => {};

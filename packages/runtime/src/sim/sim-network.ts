@@ -22,7 +22,7 @@ import { serveSimStreams } from "./streams.ts";
 import { SimTcpConnection, listenSimTcp } from "./tcp.ts";
 import { bindSimUdp, serveSimUdp } from "./udp.ts";
 
-/** The network as one boot of a node sees it. */
+/** The network of one boot. */
 export class SimNetwork implements Network {
   readonly #fabric: Fabric;
   readonly #host: Host;
@@ -38,12 +38,12 @@ export class SimNetwork implements Network {
 
   async serveUdp(options: Parameters<Network["serveUdp"]>[0]): Promise<UdpServer> {
     if (!this.#boot.alive) return never();
-    return serveSimUdp(this.#place, options);
+    return serveSimUdp(this.#context, options);
   }
 
   async bindUdp(options: Parameters<Network["bindUdp"]>[0]): Promise<UdpSocket> {
     if (!this.#boot.alive) return never();
-    return bindSimUdp(this.#place, options, options.onDatagram);
+    return bindSimUdp(this.#context, options, options.onDatagram);
   }
 
   async listenTcp(options: Parameters<Network["listenTcp"]>[0]): Promise<TcpListener> {
@@ -58,24 +58,24 @@ export class SimNetwork implements Network {
 
   async connectTcp(options: Parameters<Network["connectTcp"]>[0]): Promise<TcpConnection> {
     const timeoutMs = this.#fabric.tcp.connectTimeoutMs;
-    return new SimTcpConnection(await dial({ ...this.#place, ...options, timeoutMs }));
+    return new SimTcpConnection(await dial({ ...this.#context, ...options, timeoutMs }));
   }
 
-  /** As everywhere here, TLS is accepted and means nothing. */
+  /** TLS options are ignored, as everywhere in the simulator. */
   async connectTls({ tls: _tls, ...options }: Parameters<Network["connectTls"]>[0]): Promise<TcpConnection> {
     return this.connectTcp(options);
   }
 
   async serveHttp(options: HttpServerOptions): Promise<HttpServer> {
     if (!this.#boot.alive) return never();
-    return serveSimHttp({ ...this.#place, world: this.#fabric.world, log: this.#log }, options);
+    return serveSimHttp({ ...this.#context, world: this.#fabric.world, log: this.#log }, options);
   }
 
   httpClient(options: HttpClientOptions): HttpClient {
-    return new SimHttpClient(this.#place, options);
+    return new SimHttpClient(this.#context, options);
   }
 
-  get #place(): { readonly fabric: Fabric; readonly host: Host; readonly boot: Boot } {
+  get #context(): { readonly fabric: Fabric; readonly host: Host; readonly boot: Boot } {
     return { fabric: this.#fabric, host: this.#host, boot: this.#boot };
   }
 }

@@ -8,28 +8,27 @@ import { SimClock } from "./sim-clock.ts";
 import { SimDisk } from "./sim-disk.ts";
 import { SimNetwork } from "./sim-network.ts";
 
-/** How a node ends. */
+/** The ways in which a node can crash. */
 export type CrashKind =
-  /** The machine is gone at once: peers hear nothing, and the disk loses what was not synced. */
+  /** Power loss: peers are not notified, and the disk may lose unsynced data. */
   | "power"
-  /** As by kill -9: the kernel resets the connections, refuses new ones and keeps what was written. */
+  /** Like `kill -9`: the kernel resets connections, refuses new ones and keeps written data. */
   | "process";
 
-/** What stands still. */
+/** The ways in which a node can be paused. */
 export type PauseKind =
-  /** The process gets no time, as by SIGSTOP or a long garbage collection; all clocks go on. */
+  /** The process is not scheduled, as with SIGSTOP or a long garbage collection. All clocks keep running. */
   | "process"
-  /** The machine is suspended, as a virtual one may be: its monotonic clock stands still, the wall goes on. */
+  /** The machine is suspended, like a paused VM. Its monotonic clock stops, but its wall clock keeps running. */
   | "machine";
 
-/** What a node is made of. */
-export interface SimNodeParts {
+export interface SimNodeOptions {
   readonly platter: Platter;
   readonly log: Logger;
   readonly clockRate: number;
 }
 
-/** A machine of the simulation and the process that runs on it. */
+/** A simulated machine and the process that runs on it. */
 export class SimNode {
   readonly #fabric: Fabric;
   readonly #host: Host;
@@ -42,7 +41,7 @@ export class SimNode {
   #pause: { readonly kind: PauseKind; readonly sinceMs: number } | undefined;
   readonly #clockRate: number;
 
-  constructor(fabric: Fabric, host: Host, options: SimNodeParts) {
+  constructor(fabric: Fabric, host: Host, options: SimNodeOptions) {
     this.#fabric = fabric;
     this.#host = host;
     this.#platter = options.platter;
@@ -63,18 +62,18 @@ export class SimNode {
     return this.#boot !== undefined;
   }
 
-  /** The runtime of the running process. Fetch it anew after a restart: a crashed one stays dead. */
+  /** The runtime of the running process. Read it again after a restart, because the old runtime stays dead. */
   get runtime(): Runtime {
     if (this.#runtime === undefined) throw new Error(`node ${this.name} is down; restart it first`);
     return this.#runtime;
   }
 
-  /** The disk's faults: its conditions, and `fail` to make it refuse all work. It survives crashes. */
+  /** The node's disk, for fault injection through `conditions` and `fail`. It persists across crashes. */
   get disk(): Platter {
     return this.#platter;
   }
 
-  /** How far the node's wall clock is ahead of the simulation's. A change is a jump of its clock. */
+  /** How far the node's wall clock is ahead of the simulation's. Setting it makes the clock jump. */
   get skewMs(): number {
     return this.#skewMs;
   }
@@ -88,7 +87,7 @@ export class SimNode {
     return this.#pause !== undefined;
   }
 
-  /** Stops the process between two steps: none of its code runs until `resume`. What comes for it waits. */
+  /** Pauses the process between two steps. None of its code runs until `resume`, and incoming events are queued. */
   pause(kind: PauseKind = "process"): void {
     if (this.#boot === undefined || this.#pause !== undefined) return;
     this.#record(`pause ${kind}`);
@@ -96,7 +95,7 @@ export class SimNode {
     this.#boot.pause();
   }
 
-  /** Goes on after a `pause`: first with the timers that are due, then with what has come. */
+  /** Resumes after a `pause`. Overdue timers fire first, and then the queued events are delivered. */
   resume(): void {
     const boot = this.#boot;
     if (boot === undefined || this.#pause === undefined) return;
@@ -110,7 +109,7 @@ export class SimNode {
     for (const callback of held) world.timers.schedule(world.nowMs, () => boot.enter(callback), boot);
   }
 
-  /** Ends the process in the middle of whatever it does. A node that is down stays down. */
+  /** Kills the process immediately. Does nothing if the node is already down. */
   crash(kind: CrashKind = "power"): void {
     const boot = this.#boot;
     if (boot === undefined) return;
@@ -124,7 +123,7 @@ export class SimNode {
     this.#fabric.world.timers.cancelOwnedBy(boot);
     this.#host.datagramPorts.releaseAll();
     this.#host.connectionPorts.releaseAll();
-    for (const end of [...this.#host.wireEnds]) {
+    for (const end of [...this.#host.connectionEnds]) {
       end.die(kind === "process" ? "the peer's process exited" : undefined);
     }
     if (kind === "process") this.#platter.loseProcess();

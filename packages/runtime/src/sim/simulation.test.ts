@@ -7,14 +7,14 @@ import type { Runtime } from "../runtime.ts";
 import { Simulation } from "./simulation.ts";
 
 describe("the simulation", () => {
-  it("repeats a run from its seed, to the octet", async () => {
+  it("replays a run from its seed byte for byte", async () => {
     const [first, again, other] = [await story(7), await story(7), await story(8)];
     assert.deepEqual(again, first);
     assert.notEqual(other.hash, first.hash);
     assert.ok(first.trace.length > 100, `the story has only ${first.trace.length} events`);
   });
 
-  it("does not let draws for one purpose shift those for another", async () => {
+  it("keeps the random sources of different purposes independent", async () => {
     const arrivals = async (extraDraws: number): Promise<readonly number[]> => {
       const simulation = new Simulation({ seed: 3 });
       const a = simulation.node({ name: "a", addresses: ["10.0.0.1"] }).runtime;
@@ -28,7 +28,7 @@ describe("the simulation", () => {
     assert.deepEqual(await arrivals(0), await arrivals(5));
   });
 
-  it("lets a century pass at once, one timer after the other", async () => {
+  it("advances a century instantly, firing timers in order", async () => {
     const simulation = new Simulation({ seed: 1, startTimeMs: 1_000_000 });
     const { clock } = simulation.node({ name: "a", addresses: ["10.0.0.1"] }).runtime;
     const order: string[] = [];
@@ -53,7 +53,7 @@ describe("the simulation", () => {
     assert.equal(simulation.pendingTimers, 0);
   });
 
-  it("stops at a time, at a condition, and says the seed when the condition never holds", async () => {
+  it("stops at a time or a condition, and reports the seed if the condition is never met", async () => {
     const simulation = new Simulation({ seed: 42 });
     const { clock } = simulation.node({ name: "a", addresses: ["10.0.0.1"] }).runtime;
     let ticks = 0;
@@ -73,7 +73,7 @@ describe("the simulation", () => {
     );
   });
 
-  it("shows each step to its observers when all has settled, and stops at what they throw", async () => {
+  it("calls observers after each step has settled, and fails if one throws", async () => {
     const simulation = new Simulation({ seed: 1 });
     const { clock } = simulation.node({ name: "a", addresses: ["10.0.0.1"] }).runtime;
     let begun = 0;
@@ -94,7 +94,7 @@ describe("the simulation", () => {
     assert.equal(done, 7);
   });
 
-  it("stops at what a timer's callback throws", async () => {
+  it("fails if a timer callback throws", async () => {
     const simulation = new Simulation({ seed: 1 });
     const { clock } = simulation.node({ name: "a", addresses: ["10.0.0.1"] }).runtime;
     clock.after(1, () => {
@@ -103,7 +103,7 @@ describe("the simulation", () => {
     await assert.rejects(simulation.run(), /a bug/);
   });
 
-  it("acts for the scenario at a virtual time", async () => {
+  it("runs a scheduled action at its virtual time", async () => {
     const simulation = new Simulation({ seed: 1 });
     const acts: number[] = [];
     simulation.schedule(50, () => acts.push(simulation.nowMs));
@@ -115,7 +115,7 @@ describe("the simulation", () => {
 });
 
 describe("a node that crashes", () => {
-  it("fires no timer, ends no wait and keeps nothing, not even a listener on a signal", async () => {
+  it("fires no timers, ends no sleeps and leaves no abort listeners", async () => {
     const simulation = new Simulation({ seed: 1 });
     const node = simulation.node({ name: "a", addresses: ["10.0.0.1"] });
     const { clock, network, disk } = node.runtime;
@@ -129,8 +129,8 @@ describe("a node that crashes", () => {
     const to = { address: "10.9.9.9", port: 1 };
     void network.connectTcp({ to, signal: abort.signal }).then(note("connected"), note("not connected"));
     const client = network.httpClient({ origin: "http://10.9.9.9:1" });
-    const asked = client.request({ method: "GET", target: "/", signal: abort.signal });
-    void asked.then(note("answered"), note("failed"));
+    const requested = client.request({ method: "GET", target: "/", signal: abort.signal });
+    void requested.then(note("answered"), note("failed"));
     void disk.replace("file", toBytes("x")).then(note("replaced"));
     await simulation.run({ untilMs: 0 });
     assert.ok(getEventListeners(abort.signal, "abort").length >= 3);
@@ -142,7 +142,7 @@ describe("a node that crashes", () => {
     assert.deepEqual(lived, []);
   });
 
-  it("reaches nothing any more through its old runtime", async () => {
+  it("can do no I/O through its old runtime", async () => {
     const simulation = new Simulation({ seed: 1 });
     const node = simulation.node({ name: "a", addresses: ["10.0.0.1"] });
     const peer = simulation.node({ name: "b", addresses: ["10.0.0.2"] }).runtime;
@@ -169,7 +169,7 @@ describe("a node that crashes", () => {
     assert.equal(await simulation.complete(restarted.disk.read("file")), undefined);
   });
 
-  it("starts again with its addresses, other random numbers and another monotonic clock", async () => {
+  it("restarts with the same addresses, new random numbers and a new monotonic clock", async () => {
     const simulation = new Simulation({ seed: 1 });
     const node = simulation.node({ name: "a", addresses: ["10.0.0.1"] });
     const before = node.runtime;
@@ -184,7 +184,7 @@ describe("a node that crashes", () => {
 });
 
 describe("a node's clock", () => {
-  it("may be ahead and jump, while waits and the monotonic clock go on evenly", async () => {
+  it("can be skewed and jump without affecting sleeps or monotonic time", async () => {
     const simulation = new Simulation({ seed: 1, startTimeMs: 1_000_000 });
     const node = simulation.node({ name: "a", addresses: ["10.0.0.1"], skewMs: 500 });
     const { clock } = node.runtime;
@@ -200,7 +200,7 @@ describe("a node's clock", () => {
   });
 });
 
-/** A bit of everything, under loss, a partition and a crash. */
+/** A scenario that uses every part of the runtime, with packet loss, a partition and a crash. */
 async function story(seed: number): Promise<{ readonly hash: string; readonly trace: readonly string[] }> {
   const trace: string[] = [];
   const simulation = new Simulation({

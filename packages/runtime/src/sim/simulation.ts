@@ -22,36 +22,36 @@ export interface SimLogLine {
   readonly fields: LogFields;
 }
 
-/** What a run depends on: the same options give the same run. */
+/** Options of a {@link Simulation}. The same options give the same run. */
 export interface SimulationOptions {
-  /** Everything random of the run follows from this number. */
+  /** The seed of all randomness in the run. */
   readonly seed: number;
   /** The wall time at the start, in milliseconds since the epoch. Default: 2026-01-01T00:00:00Z. */
   readonly startTimeMs?: number;
-  /** The links between nodes that nothing else was said about. Default: 1 to 10 ms, no loss. */
+  /** Default conditions of the links between nodes. Default: 1 to 10 ms delay and no loss. */
   readonly link?: Partial<LinkConditions>;
   readonly tcp?: Partial<TcpConditions>;
   readonly disk?: Partial<DiskConditions>;
   readonly onLog?: (line: SimLogLine) => void;
-  /** Gets each line of the trace, e.g. to compare two runs that should be equal. */
+  /** Called with each line of the trace, e.g. to compare two runs that should be identical. */
   readonly onTrace?: (line: string) => void;
 }
 
-/** When a run ends: whichever comes first. */
+/** Stop conditions of a run. The first one that is met ends it. */
 export interface RunOptions {
-  /** Runs up to this virtual time; the time then stands there. */
+  /** Runs until this virtual time, and leaves the clock there. */
   readonly untilMs?: number;
-  /** Runs until this holds; it is asked before the first and after each step. */
+  /** Runs until this returns true. It is checked before the first step and after each step. */
   readonly until?: () => boolean;
 }
 
-/** A machine of the simulated network. */
+/** Options of {@link Simulation.node}. */
 export interface NodeOptions {
   readonly name: string;
-  /** IP addresses that no other node has. 127.0.0.1 and ::1 are every node's own. */
+  /** The node's IP addresses, which must be unique. Every node also has its own 127.0.0.1 and ::1. */
   readonly addresses: readonly string[];
   readonly skewMs?: number;
-  /** How fast its clocks go: 1.01 is a second in a hundred too fast. Default 1. */
+  /** The speed of the node's clocks: 1.01 runs 1% fast. Default 1. */
   readonly clockRate?: number;
   readonly disk?: Partial<DiskConditions>;
 }
@@ -91,22 +91,22 @@ export class Simulation {
     return this.#world.nowMs;
   }
 
-  /** How many timers have fired. */
+  /** The number of timers that have fired. */
   get steps(): number {
     return this.#steps;
   }
 
-  /** How many timers wait. */
+  /** The number of pending timers. */
   get pendingTimers(): number {
     return this.#world.timers.size;
   }
 
-  /** A hash over everything that happened: equal for equal seeds and scenarios. */
+  /** A hash of all events so far. It is the same for the same seed and scenario. */
   get traceHash(): string {
     return this.#world.trace.hash;
   }
 
-  /** A source of random numbers for the scenario itself; each purpose has its own. */
+  /** Returns a random source for the scenario itself. Each purpose has an independent one. */
   random(purpose: string): Random {
     return this.#world.random(`scenario/${purpose}`);
   }
@@ -132,25 +132,25 @@ export class Simulation {
     return node;
   }
 
-  /** Calls `act` at a virtual time, as part of the world: no crash cancels it. The returned function does. */
+  /** Calls `act` at a virtual time, regardless of node crashes. Returns a function that cancels the call. */
   schedule(atMs: number, act: () => void): () => void {
     const timer = this.#world.timers.schedule(Math.max(atMs, this.nowMs), act);
     return () => this.#world.timers.cancel(timer);
   }
 
-  /** Calls `observer` after each step, when all has settled. What it throws ends the run. */
+  /** Calls `observer` after each step, once all promises have settled. If it throws, the run fails. */
   onStep(observer: () => void): () => void {
     this.#observers.add(observer);
     return () => this.#observers.delete(observer);
   }
 
-  /** Sets the conditions of the links from `a` to `b` and back; what is not given stays. */
+  /** Updates the conditions of the links between `a` and `b`, in both directions. Omitted fields keep their values. */
   setLink(a: string, b: string, conditions: Partial<LinkConditions>): void {
     this.#links.setConditions(a, b, conditions);
     this.#links.setConditions(b, a, conditions);
   }
 
-  /** Cuts the links between two nodes, or only the one from `a` to `b`. Nobody is told: packets just vanish. */
+  /** Cuts the links between two nodes, or only the one from `a` to `b`. Packets are dropped silently. */
   partition(a: string, b: string, direction: "both" | "one" = "both"): void {
     const [hostA, hostB] = [this.#fabric.host(a), this.#fabric.host(b)];
     this.#record(`cut ${a} ${b} ${direction}`);
@@ -175,9 +175,9 @@ export class Simulation {
   }
 
   /**
-   * Lets virtual time go on. Without `untilMs` and `until` it runs until no timer waits.
+   * Advances virtual time. Without `untilMs` and `until`, it runs until no timers are pending.
    *
-   * Rejects with what a timer's callback or an observer throws, and when `until` was given but never held.
+   * Rejects if a timer callback or an observer throws, or if `until` was given but never returned true.
    */
   async run(options: RunOptions = {}): Promise<void> {
     if (this.#running) throw new Error("the simulation is already running; await the previous run first");
@@ -189,7 +189,7 @@ export class Simulation {
     }
   }
 
-  /** Lets time go on until the promise has settled, and returns its outcome. */
+  /** Advances virtual time until the promise settles, and returns its result. */
   async complete<T>(promise: Promise<T>, options: { readonly untilMs?: number } = {}): Promise<T> {
     let settled = false;
     const note = (): void => {
@@ -268,7 +268,7 @@ class VirtualWorld implements World {
   }
 }
 
-/** Lets all promise work settle: a turn of the event loop starts only when no microtask is left. */
+/** Waits for all pending promise callbacks: the next event loop turn only starts once the microtask queue is empty. */
 function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -1,12 +1,12 @@
-import type { Endpoint } from "../network.ts";
+import type { Endpoint } from "../endpoint-text.ts";
 import type { StreamConnection, StreamServer, StreamServerOptions, StreamSink } from "../stream-server.ts";
 import type { Host } from "./host.ts";
 import { listenSimTcp, type SimTcpConnection } from "./tcp.ts";
 
-/** From here on a connection is congested. */
+/** A connection is congested once this many bytes are unsent. */
 const unsentBytes = 64 * 1024;
 
-/** Accepts connections and hands their octets over as they come. TLS options are accepted and mean nothing. */
+/** Accepts connections and delivers their bytes as they arrive. TLS options are ignored. */
 export function serveSimStreams(host: Host, options: StreamServerOptions): StreamServer {
   const open = new Set<SimStreamConnection>();
   const listener = listenSimTcp(host, options, (tcp) => {
@@ -29,7 +29,7 @@ class SimStreamConnection implements StreamConnection {
   readonly #tcp: SimTcpConnection;
   readonly #onClosed: () => void;
   #sink: StreamSink | undefined;
-  /** Writes leave one after another, since each may wait for the window. */
+  /** Serializes writes, because each may block on the window. */
   #sending: Promise<void> = Promise.resolve();
   #unsent = 0;
   #congested = false;
@@ -59,8 +59,8 @@ class SimStreamConnection implements StreamConnection {
     void this.#pump(sink);
   }
 
-  send(octets: Uint8Array): boolean {
-    const copy = new Uint8Array(octets);
+  send(bytes: Uint8Array): boolean {
+    const copy = new Uint8Array(bytes);
     this.#unsent += copy.length;
     this.#congested ||= this.#unsent >= unsentBytes;
     this.#chain(async () => {
@@ -100,9 +100,9 @@ class SimStreamConnection implements StreamConnection {
 
   async #pump(sink: StreamSink): Promise<void> {
     try {
-      for await (const octets of this.#tcp.received) {
+      for await (const bytes of this.#tcp.received) {
         while (this.#paused !== undefined) await this.#paused;
-        if (!this.#closed) sink.onOctets(octets);
+        if (!this.#closed) sink.onOctets(bytes);
       }
       if (!this.#closed) sink.onEnd();
       await this.#tcp.closed;

@@ -1,20 +1,20 @@
-import type { Endpoint, NetworkErrorCode, TcpConnection, TcpListener } from "../network.ts";
+import { formatEndpoint, type Endpoint } from "../endpoint-text.ts";
+import type { NetworkErrorCode, TcpConnection, TcpListener } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import type { ConnectionSink, Host } from "./host.ts";
-import { formatEndpoint } from "../endpoint-text.ts";
-import type { WireEnd, WireMessage } from "./wire.ts";
+import type { ConnectionEnd, WireMessage } from "./connection-end.ts";
 
-/** How many octets may be under way or unread before `write` waits. */
+/** How many bytes may be in flight or unread before `write` blocks. */
 const windowBytes = 256 * 1024;
 
 /** Accepts connections on a bound port. */
 export function listenSimTcp(
   host: Host,
-  asked: Endpoint,
+  requested: Endpoint,
   onConnection: (connection: SimTcpConnection) => void,
 ): TcpListener & { stop(): void } {
   const open = new Set<SimTcpConnection>();
-  const sink: ConnectionSink = host.connectionPorts.bind(asked, (local) => ({
+  const sink: ConnectionSink = host.connectionPorts.bind(requested, (local) => ({
     local,
     accept(end) {
       const connection = new SimTcpConnection(end, () => open.delete(connection));
@@ -32,27 +32,27 @@ export function listenSimTcp(
   };
 }
 
-type Octets = WireMessage & { readonly kind: "octets"; readonly octets: Uint8Array };
+type Data = WireMessage & { readonly kind: "octets"; readonly bytes: Uint8Array };
 type Credit = WireMessage & { readonly kind: "credit"; readonly bytes: number };
 
-/** One side of a simulated TCP connection, with a window as its bounded buffer. */
+/** One side of a simulated TCP connection, with flow control. */
 export class SimTcpConnection implements TcpConnection {
   readonly local: Endpoint;
   readonly remote: Endpoint;
   readonly received: AsyncIterable<Uint8Array>;
-  /** Resolves when the connection has ended on both sides, or broke. */
+  /** Resolves when both sides have closed, or the connection breaks. */
   readonly closed: Promise<void>;
-  readonly #end: WireEnd;
+  readonly #end: ConnectionEnd;
   readonly #onClosed: () => void;
   readonly #inbox: Uint8Array[] = [];
-  #unreadBytes = 0;
+  #uncreditedBytes = 0;
   #outstandingBytes = 0;
   #failure: NetworkError | undefined;
   #sentFin = false;
   #receivedFin = false;
   #waiters: (() => void)[] = [];
 
-  constructor(end: WireEnd, onClosed: () => void = () => {}) {
+  constructor(end: ConnectionEnd, onClosed: () => void = () => {}) {
     this.#end = end;
     let settle: () => void = () => {};
     this.closed = new Promise((resolve) => (settle = resolve));
@@ -66,13 +66,13 @@ export class SimTcpConnection implements TcpConnection {
     end.reader = { receive: (message) => this.#receive(message), broken: (error) => this.#fail(error) };
   }
 
-  async write(octets: Uint8Array): Promise<void> {
+  async write(bytes: Uint8Array): Promise<void> {
     if (this.#sentFin) throw this.#error("Closed", "write after end");
     while (this.#failure === undefined && this.#outstandingBytes >= windowBytes) await this.#change();
     this.#throwIfFailed();
-    if (octets.length === 0) return;
-    this.#outstandingBytes += octets.length;
-    const message: Octets = { kind: "octets", octets: new Uint8Array(octets) };
+    if (bytes.length === 0) return;
+    this.#outstandingBytes += bytes.length;
+    const message: Data = { kind: "octets", bytes: new Uint8Array(bytes) };
     this.#end.send(message);
   }
 
@@ -96,11 +96,11 @@ export class SimTcpConnection implements TcpConnection {
 
   async *#read(): AsyncGenerator<Uint8Array, void, undefined> {
     for (;;) {
-      const octets = this.#inbox.shift();
-      if (octets !== undefined) {
-        this.#unreadBytes += octets.length;
-        if (this.#unreadBytes >= windowBytes / 2) this.#giveCredit();
-        yield octets;
+      const bytes = this.#inbox.shift();
+      if (bytes !== undefined) {
+        this.#uncreditedBytes += bytes.length;
+        if (this.#uncreditedBytes >= windowBytes / 2) this.#giveCredit();
+        yield bytes;
       } else if (this.#receivedFin) {
         return;
       } else {
@@ -111,13 +111,13 @@ export class SimTcpConnection implements TcpConnection {
   }
 
   #giveCredit(): void {
-    const credit: Credit = { kind: "credit", bytes: this.#unreadBytes };
-    this.#unreadBytes = 0;
+    const credit: Credit = { kind: "credit", bytes: this.#uncreditedBytes };
+    this.#uncreditedBytes = 0;
     this.#end.send(credit);
   }
 
   #receive(message: WireMessage): void {
-    if (isOctets(message)) this.#inbox.push(message.octets);
+    if (isData(message)) this.#inbox.push(message.bytes);
     else if (isCredit(message)) this.#outstandingBytes -= message.bytes;
     else if (message.kind === "fin") this.#receivedFin = true;
     this.#closeWhenBothEnded();
@@ -157,7 +157,7 @@ export class SimTcpConnection implements TcpConnection {
   }
 }
 
-function isOctets(message: WireMessage): message is Octets {
+function isData(message: WireMessage): message is Data {
   return message.kind === "octets";
 }
 

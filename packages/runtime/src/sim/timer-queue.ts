@@ -1,20 +1,20 @@
 import type { Boot } from "./boot.ts";
 
-/** One entry of the queue. Its callback is gone once it was cancelled. */
+/** An entry of the queue. `callback` is cleared when the timer is cancelled. */
 export interface Timer {
   atMs: number;
   sequence: number;
-  /** The boot whose end cancels the timer; none for what belongs to the world, such as a datagram in flight. */
+  /** The boot whose end cancels the timer. Unset for events that outlive a node, such as a datagram in flight. */
   readonly owner: Boot | undefined;
   callback: (() => void) | undefined;
-  /** It is due, and its owner is paused. */
+  /** Whether the timer is overdue because its owner is paused. */
   parked: boolean;
 }
 
 /**
- * The virtual timers of a simulation: a binary heap ordered by time, then by the order of scheduling.
+ * The virtual timers of a simulation: a binary heap ordered by time, then by scheduling order.
  *
- * Cancelled timers stay in the heap until they surface or outnumber the others.
+ * Cancelled timers stay in the heap until they reach the top or outnumber the live ones.
  */
 export class TimerQueue {
   #heap: Timer[] = [];
@@ -45,8 +45,8 @@ export class TimerQueue {
   }
 
   /**
-   * Lets the timers of a boot that was paused go on: those that came due meanwhile are due now, in their order. With
-   * `laterMs` its time stood still, and all of its timers are due so much later.
+   * Resumes the timers of a paused boot. Overdue timers become due now, in their original order. If the boot's clock
+   * was stopped for `laterMs`, all its timers are postponed by that time instead.
    */
   resume(boot: Boot, { nowMs, laterMs }: { readonly nowMs: number; readonly laterMs: number }): void {
     if (laterMs > 0) for (const timer of this.#heap) if (timer.owner === boot) timer.atMs += laterMs;
@@ -84,7 +84,7 @@ export class TimerQueue {
     }
   }
 
-  /** How many timers wait. */
+  /** The number of pending timers. */
   get size(): number {
     return this.#heap.length - this.#cancelled + this.#parked.length;
   }

@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
 
 /**
- * A running hash over everything that happens in a simulation. Two runs of the same seed and scenario have equal
- * hashes; if not, something outside the runtime's interfaces leaked in (a real clock, a real random number).
+ * A running hash of all events in a simulation. Two runs with the same seed and scenario have the same hash, unless
+ * some code bypasses the runtime, for example by using the real clock or real random numbers.
  */
 export class Trace {
   #high = 0x811c9dc5;
@@ -14,12 +14,12 @@ export class Trace {
     this.#onLine = onLine;
   }
 
-  /** Records an event, and the octets that it carries, if any. */
-  add(nowMs: number, event: string, octets?: Uint8Array): void {
+  /** Records an event and its payload, if any. */
+  add(nowMs: number, event: string, bytes?: Uint8Array): void {
     this.#events++;
     this.#mix(Math.round(nowMs * 1000));
     this.#mix(crc32(event));
-    if (octets !== undefined) this.#mix(crc32(octets));
+    if (bytes !== undefined) this.#mix(crc32(bytes));
     this.#onLine?.(`${nowMs.toFixed(3)} ${event}`);
   }
 

@@ -1,25 +1,20 @@
-import {
-  deferred,
-  type Endpoint,
-  type UdpServer,
-  type UdpServerOptions,
-  type UdpSocket,
-} from "../network.ts";
+import type { Endpoint } from "../endpoint-text.ts";
+import { deferred, type UdpServer, type UdpServerOptions, type UdpSocket } from "../network.ts";
 import { ReusedClient } from "../reused-client.ts";
 import type { Boot } from "./boot.ts";
 import type { Fabric } from "./fabric.ts";
 import type { DatagramSink, Host } from "./host.ts";
 import { isWildcard } from "./host.ts";
 
-interface UdpPlace {
+interface UdpContext {
   readonly fabric: Fabric;
   readonly host: Host;
   readonly boot: Boot;
 }
 
-/** Answers each datagram with one function, as `runtime/node` does, and spoils the buffers after each call. */
-export function serveSimUdp(place: UdpPlace, options: UdpServerOptions): UdpServer {
-  const { fabric, host, boot } = place;
+/** Answers each datagram like `runtime/node` does, and overwrites the buffers after each call. */
+export function serveSimUdp(context: UdpContext, options: UdpServerOptions): UdpServer {
+  const { fabric, host, boot } = context;
   const { answer, defer } = options;
   const random = fabric.world.random(`datagram offsets/${host.name}`);
   const client = new ReusedClient("udp");
@@ -29,7 +24,7 @@ export function serveSimUdp(place: UdpPlace, options: UdpServerOptions): UdpServ
     local,
     receive(datagram, from) {
       client.setText(from.address, from.port);
-      // Code that reads from offset 0, or keeps a view of a buffer, is found out here.
+      // The random offset and the fill bytes expose handlers that assume offset 0 or retain a view of the buffer.
       const offset = random.below(8);
       const input = new Uint8Array(offset + datagram.length + random.below(8)).fill(0xa5);
       input.set(datagram, offset);
@@ -39,8 +34,8 @@ export function serveSimUdp(place: UdpPlace, options: UdpServerOptions): UdpServ
       const source = isWildcard(local.address) ? host.sourceFor(from.address) : local.address;
       const route = { from: { address: source, port: local.port }, to: { ...from } };
       if (length === deferred) {
-        defer?.(new Uint8Array(datagram), client.copy(), (octets) => {
-          if (boot.alive && open) fabric.sendDatagram(host, octets, route);
+        defer?.(new Uint8Array(datagram), client.copy(), (bytes) => {
+          if (boot.alive && open) fabric.sendDatagram(host, bytes, route);
         });
         return;
       }
@@ -57,20 +52,20 @@ export function serveSimUdp(place: UdpPlace, options: UdpServerOptions): UdpServ
   };
 }
 
-/** A socket that sends, and hands over copies of what arrives. */
+/** Binds a client socket. Each received buffer is overwritten after the callback returns. */
 export function bindSimUdp(
-  place: UdpPlace,
-  asked: Endpoint,
+  context: UdpContext,
+  requested: Endpoint,
   onDatagram: (datagram: Uint8Array, from: Endpoint) => void,
 ): UdpSocket {
-  const { fabric, host, boot } = place;
+  const { fabric, host, boot } = context;
   let open = true;
-  const sink: DatagramSink = host.datagramPorts.bind(asked, (local) => ({
+  const sink: DatagramSink = host.datagramPorts.bind(requested, (local) => ({
     local,
     receive(datagram, from) {
-      const octets = new Uint8Array(datagram);
-      onDatagram(octets, { ...from });
-      octets.fill(0x5a);
+      const bytes = new Uint8Array(datagram);
+      onDatagram(bytes, { ...from });
+      bytes.fill(0x5a);
     },
   }));
   const { local } = sink;

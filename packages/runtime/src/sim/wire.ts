@@ -1,44 +1,25 @@
-import type { Endpoint } from "../network.ts";
+import { formatEndpoint, type Endpoint } from "../endpoint-text.ts";
 import { NetworkError } from "../network.ts";
 import type { Boot } from "./boot.ts";
+import type { ConnectionEnd, Keepalive, WireMessage, WireReader } from "./connection-end.ts";
 import type { Fabric } from "./fabric.ts";
 import type { Host } from "./host.ts";
-import { formatEndpoint } from "../endpoint-text.ts";
 import { drawDelayMs } from "./links.ts";
 import type { Prng } from "./prng.ts";
 import type { Timer } from "./timer-queue.ts";
 
-/** One message of a connection; `octets` is what the trace sees of it. */
-export interface WireMessage {
-  readonly kind: string;
-  readonly octets?: Uint8Array;
-}
-
-/** Who reads an end. Set right after the end was made. */
-export interface WireReader {
-  receive(message: WireMessage): void;
-  /** The connection broke; nothing comes after it. */
-  broken(error: NetworkError): void;
-}
-
-/** When an end notices that its peer is gone: silence of `idleMs`, then a probe that is not answered for `answerMs`. */
-export interface Keepalive {
-  readonly idleMs: number;
-  readonly answerMs: number;
-}
-
 /**
- * One end of a simulated connection: messages arrive once and in order, or the connection breaks.
+ * Implements a connection end on the simulated network.
  *
- * Over a cut link nothing fails at once: messages wait and are sent again with growing pauses, as TCP does it. The
- * connection breaks when `giveUpMs` have passed, or when the keepalive of an end goes unanswered.
+ * A cut link causes no immediate failure: messages are queued and retransmitted with exponential backoff, as in TCP.
+ * The connection breaks after `giveUpMs`, or when either end's keepalive times out.
  */
-export class WireEnd {
+export class WireEnd implements ConnectionEnd {
   readonly local: Endpoint;
   readonly host: Host;
   readonly boot: Boot;
   reader: WireReader | undefined;
-  keepalive: Keepalive = { idleMs: 30_000, answerMs: 10_000 };
+  keepalive: Keepalive = { idleMs: 30_000, timeoutMs: 10_000 };
   readonly #fabric: Fabric;
   #peer: WireEnd | undefined;
   #random: Prng | undefined;
@@ -46,18 +27,18 @@ export class WireEnd {
   #closing = false;
   readonly #waiting: WireMessage[] = [];
   #lastArrivalMs = 0;
-  #lastHeardMs: number;
-  /** Set while something sent is not acknowledged for too long; `blocked` while nothing gets out at all. */
+  #lastReceivedMs: number;
+  /** Set while sent data is unacknowledged. `blocked` means that outgoing messages cannot be delivered either. */
   #retry: { readonly sinceMs: number; pauseMs: number; blocked: boolean; timer: Timer } | undefined;
-  #deathCheck: Timer | undefined;
+  #keepaliveTimer: Timer | undefined;
 
   constructor(fabric: Fabric, boot: Boot, options: { host: Host; local: Endpoint }) {
     this.#fabric = fabric;
     this.boot = boot;
     this.host = options.host;
     this.local = options.local;
-    this.#lastHeardMs = fabric.world.nowMs;
-    options.host.wireEnds.add(this);
+    this.#lastReceivedMs = fabric.world.nowMs;
+    options.host.connectionEnds.add(this);
   }
 
   /** Joins two ends. Called once for each pair. */
@@ -80,34 +61,30 @@ export class WireEnd {
     if (this.#retry?.blocked !== true) this.#transmit();
   }
 
-  /** Forgets this end once everything was sent. The peer is not told: the layer above has said goodbye. */
   close(): void {
-    if (this.#waiting.length === 0) this.#forget();
+    if (this.#waiting.length === 0) this.#release();
     else this.#closing = true;
   }
 
-  /** Breaks the connection from this side; the peer hears of it if the link lets it through. */
   reset(reason: string): void {
     if (!this.open) return;
-    this.#forget();
+    this.#release();
     this.#sendReset(reason);
   }
 
-  /** The process of this end has died. The kernel resets what it held, unless the whole machine is gone. */
   die(reason: string | undefined): void {
     const wasOpen = this.#open;
-    this.#forget();
+    this.#release();
     if (wasOpen && reason !== undefined) this.#sendReset(reason);
   }
 
-  /** A link to the peer was cut, or the peer's machine lost its power: the keepalive will notice. */
   suspectPeer(): void {
     if (!this.open || this.#peer === undefined) return;
-    const { idleMs, answerMs } = this.keepalive;
-    const silentMs = this.#fabric.world.nowMs - this.#lastHeardMs;
-    const dueMs = this.#fabric.world.nowMs + idleMs - (silentMs % idleMs) + answerMs;
-    if (this.#deathCheck !== undefined) this.#fabric.world.timers.cancel(this.#deathCheck);
-    this.#deathCheck = this.#fabric.world.timers.schedule(dueMs, () => this.#probe(), this.boot);
+    const { idleMs, timeoutMs } = this.keepalive;
+    const elapsedMs = this.#fabric.world.nowMs - this.#lastReceivedMs;
+    const dueMs = this.#fabric.world.nowMs + idleMs - (elapsedMs % idleMs) + timeoutMs;
+    if (this.#keepaliveTimer !== undefined) this.#fabric.world.timers.cancel(this.#keepaliveTimer);
+    this.#keepaliveTimer = this.#fabric.world.timers.schedule(dueMs, () => this.#probe(), this.boot);
   }
 
   peerIs(host: Host): boolean {
@@ -115,7 +92,7 @@ export class WireEnd {
   }
 
   get #other(): WireEnd {
-    if (this.#peer === undefined) throw new Error("a wire end is used before it was joined to its peer");
+    if (this.#peer === undefined) throw new Error("the simulated connection is not established yet");
     return this.#peer;
   }
 
@@ -128,7 +105,7 @@ export class WireEnd {
     const { world, links, tcp } = this.#fabric;
     const peer = this.#other;
     while (this.#waiting.length > 0) {
-      if (links.isCut(this.host.name, peer.host.name) || !peer.host.powered) return this.#tryAgain(true);
+      if (links.isCut(this.host.name, peer.host.name) || !peer.host.powered) return this.#scheduleRetry(true);
       const message = this.#waiting.shift() as WireMessage;
       const conditions = links.conditions(this.host.name, peer.host.name);
       const random = this.#random as Prng;
@@ -137,15 +114,15 @@ export class WireEnd {
       this.#lastArrivalMs = Math.max(this.#lastArrivalMs, world.nowMs + delayMs);
       world.timers.schedule(this.#lastArrivalMs, () => this.#arrive(message));
     }
-    if (this.#closing) return this.#forget();
-    // Delivered, but the acknowledgement cannot come back: the sender goes on asking for it until it gives up.
-    if (links.isCut(peer.host.name, this.host.name)) return this.#tryAgain(false);
+    if (this.#closing) return this.#release();
+    // The data was delivered but the acknowledgement cannot return, so the sender retransmits until it gives up.
+    if (links.isCut(peer.host.name, this.host.name)) return this.#scheduleRetry(false);
     if (this.#retry !== undefined) world.timers.cancel(this.#retry.timer);
     this.#retry = undefined;
   }
 
-  /** Plans the next try, each one after a longer pause. */
-  #tryAgain(blocked: boolean): void {
+  /** Schedules retransmissions with exponential backoff. */
+  #scheduleRetry(blocked: boolean): void {
     if (this.#retry !== undefined) {
       this.#retry.blocked = blocked;
       return;
@@ -173,8 +150,8 @@ export class WireEnd {
     const peer = this.#other;
     const { world } = this.#fabric;
     if (peer.open) {
-      peer.#lastHeardMs = world.nowMs;
-      world.trace.add(world.nowMs, `connection ${this.#describe()} ${message.kind}`, message.octets);
+      peer.#lastReceivedMs = world.nowMs;
+      world.trace.add(world.nowMs, `connection ${this.#describe()} ${message.kind}`, message.bytes);
       peer.boot.enter(() => {
         if (peer.open) peer.reader?.receive(message);
       });
@@ -183,7 +160,7 @@ export class WireEnd {
     }
   }
 
-  /** A reset is a single packet: a cut link swallows it. It never overtakes what was sent before it. */
+  /** A reset is a single packet, so it is lost on a cut link. It never overtakes earlier messages. */
   #sendReset(reason: string): void {
     const { world, links } = this.#fabric;
     const peer = this.#peer;
@@ -195,7 +172,7 @@ export class WireEnd {
 
   #probe(): void {
     const peer = this.#other;
-    this.#deathCheck = undefined;
+    this.#keepaliveTimer = undefined;
     if (!this.open) return;
     if (!this.#fabric.reachable(this.host, peer.host)) {
       this.#break("Timeout", "keepalive timed out");
@@ -209,19 +186,19 @@ export class WireEnd {
     const { world } = this.#fabric;
     world.trace.add(world.nowMs, `connection ${this.#describe()} broken`);
     const between = `${formatEndpoint(this.local)} and ${formatEndpoint(this.#other.local)}`;
-    this.#forget();
+    this.#release();
     const error = new NetworkError(code, `the connection between ${between} was lost: ${reason}`);
     this.boot.enter(() => this.reader?.broken(error));
   }
 
-  #forget(): void {
+  #release(): void {
     this.#open = false;
     this.#waiting.length = 0;
-    this.host.wireEnds.delete(this);
+    this.host.connectionEnds.delete(this);
     if (this.#retry !== undefined) this.#fabric.world.timers.cancel(this.#retry.timer);
     this.#retry = undefined;
-    if (this.#deathCheck !== undefined) this.#fabric.world.timers.cancel(this.#deathCheck);
-    this.#deathCheck = undefined;
+    if (this.#keepaliveTimer !== undefined) this.#fabric.world.timers.cancel(this.#keepaliveTimer);
+    this.#keepaliveTimer = undefined;
   }
 
   #describe(): string {

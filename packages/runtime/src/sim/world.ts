@@ -3,7 +3,7 @@ import type { Prng } from "./prng.ts";
 import type { TimerQueue } from "./timer-queue.ts";
 import type { Trace } from "./trace.ts";
 
-/** What all parts of a simulation share. */
+/** The state shared by all parts of a simulation. */
 export interface World {
   /** Virtual milliseconds since the start. */
   readonly nowMs: number;
@@ -11,12 +11,12 @@ export interface World {
   readonly startTimeMs: number;
   readonly timers: TimerQueue;
   readonly trace: Trace;
-  /** A source of its own for each purpose; the same one for the same purpose. */
+  /** Returns the generator for `purpose`, creating it on first use. */
   random(purpose: string): Prng;
 }
 
-/** Calls back after a while, unless `owner` has ended by then. */
-export function afterIn(
+/** Calls `callback` after `delayMs`, unless `owner` has ended by then. */
+export function scheduleAfter(
   world: World,
   delayMs: number,
   timer: { callback: () => void; owner?: Boot },

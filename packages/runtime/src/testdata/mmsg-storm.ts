@@ -3,9 +3,9 @@ import { MmsgBatch } from "../node/mmsg/mmsg-batch.ts";
 import { openMmsgSocket } from "../node/mmsg/mmsg-socket.ts";
 import { composeSocketAddress } from "../node/mmsg/socket-address.ts";
 
-/*
- * Sends as many datagrams as are asked for to a socket of its own, collecting garbage all the while, and checks each
- * octet of each. Run with --expose-gc.
+/**
+ * Sends the given number of datagrams to its own socket under constant garbage collection, and verifies every byte. Run
+ * with --expose-gc.
  */
 
 const total = Number(process.argv[2]);
@@ -22,14 +22,14 @@ let garbage: unknown[] = [];
 let answered = 0;
 let wrong = 0;
 
-/** Octets that tell their number and place. */
-function fill(octets: Uint8Array, number: number): void {
-  for (let at = 0; at < octets.length; at++) octets[at] = number + at * 7;
+/** Fills a buffer with bytes that depend on the datagram's number and their position. */
+function fill(bytes: Uint8Array, number: number): void {
+  for (let at = 0; at < bytes.length; at++) bytes[at] = number + at * 7;
 }
 
 // oxlint-disable-next-line max-params -- the shape of AnswerDatagram
 const echo: AnswerDatagram = (input, offset, length, _client, output) => {
-  // Short-lived and longer-lived garbage, some of it as large as what native code holds.
+  // Creates short-lived and longer-lived garbage, some of it as large as the buffers that native code uses.
   garbage.push(new ArrayBuffer(4_096), Array.from({ length: 32 }));
   for (let at = 0; at < length; at++) output[at] = input[offset + at]!;
   return length;

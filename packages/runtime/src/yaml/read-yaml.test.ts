@@ -44,7 +44,7 @@ test("an anchor may be used thousands of times", () => {
   assert.equal((read(`- &a [x, y]\n${"- *a\n".repeat(5_000)}`) as unknown[]).length, 5_001);
 });
 
-test("a file may have several documents where the caller expects them", () => {
+test("readYamlDocuments accepts several documents", () => {
   assert.deepEqual(readYamlDocuments("a: 1\n---\n---\nb: 2\n").map(yamlToJson), [{ a: 1 }, { b: 2 }]);
 });
 
@@ -73,7 +73,7 @@ for (const [input, line, reason] of [
   [chain(300, (alias) => `[${alias}]`), 252, /nested deeper than 250/],
   [chain(30, (alias) => `[${`${alias}, `.repeat(10)}]`), 7, /aliases expand to more than 16 MiB/],
 ] as const)
-  test(`refused with its line and without its values: ${JSON.stringify(String(input).slice(0, 30))}`, () => {
+  test(`the error has the line and no values: ${JSON.stringify(String(input).slice(0, 30))}`, () => {
     assert.throws(() => readYaml(input), { name: "YamlError", line, reason });
     assert.throws(
       () => readYaml(input),

@@ -1,10 +1,10 @@
 import { Lexer } from "yaml";
 
-/** Well below what the parser's recursion can bear. */
+/** Well below the depth at which the parser overflows the stack. */
 export const depthMax = 250;
 
 const blank = /^[ \t\r\n]*$/;
-/** What the lexer puts in front of a scalar, a document and a flow error. */
+/** Control tokens that the lexer emits before a scalar, a document and a flow error. */
 const scalarMark = "\u001f";
 const otherMarks: ReadonlySet<string> = new Set(["\u0002", "\u0018", "\ufeff"]);
 
@@ -20,7 +20,7 @@ export function findYamlDeeperThan(text: string, limit: number): number | undefi
   let column = 0;
   let isLineStart = true;
   let flow = 0;
-  /** Block indicators inside flow collections: an error, which the parser nests all the same. */
+  /** Block indicators inside flow collections. They are errors, but the parser still nests them. */
   let strays = 0;
   let isScalar = false;
   for (const token of new Lexer().lex(text)) {
@@ -39,7 +39,7 @@ export function findYamlDeeperThan(text: string, limit: number): number | undefi
       if ((columns.at(-1) ?? -1) < column) columns.push(column);
       isLineStart = false;
     }
-    // A sequence may stand at the column of the mapping that holds it: two levels.
+    // A sequence may start in the same column as its parent mapping, so each column counts as two levels.
     if (2 * columns.length + flow + strays > limit) return line;
 
     const lineEnd = token.lastIndexOf("\n");

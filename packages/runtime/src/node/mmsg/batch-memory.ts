@@ -2,8 +2,8 @@ import type { Libc } from "./libc.ts";
 import { PinnedMemory } from "./pinned-memory.ts";
 import { socketAddress } from "./socket-address.ts";
 
-/** `struct mmsghdr` of 64-bit Linux, in octets: a `struct msghdr`, then the length of the message. */
-const headerOctets = 64;
+/** Size of `struct mmsghdr` on 64-bit Linux: a `struct msghdr` followed by the message length. */
+const headerBytes = 64;
 const headerAt = {
   name: 0,
   nameLength: 8,
@@ -12,36 +12,36 @@ const headerAt = {
   control: 32,
   controlLength: 40,
 } as const;
-/** Places in a header, in words of 32 bits. */
+/** Offsets within a header, in 32-bit words. */
 const controlLengthWord = headerAt.controlLength >>> 2;
 const messageLengthWord = 56 >>> 2;
-const vectorOctets = 16;
+const vectorBytes = 16;
 const addressStride = 32;
 const controlStride = 64;
-const datagramOctetsMax = 65_535;
+const datagramBytesMax = 65_535;
 /**
- * Room for the longest datagram, so that none is ever cut short; only the pages that are used exist. The odd number of
- * cache lines keeps the beginnings of messages, which are all that most use, in different sets of the cache.
+ * Fits the largest datagram, so none is truncated; untouched pages use no memory. Most messages use only the start of
+ * their slot, and an odd number of cache lines spreads those starts over different cache sets.
  */
 const messageStride = 65_536 + 5 * 64;
 
-/** Room for `struct in_pktinfo` and `struct in6_pktinfo` with their headers, by the octets of an address. */
-const controlOctets = { 4: 32, 16: 40 } as const;
+/** Size of `struct in_pktinfo` and `struct in6_pktinfo` with their headers, by address length. */
+const controlBytes = { 4: 32, 16: 40 } as const;
 
 /**
- * The structures that `recvmmsg` and `sendmmsg` take, written once: received message `i` goes to input `i`, its sender to
- * address `i`; message to send `k` comes from output `k`.
+ * The structures for `recvmmsg` and `sendmmsg`, initialized once. Received message `i` is stored in input `i` and its
+ * sender in address `i`. Outgoing message `k` is read from output `k`.
  */
 export class BatchMemory implements Disposable {
-  readonly octets: Uint8Array;
-  /** Addresses of the arrays of headers. */
+  readonly bytes: Uint8Array;
+  /** Native addresses of the header arrays. */
   readonly receiveHeaders: number;
   readonly sendHeaders: number;
-  /** Where message `k` that is to be sent is written. */
+  /** The buffer of each outgoing message. */
   readonly outputs: readonly Uint8Array[];
-  /** Octets of a sender's address and of the message about where it was received, 0 without. */
-  readonly addressOctets: 16 | 28;
-  readonly controlOctets: 0 | 32 | 40;
+  /** Sizes of a sender's socket address and of the packet info control message (0 if it is not used). */
+  readonly addressBytes: 16 | 28;
+  readonly controlBytes: 0 | 32 | 40;
   readonly #memory: PinnedMemory;
   readonly #words: Int32Array;
   readonly #sendHeadersAt: number;
@@ -49,7 +49,7 @@ export class BatchMemory implements Disposable {
   readonly #addressesAt: number;
   readonly #controlsAt: number;
   readonly #inputsAt: number;
-  /** Whose sender each message to send goes to now. */
+  /** For each outgoing message, the index of the received message whose sender it is addressed to. */
   readonly #receivers: Uint16Array;
 
   constructor(
@@ -57,22 +57,22 @@ export class BatchMemory implements Disposable {
     layout: { readonly width: number; readonly octetCount: 4 | 16; readonly withControl: boolean },
   ) {
     const { width, octetCount, withControl } = layout;
-    this.addressOctets = socketAddress[octetCount].octets;
-    this.controlOctets = withControl ? controlOctets[octetCount] : 0;
-    this.#sendHeadersAt = width * headerOctets;
+    this.addressBytes = socketAddress[octetCount].bytes;
+    this.controlBytes = withControl ? controlBytes[octetCount] : 0;
+    this.#sendHeadersAt = width * headerBytes;
     this.#vectorsAt = 2 * this.#sendHeadersAt;
-    this.#addressesAt = this.#vectorsAt + 2 * width * vectorOctets;
+    this.#addressesAt = this.#vectorsAt + 2 * width * vectorBytes;
     this.#controlsAt = this.#addressesAt + width * addressStride;
     this.#inputsAt = this.#controlsAt + width * controlStride;
     const outputsAt = this.#inputsAt + width * messageStride;
     this.#memory = new PinnedMemory(libc, outputsAt + width * messageStride);
-    this.octets = this.#memory.octets;
+    this.bytes = this.#memory.bytes;
     this.#words = this.#memory.words;
     this.receiveHeaders = this.#memory.address;
     this.sendHeaders = this.#memory.address + this.#sendHeadersAt;
     this.outputs = Array.from({ length: width }, (_, index) => {
       const start = outputsAt + index * messageStride;
-      return this.octets.subarray(start, start + datagramOctetsMax);
+      return this.bytes.subarray(start, start + datagramBytesMax);
     });
     this.#receivers = Uint16Array.from({ length: width }, (_, index) => index);
     for (let index = 0; index < width; index++) {
@@ -82,13 +82,13 @@ export class BatchMemory implements Disposable {
         vector: width + index,
         message: outputsAt + index * messageStride,
       });
-      this.#memory.setLong(this.#vectorsAt + index * vectorOctets + 8, datagramOctetsMax);
+      this.#memory.setLong(this.#vectorsAt + index * vectorBytes + 8, datagramBytesMax);
     }
   }
 
-  /** Address of the header of message `index` that is to be sent. */
+  /** Native address of the header of outgoing message `index`. */
   sendHeader(index: number): number {
-    return this.sendHeaders + index * headerOctets;
+    return this.sendHeaders + index * headerBytes;
   }
 
   inputAt(index: number): number {
@@ -103,17 +103,17 @@ export class BatchMemory implements Disposable {
     return this.#controlsAt + index * controlStride;
   }
 
-  /** Octets of received message `index`. */
-  receivedOctets(index: number): number {
-    return this.#words[index * (headerOctets >>> 2) + messageLengthWord]!;
+  /** Length of received message `index`. */
+  receivedBytes(index: number): number {
+    return this.#words[index * (headerBytes >>> 2) + messageLengthWord]!;
   }
 
-  /** Makes message `index` go to whom message `receiver` came from, with `octetCount` octets of its output. */
-  setSend(index: number, receiver: number, octetCount: number): void {
+  /** Sets the length of outgoing message `index` and addresses it to the sender of received message `receiver`. */
+  setSend(index: number, receiver: number, length: number): void {
     const words = this.#words;
-    words[(this.#vectorsAt + (this.outputs.length + index) * vectorOctets + 8) >>> 2] = octetCount;
+    words[(this.#vectorsAt + (this.outputs.length + index) * vectorBytes + 8) >>> 2] = length;
     if (this.#receivers[index] !== receiver) this.#redirect(index, receiver);
-    if (this.controlOctets > 0) this.#copyControl(index, receiver);
+    if (this.controlBytes > 0) this.#copyControl(index, receiver);
   }
 
   [Symbol.dispose](): void {
@@ -125,41 +125,41 @@ export class BatchMemory implements Disposable {
     to: { readonly headersAt: number; readonly vector: number; readonly message: number },
   ): void {
     const memory = this.#memory;
-    const at = to.headersAt + index * headerOctets;
-    const vectorAt = this.#vectorsAt + to.vector * vectorOctets;
+    const at = to.headersAt + index * headerBytes;
+    const vectorAt = this.#vectorsAt + to.vector * vectorBytes;
     memory.setPointer(vectorAt, to.message);
     memory.setPointer(at + headerAt.name, this.addressAt(index));
-    // Exactly what the kernel writes back, so that it need not be set again for each receive.
-    memory.words[(at + headerAt.nameLength) >>> 2] = this.addressOctets;
+    // Equals the value that the kernel writes back, so it need not be reset before each receive.
+    memory.words[(at + headerAt.nameLength) >>> 2] = this.addressBytes;
     memory.setPointer(at + headerAt.vector, vectorAt);
     memory.setLong(at + headerAt.vectorCount, 1);
-    if (this.controlOctets === 0) return;
+    if (this.controlBytes === 0) return;
     memory.setPointer(at + headerAt.control, this.controlAt(index));
-    memory.setLong(at + headerAt.controlLength, this.controlOctets);
+    memory.setLong(at + headerAt.controlLength, this.controlBytes);
   }
 
   #redirect(index: number, receiver: number): void {
-    const at = this.#sendHeadersAt + index * headerOctets;
+    const at = this.#sendHeadersAt + index * headerBytes;
     this.#memory.setPointer(at + headerAt.name, this.addressAt(receiver));
-    if (this.controlOctets > 0) this.#memory.setPointer(at + headerAt.control, this.controlAt(receiver));
+    if (this.controlBytes > 0) this.#memory.setPointer(at + headerAt.control, this.controlAt(receiver));
     this.#receivers[index] = receiver;
   }
 
-  /** What the kernel told about where a message arrived is what it takes for where its answer leaves from. */
+  /** Reuses the received packet info, so that the response is sent from the address that was queried. */
   #copyControl(index: number, receiver: number): void {
     const words = this.#words;
-    const received = receiver * (headerOctets >>> 2) + controlLengthWord;
-    words[((this.#sendHeadersAt + index * headerOctets) >>> 2) + controlLengthWord] = words[received]!;
-    words[received] = this.controlOctets;
+    const received = receiver * (headerBytes >>> 2) + controlLengthWord;
+    words[((this.#sendHeadersAt + index * headerBytes) >>> 2) + controlLengthWord] = words[received]!;
+    words[received] = this.controlBytes;
     this.#clearInterface(this.controlAt(receiver));
   }
 
-  /** Which interface an answer leaves by is for the routes to say, save where an address means something on one only. */
+  /** Lets the routing table choose the outgoing interface, except for IPv6 link-local addresses. */
   #clearInterface(controlAt: number): void {
-    const { octets } = this;
+    const { bytes } = this;
     const dataAt = controlAt + 16;
-    const isV4 = this.controlOctets === 32;
-    if (!isV4 && octets[dataAt] === 0xfe && (octets[dataAt + 1]! & 0xc0) === 0x80) return;
+    const isV4 = this.controlBytes === 32;
+    if (!isV4 && bytes[dataAt] === 0xfe && (bytes[dataAt + 1]! & 0xc0) === 0x80) return;
     this.#words[(isV4 ? dataAt : dataAt + 16) >>> 2] = 0;
   }
 }

@@ -1,43 +1,49 @@
 import { loadLibc } from "./libc.ts";
 
-/** Of x64, and of arm64 with pages of 4 KiB; where they are larger, the kernel finds none to gather and says so. */
-const hugePageOctets = 2 ** 21;
-/** Numbers of madvise(2). */
+/**
+ * The size on x64, and on arm64 with 4 KiB pages. With larger pages the kernel has nothing to collapse and reports
+ * that.
+ */
+const hugePageBytes = 2 ** 21;
+/** Advice values of madvise(2). */
 const adviseHuge = 14;
 const collapse = 25;
 
 /**
- * Huge pages for shared memory that is read all over: looking up an address costs the processor nothing where a page is 2 MiB,
- * and up to four reads of memory where it is 4 KiB. Only memory that is used already gets them, so that it takes no more.
+ * Backs randomly accessed shared memory with huge pages. With 2 MiB pages address translation is nearly free, while
+ * with 4 KiB pages a TLB miss costs up to four memory reads. Only memory that is already in use is collapsed, so memory
+ * usage does not grow.
  *
- * Made by anyone, once or often; Linux only. All of it is advice: a kernel that will not or cannot is not asked again.
+ * Linux only. Any thread may create an instance, and several may cover the same memory. All calls are advisory, and
+ * none is retried after the kernel rejects one.
  */
 export class HugePages {
-  /** Kept so that nothing else comes to lie at its address. */
+  /** Keeps the memory alive, so that its address is not reused. */
   readonly #memory: SharedArrayBuffer;
   readonly #address: number;
-  /** Where the next huge page starts. */
+  /** The address of the next huge page to collapse. */
   #at: number;
 
-  /** Advises all that the memory may grow to. */
+  /** Requests huge pages for the memory, up to its maximum size. */
   constructor(memory: SharedArrayBuffer) {
     const libc = loadLibc();
     this.#memory = memory;
     this.#address = libc.addressOf(new Uint8Array(memory));
-    this.#at = Math.ceil(this.#address / hugePageOctets) * hugePageOctets;
+    this.#at = Math.ceil(this.#address / hugePageBytes) * hugePageBytes;
     const { maxByteLength } = memory as SharedArrayBuffer & { readonly maxByteLength: number };
     if (libc.madvise(this.#address, maxByteLength, adviseHuge) !== 0) this.#at = Infinity;
   }
 
-  /** Whether there is nothing left to gather: what is added later, the kernel gives in huge pages by itself. */
+  /** Whether nothing is left to collapse. The kernel backs later growth with huge pages by itself. */
   get areGathered(): boolean {
-    return this.#at + hugePageOctets > this.#address + this.#memory.byteLength;
+    return this.#at + hugePageBytes > this.#address + this.#memory.byteLength;
   }
 
-  /** Copies the next 2 MiB of small pages to a huge one: a millisecond, in which readers of these wait. */
+  /** Collapses the next 2 MiB of small pages into a huge page. Blocks readers of that range for about a millisecond. */
   gather(): void {
-    // Linux before 6.1 does not know it, and memory may be short: the kernel does it in a minute or later then.
-    if (loadLibc().madvise(this.#at, hugePageOctets, collapse) === 0) this.#at += hugePageOctets;
+    // This fails before Linux 6.1 or when memory is short. The kernel then collapses the pages itself, after a minute
+    // or more.
+    if (loadLibc().madvise(this.#at, hugePageBytes, collapse) === 0) this.#at += hugePageBytes;
     else this.#at = Infinity;
   }
 }

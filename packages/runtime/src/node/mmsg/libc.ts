@@ -2,8 +2,8 @@ import { createRequire } from "node:module";
 import { getSystemErrorName } from "node:util";
 
 /**
- * The C library's calls for sockets and memory. Pointers of the frequent calls are numbers: addresses in memory that the caller
- * keeps pinned (`PinnedMemory`); those of the others are arrays, which are in use during the call only.
+ * Bindings to libc's socket and memory functions. Hot-path functions take pointers as numeric addresses into memory
+ * that the caller keeps pinned (`PinnedMemory`). The others take typed arrays, which are only used during the call.
  */
 export interface Libc {
   readonly socket: (domain: number, type: number, protocol: number) => number;
@@ -24,10 +24,10 @@ export interface Libc {
   readonly recvmmsg: (fd: number, headers: number, count: number, flags: number, timeout: number) => number;
   // oxlint-disable-next-line max-params -- sendmmsg(2)
   readonly sendmmsg: (fd: number, headers: number, count: number, flags: number) => number;
-  readonly madvise: (address: number, octets: number, advice: number) => number;
-  /** The error number of this thread's last call that failed. */
+  readonly madvise: (address: number, length: number, advice: number) => number;
+  /** The errno of this thread's last failed call. */
   readonly errno: () => number;
-  /** Shared memory is given as a view: koffi knows no other way to it. */
+  /** Shared memory must be passed as a view, because koffi does not accept a `SharedArrayBuffer`. */
   readonly addressOf: (memory: ArrayBuffer | Uint8Array) => number;
 }
 
@@ -55,13 +55,13 @@ const declarations: Readonly<Record<Exclude<keyof Libc, "errno" | "addressOf">, 
 let loaded: Libc | undefined;
 
 /**
- * Binds the calls, once for each thread.
+ * Loads the bindings, once per thread.
  *
- * @throws what koffi throws where it has no binary, or the C library lacks a call
+ * @throws koffi's error if it has no binary for this platform, or if libc lacks a function
  */
 export function loadLibc(): Libc {
   if (loaded !== undefined) return loaded;
-  // Not a static import: who has no binary for this platform must still be able to load this module.
+  // Loaded lazily, so that this module can be imported on platforms without a koffi binary.
   const koffi = createRequire(import.meta.url)("koffi") as Koffi;
   const library = koffi.load(null);
   const calls = Object.entries(declarations).map(([name, [result, ...parameters]]) => [

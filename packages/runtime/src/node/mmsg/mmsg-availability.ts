@@ -10,20 +10,20 @@ import { composeSocketAddress } from "./socket-address.ts";
 export type MmsgAvailability =
   { readonly available: true } | { readonly available: false; readonly reason: string };
 
-/** 64-bit, with Linux's generic numbers of socket options. */
+/** The 64-bit architectures that use Linux's generic socket option numbers. */
 const architectures: readonly string[] = ["x64", "arm64", "riscv64", "loong64"];
 
 let known: MmsgAvailability | undefined;
 
 /**
- * Finds out once in each thread, by a round trip over loopback: a call into C that is only half right would corrupt
- * memory, so it has to show first that it is right.
+ * Checks whether the mmsg datapath works, once per thread. It runs a self-test over loopback, because a mismatched
+ * native call would corrupt memory.
  */
 export function mmsgAvailability(): MmsgAvailability {
   return (known ??= probeMmsg({ platform: platform(), arch: arch() }));
 }
 
-/** As `mmsgAvailability`, for a machine that says this of itself. */
+/** Like `mmsgAvailability`, but uncached and for the given platform and architecture. */
 export function probeMmsg(machine: { readonly platform: string; readonly arch: string }): MmsgAvailability {
   if (machine.platform !== "linux") return unavailable(`recvmmsg is not supported on ${machine.platform}`);
   if (!architectures.includes(machine.arch) || endianness() !== "LE")
@@ -34,12 +34,12 @@ export function probeMmsg(machine: { readonly platform: string; readonly arch: s
     return unavailable(`failed to load koffi: ${firstLineOf(error)}`);
   }
   try {
-    return exchangeOver("127.0.0.1");
+    return selfTest("127.0.0.1");
   } catch {
     // A machine may have IPv6 only.
   }
   try {
-    return exchangeOver("::1");
+    return selfTest("::1");
   } catch (error) {
     return unavailable(`the loopback self-test failed: ${firstLineOf(error)}`);
   }
@@ -47,25 +47,25 @@ export function probeMmsg(machine: { readonly platform: string; readonly arch: s
 
 const sizes = [12, 13, 9_000];
 
-/** Sends datagrams to a socket of its own, which answers each one once: all have to arrive whole, and in order. */
-function exchangeOver(address: string): MmsgAvailability {
+/** Sends datagrams to its own socket, which replies once to each. All of them must arrive intact and in order. */
+function selfTest(address: string): MmsgAvailability {
   using socket = openMmsgSocket({ address, port: 0 });
   using batch = new MmsgBatch(socket.descriptor, { width: 8 });
   const own = composeSocketAddress(socket.local) ?? new Uint8Array();
   const seen: string[] = [];
   // oxlint-disable-next-line max-params -- the shape of AnswerDatagram
   const answer: AnswerDatagram = (input, offset, length, client, output) => {
-    const isQuestion = input[offset] === 1;
+    const isQuery = input[offset] === 1;
     const fromOwn = client.address === address && client.port === socket.local.port;
-    seen.push(describeDatagram(isQuestion, length, input[offset + length - 1] === 7 && fromOwn));
-    if (!isQuestion) return 0;
+    seen.push(describeDatagram(isQuery, length, input[offset + length - 1] === 7 && fromOwn));
+    if (!isQuery) return 0;
     output.set(input.subarray(offset, offset + length));
     output[0] = 2;
     return length;
   };
   for (const size of sizes) batch.reply(own, new Uint8Array(size).fill(1, 0, 1).fill(7, size - 1));
-  const expected = [true, false].flatMap((isQuestion) =>
-    sizes.map((size) => describeDatagram(isQuestion, size, true)),
+  const expected = [true, false].flatMap((isQuery) =>
+    sizes.map((size) => describeDatagram(isQuery, size, true)),
   );
   // Two batches are enough, but on a busy machine a receive may time out.
   for (let tries = 0; tries < 50 && seen.length < expected.length; tries++)
@@ -76,8 +76,8 @@ function exchangeOver(address: string): MmsgAvailability {
   );
 }
 
-function describeDatagram(isQuestion: boolean, length: number, isSound: boolean): string {
-  return `${isQuestion ? "query" : "response"} of ${length} bytes${isSound ? "" : " (corrupt)"}`;
+function describeDatagram(isQuery: boolean, length: number, isIntact: boolean): string {
+  return `${isQuery ? "query" : "response"} of ${length} bytes${isIntact ? "" : " (corrupt)"}`;
 }
 
 function unavailable(reason: string): MmsgAvailability {

@@ -5,7 +5,8 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
-import { deferred, type AnswerDatagram, type DatagramClient, type Endpoint } from "../../network.ts";
+import type { Endpoint } from "../../endpoint-text.ts";
+import { deferred, type AnswerDatagram, type DatagramClient } from "../../network.ts";
 import { nodeClock } from "../node-clock.ts";
 import { loadLibc } from "./libc.ts";
 import { mmsgAvailability, probeMmsg } from "./mmsg-availability.ts";
@@ -15,9 +16,9 @@ import { assertPortFree, openMmsgSocket } from "./mmsg-socket.ts";
 const availability = mmsgAvailability();
 const skip = availability.available ? false : availability.reason;
 
-/** Prefixes each datagram with what the server saw of its client. */
+/** Echoes each datagram, prefixed with the client's address as the server saw it. */
 // oxlint-disable-next-line max-params -- the shape of AnswerDatagram
-const tell: AnswerDatagram = (input, offset, length, client, output) => {
+const echoClient: AnswerDatagram = (input, offset, length, client, output) => {
   if (input[offset] === 0x21) return 0;
   const seen = new TextEncoder().encode(`${client.address} ${client.port} ${client.octetCount} `);
   output.set(seen);
@@ -25,7 +26,7 @@ const tell: AnswerDatagram = (input, offset, length, client, output) => {
   return seen.length + length;
 };
 
-test("a machine of another kind has no such sockets, and is told why", () => {
+test("an unsupported platform is reported as unavailable, with a reason", () => {
   const reasons = [
     { platform: "win32", arch: "x64" },
     { platform: "linux", arch: "s390x" },
@@ -42,15 +43,15 @@ for (const { address, bound } of [
   { address: "127.0.0.77", bound: "0.0.0.0" },
   { address: "::1", bound: "::" },
 ]) {
-  test(`G4: datagrams to ${address} are answered from there by a socket on ${bound}`, { skip }, async () => {
+  test(`a socket on ${bound} replies from the queried address ${address}`, { skip }, async () => {
     using socket = openMmsgSocket({ address: bound, port: 0 });
     using batch = new MmsgBatch(socket.descriptor, { width: 4 });
     assert.ok(socket.receiveBufferBytes > 0);
     const client = await openClient({ address, port: socket.local.port });
-    // Ten make several batches; "!" gets no answer, so the later ones go to other receivers than their own number.
+    // Ten datagrams span several batches. "!" gets no response, so later responses have another index than their query.
     const texts = ["a", "!", "b", "!", "!", "c", "d", "x".repeat(20_000), "!", "e"];
     for (const text of texts) await client.send(text);
-    await serveUntil({ batch, answer: tell, received: texts.length });
+    await serveUntil({ batch, answer: echoClient, received: texts.length });
     const expected = texts.filter((text) => text !== "!");
     await client.until(expected.length);
     const own = `${client.local.address} ${client.local.port} ${address.includes(":") ? 16 : 4} `;
@@ -60,7 +61,7 @@ for (const { address, bound } of [
   });
 }
 
-test("what is deferred is answered later, from any thread's batch of the same socket", { skip }, async () => {
+test("a deferred datagram can be answered later from any batch on the same socket", { skip }, async () => {
   using socket = openMmsgSocket({ address: "0.0.0.0", port: 0 });
   using batch = new MmsgBatch(socket.descriptor);
   using other = new MmsgBatch(socket.descriptor, { width: 1 });
@@ -80,7 +81,7 @@ test("what is deferred is answered later, from any thread's batch of the same so
   client.close();
 });
 
-test("G3: sockets of one process share a port that nobody else gets", { skip }, () => {
+test("sockets of one process share a port that cannot be bound exclusively", { skip }, () => {
   using first = openMmsgSocket({ address: "127.0.0.1", port: 0 });
   using second = openMmsgSocket(first.local);
   assert.deepEqual(second.local, first.local);
@@ -89,15 +90,15 @@ test("G3: sockets of one process share a port that nobody else gets", { skip }, 
   assert.throws(() => openMmsgSocket({ address: "ns.example", port: 0 }), { code: "Unreachable" });
 });
 
-test("an answer that cannot be sent does not take those behind it along", { skip }, async () => {
+test("a response that cannot be sent does not block the rest of the batch", { skip }, async () => {
   using socket = openMmsgSocket({ address: "127.0.0.1", port: 0 });
   using batch = new MmsgBatch(socket.descriptor);
   const client = await openClient(socket.local);
   for (const text of ["a", "b", "c"]) await client.send(text);
   let answers = 0;
-  // 65,535 octets are more than a datagram over IPv4 can hold: EMSGSIZE.
+  // 65,535 bytes are more than a datagram over IPv4 can hold: EMSGSIZE.
   // oxlint-disable-next-line max-params -- the shape of AnswerDatagram
-  const answer: AnswerDatagram = (...args) => (answers++ === 1 ? args[4].length : tell(...args));
+  const answer: AnswerDatagram = (...args) => (answers++ === 1 ? args[4].length : echoClient(...args));
   await serveUntil({ batch, answer, received: 3 });
   await client.until(2);
   assert.equal(batch.unsendable, 1);
@@ -108,24 +109,20 @@ test("an answer that cannot be sent does not take those behind it along", { skip
   client.close();
 });
 
-test("a batch whose socket is gone says so", { skip }, () => {
+test("serving a closed socket throws", { skip }, () => {
   const socket = openMmsgSocket({ address: "127.0.0.1", port: 0 });
   using batch = new MmsgBatch(socket.descriptor);
   socket[Symbol.dispose]();
-  assert.throws(() => batch.serve(tell, { wait: false }), { code: "EBADF" });
+  assert.throws(() => batch.serve(echoClient, { wait: false }), { code: "EBADF" });
 });
 
-test(
-  "G7: a call with other arguments than it was declared with is refused before it reaches C",
-  { skip },
-  () => {
-    const libc = loadLibc();
-    assert.throws(() => Reflect.apply(libc.recvmmsg, undefined, [0, 0, 0]), /5 arguments/);
-    assert.throws(() => Reflect.apply(libc.sendmmsg, undefined, [0, "nothing", 0, 0]), /expected number/);
-  },
-);
+test("a call with the wrong arguments is rejected before it reaches C", { skip }, () => {
+  const libc = loadLibc();
+  assert.throws(() => Reflect.apply(libc.recvmmsg, undefined, [0, 0, 0]), /5 arguments/);
+  assert.throws(() => Reflect.apply(libc.sendmmsg, undefined, [0, "nothing", 0, 0]), /expected number/);
+});
 
-test("G6: 100,000 datagrams through storms of garbage collection", { skip, timeout: 120_000 }, async () => {
+test("100,000 datagrams stay intact under heavy garbage collection", { skip, timeout: 120_000 }, async () => {
   const program = fileURLToPath(new URL("../../testdata/mmsg-storm.js", import.meta.url));
   const { stdout } = await promisify(execFile)(process.execPath, ["--expose-gc", program, "100000"]);
   assert.match(stdout, /^100000 answered, 0 wrong\n$/);
@@ -140,7 +137,7 @@ async function serveUntil(options: {
   const { batch, answer, received, defer } = options;
   for (let tries = 0; batch.received < received; tries++) {
     assert.ok(tries < 250, `only ${batch.received} of ${received} datagrams arrived`);
-    batch.serve(answer, { wait: true, ...(defer === undefined ? {} : { defer }) });
+    batch.serve(answer, { wait: true, defer });
     await nodeClock.sleep(0, new AbortController().signal);
   }
 }
@@ -159,7 +156,7 @@ async function openClient(server: Endpoint): Promise<{
     got.push(octets.toString());
     onGot();
   });
-  // Connected: an answer from another address than the one asked would not be let in.
+  // The socket is connected, so it drops responses from any address but the queried one.
   await new Promise<void>((resolve) => socket.connect(server.port, server.address, resolve));
   return {
     local: socket.address(),

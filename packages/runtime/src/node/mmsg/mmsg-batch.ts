@@ -6,7 +6,7 @@ import { libcError, loadLibc, type Libc } from "./libc.ts";
 import type { MmsgDescriptor } from "./mmsg-socket.ts";
 import { socketAddress } from "./socket-address.ts";
 
-/** `recv(2)`: wait for the first message only; do not wait at all. */
+/** `MSG_WAITFORONE` and `MSG_DONTWAIT`. */
 const flag = { waitForOne: 0x1_0000, doNotWait: 0x40 } as const;
 const errno = {
   interrupted: 4,
@@ -17,17 +17,19 @@ const errno = {
   noSocket: 88,
 } as const;
 
-/** Takes what was `deferred`: copies, and the sender as `MmsgBatch.reply` wants it, of any thread. */
+/**
+ * Handles a `deferred` message. The arguments are copies, and `peer` can be passed to `MmsgBatch.reply` on any thread.
+ */
 export type DeferMmsg = (message: Uint8Array, client: DatagramClient, peer: Uint8Array) => void;
 
-/** How a batch is served. */
+/** Options of {@link MmsgBatch.serve}. */
 export interface ServeMmsgOptions {
-  /** Waits for a first datagram, though not longer than 40 ms; without it, not at all. */
+  /** If true, blocks for up to 40 ms until a datagram arrives. Otherwise does not block. */
   readonly wait: boolean;
-  /** Called when datagrams have come, before the first is answered: what changed while they were awaited counts for them. */
+  /** Called after datagrams arrive and before the first is answered, to pick up state that changed during the wait. */
   readonly onReceived?: () => void;
-  /** Without it, what is `deferred` gets no answer. */
-  readonly defer?: DeferMmsg;
+  /** Handles `deferred` messages. If unset, they are dropped. */
+  readonly defer?: DeferMmsg | undefined;
 }
 
 /**
@@ -38,12 +40,12 @@ export interface ServeMmsgOptions {
  * kernel rejects is counted and does not delay the others.
  */
 export class MmsgBatch implements Disposable {
-  /** Numbers since it was made. */
+  /** Datagrams received since the batch was created. */
   received = 0;
   answered = 0;
-  /** Answers that the kernel did not take: no route, forbidden by a filter, or its buffer was full. */
+  /** Responses that the kernel rejected: no route, blocked by a packet filter, or a full send buffer. */
   unsendable = 0;
-  /** Datagrams from port 0, which nobody can be answered at. */
+  /** Datagrams from source port 0, which cannot be replied to. */
   unanswerable = 0;
   readonly #libc: Libc;
   readonly #descriptor: MmsgDescriptor;
@@ -60,10 +62,10 @@ export class MmsgBatch implements Disposable {
   }
 
   /**
-   * Answers what is there, at most one batch.
+   * Receives and answers at most one batch.
    *
-   * @returns how many were received
-   * @throws an `Error` when the socket cannot be used any more
+   * @returns the number of datagrams received
+   * @throws an `Error` if the socket is no longer usable
    */
   serve(answer: AnswerDatagram, options: ServeMmsgOptions): number {
     const memory = this.#memory;
@@ -72,25 +74,25 @@ export class MmsgBatch implements Disposable {
     const count = this.#libc.recvmmsg(fd, memory.receiveHeaders, this.#width, waiting, 0);
     if (count <= 0) return this.#receivedNothing();
     options.onReceived?.();
-    const { octets, outputs } = memory;
+    const { bytes, outputs } = memory;
     const { addressAt: addressOffset } = socketAddress[octetCount];
     const client = this.#client;
     let sends = 0;
     for (let index = 0; index < count; index++) {
       const addressAt = memory.addressAt(index);
-      const port = (octets[addressAt + 2]! << 8) | octets[addressAt + 3]!;
+      const port = (bytes[addressAt + 2]! << 8) | bytes[addressAt + 3]!;
       if (port === 0) {
-        // Only forgers send from it, and one such answer would end the sending of all behind it.
+        // Only spoofed packets use port 0, and replying to one would make sendmmsg stop at that message.
         this.unanswerable++;
         continue;
       }
-      client.setOctets(octets, addressAt + addressOffset, octetCount, port);
+      client.setOctets(bytes, addressAt + addressOffset, octetCount, port);
       const inputAt = memory.inputAt(index);
-      const received = memory.receivedOctets(index);
-      const length = answer(octets, inputAt, received, client, outputs[sends]!);
+      const received = memory.receivedBytes(index);
+      const length = answer(bytes, inputAt, received, client, outputs[sends]!);
       if (length > 0) memory.setSend(sends++, index, length);
       else if (length === deferred)
-        options.defer?.(octets.slice(inputAt, inputAt + received), client.copy(), this.#peerOf(index));
+        options.defer?.(bytes.slice(inputAt, inputAt + received), client.copy(), this.#peerOf(index));
     }
     this.received += count;
     this.answered += sends;
@@ -98,14 +100,14 @@ export class MmsgBatch implements Disposable {
     return count;
   }
 
-  /** Sends one datagram to whom a deferred one came from, with the address that it was sent to. Never waits. */
+  /** Sends the reply to a deferred datagram, from the address that it was sent to. Never blocks. */
   reply(peer: Uint8Array, datagram: Uint8Array): void {
     const memory = this.#memory;
     const [output] = memory.outputs;
     if (datagram.length > output!.length || datagram.length === 0) return;
-    const { addressOctets } = memory;
-    memory.octets.set(peer.subarray(0, addressOctets), memory.addressAt(0));
-    memory.octets.set(peer.subarray(addressOctets), memory.controlAt(0));
+    const { addressBytes } = memory;
+    memory.bytes.set(peer.subarray(0, addressBytes), memory.addressAt(0));
+    memory.bytes.set(peer.subarray(addressBytes), memory.controlAt(0));
     output!.set(datagram);
     memory.setSend(0, 0, datagram.length);
     this.#send(1);
@@ -117,12 +119,12 @@ export class MmsgBatch implements Disposable {
 
   #peerOf(index: number): Uint8Array {
     const memory = this.#memory;
-    const { octets, addressOctets, controlOctets } = memory;
-    const peer = new Uint8Array(addressOctets + controlOctets);
+    const { bytes, addressBytes, controlBytes } = memory;
+    const peer = new Uint8Array(addressBytes + controlBytes);
     const addressAt = memory.addressAt(index);
     const controlAt = memory.controlAt(index);
-    peer.set(octets.subarray(addressAt, addressAt + addressOctets));
-    peer.set(octets.subarray(controlAt, controlAt + controlOctets), addressOctets);
+    peer.set(bytes.subarray(addressAt, addressAt + addressBytes));
+    peer.set(bytes.subarray(controlAt, controlAt + controlBytes), addressBytes);
     return peer;
   }
 
@@ -138,7 +140,7 @@ export class MmsgBatch implements Disposable {
         from += sent;
         continue;
       }
-      // The first of them cannot be sent; the others may.
+      // Skip the message that failed, and try the rest.
       this.unsendable++;
       from++;
     }
@@ -146,7 +148,7 @@ export class MmsgBatch implements Disposable {
 
   #receivedNothing(): number {
     const code = this.#libc.errno();
-    // A socket of no use would be asked again and again; all else passes.
+    // These errors are permanent and would make the caller spin. All others are transient.
     if (
       code === errno.badDescriptor ||
       code === errno.badAddress ||

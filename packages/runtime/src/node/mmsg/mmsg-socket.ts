@@ -1,29 +1,29 @@
-import type { Endpoint } from "../../network.ts";
-import { formatEndpoint } from "../../endpoint-text.ts";
+import { formatEndpoint, type Endpoint } from "../../endpoint-text.ts";
 import { networkFailure } from "../network-failure.ts";
 import { libcError, loadLibc, type Libc } from "./libc.ts";
 import { addressFamily, composeSocketAddress, parseSocketAddress } from "./socket-address.ts";
 
-/** A bound socket as any thread of this process can use it. Can be sent to a worker thread. */
+/** Describes a bound socket. It can be sent to a worker thread and used there. */
 export interface MmsgDescriptor {
   readonly fd: number;
   readonly octetCount: 4 | 16;
-  /** Bound to all addresses: each answer then has to name the address that was asked. */
+  /**
+   * Whether the socket is bound to a wildcard address. Each response must then set its source to the queried address.
+   */
   readonly isWildcard: boolean;
 }
 
 /**
- * A UDP socket for `MmsgBatch`. It belongs to the process and not to a thread: threads can come and go, and what is
- * queued in it stays.
+ * A UDP socket for `MmsgBatch`. It belongs to the process, so queued datagrams survive the restart of a worker thread.
  */
 export interface MmsgSocket extends Disposable {
   readonly descriptor: MmsgDescriptor;
   readonly local: Endpoint;
-  /** What the kernel granted of the 4 MiB asked for. */
+  /** The receive buffer size that the kernel granted, out of the 4 MiB requested. */
   readonly receiveBufferBytes: number;
 }
 
-/** Linux's numbers on all architectures that `mmsgAvailability` allows. */
+/** Linux constants. They are the same on all architectures that `mmsgAvailability` accepts. */
 const datagramCloseOnExec = 2 | 0x8_0000;
 const level = { ip: 0, socket: 1, ipv6: 41 } as const;
 const option = {
@@ -37,29 +37,31 @@ const option = {
   ipv6Only: 26,
   ipv6ReceivePacketInfo: 49,
 } as const;
-/** Answers are never so large that the path's MTU would matter, and forged ICMP must not shrink it (RFC 9715). */
+/**
+ * Disables path MTU discovery. Responses are too small to need it, and spoofed ICMP must not lower the MTU (RFC 9715).
+ */
 const mtuDiscoverOmit = 5;
 
-/** Asked of the kernel, which may give less: room for the datagrams that arrive while we are busy elsewhere. */
+/** The requested receive buffer size, which absorbs bursts while the thread is busy. The kernel may grant less. */
 export const receiveBufferBytesAsked: number = 4 * 1024 * 1024;
-/** How long a receive waits at most; then the loop around it looks whether it should go on. */
+/** How long a receive blocks at most, so that the caller's loop can check whether to stop. */
 const receiveTimeoutMs = 40;
 
 /**
- * Binds a socket that shares its port with others made so by this process. Whether the port is free must be asked
- * first (`assertPortFree`), since two servers of one user could share it unknowingly.
+ * Binds a socket with `SO_REUSEPORT`, so that several sockets of this process can share a port. Call `assertPortFree`
+ * first, because two servers that run as the same user could otherwise share the port unnoticed.
  *
  * @throws NetworkError `AddressInUse`, `AddressNotAvailable` or `PermissionDenied`
  */
-export function openMmsgSocket(asked: Endpoint): MmsgSocket {
+export function openMmsgSocket(requested: Endpoint): MmsgSocket {
   const libc = loadLibc();
-  const fd = bindSocket(libc, asked, { shared: true });
+  const fd = bindSocket(libc, requested, { shared: true });
   try {
     const bound = new Uint8Array(28);
     if (libc.getsockname(fd, bound, Uint32Array.of(bound.length)) < 0) throw libcError(libc, "getsockname");
-    const local = { address: asked.address, port: parseSocketAddress(bound).port };
+    const local = { address: requested.address, port: parseSocketAddress(bound).port };
     const octetCount = bound[0] === addressFamily.v4 ? 4 : 16;
-    const isWildcard = bound.subarray(4, octetCount === 4 ? 8 : 24).every((octet) => octet === 0);
+    const isWildcard = bound.subarray(4, octetCount === 4 ? 8 : 24).every((byte) => byte === 0);
     setUp(libc, fd, { octetCount, isWildcard });
     return {
       descriptor: { fd, octetCount, isWildcard },
@@ -69,23 +71,23 @@ export function openMmsgSocket(asked: Endpoint): MmsgSocket {
     };
   } catch (error) {
     libc.close(fd);
-    throw networkFailure(`cannot listen on UDP ${formatEndpoint(asked)}`, error);
+    throw networkFailure(`cannot listen on UDP ${formatEndpoint(requested)}`, error);
   }
 }
 
 /**
- * Finds out whether nobody else has the port, by taking it alone for a moment.
+ * Checks that the port is free by briefly binding it exclusively.
  *
- * @throws NetworkError as `openMmsgSocket`
+ * @throws NetworkError with the same codes as `openMmsgSocket`
  */
-export function assertPortFree(asked: Endpoint): void {
+export function assertPortFree(requested: Endpoint): void {
   const libc = loadLibc();
-  libc.close(bindSocket(libc, asked, { shared: false }));
+  libc.close(bindSocket(libc, requested, { shared: false }));
 }
 
-function bindSocket(libc: Libc, asked: Endpoint, { shared }: { readonly shared: boolean }): number {
-  const attempt = `cannot listen on UDP ${formatEndpoint(asked)}`;
-  const address = composeSocketAddress(asked);
+function bindSocket(libc: Libc, requested: Endpoint, { shared }: { readonly shared: boolean }): number {
+  const attempt = `cannot listen on UDP ${formatEndpoint(requested)}`;
+  const address = composeSocketAddress(requested);
   if (address === undefined)
     throw networkFailure(attempt, Object.assign(new Error("invalid IP address"), { code: "EINVAL" }));
   const isV6 = address[0] === addressFamily.v6;
@@ -123,7 +125,7 @@ function setUp(libc: Libc, fd: number, socket: Omit<MmsgDescriptor, "fd">): void
   });
 }
 
-/** Beyond the system's limit where we may (CAP_NET_ADMIN), else up to it. */
+/** Exceeds the system limit if the process has CAP_NET_ADMIN, and is capped at that limit otherwise. */
 function growReceiveBuffer(libc: Libc, fd: number): number {
   const value = Int32Array.of(receiveBufferBytesAsked);
   if (libc.setsockopt(fd, level.socket, option.receiveBufferForce, value, 4) < 0)
@@ -143,7 +145,7 @@ function set(
     throw libcError(libc, `setsockopt ${to.level} ${to.name}`);
 }
 
-/** A descriptor that is closed twice may be somebody else's the second time. */
+/** Prevents a double close, which could hit a descriptor number that has been reused. */
 function once(close: () => void): () => void {
   let open = true;
   return () => {

@@ -1,27 +1,27 @@
 import type { Libc } from "./libc.ts";
 
 /**
- * What native code may be using. V8 sees no reference from a C structure to the memory that it points at: without one
- * from here, memory could be collected during a call, when nobody looks at it from JavaScript any more.
+ * Keeps buffers alive while native code may use them. V8 cannot see pointers in C structures, so it could otherwise
+ * collect a buffer in the middle of a call.
  */
 const pinned = new Set<ArrayBuffer>();
 
-/** Memory that stays where it is until it is released, with its address. Pages that are never touched cost nothing. */
+/** Memory with a fixed native address, valid until it is disposed. Untouched pages use no physical memory. */
 export class PinnedMemory implements Disposable {
-  readonly octets: Uint8Array;
+  readonly bytes: Uint8Array;
   readonly words: Int32Array;
   readonly address: number;
   readonly #buffer: ArrayBuffer;
 
-  constructor(libc: Libc, octetCount: number) {
-    this.#buffer = new ArrayBuffer(octetCount);
+  constructor(libc: Libc, sizeBytes: number) {
+    this.#buffer = new ArrayBuffer(sizeBytes);
     pinned.add(this.#buffer);
-    this.octets = new Uint8Array(this.#buffer);
+    this.bytes = new Uint8Array(this.#buffer);
     this.words = new Int32Array(this.#buffer);
     this.address = libc.addressOf(this.#buffer);
   }
 
-  /** Writes a C pointer to `target` of this memory, or another number of 64 bits, at `at`. */
+  /** Writes at offset `at` a C pointer to offset `target` of this memory. */
   setPointer(at: number, target: number): void {
     this.setLong(at, this.address + target);
   }

@@ -6,9 +6,9 @@ import type { ContractSubject } from "../../contracts/contract-subject.ts";
 import { silentLogger } from "../../logger.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 
-/** This machine, for the contract suites: server and client are the same node. */
+/** The Node runtime for the contract tests. Server and client are the same node. */
 export const nodeSubject: ContractSubject = {
-  name: "this machine",
+  name: "the Node runtime",
   async run(body) {
     const dataFolder = await mkdtemp(join(tmpdir(), "meridian-runtime-"));
     try {

@@ -3,15 +3,15 @@ import { webcrypto } from "node:crypto";
 
 import * as x509 from "@peculiar/x509";
 
-/** PEM texts for the tests of TLS, made anew for each run. */
+/** PEM certificates for TLS tests, generated for each run. */
 export interface TestCertificates {
   readonly caPem: string;
   /** For 127.0.0.1 and localhost. */
   readonly server: PemIdentity;
   /** `CN=ada, O=engineers, O=mathematicians`. */
   readonly client: PemIdentity;
-  /** As `client`, signed by somebody else. */
-  readonly stranger: PemIdentity;
+  /** Like `client`, but signed by another CA. */
+  readonly untrusted: PemIdentity;
 }
 
 export interface PemIdentity {
@@ -33,7 +33,7 @@ export async function createTestCertificates(caName = "test CA"): Promise<TestCe
     caPem: authority.certificate.toString("pem"),
     server: await issue(authority, "CN=test server", [names]),
     client: await issue(authority, clientName, []),
-    stranger: await issue(otherAuthority, clientName, []),
+    untrusted: await issue(otherAuthority, clientName, []),
   };
 }
 

@@ -6,25 +6,25 @@ import { connect, createServer } from "node:net";
 
 import type { PemIdentity } from "./test-certificates.ts";
 
-/** A proxy on loopback, and what it was asked for. */
+/** A proxy on loopback that records its requests. */
 export interface TestProxy extends AsyncDisposable {
   readonly port: number;
-  /** `host:port` of each connection that was asked for, with the name and password that came along. */
-  readonly asked: string[];
+  /** The `host:port` of each requested connection, with the credentials that were sent. */
+  readonly requested: string[];
 }
 
-/** Takes CONNECT; refuses by 407 where `login` is set and does not come along. */
+/** Starts a CONNECT proxy. If `login` is set, requests without it get a 407. */
 export async function startConnectProxy(
   options: { readonly login?: string; readonly tls?: PemIdentity } = {},
 ): Promise<TestProxy> {
-  const asked: string[] = [];
+  const requested: string[] = [];
   const server =
     options.tls === undefined
       ? createHttpServer()
       : createHttpsServer({ cert: options.tls.certificatePem, key: options.tls.privateKeyPem });
   server.on("connect", (request, near: Socket) => {
     const login = Buffer.from(String(request.headers["proxy-authorization"] ?? "").slice(6), "base64").toString();
-    asked.push(`${login === "" ? "" : `${login}@`}${request.url ?? ""}`);
+    requested.push(`${login === "" ? "" : `${login}@`}${request.url ?? ""}`);
     near.on("error", () => {});
     if (options.login !== undefined && login !== options.login) {
       near.end("HTTP/1.1 407 Proxy Authentication Required\r\ncontent-length: 0\r\n\r\n");
@@ -33,24 +33,24 @@ export async function startConnectProxy(
     const { hostname, port } = new URL(`http://${request.url ?? ""}`);
     join(near, { hostname, port: Number(port) }, () => near.write("HTTP/1.1 200 OK\r\n\r\n"));
   });
-  return listening(server, asked);
+  return listening(server, requested);
 }
 
-/** Speaks SOCKS 5 with names and addresses; with `login`, only to those who have it. */
+/** Starts a SOCKS5 proxy that accepts names and addresses. If `login` is set, it is required. */
 export async function startSocksProxy(options: { readonly login?: string } = {}): Promise<TestProxy> {
-  const asked: string[] = [];
+  const requested: string[] = [];
   const server = createServer((near) => {
     near.on("error", () => {});
-    void serveSocks(near, asked, options.login).catch(() => near.destroy());
+    void serveSocks(near, requested, options.login).catch(() => near.destroy());
   });
-  return listening(server, asked);
+  return listening(server, requested);
 }
 
-async function serveSocks(near: Socket, asked: string[], login: string | undefined): Promise<void> {
+async function serveSocks(near: Socket, requested: string[], login: string | undefined): Promise<void> {
   const read = async (length: number): Promise<Buffer> => {
     for (;;) {
-      const octets = near.read(length) as Buffer | null;
-      if (octets !== null) return octets;
+      const bytes = near.read(length) as Buffer | null;
+      if (bytes !== null) return bytes;
       await once(near, "readable");
     }
   };
@@ -78,7 +78,7 @@ async function serveSocks(near: Socket, asked: string[], login: string | undefin
   const host = await read(kind === 1 ? 4 : kind === 4 ? 16 : nameLength);
   const hostname = kind === 1 ? host.join(".") : host.toString();
   const port = (await read(2)).readUInt16BE();
-  asked.push(`${who === "" ? "" : `${who}@`}${hostname}:${port}`);
+  requested.push(`${who === "" ? "" : `${who}@`}${hostname}:${port}`);
   join(near, { hostname, port }, () => near.write(Buffer.of(5, 0, 0, 1, 0, 0, 0, 0, 0, 0)));
 }
 
@@ -92,14 +92,14 @@ function join(near: Socket, to: { hostname: string; port: number }, onOpen: () =
   near.on("close", () => far.destroy());
 }
 
-async function listening(server: Server, asked: string[]): Promise<TestProxy> {
+async function listening(server: Server, requested: string[]): Promise<TestProxy> {
   const sockets = new Set<Socket>();
   server.on("connection", (socket: Socket) => sockets.add(socket));
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
   return {
     port: (server.address() as AddressInfo).port,
-    asked,
+    requested,
     async [Symbol.asyncDispose]() {
       server.close();
       for (const socket of sockets) socket.destroy();
