@@ -11,7 +11,7 @@ export type { Disk, DiskLog, DiskLogOptions } from "./disk.ts";
 export type { Command, CommandResult, LocalSystem } from "./local-system.ts";
 export { silentLogger } from "./logger.ts";
 export type { LogFields, Logger } from "./logger.ts";
-export { formatEndpoint } from "./endpoint-text.ts";
+export { formatEndpoint } from "./endpoint.ts";
 export {
   hideUserInfo,
   parseBoolean,
@@ -26,7 +26,7 @@ export { ReusedClient } from "./reused-client.ts";
 export { metricsHandler, serveMetrics } from "./metrics-listener.ts";
 export type { MetricsHandlerOptions, MetricsListenerOptions, MetricsText } from "./metrics-listener.ts";
 export { deferred, NetworkError, readBody } from "./network.ts";
-export type { Endpoint } from "./endpoint-text.ts";
+export type { Endpoint } from "./endpoint.ts";
 export type { TlsClientOptions, TlsServerIdentity } from "./tls-options.ts";
 export type {
   AnswerDatagram,

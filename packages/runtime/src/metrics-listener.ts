@@ -1,4 +1,4 @@
-import type { Endpoint } from "./endpoint-text.ts";
+import type { Endpoint } from "./endpoint.ts";
 import type { HttpHandler, HttpResponse, HttpServer, Network } from "./network.ts";
 
 /** A source of metrics in the Prometheus text format, such as a prom-client `Registry`. */

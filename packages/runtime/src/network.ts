@@ -1,4 +1,4 @@
-import type { Endpoint } from "./endpoint-text.ts";
+import type { Endpoint } from "./endpoint.ts";
 import type { StreamServer, StreamServerOptions } from "./stream-server.ts";
 import type { TlsClientOptions, TlsServerIdentity } from "./tls-options.ts";
 

@@ -1,5 +1,5 @@
 import { ipv4FromText, ipv4ToText, ipv6FromText, ipv6ToText } from "./ip-address.ts";
-import type { Endpoint } from "./endpoint-text.ts";
+import type { Endpoint } from "./endpoint.ts";
 import type { DatagramClient } from "./network.ts";
 
 /**

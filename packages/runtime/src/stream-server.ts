@@ -1,4 +1,4 @@
-import type { Endpoint } from "./endpoint-text.ts";
+import type { Endpoint } from "./endpoint.ts";
 import type { TlsServerIdentity } from "./tls-options.ts";
 
 /**

@@ -1,10 +1,10 @@
-import { describeClock } from "../contracts/clock-contract.ts";
-import { describeDisk } from "../contracts/disk-contract.ts";
-import { describeHttp } from "../contracts/http-contract.ts";
-import { describeRandom } from "../contracts/random-contract.ts";
-import { describeStreams } from "../contracts/stream-contract.ts";
-import { describeTcp } from "../contracts/tcp-contract.ts";
-import { describeUdp } from "../contracts/udp-contract.ts";
+import { describeClock } from "../testdata/contracts/clock-contract.ts";
+import { describeDisk } from "../testdata/contracts/disk-contract.ts";
+import { describeHttp } from "../testdata/contracts/http-contract.ts";
+import { describeRandom } from "../testdata/contracts/random-contract.ts";
+import { describeStreams } from "../testdata/contracts/stream-contract.ts";
+import { describeTcp } from "../testdata/contracts/tcp-contract.ts";
+import { describeUdp } from "../testdata/contracts/udp-contract.ts";
 import { nodeSubject } from "./testdata/node-subject.ts";
 import { createTestCertificates } from "./testdata/test-certificates.ts";
 

@@ -4,7 +4,7 @@ import type { Gunzip } from "node:zlib";
 
 import type { HttpBody, HttpClientResponse } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
-import { plainBytes } from "./octets.ts";
+import { plainBytes } from "./bytes.ts";
 
 /** Size of decompressed chunks. Large chunks have less overhead and give a decoder several objects at a time. */
 const chunkBytes = 128 * 1024;

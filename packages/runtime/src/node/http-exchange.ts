@@ -3,7 +3,7 @@ import type { Http2ServerResponse } from "node:http2";
 import { constants } from "node:http2";
 
 import type { Logger } from "../logger.ts";
-import type { Endpoint } from "../endpoint-text.ts";
+import type { Endpoint } from "../endpoint.ts";
 import type { HttpHandler, HttpHeaders, HttpRequest, HttpResponse } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import type { NodeRequest } from "./request-body.ts";

@@ -6,7 +6,7 @@ import type { AddressInfo, Server } from "node:net";
 import { createServer } from "node:net";
 import { after, describe, it } from "node:test";
 
-import { collect, toText } from "../contracts/contract-subject.ts";
+import { collect, toText } from "../testdata/contracts/contract-subject.ts";
 import { NodeHttpClient } from "./node-http-client.ts";
 import { createTestCertificates } from "./testdata/test-certificates.ts";
 

@@ -7,9 +7,9 @@ import type { TLSSocket } from "node:tls";
 import type { HttpClientOptions, HttpClientRequest, HttpClientResponse, HttpHeaders } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
-import { plainBytes } from "./octets.ts";
-import type { HttpTransport } from "./carrier.ts";
-import { isSafeMethod } from "./carrier.ts";
+import { plainBytes } from "./bytes.ts";
+import type { HttpTransport } from "./http-transport.ts";
+import { isSafeMethod } from "./http-transport.ts";
 import { connectTls, connectTunnel, hostAndPort, tlsOptions } from "./tls-dialing.ts";
 
 const connectTimeoutMs = 10_000;

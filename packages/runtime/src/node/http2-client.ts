@@ -10,9 +10,9 @@ import type { TLSSocket } from "node:tls";
 import type { HttpClientRequest, HttpClientResponse, HttpHeaders } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { networkFailure } from "./network-failure.ts";
-import { plainBytes } from "./octets.ts";
-import type { HttpTransport } from "./carrier.ts";
-import { isSafeMethod } from "./carrier.ts";
+import { plainBytes } from "./bytes.ts";
+import type { HttpTransport } from "./http-transport.ts";
+import { isSafeMethod } from "./http-transport.ts";
 import type { PingTimes } from "./session-ping.ts";
 import { watchSession } from "./session-ping.ts";
 

@@ -1,7 +1,7 @@
 import type { Server } from "node:net";
 
 import type { Logger } from "../logger.ts";
-import { formatEndpoint, type Endpoint } from "../endpoint-text.ts";
+import { formatEndpoint, type Endpoint } from "../endpoint.ts";
 import { networkFailure } from "./network-failure.ts";
 
 /** Binds a server and returns its endpoint. An IPv6 wildcard does not cover IPv4, so dual-stack needs two listeners. */

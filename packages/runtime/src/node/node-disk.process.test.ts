@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 
-import { toBytes, toText } from "../contracts/contract-subject.ts";
+import { toBytes, toText } from "../testdata/contracts/contract-subject.ts";
 import { NodeDisk } from "./node-disk.ts";
 
 const noFullDevice = existsSync("/dev/full") ? false : "there is no /dev/full on this system";

@@ -3,7 +3,7 @@ import { type FileHandle, mkdir, open, readFile, readdir, rename, rm, stat } fro
 import { dirname, join } from "node:path";
 
 import type { Disk, DiskLog, DiskLogOptions } from "../disk.ts";
-import { copyBytes, plainBytes } from "./octets.ts";
+import { copyBytes, plainBytes } from "./bytes.ts";
 
 /** Suffix of the temporary file of a `replace`. `list` hides any that a crash left behind. */
 const unfinishedSuffix = ".unfinished";

@@ -1,7 +1,7 @@
 import type { HttpClient, HttpClientOptions, HttpClientRequest, HttpClientResponse } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { whileWaiting } from "../while-waiting.ts";
-import type { HttpTransport } from "./carrier.ts";
+import type { HttpTransport } from "./http-transport.ts";
 import { gunzipped } from "./gunzipped-body.ts";
 import { Http1Connections } from "./http1-client.ts";
 import { Http2Connection } from "./http2-client.ts";

@@ -5,7 +5,7 @@ import { connect as connectHttp2, constants } from "node:http2";
 import { connect } from "node:net";
 import { describe, it } from "node:test";
 
-import { collect, toBytes, toText } from "../contracts/contract-subject.ts";
+import { collect, toBytes, toText } from "../testdata/contracts/contract-subject.ts";
 import { silentLogger } from "../logger.ts";
 import type { TlsServerIdentity } from "../tls-options.ts";
 import type { HttpClientOptions, HttpHandler, HttpServer, HttpServerOptions } from "../network.ts";

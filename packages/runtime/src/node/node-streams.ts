@@ -2,7 +2,7 @@ import { createServer, type Socket } from "node:net";
 import { createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 
 import type { Logger } from "../logger.ts";
-import type { Endpoint } from "../endpoint-text.ts";
+import type { Endpoint } from "../endpoint.ts";
 import { NetworkError } from "../network.ts";
 import type {
   StreamConnection,
@@ -13,7 +13,7 @@ import type {
 } from "../stream-server.ts";
 import { listenOn } from "./listening.ts";
 import { networkFailure } from "./network-failure.ts";
-import { copyBytes, plainBytes } from "./octets.ts";
+import { copyBytes, plainBytes } from "./bytes.ts";
 
 const keepAliveMs = 30_000;
 /** A connection is congested once this many bytes are unsent. */

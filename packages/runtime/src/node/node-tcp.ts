@@ -2,13 +2,13 @@ import { type Socket, connect, createServer } from "node:net";
 import { connect as connectTls, TLSSocket, type ConnectionOptions } from "node:tls";
 
 import type { Logger } from "../logger.ts";
-import { formatEndpoint, type Endpoint } from "../endpoint-text.ts";
+import { formatEndpoint, type Endpoint } from "../endpoint.ts";
 import type { TlsClientOptions } from "../tls-options.ts";
 import type { TcpConnection, TcpListener } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import { listenOn } from "./listening.ts";
 import { networkFailure } from "./network-failure.ts";
-import { copyBytes, plainBytes } from "./octets.ts";
+import { copyBytes, plainBytes } from "./bytes.ts";
 import { tlsClientOptions } from "./tls-client-options.ts";
 
 const keepAliveMs = 30_000;

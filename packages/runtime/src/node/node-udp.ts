@@ -2,11 +2,11 @@ import { type Socket, createSocket } from "node:dgram";
 import { isIP, isIPv6 } from "node:net";
 
 import type { Logger } from "../logger.ts";
-import { formatEndpoint, type Endpoint } from "../endpoint-text.ts";
+import { formatEndpoint, type Endpoint } from "../endpoint.ts";
 import { deferred, type UdpServer, type UdpServerOptions, type UdpSocket } from "../network.ts";
 import { ReusedClient } from "../reused-client.ts";
 import { networkFailure } from "./network-failure.ts";
-import { copyBytes, plainBytes } from "./octets.ts";
+import { copyBytes, plainBytes } from "./bytes.ts";
 
 /** The requested receive buffer size, which absorbs bursts while the thread is busy. The kernel may grant less. */
 const receiveBufferBytes = 4 * 1024 * 1024;

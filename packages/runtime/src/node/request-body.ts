@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import type { Http2ServerRequest } from "node:http2";
 
-import { plainBytes } from "./octets.ts";
+import { plainBytes } from "./bytes.ts";
 
 export type NodeRequest = IncomingMessage | Http2ServerRequest;
 

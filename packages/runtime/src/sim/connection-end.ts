@@ -1,4 +1,4 @@
-import type { Endpoint } from "../endpoint-text.ts";
+import type { Endpoint } from "../endpoint.ts";
 import type { NetworkError } from "../network.ts";
 
 /** One message on a connection. `bytes` is the payload that the trace records. */

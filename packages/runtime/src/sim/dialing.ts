@@ -1,4 +1,4 @@
-import { formatEndpoint, type Endpoint } from "../endpoint-text.ts";
+import { formatEndpoint, type Endpoint } from "../endpoint.ts";
 import { NetworkError } from "../network.ts";
 import type { Boot } from "./boot.ts";
 import { never } from "./boot.ts";

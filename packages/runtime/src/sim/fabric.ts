@@ -1,4 +1,4 @@
-import { formatEndpoint, type Endpoint } from "../endpoint-text.ts";
+import { formatEndpoint, type Endpoint } from "../endpoint.ts";
 import type { Host } from "./host.ts";
 import { isLoopback } from "./host.ts";
 import type { Links } from "./links.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { toBytes, toText } from "../contracts/contract-subject.ts";
+import { toBytes, toText } from "../testdata/contracts/contract-subject.ts";
 import type { Disk } from "../disk.ts";
 import type { CrashKind, SimNode } from "./sim-node.ts";
 import { Simulation } from "./simulation.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import { collect, toBytes, toText } from "../contracts/contract-subject.ts";
+import { collect, toBytes, toText } from "../testdata/contracts/contract-subject.ts";
 import type { TcpConnection } from "../network.ts";
 import type { LinkConditions } from "./links.ts";
 import type { SimNode } from "./sim-node.ts";

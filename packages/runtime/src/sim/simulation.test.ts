@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { describe, it } from "node:test";
 
-import { collect, toBytes, toText } from "../contracts/contract-subject.ts";
+import { collect, toBytes, toText } from "../testdata/contracts/contract-subject.ts";
 import type { Runtime } from "../runtime.ts";
 import { Simulation } from "./simulation.ts";
 

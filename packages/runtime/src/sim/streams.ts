@@ -1,4 +1,4 @@
-import type { Endpoint } from "../endpoint-text.ts";
+import type { Endpoint } from "../endpoint.ts";
 import type { StreamConnection, StreamServer, StreamServerOptions, StreamSink } from "../stream-server.ts";
 import type { Host } from "./host.ts";
 import { listenSimTcp, type SimTcpConnection } from "./tcp.ts";

@@ -1,4 +1,4 @@
-import { formatEndpoint, type Endpoint } from "../endpoint-text.ts";
+import { formatEndpoint, type Endpoint } from "../endpoint.ts";
 import type { NetworkErrorCode, TcpConnection, TcpListener } from "../network.ts";
 import { NetworkError } from "../network.ts";
 import type { ConnectionSink, Host } from "./host.ts";

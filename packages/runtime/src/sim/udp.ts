@@ -1,4 +1,4 @@
-import type { Endpoint } from "../endpoint-text.ts";
+import type { Endpoint } from "../endpoint.ts";
 import { deferred, type UdpServer, type UdpServerOptions, type UdpSocket } from "../network.ts";
 import { ReusedClient } from "../reused-client.ts";
 import type { Boot } from "./boot.ts";

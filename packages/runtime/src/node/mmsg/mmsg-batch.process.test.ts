@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
-import type { Endpoint } from "../../endpoint-text.ts";
+import type { Endpoint } from "../../endpoint.ts";
 import { deferred, type AnswerDatagram, type DatagramClient } from "../../network.ts";
 import { nodeClock } from "../node-clock.ts";
 import { loadLibc } from "./libc.ts";

@@ -1,4 +1,4 @@
-import { formatEndpoint, type Endpoint } from "../../endpoint-text.ts";
+import { formatEndpoint, type Endpoint } from "../../endpoint.ts";
 import { networkFailure } from "../network-failure.ts";
 import { libcError, loadLibc, type Libc } from "./libc.ts";
 import { addressFamily, composeSocketAddress, parseSocketAddress } from "./socket-address.ts";

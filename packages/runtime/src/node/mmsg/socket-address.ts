@@ -1,7 +1,7 @@
 import { networkInterfaces } from "node:os";
 
 import { ipv4FromText, ipv4ToText, ipv6FromText, ipv6ToText } from "../../ip-address.ts";
-import type { Endpoint } from "../../endpoint-text.ts";
+import type { Endpoint } from "../../endpoint.ts";
 
 /** `AF_INET` and `AF_INET6` on Linux. */
 export const addressFamily = { v4: 2, v6: 10 } as const;

@@ -2,7 +2,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import type { ContractSubject } from "../../contracts/contract-subject.ts";
+import type { ContractSubject } from "../../testdata/contracts/contract-subject.ts";
 import { silentLogger } from "../../logger.ts";
 import { nodeRuntime } from "../node-runtime.ts";
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import type { Endpoint } from "../endpoint-text.ts";
-import { deferred, type AnswerDatagram } from "../network.ts";
-import type { Runtime } from "../runtime.ts";
+import type { Endpoint } from "../../endpoint.ts";
+import { deferred, type AnswerDatagram } from "../../network.ts";
+import type { Runtime } from "../../runtime.ts";
 import type { ContractSubject } from "./contract-subject.ts";
 import { Latch, roundTrip, pattern, toBytes, toText } from "./contract-subject.ts";
 

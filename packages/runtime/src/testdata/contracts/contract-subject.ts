@@ -1,4 +1,4 @@
-import type { Runtime } from "../runtime.ts";
+import type { Runtime } from "../../runtime.ts";
 
 /** Two nodes that can reach each other. With the Node runtime, both are the same machine. */
 export interface ContractNodes {

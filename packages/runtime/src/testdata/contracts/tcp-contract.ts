@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import type { TcpConnection } from "../network.ts";
+import type { TcpConnection } from "../../network.ts";
 import type { ContractNodes, ContractSubject } from "./contract-subject.ts";
 import { Latch, collect, roundTrip, pattern, toBytes, toText, untilStable } from "./contract-subject.ts";
 

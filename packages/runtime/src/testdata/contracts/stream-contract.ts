@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import type { StreamConnection, StreamServer, StreamSink } from "../stream-server.ts";
+import type { StreamConnection, StreamServer, StreamSink } from "../../stream-server.ts";
 import type { ContractNodes, ContractSubject } from "./contract-subject.ts";
 import { Latch, collect, roundTrip, pattern, toBytes, toText } from "./contract-subject.ts";
 

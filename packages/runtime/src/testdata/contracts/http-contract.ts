@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 
-import type { TlsServerIdentity } from "../tls-options.ts";
-import type { HttpClient, HttpClientOptions, HttpHandler, HttpRequest, HttpServer } from "../network.ts";
-import { readBody } from "../network.ts";
+import type { TlsServerIdentity } from "../../tls-options.ts";
+import type { HttpClient, HttpClientOptions, HttpHandler, HttpRequest, HttpServer } from "../../network.ts";
+import { readBody } from "../../network.ts";
 import type { ContractNodes, ContractSubject } from "./contract-subject.ts";
 import { Latch, collect, roundTrip, pattern, toBytes, toText, untilStable } from "./contract-subject.ts";
 
