@@ -34,7 +34,7 @@ export class SimHttpClient implements HttpClient {
     this.#context = context;
     this.#proxied = options.proxyUrl !== undefined;
     const url = new URL(options.origin);
-    const host = url.hostname.recontext(/^\[|\]$/g, "");
+    const host = url.hostname.replace(/^\[|\]$/g, "");
     this.#address = host === "localhost" ? "127.0.0.1" : host;
     this.#port = Number(url.port) || (url.protocol === "https:" ? 443 : 80);
   }
@@ -129,7 +129,7 @@ class ClientSession {
     const stream = new ClientStream(this.#boot, {
       signal: request.signal,
       cancel: () => this.#cancel(id),
-      credit: (bytes) => this.#send({ kind: "credit", stream: id, bytes }),
+      credit: (byteCount) => this.#send({ kind: "credit", stream: id, byteCount }),
     });
     this.#streams.set(id, stream);
     this.#send({

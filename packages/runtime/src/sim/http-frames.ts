@@ -16,7 +16,7 @@ export type ClientFrame = WireMessage &
     /** Cancels the stream. */
     | { readonly kind: "cancel"; readonly stream: number }
     /** Flow control update: this many bytes of the body were read. */
-    | { readonly kind: "credit"; readonly stream: number; readonly bytes: number }
+    | { readonly kind: "credit"; readonly stream: number; readonly byteCount: number }
   );
 
 /** A frame that the server sends on one stream. */

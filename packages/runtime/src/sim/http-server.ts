@@ -111,7 +111,7 @@ class ServerConnection {
         this.#streams.delete(frame.stream);
         return this.#closeWhenIdle();
       case "credit":
-        return this.#streams.get(frame.stream)?.credit(frame.bytes);
+        return this.#streams.get(frame.stream)?.credit(frame.byteCount);
     }
   }
 

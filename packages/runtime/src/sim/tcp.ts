@@ -33,7 +33,7 @@ export function listenSimTcp(
 }
 
 type Data = WireMessage & { readonly kind: "octets"; readonly bytes: Uint8Array };
-type Credit = WireMessage & { readonly kind: "credit"; readonly bytes: number };
+type Credit = WireMessage & { readonly kind: "credit"; readonly byteCount: number };
 
 /** One side of a simulated TCP connection, with flow control. */
 export class SimTcpConnection implements TcpConnection {
@@ -111,14 +111,14 @@ export class SimTcpConnection implements TcpConnection {
   }
 
   #giveCredit(): void {
-    const credit: Credit = { kind: "credit", bytes: this.#uncreditedBytes };
+    const credit: Credit = { kind: "credit", byteCount: this.#uncreditedBytes };
     this.#uncreditedBytes = 0;
     this.#end.send(credit);
   }
 
   #receive(message: WireMessage): void {
     if (isData(message)) this.#inbox.push(message.bytes);
-    else if (isCredit(message)) this.#outstandingBytes -= message.bytes;
+    else if (isCredit(message)) this.#outstandingBytes -= message.byteCount;
     else if (message.kind === "fin") this.#receivedFin = true;
     this.#closeWhenBothEnded();
     this.#wake();

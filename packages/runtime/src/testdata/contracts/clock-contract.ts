@@ -67,7 +67,7 @@ export function describeClock(subject: ContractSubject): void {
         const kept = new Latch();
         const cancelLate = clock.after(2, () => {
           calls.push("kept");
-          kept.now();
+          kept.open();
         });
         const cancel = clock.after(1, () => calls.push("cancelled"));
         cancel();

@@ -45,7 +45,7 @@ export class Latch {
     this.opened = new Promise((resolve) => (this.#resolve = resolve));
   }
 
-  now(): void {
+  open(): void {
     this.#resolve();
   }
 }
@@ -59,7 +59,7 @@ export async function roundTrip({ server, client, serverAddress }: ContractNodes
     onConnection: (connection) => {
       void collect(connection.received)
         .then(() => connection.end())
-        .then(() => far.now());
+        .then(() => far.open());
     },
   });
   await using near = await client.network.connectTcp({ to: listener.local });

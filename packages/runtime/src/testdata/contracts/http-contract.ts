@@ -140,11 +140,11 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
         const { status, headers, body } = await client.request({ method: "GET", target: "/watch" });
         assert.equal(status, 200);
         assert.equal(headers["content-type"], "application/json");
-        headSeen.now();
+        headSeen.open();
         const chunks: string[] = [];
         for await (const chunk of body) {
           chunks.push(toText(chunk));
-          chunkSeen.now();
+          chunkSeen.open();
         }
         assert.deepEqual(chunks, ["first", "second"]);
       });
@@ -172,7 +172,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
           let text = "";
           await read("/", (chunk) => {
             text += chunk;
-            more.now();
+            more.open();
           });
           assert.equal(text, "one two");
           await assert.rejects(
@@ -217,7 +217,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       const gone = new Latch();
       const ended = new Latch();
       const handler: HttpHandler = async ({ signal }) => {
-        signal.addEventListener("abort", () => gone.now(), { once: true });
+        signal.addEventListener("abort", () => gone.open(), { once: true });
         return { status: 200, headers: {}, body: endless(signal, ended) };
       };
       return withServer(handler, async ({ client }) => {
@@ -235,7 +235,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       const gone = new Latch();
       const ended = new Latch();
       const handler: HttpHandler = async ({ signal }) => {
-        signal.addEventListener("abort", () => gone.now(), { once: true });
+        signal.addEventListener("abort", () => gone.open(), { once: true });
         return { status: 200, headers: {}, body: endless(signal, ended) };
       };
       return withServer(handler, async ({ client }) => {
@@ -249,9 +249,9 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
       const came = new Latch();
       const gone = new Latch();
       const handler: HttpHandler = async ({ signal }) => {
-        came.now();
+        came.open();
         await aborted(signal);
-        gone.now();
+        gone.open();
         return { status: 200, headers: {}, body: new Uint8Array() };
       };
       return withServer(handler, async ({ client }) => {
@@ -380,7 +380,7 @@ export function describeHttp(subject: ContractSubject, variant: HttpVariant): vo
     it("fails all requests of a disposed client", () => {
       const gone = new Latch();
       const handler: HttpHandler = async ({ signal }) => {
-        signal.addEventListener("abort", () => gone.now(), { once: true });
+        signal.addEventListener("abort", () => gone.open(), { once: true });
         return { status: 200, headers: {}, body: endless(signal, new Latch()) };
       };
       return withServer(handler, async ({ client }) => {
@@ -454,7 +454,7 @@ async function* endless(signal: AbortSignal, ended: Latch): AsyncGenerator<Uint8
     yield toBytes("tick");
     await aborted(signal);
   } finally {
-    ended.now();
+    ended.open();
   }
 }
 

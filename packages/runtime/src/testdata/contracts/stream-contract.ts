@@ -40,7 +40,7 @@ export function describeStreams(subject: ContractSubject): void {
             onEnd: () => connection.end(),
             onClose: () => {
               closes++;
-              closed.now();
+              closed.open();
             },
           };
         });
@@ -76,7 +76,7 @@ export function describeStreams(subject: ContractSubject): void {
             connection.send(pattern(Math.min(step, total - sent), sent));
             sent += Math.min(step, total - sent);
           }
-          if (sent < total) congested.now();
+          if (sent < total) congested.open();
           else connection.end();
         };
         await using server = await serve(nodes, (connection) => ({
@@ -106,8 +106,8 @@ export function describeStreams(subject: ContractSubject): void {
             onOctets: (bytes) => {
               text += toText(bytes);
               connection.pause();
-              first.now();
-              if (text === "onetwo") last.now();
+              first.open();
+              if (text === "onetwo") last.open();
             },
           };
         });
@@ -125,7 +125,7 @@ export function describeStreams(subject: ContractSubject): void {
       on(async (nodes) => {
         const accepted = new Latch();
         await using server = await serve(nodes, (connection) => {
-          accepted.now();
+          accepted.open();
           return {
             ...idleSink,
             onOctets: (bytes) => {

@@ -153,7 +153,7 @@ async function connectPair({ server, client, serverAddress, clientAddress }: Con
     port: 0,
     onConnection(connection) {
       far = connection;
-      accepted.now();
+      accepted.open();
     },
   });
   const near = await client.network.connectTcp({ to: listener.local, from: clientAddress });

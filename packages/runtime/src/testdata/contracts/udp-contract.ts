@@ -85,7 +85,7 @@ export function describeUdp(subject: ContractSubject): void {
           port: 0,
           onDatagram(datagram) {
             got.push(toText(datagram));
-            if (got.includes("last")) last.now();
+            if (got.includes("last")) last.open();
           },
         });
         socket.send(toBytes("! not this"), udp.local);
@@ -106,7 +106,7 @@ export function describeUdp(subject: ContractSubject): void {
           port: 0,
           onDatagram(datagram) {
             got.set(datagram[0] as number, datagram.slice(1));
-            if (got.size === sizes.length) all.now();
+            if (got.size === sizes.length) all.open();
           },
         });
         sizes.forEach((size, i) => {
