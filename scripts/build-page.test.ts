@@ -12,7 +12,7 @@ const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..")
 const site = path.join(root, "packages/console/dist/site");
 const script = path.join(root, "dist/scripts/build-page.js");
 
-/** All files of a folder with their content. */
+/** Reads all files of a folder. */
 async function contentOf(folder: string): Promise<Readonly<Record<string, string>>> {
   const content: Record<string, string> = {};
   const entries = await readdir(folder, { recursive: true, withFileTypes: true });
@@ -23,7 +23,7 @@ async function contentOf(folder: string): Promise<Readonly<Record<string, string
   return content;
 }
 
-test("the page is built from the same sources to the same octets, and a second time not at all", async () => {
+test("the page build is reproducible, and is skipped if nothing changed", async () => {
   await promisify(execFile)(process.execPath, [script]);
   const before = await stat(path.join(site, "index.html"));
   await promisify(execFile)(process.execPath, [script]);
@@ -39,10 +39,10 @@ test("the page is built from the same sources to the same octets, and a second t
   }
 });
 
-test("the built page asks nobody but its own server, and asks for no evaluation of text", async () => {
+test("the built page only contacts its own server and does not use eval", async () => {
   for (const [file, text] of Object.entries(await contentOf(site))) {
     const withoutNames = text
-      // Names of namespaces and of React's page of error codes: never asked for.
+      // XML namespace names and React's error page URL, which are never fetched.
       .replaceAll(/https?:\/\/www\.w3\.org\/[\w/]+/g, "")
       .replaceAll(/https:\/\/react\.dev\/errors\//g, "");
     assert.doesNotMatch(withoutNames, /https?:\/\//, file);

@@ -4,18 +4,18 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 
 /**
- * Builds the console's page with Vite into `packages/console/dist/site`, unless what stands there was built from the
- * same files. The same files give the same octets.
+ * Builds the console's page with Vite into `packages/console/dist/site`, unless it is up to date. The build is
+ * reproducible.
  */
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
 const source = path.join(root, "packages/console/src");
 const site = path.join(root, "packages/console/dist/site");
-/** Says from what, and to what, the site was built. */
+/** Records the digests of the inputs and the output of the last build. */
 const stampFile = path.join(root, "packages/console/dist/site.sha256");
 
-/** Builds the page into a folder, which is emptied before. */
+/** Builds the page into `outDir`, which is emptied first. */
 export async function buildPage(outDir: string): Promise<void> {
-  // Loading Vite takes longer than finding out that there is nothing to build.
+  // Loaded lazily, because loading Vite takes longer than the up-to-date check.
   const { build } = await import("vite");
   await build({
     configFile: false,
@@ -28,7 +28,7 @@ export async function buildPage(outDir: string): Promise<void> {
       outDir,
       emptyOutDir: true,
       target: "es2022",
-      // The policy of the page allows nothing that stands in the document itself.
+      // The page's Content Security Policy forbids inline content.
       assetsInlineLimit: 0,
       modulePreload: { polyfill: false },
       reportCompressedSize: false,
@@ -36,7 +36,7 @@ export async function buildPage(outDir: string): Promise<void> {
   });
 }
 
-/** One digest over names and contents; `missing` where the folder is not there. */
+/** Hashes the names and contents of a folder's files. Returns `missing` if the folder does not exist. */
 async function digestOf(folder: string, fits: (file: string) => boolean = () => true): Promise<string> {
   const entries = await readdir(folder, { recursive: true, withFileTypes: true }).catch(() => undefined);
   if (entries === undefined) return "missing";

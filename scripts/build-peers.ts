@@ -1,6 +1,6 @@
 import { peerNames, peerProgram } from "../e2e/harness/peer-programs.ts";
 
-/** Builds the servers that tests and benches meet: `build-peers.js [NAME...]`, all without a name. */
+/** Builds the third-party programs that tests and benchmarks use: `build-peers.js [NAME...]`. Default: all. */
 const names = process.argv.length > 2 ? process.argv.slice(2) : peerNames;
 for (const name of names) {
   const known = peerNames.find((peer) => peer === name);

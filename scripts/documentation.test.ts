@@ -15,10 +15,10 @@ const tracked = (...patterns: string[]): string[] =>
     .split("\n")
     .filter((file) => file !== "" && existsSync(path.join(root, file)));
 
-/** The page without its blocks of code. */
+/** Removes the code blocks from a page. */
 const prose = (markdown: string): string => markdown.replaceAll(/^```[\s\S]*?^```$/gm, "");
 
-/** The anchors of a page, as GitHub makes them of its headings. */
+/** The anchors that GitHub generates from a page's headings. */
 const anchorsOf = (markdown: string): Set<string> =>
   new Set(
     [...prose(markdown).matchAll(/^#+ (.+)$/gm)].map(([, heading = ""]) =>
@@ -29,7 +29,7 @@ const anchorsOf = (markdown: string): Set<string> =>
     ),
   );
 
-test("each link of a page leads to a file of this repository, and to a heading that it has", () => {
+test("every documentation link points to an existing file and heading", () => {
   const wrong: string[] = [];
   for (const page of tracked("*.md")) {
     for (const [, target = ""] of prose(read(page)).matchAll(/\]\(([^)\s]+)\)/g)) {
@@ -44,7 +44,7 @@ test("each link of a page leads to a file of this repository, and to a heading t
   assert.deepEqual(wrong, []);
 });
 
-test("what docs/from-client-go.md says is here is there", () => {
+test("every API that docs/from-client-go.md names exists", () => {
   const sources = tracked(
     "packages/controller/src/*.ts",
     "packages/kube/src/*.ts",

@@ -1,18 +1,18 @@
-/** One step of a part: a command, and the environment that makes it this step. */
+/** One step of a part: a command and its environment. */
 export interface ProofStep {
   readonly command: readonly string[];
   readonly env: Readonly<Record<string, string>>;
-  /** How many units it proves. */
+  /** How many units of the part's goal it covers. */
   readonly units: number;
 }
 
-/** One proof of which CI runs a cut. */
+/** A randomized test that CI only runs at a reduced size. */
 export interface ProofPart {
   readonly name: string;
   readonly unit: string;
-  /** The whole. */
+  /** The full size, in units. */
   readonly goal: number;
-  /** The step with this number, from 1. Steps depend on nothing but their number. */
+  /** Returns the step with this number, counted from 1. A step depends only on its number. */
   readonly step: (number: number) => ProofStep;
 }
 

@@ -7,11 +7,11 @@ import { parseArgs } from "node:util";
 import { proofParts, type ProofPart, type ProofStep } from "./proof-parts.ts";
 
 /**
- * `npm run proof [-- --minutes M] [--only TEXT] [--from N] [--jobs J]`: the whole of what CI runs as a cut.
+ * `npm run proof [-- --minutes M] [--only TEXT] [--from N] [--jobs J]`: runs the randomized tests at full size.
  *
- * Each part goes on until its goal, its first failure, or its share of the minutes; at least one step of it runs. With
- * `--from N` steps count from N, so that another machine proves something else; with `--jobs J` so many steps run at once.
- * What was run stands in `.cache/proof.json`; parts that a run leaves out keep what earlier ones proved.
+ * Each part runs at least one step, and continues until it reaches its goal, fails or uses up its share of the minutes.
+ * `--from N` numbers the steps from N, so that another machine covers different cases. `--jobs J` runs J steps in
+ * parallel. Results are written to `.cache/proof.json`, where parts that were not run keep their earlier results.
  */
 const { values } = parseArgs({
   options: {
@@ -25,7 +25,7 @@ const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..")
 const resultFile = path.join(root, ".cache/proof.json");
 const firstStep = Number(values.from);
 const minutes = values.minutes === undefined ? Infinity : Number(values.minutes);
-/** A step that takes longer hangs. */
+/** A step that takes longer is considered hung. */
 const stepMinutesMax = 90;
 
 interface PartResult {
@@ -35,10 +35,10 @@ interface PartResult {
   readonly done: number;
   readonly steps: { readonly passed: number; readonly failed: number };
   readonly minutes: number;
-  /** What it was run by. */
+  /** The command that produced this result. */
   readonly command: string;
   readonly node: string;
-  /** How to see the first failure again. */
+  /** The command that reproduces the first failure. */
   readonly failure?: string;
 }
 
@@ -79,7 +79,7 @@ async function prove(part: ProofPart, endsAtMs: number): Promise<PartResult> {
   return failure === undefined ? result : { ...result, failure };
 }
 
-/** Runs one step; what a failed one printed is shown, with how to run it again. */
+/** Runs one step. If it fails, prints its output and the command that reproduces it. */
 async function succeeds(step: ProofStep): Promise<boolean> {
   const [program = "", ...args] = step.command;
   const child = spawn(program, args, {
@@ -97,7 +97,7 @@ async function succeeds(step: ProofStep): Promise<boolean> {
   }, stepMinutesMax * 60_000);
   const code = await new Promise<number | null>((resolve) => child.once("close", resolve));
   clearTimeout(timeout);
-  // A skipped test proves nothing.
+  // A skipped test counts as a failure.
   const skipped = /^# skipped [1-9]|^ℹ skipped [1-9]/m.test(output);
   if (code === 0 && !skipped) return true;
   console.log(`${output.trimEnd()}\n${skipped ? "skipped" : "failed"}: ${commandText(step)}`);
@@ -111,7 +111,7 @@ function commandText({ command, env }: ProofStep): string {
 
 const minutesSince = (ms: number): number => Math.round((performance.now() - ms) / 600) / 100;
 
-/** What earlier runs proved of the parts that this one leaves out. */
+/** Reads the results of earlier runs, for the parts that this run leaves out. */
 async function earlierResults(): Promise<readonly PartResult[]> {
   const text = await readFile(resultFile, "utf8").catch(() => undefined);
   return text === undefined ? [] : (JSON.parse(text) as { parts: readonly PartResult[] }).parts;

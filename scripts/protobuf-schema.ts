@@ -4,15 +4,15 @@ import { fileURLToPath } from "node:url";
 import { output } from "../e2e/harness/command.ts";
 import { peerProgram } from "../e2e/harness/peer-programs.ts";
 
-// `node dist/scripts/protobuf-schema.js`: writes the schema of the built-in kinds anew. Needs Go; a newer Kubernetes is one
-// `go get k8s.io/api@vX.Y.Z k8s.io/apimachinery@vX.Y.Z && go mod tidy` in e2e/peers/protobuf-schema.
+// `node dist/scripts/protobuf-schema.js` regenerates the schema of the built-in kinds. It needs Go. To upgrade
+// Kubernetes, run `go get k8s.io/api@vX.Y.Z k8s.io/apimachinery@vX.Y.Z && go mod tidy` in e2e/peers/protobuf-schema
+// first.
 
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
 
-/** Where the schema is. */
 export const schemaFile: string = path.join(root, "packages/controller/src/protobuf/schema-text.ts");
 
-/** The module that has the schema, as it is made from the struct tags of k8s.io/api. */
+/** Generates the source of the schema module from the struct tags of k8s.io/api. */
 export async function schemaModule(): Promise<string> {
   const text = await output(await peerProgram("protobuf-schema"), []);
   return [

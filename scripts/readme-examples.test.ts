@@ -19,14 +19,14 @@ test("every TypeScript block of a README or of docs compiles as a reader would p
   ];
   let blocks = 0;
   for (const readme of readmes) {
-    // Blocks of one page may import each other by the names that it gives them.
+    // Blocks on the same page may import each other by their file names.
     const pageFolder = path.join(folder, readme.replaceAll("/", "-").replace(/\.md$/, ""));
     mkdirSync(pageFolder);
     const text = readFileSync(path.join(root, readme), "utf8");
     for (const [index, match] of [
       ...text.matchAll(/(?:^`(?:src\/)?([a-z-]+(?:\.test)?\.ts)`:\n\n)?^```ts\n([\s\S]*?)^```/gm),
     ].entries()) {
-      // A block that goes on with names of the text before it says so by having no import.
+      // A block without imports continues an earlier example and cannot be compiled alone.
       const [, fileName = `block-${index}.ts`, code = ""] = match;
       if (!code.includes("import ")) continue;
       writeFileSync(path.join(pageFolder, fileName), `${code}export {};\n`);
