@@ -7,30 +7,32 @@ import type { BenchSettings } from "./dns/bench-run.ts";
 import { sectionNames } from "./dns/section-names.ts";
 import type { SectionName } from "./dns/section-names.ts";
 import type { FootprintSettings } from "./footprint/footprint-bench.ts";
-import type { GslbSettings } from "./gslb/gslb-bench.ts";
-import type { FleetCase } from "./gslb/measure-fleet.ts";
+import type { FleetCase, GslbSettings } from "./gslb/measure-fleet.ts";
 
 export interface BenchOptions {
-  /** Absent: the balancer is not measured. */
-  readonly gslbSettings?: GslbSettings;
-  /** Absent: the operator's footprint is not measured. */
-  readonly footprintSettings?: FootprintSettings;
+  /** If unset, the balancer benchmark is skipped. */
+  readonly gslbSettings: GslbSettings | undefined;
+  /** If unset, the footprint benchmark is skipped. */
+  readonly footprintSettings: FootprintSettings | undefined;
   readonly dnsSections: readonly SectionName[];
   readonly dnsSettings: BenchSettings;
-  /** Names of the servers to measure; all where it is absent. */
-  readonly dnsServers?: readonly string[];
+  /** Names of the servers to measure. Default: all. */
+  readonly dnsServers: readonly string[] | undefined;
   readonly controllerSections: readonly ControllerSectionName[];
   readonly controllerSettings: ControllerSettings;
-  /** Names of the informers to measure; all where it is absent. */
-  readonly controllerClients?: readonly string[];
+  /** Names of the informers to measure. Default: all. */
+  readonly controllerClients: readonly string[] | undefined;
   readonly smoke: boolean;
   readonly resume: boolean;
 }
 
-/** Of the four clusters two are lost, which leaves as many at work as in the first fleet. */
+/** The four-cluster fleet loses two clusters, which leaves as many running as in the first fleet. */
 const defaultFleets = "2x10,4x10,5x10,20x10,2x1000,5x1000,20x1000,2x10000,5x10000,20x10000";
-/** Gslbs of all clusters that run as processes: each takes some 150 KiB and 15 ms of CPU until its fleet is at rest. */
-const fittingGslbsMax = 10_000;
+/**
+ * Limit on the Gslbs of all complete clusters together. Each costs about 150 KiB, and 15 ms of CPU until the fleet is
+ * idle.
+ */
+const completeGslbsMax = 10_000;
 
 export const benchUsage: string = `Usage: npm run bench -- [options]
 
@@ -72,8 +74,8 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | "help
   }
   const { smoke } = values;
   return {
-    ...(only.includes("gslb") ? { gslbSettings: gslbSettings(values) } : {}),
-    ...(only.includes("footprint") ? { footprintSettings: footprintSettings(values) } : {}),
+    gslbSettings: only.includes("gslb") ? gslbSettings(values) : undefined,
+    footprintSettings: only.includes("footprint") ? footprintSettings(values) : undefined,
     dnsSections: sectionNames.filter((name) => only.includes("dns") || only.includes(name)),
     dnsSettings: {
       sizes: numbers("sizes", values.sizes) ?? (smoke ? [1000] : [10, 10_000, 1_000_000]),
@@ -83,12 +85,12 @@ export function parseBenchOptions(args: readonly string[]): BenchOptions | "help
       warmSeconds: smoke ? 0.1 : 0.5,
       queries: smoke ? 20_000 : 500_000,
     },
-    ...(values.servers === undefined ? {} : { dnsServers: values.servers.split(",") }),
+    dnsServers: values.servers?.split(","),
     controllerSections: controllerSectionNames.filter(
       (name) => only.includes("controller") || only.includes(name),
     ),
     controllerSettings: controllerSettings(values),
-    ...(values.clients === undefined ? {} : { controllerClients: values.clients.split(";") }),
+    controllerClients: values.clients?.split(";"),
     smoke,
     resume: values.resume,
   };
@@ -127,8 +129,10 @@ function gslbSettings({ smoke, fleets }: Values): GslbSettings {
         `--fleets ${each}: must be CLUSTERSxGSLBS with 2 to 200 clusters, for example --fleets 2x10,5x1000`,
       );
     return {
-      ...{ program: "meridian-cluster", clusters, gslbs },
-      standIns: clusters * gslbs > fittingGslbsMax ? clusters - 2 : 0,
+      program: "meridian-cluster",
+      clusters,
+      gslbs,
+      standIns: clusters * gslbs > completeGslbsMax ? clusters - 2 : 0,
       tries: [
         ...(clusters <= 4 && gslbs <= 100 ? (["apply"] as const) : []),
         ...(clusters === 2 ? (["restart"] as const) : []),

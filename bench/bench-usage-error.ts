@@ -1,4 +1,4 @@
-/** A mistake on the bench's command line; its message is one line. */
+/** A command-line usage error with a one-line message. */
 export class BenchUsageError extends Error {
   override readonly name = "BenchUsageError";
 }

@@ -16,7 +16,7 @@ const machine = {
   node: process.version,
 };
 
-// Servers that the benches started are stopped by handlers of "exit", which a plain signal would not run.
+// Servers that the benchmarks start are stopped by "exit" handlers, which a signal alone would not run.
 for (const [name, code] of [
   ["SIGINT", 130],
   ["SIGTERM", 143],
@@ -37,7 +37,7 @@ async function main(args: readonly string[]): Promise<number> {
     console.log(benchUsage);
     return 0;
   }
-  // A smoke run shows that the benches work; its figures are no results.
+  // A smoke run only checks that the benchmarks work, so its figures stay out of bench/results.
   const resultFolder = path.join(root, options.smoke ? ".cache/bench-smoke" : "bench/results");
   const shared = {
     smoke: options.smoke,
@@ -72,7 +72,7 @@ async function main(args: readonly string[]): Promise<number> {
       ...shared,
       sections: options.dnsSections,
       settings: options.dnsSettings,
-      ...(options.dnsServers === undefined ? {} : { servers: options.dnsServers }),
+      servers: options.dnsServers,
       journalFile: journalFile("dns"),
     });
     failures.push(...found);
@@ -83,7 +83,7 @@ async function main(args: readonly string[]): Promise<number> {
       ...shared,
       sections: options.controllerSections,
       settings: options.controllerSettings,
-      ...(options.controllerClients === undefined ? {} : { clients: options.controllerClients }),
+      clients: options.controllerClients,
       journalFile: journalFile("controller"),
     });
     failures.push(...found);

@@ -1,4 +1,4 @@
-/** Of a sample: count, extremes and percentiles, rounded to two decimals. */
+/** The count, range and percentiles of a set of values, rounded to two decimals. */
 export interface Summary {
   readonly n: number;
   readonly min: number;

@@ -3,19 +3,18 @@ import { output } from "../../e2e/harness/command.ts";
 import { peerAbsence, peerProgram } from "../../e2e/harness/peer-programs.ts";
 import { clientNode, nodeLts } from "./node-parts.ts";
 
-/** How a measured client is started. */
 export interface ClientCommand {
   readonly command: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** An informer that is measured. */
+/** An informer implementation to measure. */
 export interface BenchClient {
   readonly name: string;
-  /** Whether it asks for what only kube-apiserver does: protobuf, or the initial state as a stream. */
-  readonly onlyReal: boolean;
-  /** Why it cannot run here, or `undefined`. */
-  readonly absence: () => Promise<string | undefined>;
+  /** Whether it only runs against kube-apiserver, for example because it needs protobuf or streaming lists. */
+  readonly needsKubeApiserver: boolean;
+  /** Returns why it cannot run here, or `undefined` if it can. */
+  readonly skipReason: () => Promise<string | undefined>;
   readonly version: () => Promise<string>;
   readonly command: (kubeconfig: string) => Promise<ClientCommand>;
 }
@@ -23,14 +22,14 @@ export interface BenchClient {
 const clientFile = (name: string): string => fileURLToPath(new URL(`clients/${name}.js`, import.meta.url));
 const present = async (): Promise<undefined> => undefined;
 
-/** All of them, in the order of the report. */
+/** In report order. */
 export const benchClients: readonly BenchClient[] = [
   meridian("Meridian", []),
   meridian("Meridian, stream", ["--streaming"]),
   meridian("Meridian, decoding", ["--decode"]),
   meridian("Meridian, protobuf", ["--protobuf"]),
   meridian("Meridian, protobuf, decoding", ["--protobuf", "--decode"]),
-  { ...meridian("Meridian, Node LTS", [], nodeLts), onlyReal: true },
+  { ...meridian("Meridian, Node LTS", [], nodeLts), needsKubeApiserver: true },
   clientGo("client-go, JSON", "application/json", false),
   clientGo("client-go, JSON, stream", "application/json", true),
   clientGo("client-go, protobuf", "application/vnd.kubernetes.protobuf", false),
@@ -44,15 +43,15 @@ function meridian(
   args: readonly string[],
   node: () => Promise<string> = async () => process.execPath,
 ): BenchClient {
-  const onlyReal = args.some((arg) => arg !== "--decode");
-  return { name, onlyReal, ...onNode("meridian-informer", node, async () => args) };
+  const needsKubeApiserver = args.some((arg) => arg !== "--decode");
+  return { name, needsKubeApiserver, ...onNode("meridian-informer", node, async () => args) };
 }
 
 function clientGo(name: string, contentType: string, streaming: boolean): BenchClient {
   return {
     name,
-    onlyReal: name !== "client-go, JSON",
-    absence: () => peerAbsence("client-go-informer"),
+    needsKubeApiserver: name !== "client-go, JSON",
+    skipReason: () => peerAbsence("client-go-informer"),
     version: async () => "client-go 0.36.3",
     command: async (kubeconfig) => ({
       command: [
@@ -67,17 +66,21 @@ function clientGo(name: string, contentType: string, streaming: boolean): BenchC
 
 function clientNodeInformer(version: string, node: () => Promise<string>): BenchClient {
   const args = async (): Promise<readonly string[]> => ["--module", await clientNode(version)];
-  return { name: `client-node ${version}`, onlyReal: false, ...onNode("client-node-informer", node, args) };
+  return {
+    name: `client-node ${version}`,
+    needsKubeApiserver: false,
+    ...onNode("client-node-informer", node, args),
+  };
 }
 
-/** How a client that runs on Node is started. */
+/** The fields shared by all clients that run on Node. */
 function onNode(
   file: string,
   node: () => Promise<string>,
   args: () => Promise<readonly string[]>,
-): Omit<BenchClient, "name" | "onlyReal"> {
+): Omit<BenchClient, "name" | "needsKubeApiserver"> {
   return {
-    absence: present,
+    skipReason: present,
     version: async () => `Node ${await output(await node(), ["--version"])}`.trim(),
     command: async (kubeconfig) => ({
       command: [

@@ -1,12 +1,11 @@
 import { createHash } from "node:crypto";
 import type { ConfigMap } from "@meridian/kube";
 
-/** Where the objects of the bench are. */
 export const benchNamespace = "bench";
 
 const textBytes = 1024;
 
-/** A ConfigMap of the bench with 1 KB of data, as one sends it. `generation` is what an update changes. */
+/** A ConfigMap with 1 KB of data, as a client sends it. Updates change `generation`. */
 export function newObject(index: number, generation: number): ConfigMap {
   return {
     kind: "ConfigMap",
@@ -20,7 +19,7 @@ export function newObject(index: number, generation: number): ConfigMap {
   };
 }
 
-/** The same as kube-apiserver stores it, with uid and managed fields: about 1.5 KB. */
+/** The same object as kube-apiserver stores it, with a UID and managed fields: about 1.5 KB. */
 export function storedObject(index: number, generation: number): ConfigMap {
   const object = newObject(index, generation);
   const time = "2026-01-01T00:00:00Z";
@@ -47,12 +46,11 @@ export function storedObject(index: number, generation: number): ConfigMap {
   };
 }
 
-/** `object-17` */
 export function objectName(index: number): string {
   return `object-${index}`;
 }
 
-/** A uid that is the same in each run. */
+/** A deterministic UID. */
 function uidOf(name: string): string {
   const hex = createHash("sha256").update(name).digest("hex");
   const parts = [hex.slice(0, 8), hex.slice(8, 12), `4${hex.slice(13, 16)}`, `8${hex.slice(17, 20)}`];

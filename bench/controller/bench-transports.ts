@@ -6,26 +6,24 @@ import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { Client, Pool } from "undici";
 
-/** One way to ask a server over TLS. */
+/** An HTTPS client implementation to measure. */
 export interface BenchTransport extends AsyncDisposable {
-  /** The body of the answer to a GET. */
+  /** Sends a GET and returns the response body. */
   get(path: string, signal?: AbortSignal): Promise<AsyncIterable<Uint8Array>>;
 }
 
-/** Whom to ask. */
 export interface BenchTarget {
   readonly origin: string;
   readonly caPem: string;
 }
 
-/** All ways that are measured, by name; ours is the first. */
+/** By name. Meridian's comes first, as the baseline. */
 export const transports: Readonly<Record<string, (target: BenchTarget) => BenchTransport>> = {
   "Meridian (node:http2)": ({ origin, caPem }) => {
     const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
     const client = runtime.network.httpClient({ origin, tls: { caPem } });
     return {
-      get: async (target, signal) =>
-        (await client.request({ method: "GET", target, ...(signal === undefined ? {} : { signal }) })).body,
+      get: async (target, signal) => (await client.request({ method: "GET", target, signal })).body,
       [Symbol.asyncDispose]: async () => client[Symbol.asyncDispose](),
     };
   },
@@ -35,7 +33,7 @@ export const transports: Readonly<Record<string, (target: BenchTarget) => BenchT
     session.on("error", () => {});
     return {
       async get(path, signal) {
-        const stream = session.request({ ":path": path }, signal === undefined ? {} : { signal });
+        const stream = session.request({ ":path": path }, { signal });
         stream.on("error", () => {});
         await once(stream, "response");
         return stream as AsyncIterable<Uint8Array>;
@@ -50,7 +48,7 @@ export const transports: Readonly<Record<string, (target: BenchTarget) => BenchT
     const agent = new Agent({ keepAlive: true, ca: caPem });
     return {
       async get(path, signal) {
-        const outgoing = requestTls(origin + path, { agent, ...(signal === undefined ? {} : { signal }) });
+        const outgoing = requestTls(origin + path, { agent, signal });
         outgoing.on("error", () => {});
         outgoing.end();
         const [incoming] = (await once(outgoing, "response")) as [IncomingMessage];
@@ -85,7 +83,7 @@ function undiciTransport(dispatcher: Client | Pool): BenchTransport {
       const { body } = await dispatcher.request({
         method: "GET",
         path,
-        ...(signal === undefined ? {} : { signal }),
+        signal,
       });
       body.on("error", () => {});
       return body as AsyncIterable<Uint8Array>;

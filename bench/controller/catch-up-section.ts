@@ -2,7 +2,7 @@ import type { Figure } from "../report/sample.ts";
 import type { BenchServer } from "./bench-server.ts";
 import { caseText } from "./controller-run.ts";
 import type { ControllerRun } from "./controller-run.ts";
-import type { StandingClients } from "./standing-clients.ts";
+import type { SyncedClients } from "./standing-clients.ts";
 
 export const catchUpFigures: readonly Figure[] = [
   { key: "eventsPerSecond", title: "events/s", digits: 0, compared: true },
@@ -13,13 +13,13 @@ export const catchUpFigures: readonly Figure[] = [
 const backMsMax = 120_000;
 
 /**
- * Cuts all clients off, changes every object once, and lets one client after the other come back to what it has missed. Those
- * that are not measured stand still meanwhile, so that nobody takes time from anybody.
+ * Disconnects all clients, updates every object once, and lets one client at a time catch up. The others stay paused,
+ * so that they do not compete for CPU.
  */
 export async function measureCatchUp(
   run: ControllerRun,
   server: BenchServer,
-  clients: StandingClients,
+  clients: SyncedClients,
 ): Promise<void> {
   const events = run.mainSize;
   for (let round = 0; round < run.settings.rounds; round++) {

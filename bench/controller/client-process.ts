@@ -6,41 +6,41 @@ import type { ClientReports } from "./client-report.ts";
 type At = keyof ClientReports;
 type Line = { readonly at: At } & Readonly<Record<string, unknown>>;
 
-const withinMsDefault = 120_000;
+const defaultTimeoutMs = 120_000;
 const stderrMax = 4_000;
 
-/** A measured client in a process of its own, which speaks the protocol of `ClientReports`. */
+/** A measured client in a child process. See `ClientReports` for the protocol. */
 export class ClientProcess implements AsyncDisposable {
   readonly #child: ChildProcess;
   readonly #closed: Promise<void>;
   readonly #lines: Line[] = [];
   #stderr = "";
   #running = true;
-  #look: () => void = () => {};
+  #check: () => void = () => {};
 
   private constructor(child: ChildProcess) {
     this.#child = child;
     this.#closed = new Promise((resolve) => {
       const end = (): void => {
         this.#running = false;
-        this.#look();
+        this.#check();
         resolve();
       };
       child.once("close", end);
       child.once("error", end);
     });
-    child.stdin?.on("error", () => {}); // it may have ended
+    child.stdin?.on("error", () => {}); // it may have exited
     child.stderr?.on("data", (chunk: Buffer) => {
       this.#stderr = (this.#stderr + chunk.toString()).slice(-stderrMax);
     });
     if (child.stdout === null) return;
     createInterface(child.stdout).on("line", (line) => {
       this.#lines.push(JSON.parse(line) as Line);
-      this.#look();
+      this.#check();
     });
   }
 
-  /** Starts a command, which ends with this process. */
+  /** Starts a command that is killed when this process exits. */
   static start(command: readonly string[], env: Readonly<Record<string, string>> = {}): ClientProcess {
     const [program = "", ...args] = boundCommand(command);
     return new ClientProcess(
@@ -48,21 +48,20 @@ export class ClientProcess implements AsyncDisposable {
     );
   }
 
-  /** Tells it what to do, and resolves with what it tells then. */
+  /** Sends a command and returns the client's report. */
   async ask<Name extends At>(command: string, answer: Name): Promise<ClientReports[Name]> {
     this.#child.stdin?.write(`${command}\n`);
     return this.next(answer);
   }
 
-  /** The next line that it tells, which must be this one. */
-  async next<Name extends At>(at: Name, withinMs: number = withinMsDefault): Promise<ClientReports[Name]> {
-    const line = await this.#next(at, withinMs);
+  /** Returns the next report, which must be of type `at`. */
+  async next<Name extends At>(at: Name, timeoutMs: number = defaultTimeoutMs): Promise<ClientReports[Name]> {
+    const line = await this.#next(at, timeoutMs);
     if (line.at !== at)
       throw new Error(`expected the report "${at}" from the client, got ${JSON.stringify(line)}`);
     return line as unknown as ClientReports[Name];
   }
 
-  /** Takes all processor time from it. */
   pause(): void {
     this.#child.kill("SIGSTOP");
   }
@@ -76,19 +75,21 @@ export class ClientProcess implements AsyncDisposable {
     await this.#closed;
   }
 
-  #next(at: At, withinMs: number): Promise<Line> {
+  #next(at: At, timeoutMs: number): Promise<Line> {
     return new Promise((resolve, reject) => {
       const end = (): void => {
         clearTimeout(timer);
-        this.#look = () => {};
+        this.#check = () => {};
       };
       const timer = setTimeout(() => {
         end();
         reject(
-          new Error(`timed out after ${withinMs} ms waiting for the report "${at}"; stderr: ${this.#stderr}`),
+          new Error(
+            `timed out after ${timeoutMs} ms waiting for the report "${at}"; stderr: ${this.#stderr}`,
+          ),
         );
-      }, withinMs);
-      this.#look = () => {
+      }, timeoutMs);
+      this.#check = () => {
         const line = this.#lines.shift();
         if (line === undefined && this.#running) return;
         end();
@@ -96,7 +97,7 @@ export class ClientProcess implements AsyncDisposable {
           reject(new Error(`the client exited before the report "${at}"; stderr: ${this.#stderr}`));
         else resolve(line);
       };
-      this.#look();
+      this.#check();
     });
   }
 }

@@ -1,20 +1,21 @@
 /**
- * What a measured client tells on stdout, one JSON line each. Each client is a process of its own that does what stdin says:
+ * The reports that a measured client writes to stdout, one JSON line each. Each client is a process that reads
+ * commands from stdin:
  *
  * | command     | what it does                                                              | answer                          |
  * | ----------- | ------------------------------------------------------------------------- | ------------------------------- |
- * |             | loads everything, and does nothing yet                                    | `ready`                         |
- * | `start`     | copies all ConfigMaps of the namespace `bench`, and follows them          | `synced`                        |
- * | `collect`   | collects garbage and gives free memory back                               | `collected`                     |
- * | `expect N`  | counts updates that handlers are told of, from now on                     | `expecting`, after N `seen`     |
- * | `record`    | notes when a handler is told of an update of which object                 | `recording`                     |
- * | `recorded`  | stops noting                                                              | `recorded`                      |
+ * |             | loads its modules and waits                                               | `ready`                         |
+ * | `start`     | lists and watches the ConfigMaps of the namespace `bench`                 | `synced`                        |
+ * | `collect`   | collects garbage and releases free memory                                 | `collected`                     |
+ * | `expect N`  | starts counting the updates that handlers receive                         | `expecting`, after N `seen`     |
+ * | `record`    | starts recording the object and time of each update                       | `recording`                     |
+ * | `recorded`  | stops recording                                                           | `recorded`                      |
  *
- * CPU is user and system time of the whole process. The end of stdin ends it.
+ * CPU is user and system time of the whole process. The client exits when stdin closes.
  */
 export interface ClientReports {
   readonly ready: { readonly rssBytes: number; readonly cpuMs: number };
-  /** Since `start`, until the handler has been told of every object. */
+  /** Measured from `start` until the handler has seen every object. */
   readonly synced: {
     readonly ms: number;
     readonly cpuMs: number;
@@ -23,11 +24,11 @@ export interface ClientReports {
   };
   readonly collected: { readonly rssBytes: number; readonly heapBytes: number; readonly objects: number };
   readonly expecting: object;
-  /** `ms` from the first update to the last; CPU since `expect`, so that of connecting again is in it. */
+  /** `ms` spans the first update to the last. CPU is counted from `expect`, so it includes reconnecting. */
   readonly seen: { readonly events: number; readonly ms: number; readonly cpuMs: number };
   readonly recording: object;
-  /** Each arrival is the number of an object and microseconds since 1970. */
+  /** Each arrival is an object's index and a Unix time in microseconds. */
   readonly recorded: { readonly cpuMs: number; readonly arrivals: readonly (readonly [number, number])[] };
-  /** Of a controller in place of an informer: all keys are done. */
+  /** Sent by controllers instead of informers, when all keys have been reconciled. */
   readonly reconciled: { readonly keys: number; readonly ms: number; readonly cpuMs: number };
 }

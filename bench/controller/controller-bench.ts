@@ -15,18 +15,18 @@ import { ControllerRun } from "./controller-run.ts";
 import type { ControllerSettings } from "./controller-run.ts";
 import { halfOpenFigures, measureHalfOpen } from "./half-open-section.ts";
 import { liveFigures, measureLive } from "./live-section.ts";
-import { OwnBenchServer } from "./own-bench-server.ts";
-import { RealBenchServer } from "./real-bench-server.ts";
+import { MeridianBenchServer } from "./own-bench-server.ts";
+import { KubeBenchServer } from "./real-bench-server.ts";
 import { measureReconcile, reconcileFigures } from "./reconcile-section.ts";
 import { controllerSectionNames } from "./section-names.ts";
 import type { ControllerSectionName } from "./section-names.ts";
-import { StandingClients } from "./standing-clients.ts";
+import { SyncedClients } from "./standing-clients.ts";
 import { measureSync, syncFigures } from "./sync-section.ts";
 
 export interface ControllerBenchOptions extends BenchRunOptions<ControllerSettings> {
   readonly sections: readonly ControllerSectionName[];
-  /** Names of the clients to measure; all where it is absent. */
-  readonly clients?: readonly string[];
+  /** Names of the clients to measure. Default: all. */
+  readonly clients: readonly string[] | undefined;
 }
 
 interface Section {
@@ -69,10 +69,10 @@ const sections: Readonly<Record<ControllerSectionName, Section>> = {
 };
 
 /**
- * Measures the informer and the controller beside those of client-go, controller-runtime and `@kubernetes/client-node`, against
- * one kube-apiserver with etcd and one API server of ours, and writes the result as it goes.
+ * Compares Meridian's informer and controller with client-go, controller-runtime and `@kubernetes/client-node`, against
+ * kube-apiserver with etcd and against Meridian's API server. Results are written as they are measured.
  *
- * @returns what failed: clients that did not come up or lost something, with CI=true also what is not installed
+ * @returns the failures: clients that did not start or lost data, and with CI=true also missing dependencies
  */
 export async function runControllerBench(options: ControllerBenchOptions): Promise<readonly string[]> {
   const { settings, smoke, resume } = options;
@@ -90,7 +90,10 @@ export async function runControllerBench(options: ControllerBenchOptions): Promi
     for (const client of clients) versions[client.name] = await client.version();
     let done = false;
     const run = new ControllerRun({
-      ...{ settings, journal, clients, servers },
+      settings,
+      journal,
+      clients,
+      servers,
       save: (name) =>
         writeSection(resultFiles(options), name, {
           command: options.command,
@@ -117,16 +120,16 @@ export async function runControllerBench(options: ControllerBenchOptions): Promi
 
 async function measure(run: ControllerRun, wanted: readonly ControllerSectionName[]): Promise<void> {
   const isWanted = (name: ControllerSectionName): boolean => wanted.includes(name);
-  const standing = ["controller-catch-up", "controller-live", "controller-half-open"] as const;
-  for (const server of standing.some(isWanted) ? run.servers : []) {
-    await using clients = await StandingClients.start(run, server);
+  const withSyncedClients = ["controller-catch-up", "controller-live", "controller-half-open"] as const;
+  for (const server of withSyncedClients.some(isWanted) ? run.servers : []) {
+    await using clients = await SyncedClients.start(run, server);
     if (isWanted("controller-catch-up")) await measureCatchUp(run, server, clients);
     if (isWanted("controller-live")) await measureLive(run, server, clients);
-    // Whether a dead connection is noticed is the client's doing: one server tells it.
+    // Detecting a dead connection depends only on the client, so one server is enough.
     if (isWanted("controller-half-open") && server === run.servers[0])
       await measureHalfOpen(run, server, clients);
   }
-  // Last of those with a server: it fills it further.
+  // Runs after the other sections that use a server, because it adds objects.
   if (isWanted("controller-sync")) await measureSync(run);
   if (isWanted("controller-reconcile")) await measureReconcile(run);
 }
@@ -137,25 +140,29 @@ async function presentClients(
 ): Promise<readonly BenchClient[]> {
   const present: BenchClient[] = [];
   for (const client of benchClients.filter(({ name }) => wanted?.includes(name) ?? true)) {
-    const absence = await client.absence();
-    if (absence === undefined) present.push(client);
-    else skipped.push(`${client.name}: skipped, ${absence}`);
+    const skipReason = await client.skipReason();
+    if (skipReason === undefined) present.push(client);
+    else skipped.push(`${client.name}: skipped, ${skipReason}`);
   }
   return present;
 }
 
 async function startServers(skipped: string[]): Promise<readonly BenchServer[]> {
-  const absence = await realControlPlaneAbsence();
-  if (absence !== undefined) skipped.push(`kube-apiserver: skipped, ${absence}`);
-  const real = absence === undefined ? [await RealBenchServer.start()] : [];
-  return [...real, await OwnBenchServer.start()];
+  const skipReason = await realControlPlaneAbsence();
+  if (skipReason !== undefined) skipped.push(`kube-apiserver: skipped, ${skipReason}`);
+  const real = skipReason === undefined ? [await KubeBenchServer.start()] : [];
+  return [...real, await MeridianBenchServer.start()];
 }
 
 const resultFiles = ({
   resultFolder,
   machine,
 }: ControllerBenchOptions): ResultFiles<ControllerSectionName> => ({
-  ...{ resultFolder, machine, name: "controller", frame: frame(machine), order: controllerSectionNames },
+  resultFolder,
+  machine,
+  name: "controller",
+  frame: frame(machine),
+  order: controllerSectionNames,
   sectionOf: (name) => ({ ...sections[name], subject: "client" }),
 });
 

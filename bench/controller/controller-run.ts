@@ -5,28 +5,28 @@ import type { BenchServer } from "./bench-server.ts";
 import type { ControllerSectionName } from "./section-names.ts";
 
 export interface ControllerSettings {
-  /** Numbers of objects; all but the first are only synchronised. */
+  /** Object counts. All but the first are only used for the initial sync. */
   readonly sizes: readonly number[];
   readonly rounds: number;
-  /** Rounds of sizes above the first, which take long and vary less. */
+  /** Rounds for the sizes after the first, which take longer and vary less. */
   readonly largeRounds: number;
   readonly liveSeconds: number;
   readonly updatesPerSecond: number;
-  /** How long a half-open connection is waited for. */
+  /** How long to wait for a client to detect a half-open connection. */
   readonly halfOpenMs: number;
   readonly reconcileKeys: number;
 }
 
-/** What all sections share. */
+/** The state shared by all sections. */
 export class ControllerRun {
   readonly settings: ControllerSettings;
   readonly journal: SampleJournal;
   readonly clients: readonly BenchClient[];
   readonly servers: readonly BenchServer[];
   readonly #remarks: { readonly text: string; readonly section: ControllerSectionName | undefined }[] = [];
-  /** What makes the run useless as a proof. */
+  /** Remarks that invalidate the run. */
   readonly failures: string[] = [];
-  /** Writes the result as far as it is known. */
+  /** Writes the results so far. */
   readonly save: (section: ControllerSectionName) => Promise<void>;
 
   constructor(given: Pick<ControllerRun, "settings" | "journal" | "clients" | "servers" | "save">) {
@@ -37,17 +37,19 @@ export class ControllerRun {
     this.save = given.save;
   }
 
-  /** The size that sections with one size use. */
+  /** The size for sections that measure only one. */
   get mainSize(): number {
     return this.settings.sizes[0] ?? 0;
   }
 
-  /** Those that speak what the server speaks. */
+  /** The clients that can run against this server. */
   clientsOf(server: BenchServer): readonly BenchClient[] {
-    return this.clients.filter(({ onlyReal }) => !onlyReal || server.name === "kube-apiserver");
+    return this.clients.filter(
+      ({ needsKubeApiserver }) => !needsKubeApiserver || server.name === "kube-apiserver",
+    );
   }
 
-  /** What was skipped or went wrong, in this section or before all of them: it belongs into the result. */
+  /** The skips and failures to report for a section, including those that concern the whole run. */
   remarksOf(name: ControllerSectionName): readonly string[] {
     return this.#remarks.flatMap(({ text, section }) =>
       section === undefined || section === name ? [text] : [],
@@ -59,13 +61,13 @@ export class ControllerRun {
     this.#remarks.push({ text, section });
   }
 
-  /** A remark that makes the run useless as a proof. */
+  /** Adds a remark that invalidates the run. */
   fail(text: string, section?: ControllerSectionName): void {
     this.remark(text, section);
     this.failures.push(text);
   }
 
-  /** Keeps a sample, so that an aborted run loses nothing that was measured. */
+  /** Saves a sample immediately, so that an interrupted run loses nothing. */
   async record(sample: Sample<ControllerSectionName>): Promise<void> {
     await this.journal.add(sample);
     await this.save(sample.section);

@@ -1,28 +1,27 @@
 import { connect } from "node:http2";
 import type { ClientHttp2Session } from "node:http2";
+import { forEachParallel } from "@meridian/runtime";
 import { grpcMessage } from "./grpc-message.ts";
-import { inParallel } from "./in-parallel.ts";
 
-const putsAtOnce = 64;
+const putConcurrency = 64;
 
 /**
- * Puts values into etcd by its own protocol, gRPC without TLS: some thousand a second. Each put is a revision of its own, as each
- * of kube-apiserver's writes is; many in one transaction would share theirs, which no client of Kubernetes ever sees.
+ * Writes directly to etcd over plaintext gRPC, at a few thousand puts per second. Each put gets its own revision, like
+ * a write by kube-apiserver. Puts batched in a transaction would share a revision, which Kubernetes clients never see.
  */
 export class EtcdWriter implements Disposable {
   readonly #session: ClientHttp2Session;
 
   constructor(url: string) {
     this.#session = connect(url);
-    this.#session.on("error", () => {}); // each put fails for itself
+    this.#session.on("error", () => {}); // each put reports its own error
   }
 
-  /** Puts `count` keys and values. */
   async putAll(
     count: number,
     entry: (index: number) => readonly [key: string, value: string],
   ): Promise<void> {
-    await inParallel(count, putsAtOnce, (index) => this.#put(...entry(index)));
+    await forEachParallel(Array(count).keys(), putConcurrency, (index) => this.#put(...entry(index)));
   }
 
   [Symbol.dispose](): void {

@@ -3,7 +3,7 @@ import type { Figure } from "../report/sample.ts";
 import type { BenchServer } from "./bench-server.ts";
 import { caseText } from "./controller-run.ts";
 import type { ControllerRun } from "./controller-run.ts";
-import type { StandingClient, StandingClients } from "./standing-clients.ts";
+import type { SyncedClient, SyncedClients } from "./standing-clients.ts";
 
 export const halfOpenFigures: readonly Figure[] = [
   { key: "noticedMs", title: "time to reconnect, ms", digits: 0, compared: true },
@@ -12,19 +12,19 @@ export const halfOpenFigures: readonly Figure[] = [
 
 const pollMs = 20;
 const writeMs = 200;
-/** What was on its way when the connection went dead has arrived by then. */
+/** Time for data that was in flight when the connection stalled to arrive. */
 const inFlightMs = 500;
-/** From the new connection to events, waited for at most. */
+/** How long to wait for events after the last client has reconnected. */
 const graceMs = 6_000;
 
 /**
- * Lets nothing more through on all connections, says nothing to either end, and looks when each client makes a new connection,
- * which works, while objects go on to change a few times a second.
+ * Silently stalls all open connections and measures when each client reconnects. New connections work, and objects keep
+ * changing a few times a second.
  */
 export async function measureHalfOpen(
   run: ControllerRun,
   server: BenchServer,
-  clients: StandingClients,
+  clients: SyncedClients,
 ): Promise<void> {
   const key = { section: "controller-half-open", case: caseText(server, run.mainSize) } as const;
   if (clients.all.every(({ name }) => run.journal.has({ ...key, server: name, round: 0 }))) return;
@@ -37,7 +37,7 @@ export async function measureHalfOpen(
   const startedMs = performance.now();
   const startedAt = (performance.timeOrigin + startedMs) * 1000;
   for (const { proxy } of clients.all) proxy.stall();
-  const noticed = await whenNoticed(clients.all, { accepted, startedMs, withinMs: run.settings.halfOpenMs });
+  const noticed = await whenNoticed(clients.all, { accepted, startedMs, timeoutMs: run.settings.halfOpenMs });
   stopping.abort();
   await writing;
   for (const { name, process } of clients.all) {
@@ -51,7 +51,8 @@ export async function measureHalfOpen(
       );
     await run.record({
       ...key,
-      ...{ server: name, round: 0 },
+      server: name,
+      round: 0,
       values: {
         ...(noticedMs === undefined ? {} : { noticedMs }),
         ...(again === undefined ? {} : { eventsAgainMs: (again - startedAt) / 1000 }),
@@ -61,17 +62,17 @@ export async function measureHalfOpen(
   clients.pause();
 }
 
-/** When each client made a new connection; ends when all have, and had time for events, or when time is up. */
+/** Returns when each client reconnected. Waits until all have and the grace period has passed, or until the timeout. */
 async function whenNoticed(
-  clients: readonly StandingClient[],
+  clients: readonly SyncedClient[],
   about: {
     readonly accepted: ReadonlyMap<string, number>;
     readonly startedMs: number;
-    readonly withinMs: number;
+    readonly timeoutMs: number;
   },
 ): Promise<ReadonlyMap<string, number>> {
   const noticed = new Map<string, number>();
-  let endMs = about.startedMs + about.withinMs;
+  let endMs = about.startedMs + about.timeoutMs;
   while (performance.now() < endMs) {
     for (const { name, proxy } of clients) {
       if (noticed.has(name) || proxy.accepted === about.accepted.get(name)) continue;

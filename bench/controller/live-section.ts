@@ -4,7 +4,7 @@ import { summary } from "../summary.ts";
 import type { BenchServer } from "./bench-server.ts";
 import { caseText } from "./controller-run.ts";
 import type { ControllerRun } from "./controller-run.ts";
-import type { StandingClients } from "./standing-clients.ts";
+import type { SyncedClients } from "./standing-clients.ts";
 import { updateDelays } from "./update-delays.ts";
 import type { Writes } from "./update-delays.ts";
 
@@ -17,14 +17,14 @@ export const liveFigures: readonly Figure[] = [
 
 const settleMs = 1_000;
 
-/** Updates objects one after the other at a steady pace, with all clients awake at once, so that all see the same events. */
+/** Updates objects in turn at a steady rate, with all clients running so that they see the same events. */
 export async function measureLive(
   run: ControllerRun,
   server: BenchServer,
-  clients: StandingClients,
+  clients: SyncedClients,
 ): Promise<void> {
   const { updatesPerSecond } = run.settings;
-  // The long run is for the server that all clients are compared against.
+  // Only the first server, on which all clients are compared, gets the full duration.
   const seconds = server === run.servers[0] ? run.settings.liveSeconds : run.settings.liveSeconds / 3;
   const key = {
     section: "controller-live",
@@ -32,7 +32,7 @@ export async function measureLive(
   } as const;
   if (clients.all.every(({ name }) => run.journal.has({ ...key, server: name, round: 0 }))) return;
   clients.resume();
-  // Whoever has been paused reads what came in the meantime first.
+  // Let the resumed clients process their backlog first.
   await sleep(settleMs);
   await Promise.all(clients.all.map(({ process }) => process.ask("record", "recording")));
   const writes = await writeSteadily(server, { seconds, updatesPerSecond, objects: run.mainSize });
@@ -47,10 +47,13 @@ export async function measureLive(
     const { p50, p99 } = summary(delaysMs);
     await run.record({
       ...key,
-      ...{ server: name, round: 0 },
+      server: name,
+      round: 0,
       values: {
         cpuMicrosecondsPerEvent: (recorded.cpuMs / Math.max(1, events)) * 1000,
-        ...{ delayMs50: p50, delayMs99: p99, events },
+        delayMs50: p50,
+        delayMs99: p99,
+        events,
       },
     });
   }
@@ -70,7 +73,7 @@ async function writeSteadily(
   const endMs = startedMs + pace.seconds * 1000;
   for (let sent = 0; ;) {
     const due = Math.floor(((performance.now() - startedMs) / 1000) * pace.updatesPerSecond);
-    // A server that falls behind is not buried in requests.
+    // Limit the requests in flight, so that a slow server is not overloaded.
     for (; sent < due && open.size < 32; sent++) {
       const index = sent % pace.objects;
       writes.set(index, [...(writes.get(index) ?? []), (performance.timeOrigin + performance.now()) * 1000]);

@@ -4,21 +4,21 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { output } from "../../e2e/harness/command.ts";
 
-// What is measured beside us and is no dependency: installed in exact versions into `.cache`, once.
+// Installs pinned versions of the compared packages into `.cache` on first use. They are not project dependencies.
 
 const cache = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../../../.cache");
 const ltsVersion = "26.10.0";
 
-/** The program of the current Node LTS; this process has the oldest Node that is supported, as a rule. */
+/** Returns the executable of the current Node LTS. This process usually runs on the oldest supported version. */
 export async function nodeLts(): Promise<string> {
   const folder = path.join(cache, "node-lts");
   const program = path.join(folder, "node_modules/node/bin/node");
-  // Its package fetches the program in a script.
+  // The package downloads the executable in an install script.
   if (!existsSync(program)) await install(folder, [`node@${ltsVersion}`, "--ignore-scripts=false"]);
   return program;
 }
 
-/** The entry of `@kubernetes/client-node` in this version. */
+/** Returns the entry point of this version of `@kubernetes/client-node`. */
 export async function clientNode(version: string): Promise<string> {
   const folder = path.join(cache, "client-node", version);
   const entry = path.join(folder, "node_modules/@kubernetes/client-node/dist/index.js");
@@ -29,7 +29,7 @@ export async function clientNode(version: string): Promise<string> {
 async function install(folder: string, args: readonly string[]): Promise<void> {
   await mkdir(folder, { recursive: true });
   const manifest = path.join(folder, "package.json");
-  // Without one of its own npm would take the workspace for the package.
+  // Without a manifest here, npm would install into the workspace.
   if (!existsSync(manifest)) await writeFile(manifest, `{ "private": true }\n`);
   console.error(`installing ${args[0]}`);
   await output("npm", ["install", "--silent", "--no-save", "--omit=dev", "--prefix", folder, ...args], {

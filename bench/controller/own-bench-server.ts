@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { clientFromKubeconfig, connectionFromKubeconfig, type KubeClient } from "@meridian/controller";
-import { silentLogger } from "@meridian/runtime";
+import { forEachParallel, silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { boundCommand } from "../../e2e/harness/bound-command.ts";
 import { ChildServer } from "../../test/conformance/child-server.ts";
@@ -11,9 +11,8 @@ import { TcpProxy } from "../../test/conformance/tcp-proxy.ts";
 import { newObject } from "./bench-object.ts";
 import type { BenchServer } from "./bench-server.ts";
 import { configMaps, createBenchNamespace, touchObject } from "./bench-writes.ts";
-import { inParallel } from "./in-parallel.ts";
 
-const writesAtOnce = 64;
+const writeConcurrency = 64;
 const program = fileURLToPath(new URL("own-server-process.js", import.meta.url));
 
 interface Parts {
@@ -24,8 +23,8 @@ interface Parts {
   readonly client: KubeClient;
 }
 
-/** Our API server over a store in memory. Objects come by requests. */
-export class OwnBenchServer implements BenchServer {
+/** Meridian's API server with in-memory storage. Objects are created through the API. */
+export class MeridianBenchServer implements BenchServer {
   readonly name = "Meridian's API server";
   readonly #parts: Parts;
   readonly #proxies: TcpProxy[] = [];
@@ -36,7 +35,7 @@ export class OwnBenchServer implements BenchServer {
     this.#parts = parts;
   }
 
-  static async start(): Promise<OwnBenchServer> {
+  static async start(): Promise<MeridianBenchServer> {
     const folder = await mkdtemp(path.join(tmpdir(), "meridian-bench-server-"));
     const child = await ChildServer.start(boundCommand([process.execPath, program, folder]), /^(\{.*\})\n/m);
     const kubeconfig = child.match[1] ?? "";
@@ -44,13 +43,13 @@ export class OwnBenchServer implements BenchServer {
     const client = clientFromKubeconfig(runtime, kubeconfig);
     await createBenchNamespace(client);
     const { origin: url } = connectionFromKubeconfig(runtime, kubeconfig);
-    return new OwnBenchServer({ folder, child, kubeconfig, url, client });
+    return new MeridianBenchServer({ folder, child, kubeconfig, url, client });
   }
 
   async kubeconfigFile(url?: string): Promise<string> {
-    const { kubeconfig, folder, url: straight } = this.#parts;
-    const file = path.join(folder, `${url === undefined ? "straight" : new URL(url).port}.kubeconfig`);
-    await writeFile(file, kubeconfig.replace(straight, url ?? straight), { mode: 0o600 });
+    const { kubeconfig, folder, url: directUrl } = this.#parts;
+    const file = path.join(folder, `${url === undefined ? "direct" : new URL(url).port}.kubeconfig`);
+    await writeFile(file, kubeconfig.replace(directUrl, url ?? directUrl), { mode: 0o600 });
     return file;
   }
 
@@ -63,7 +62,7 @@ export class OwnBenchServer implements BenchServer {
   async fill(count: number): Promise<void> {
     const { client } = this.#parts;
     const [from, to] = [this.#objects, Math.max(this.#objects, count)];
-    await inParallel(to - from, writesAtOnce, async (at) => {
+    await forEachParallel(Array(to - from).keys(), writeConcurrency, async (at) => {
       await client.create(configMaps, newObject(from + at, 0));
     });
     this.#objects = to;
@@ -72,7 +71,7 @@ export class OwnBenchServer implements BenchServer {
   async burst(count: number): Promise<void> {
     const { client } = this.#parts;
     const generation = ++this.#generation;
-    await inParallel(count, writesAtOnce, async (index) => {
+    await forEachParallel(Array(count).keys(), writeConcurrency, async (index) => {
       await client.update(configMaps, newObject(index, generation));
     });
   }

@@ -5,8 +5,8 @@ import { nodeRuntime } from "@meridian/runtime/node";
 import { kubeconfigText } from "../../e2e/harness/kubeconfig-text.ts";
 import { TestAuthority } from "../../e2e/harness/test-authority.ts";
 
-// Our API server, with its objects in memory: `own-server-process.js FOLDER` prints a kubeconfig on one line, and serves
-// until it is ended.
+// Runs Meridian's API server with in-memory storage: `own-server-process.js FOLDER`. It prints a one-line kubeconfig
+// and serves until it is killed.
 
 const [folder = "."] = process.argv.slice(2);
 const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
@@ -19,13 +19,17 @@ const api = createApiServer(runtime, {
 });
 await api.ready;
 const http = await runtime.network.serveHttp({
-  ...{ address: "127.0.0.1", port: 0, tls: { certificatePem, privateKeyPem } },
+  address: "127.0.0.1",
+  port: 0,
+  tls: { certificatePem, privateKeyPem },
   handler: api.handler,
   bodyBytesMax: requestBodyBytesMax,
 });
 console.log(
   kubeconfigText({
     server: `https://127.0.0.1:${http.local.port}`,
-    ...{ caPem: authority.certificatePem, user: "admin", credential: { token } },
+    caPem: authority.certificatePem,
+    user: "admin",
+    credential: { token },
   }),
 );

@@ -10,10 +10,10 @@ import { configMaps, createBenchNamespace, touchObject } from "./bench-writes.ts
 import { EtcdWriter } from "./etcd-writer.ts";
 
 /**
- * kube-apiserver with etcd. Objects are put into etcd itself, in JSON, which kube-apiserver reads as it does its own: a
- * hundred thousand take seconds so, and minutes through it.
+ * kube-apiserver with etcd. Objects are written directly to etcd as JSON, which kube-apiserver can read. For 100,000
+ * objects that takes seconds instead of minutes.
  */
-export class RealBenchServer implements BenchServer {
+export class KubeBenchServer implements BenchServer {
   readonly name = "kube-apiserver";
   readonly #plane: RealControlPlane;
   readonly #client: KubeClient;
@@ -27,13 +27,13 @@ export class RealBenchServer implements BenchServer {
     this.#etcd = new EtcdWriter(plane.etcdUrl);
   }
 
-  /** Takes some seconds, and minutes where the servers are not built yet. */
-  static async start(): Promise<RealBenchServer> {
+  /** Takes a few seconds, or minutes if the servers must be built first. */
+  static async start(): Promise<KubeBenchServer> {
     const plane = await startRealControlPlane();
     const runtime = nodeRuntime({ dataFolder: plane.folder, log: silentLogger });
     const client = clientFromKubeconfig(runtime, plane.kubeconfig());
     await createBenchNamespace(client);
-    return new RealBenchServer(plane, client);
+    return new KubeBenchServer(plane, client);
   }
 
   kubeconfigFile(url?: string): Promise<string> {
@@ -53,7 +53,7 @@ export class RealBenchServer implements BenchServer {
 
   async burst(count: number): Promise<void> {
     this.#generation++;
-    // What is forgotten is older than anything that a client here has seen; etcd would keep all of it.
+    // Compact, because etcd would otherwise keep all history. Every client has already seen the compacted revisions.
     await this.#plane.compact();
     await this.#put(0, count);
     await this.#settled();
@@ -76,7 +76,7 @@ export class RealBenchServer implements BenchServer {
     ]);
   }
 
-  /** Resolves when kube-apiserver has seen all that is in etcd: an answer that must be as new as that waits for it. */
+  /** Waits until kube-apiserver's watch cache has caught up with etcd, by listing at the latest resource version. */
   async #settled(): Promise<void> {
     const now = await this.#client.list(configMaps, { namespace: benchNamespace, limit: 1 });
     await this.#client.list(configMaps, {

@@ -24,11 +24,12 @@ const controllers: Readonly<Record<string, () => Promise<readonly string[]>>> = 
   "controller-runtime": async () => [await peerProgram("client-go-informer"), "controller"],
 };
 
-/** Has each controller reconcile keys that are all queued at its start, once each. No server is needed. */
+/** Queues all keys at the start and has each controller reconcile them once. Needs no API server. */
 export async function measureReconcile(run: ControllerRun): Promise<void> {
   const { reconcileKeys, rounds } = run.settings;
-  const absence = await peerAbsence("client-go-informer");
-  if (absence !== undefined) run.remark(`controller-runtime: skipped, ${absence}`, "controller-reconcile");
+  const skipReason = await peerAbsence("client-go-informer");
+  if (skipReason !== undefined)
+    run.remark(`controller-runtime: skipped, ${skipReason}`, "controller-reconcile");
   for (const { title, workers, reconcileMs } of cases) {
     for (let round = 0; round < rounds; round++) {
       for (const [server, command] of Object.entries(controllers)) {
@@ -36,7 +37,7 @@ export async function measureReconcile(run: ControllerRun): Promise<void> {
           ...({ section: "controller-reconcile", server, round } as const),
           case: `${reconcileKeys.toLocaleString("en-US")} keys, ${title}`,
         };
-        if (run.journal.has(key) || (server === "controller-runtime" && absence !== undefined)) continue;
+        if (run.journal.has(key) || (server === "controller-runtime" && skipReason !== undefined)) continue;
         const flags = { keys: reconcileKeys, workers, "reconcile-ms": reconcileMs };
         const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, String(value)]);
         await using child = ClientProcess.start([...(await command()), ...args]);

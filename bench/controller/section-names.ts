@@ -1,4 +1,4 @@
-/** The parts of the controller bench, in the order of the report. */
+/** In report order. */
 export const controllerSectionNames = [
   "controller-sync",
   "controller-catch-up",

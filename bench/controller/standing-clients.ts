@@ -3,24 +3,24 @@ import type { BenchServer } from "./bench-server.ts";
 import { ClientProcess } from "./client-process.ts";
 import type { ControllerRun } from "./controller-run.ts";
 
-/** A client with a complete copy, connected through a proxy of its own. */
-export interface StandingClient {
+/** A client with a synced cache, connected through its own proxy. */
+export interface SyncedClient {
   readonly name: string;
   readonly process: ClientProcess;
   readonly proxy: TcpProxy;
 }
 
-/** All clients of a server at once, all of them paused but those that are measured. */
-export class StandingClients implements AsyncDisposable {
-  readonly all: readonly StandingClient[];
+/** All clients of one server. They are paused except while being measured. */
+export class SyncedClients implements AsyncDisposable {
+  readonly all: readonly SyncedClient[];
 
-  private constructor(all: readonly StandingClient[]) {
+  private constructor(all: readonly SyncedClient[]) {
     this.all = all;
   }
 
-  /** Starts them one after the other; one that does not come to a complete copy is a failure of the run and left out. */
-  static async start(run: ControllerRun, server: BenchServer): Promise<StandingClients> {
-    const all: StandingClient[] = [];
+  /** Starts the clients one by one. A client that fails to sync is recorded as a failure and left out. */
+  static async start(run: ControllerRun, server: BenchServer): Promise<SyncedClients> {
+    const all: SyncedClient[] = [];
     await server.fill(run.mainSize);
     for (const client of run.clientsOf(server)) {
       const proxy = await server.proxy();
@@ -37,7 +37,7 @@ export class StandingClients implements AsyncDisposable {
         run.fail(`${client.name}: ${error instanceof Error ? error.message : String(error)}`);
       }
     }
-    return new StandingClients(all);
+    return new SyncedClients(all);
   }
 
   resume(): void {

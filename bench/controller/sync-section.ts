@@ -17,7 +17,7 @@ export const syncFigures: readonly Figure[] = [
 
 const mebibyte = 1024 * 1024;
 
-/** Starts each client alone, from nothing to a complete copy, and weighs it before and after garbage was collected. */
+/** Runs each client alone until its cache has synced, and measures its memory before and after garbage collection. */
 export async function measureSync(run: ControllerRun): Promise<void> {
   const { sizes, rounds, largeRounds } = run.settings;
   for (const server of run.servers) {

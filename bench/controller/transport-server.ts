@@ -3,8 +3,8 @@ import type { Http2ServerRequest, Http2ServerResponse } from "node:http2";
 import { createSecureServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 
-// The server of `transport.ts`, a process of its own: HTTP/2 and HTTP/1.1 on one port. `transport-server.js CERT KEY` prints
-// its port; `/connections` answers how many connections are open.
+// The server process for `transport.ts`, with HTTP/2 and HTTP/1.1 on one port. `transport-server.js CERT KEY` prints
+// the port, and `/connections` returns the number of open connections.
 
 const [certificateFile = "", keyFile = ""] = process.argv.slice(2);
 
@@ -53,7 +53,7 @@ async function answer(request: Http2ServerRequest, response: Http2ServerResponse
     response.write(event);
     return;
   }
-  // A busy watch: events leave one by one, as a server writes them that learns of them one by one.
+  // A busy watch. Events are written one at a time, as a real API server does.
   for (let left = Number(searchParams.get("events")); left > 0; left--) {
     if (!response.write(event)) await new Promise((resolve) => response.once("drain", resolve));
   }

@@ -6,15 +6,15 @@ import { tmpdir } from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { forEachParallel } from "@meridian/runtime";
 import { TestAuthority } from "../../e2e/harness/test-authority.ts";
 import { transports } from "./bench-transports.ts";
 import type { BenchTarget, BenchTransport } from "./bench-transports.ts";
 
 /**
- * Measures what a client of an API server can be built on: `node dist/bench/controller/transport.js [--rounds N] [--smoke]`.
- * All transports meet the same server on the same port, one after another in each round; what is printed are medians, and
- * of the CPU that of this process alone. It ends with what an import of `@kubernetes/client-node` costs, where
- * `--client-node FOLDER` names an installed one.
+ * Compares HTTP transports for an API client: `node dist/bench/controller/transport.js [--rounds N] [--smoke]`. In each
+ * round they run in turn against the same server and port. It prints medians, and CPU covers only this process. With
+ * `--client-node FOLDER`, it also measures the cost of importing the `@kubernetes/client-node` installed there.
  */
 const { values } = parseArgs({
   options: {
@@ -27,7 +27,7 @@ const scale = values.smoke ? 0.01 : 1;
 const rounds = values.smoke ? 1 : Number(values.rounds);
 const times = (count: number): number => Math.max(1, Math.round(count * scale));
 
-/** What is done, and in how many units it is told. */
+/** A workload. Its times are divided by `count` and reported in `unit`. */
 interface Task {
   readonly name: string;
   readonly unit: string;
@@ -40,19 +40,19 @@ const tasks: readonly Task[] = [
     name: "reads of 1 KB, one at a time",
     unit: "µs each",
     count: times(2000),
-    run: (transport) => atOnce(times(2000), 1, () => drain(transport, "/small")),
+    run: (transport) => forEachParallel(Array(times(2000)), 1, () => drain(transport, "/small")),
   },
   {
     name: "reads of 1 KB, 64 at a time",
     unit: "µs each",
     count: times(8000),
-    run: (transport) => atOnce(times(8000), 64, () => drain(transport, "/small")),
+    run: (transport) => forEachParallel(Array(times(8000)), 64, () => drain(transport, "/small")),
   },
   {
     name: "a list of 20,000 objects of 1 KB",
     unit: "ms",
     count: times(5),
-    run: (transport) => atOnce(times(5), 1, () => drain(transport, "/list")),
+    run: (transport) => forEachParallel(Array(times(5)), 1, () => drain(transport, "/list")),
   },
   {
     name: "a watch with 50,000 events of 1 KB",
@@ -87,14 +87,6 @@ function manyWatches(): AbortController {
 
 async function drain(transport: BenchTransport, target: string): Promise<void> {
   for await (const _ of await transport.get(target));
-}
-
-async function atOnce(count: number, width: number, run: () => Promise<void>): Promise<void> {
-  let left = count;
-  const worker = async (): Promise<void> => {
-    while (left-- > 0) await run();
-  };
-  await Promise.all(Array.from({ length: width }, worker));
 }
 
 interface Sample {
@@ -147,7 +139,7 @@ try {
       await using transport = open(target);
       for (const task of tasks) {
         const sample = await measure(transport, task);
-        // The first round is for the compiler.
+        // The first round warms up the JIT compiler.
         if (round > 0)
           samples.set(`${name}/${task.name}`, [...(samples.get(`${name}/${task.name}`) ?? []), sample]);
       }
@@ -166,9 +158,9 @@ function report(
   connections: ReadonlyMap<string, number>,
 ): void {
   const names = Object.keys(transports);
-  const ofBase = names[0] ?? "";
+  const baseline = names[0] ?? "";
   for (const task of tasks) {
-    console.log(`\n${task.name} (${task.unit}; in parentheses: ratio to ${ofBase})`);
+    console.log(`\n${task.name} (${task.unit}; in parentheses: ratio to ${baseline})`);
     const figure = (name: string, part: keyof Sample): number => {
       const each =
         median((samples.get(`${name}/${task.name}`) ?? []).map((sample) => sample[part])) / task.count;
@@ -176,7 +168,7 @@ function report(
     };
     for (const name of names) {
       const columns = (["wallMs", "cpuMs"] as const).map((part) => {
-        const ratio = (figure(name, part) / figure(ofBase, part)).toFixed(2);
+        const ratio = (figure(name, part) / figure(baseline, part)).toFixed(2);
         return `${part === "wallMs" ? "wall" : "CPU"} ${figure(name, part).toFixed(1).padStart(7)} (${ratio})`;
       });
       console.log(`  ${name.padEnd(20)} ${columns.join("   ")}`);
@@ -186,7 +178,7 @@ function report(
   for (const [name, count] of connections) console.log(`  ${name.padEnd(20)} ${count}`);
 }
 
-/** What it costs a new process to import a module. */
+/** Measures the cost of importing each library in a new process. */
 async function reportImports(clientNodeFolder: string): Promise<void> {
   console.log("\nimport in a new process (median of 5)");
   const ours = fileURLToPath(new URL("../../../packages/controller/dist/index.js", import.meta.url));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { updateDelays } from "./update-delays.ts";
 
-test("each arrival is held against the write that it tells of", () => {
+test("each arrival is matched with its write", () => {
   const writes = new Map([
     [1, [1_000_000, 3_000_000]],
     [2, [2_000_000]],
@@ -15,7 +15,7 @@ test("each arrival is held against the write that it tells of", () => {
   assert.deepEqual(updateDelays(arrivals, writes), { delaysMs: [4, 1.5, 0.5], unknown: 0 });
 });
 
-test("an update that nobody wrote is counted, and delays nothing", () => {
+test("an update without a matching write is counted as unknown and has no delay", () => {
   const arrivals = [
     [1, 1_002_000],
     [1, 1_003_000],

@@ -1,14 +1,13 @@
-/** When which object was changed, in microseconds since 1970. */
+/** The write times of each object, as Unix time in microseconds. */
 export type Writes = ReadonlyMap<number, readonly number[]>;
 
-/** What became of writes at a client. */
 export interface UpdateDelays {
   readonly delaysMs: readonly number[];
-  /** Updates that nobody wrote. */
+  /** The number of updates without a matching write. */
   readonly unknown: number;
 }
 
-/** From the sending of each update to its arrival: the nth arrival of an object is that of its nth write. */
+/** Computes the delay from each write to its arrival, by matching an object's nth arrival with its nth write. */
 export function updateDelays(
   arrivals: readonly (readonly [index: number, at: number])[],
   writes: Writes,

@@ -1,4 +1,4 @@
-import { askUdp } from "./ask-udp.ts";
+import { queryUdp } from "./ask-udp.ts";
 import { benchQuestion, expectedHeaders } from "./bench-question.ts";
 import type { QuestionKind } from "./bench-question.ts";
 import { seededDraws } from "./seeded-draws.ts";
@@ -9,14 +9,14 @@ export interface WatchOptions {
   readonly kinds: readonly QuestionKind[];
 }
 
-/** Asks one question of each kind and says what is wrong with the answers; an empty list where all are right. */
+/** Sends one query of each kind and describes the wrong answers. Returns an empty list if all are correct. */
 export async function wrongAnswers(options: WatchOptions, seed: number): Promise<string[]> {
   const draw = seededDraws(seed);
   const wrong: string[] = [];
   for (const kind of options.kinds) {
     const question = benchQuestion(kind, options.hosts, draw);
     const expected = expectedHeaders[kind];
-    const answer = await askUdp(options.port, question, 3000);
+    const answer = await queryUdp(options.port, question, 3000);
     const header = answer?.header;
     if (header === undefined) {
       wrong.push(`${question.name} ${question.type}: no answer`);
@@ -33,8 +33,10 @@ export async function wrongAnswers(options: WatchOptions, seed: number): Promise
   return wrong;
 }
 
-/** Goes on asking while `load` runs, some times a second: no server may be measured while it refuses. */
-export async function watchedAnswers<T>(
+/**
+ * Checks answers a few times a second while `load` runs, so that a server that refuses queries does not get a score.
+ */
+export async function checkAnswersDuring<T>(
   options: WatchOptions,
   load: Promise<T>,
 ): Promise<{ readonly result: T; readonly checked: number; readonly wrong: readonly string[] }> {
@@ -45,7 +47,7 @@ export async function watchedAnswers<T>(
   let checked = 0;
   while (!over) {
     const found = await wrongAnswers(options, checked + 1);
-    // The last answers may have been asked while the load's end was awaited; they count all the same.
+    // The last checks may finish after the load has ended. They still count.
     wrong.push(...found);
     checked += options.kinds.length;
     await new Promise((resolve) => setTimeout(resolve, 150));

@@ -2,8 +2,8 @@ import { createSocket } from "node:dgram";
 import { composeRawQuestion, parseRawHeader } from "./raw-question.ts";
 import type { RawHeader, RawQuestion } from "./raw-question.ts";
 
-/** Asks a server on loopback once over UDP; `undefined` where no answer came within `timeoutMs`. */
-export async function askUdp(
+/** Sends one UDP query to a server on loopback. Returns `undefined` if there is no response within `timeoutMs`. */
+export async function queryUdp(
   port: number,
   question: Omit<RawQuestion, "id">,
   timeoutMs: number,

@@ -1,6 +1,5 @@
 import { aliasesOf, origin } from "./bench-zone.ts";
 
-/** What a question of the bench asks for. */
 export type QuestionKind = "hit" | "nxdomain" | "nodata" | "cname" | "wildcard" | "referral";
 
 export interface BenchQuestion {
@@ -9,7 +8,7 @@ export interface BenchQuestion {
   readonly type: "A" | "AAAA";
 }
 
-/** A question of this kind; `draw` chooses the name. */
+/** Builds a question of this kind. `draw` picks the name. */
 export function benchQuestion(
   kind: QuestionKind,
   hosts: number,
@@ -31,7 +30,7 @@ export function benchQuestion(
   }
 }
 
-/** How an answer's header must look; `answers` lists the counts allowed. */
+/** The expected header of a response. `answers` lists the allowed answer counts. */
 export interface ExpectedHeader {
   readonly rcode: number;
   readonly answers: readonly number[];
@@ -39,7 +38,7 @@ export interface ExpectedHeader {
   readonly authorities: "some" | "any";
 }
 
-/** What every right server answers. One CNAME without its target is right, too: gdnsd leaves the rest to the resolver. */
+/** A CNAME without its target's records is also correct, because gdnsd leaves following it to the resolver. */
 export const expectedHeaders: Readonly<Record<QuestionKind, ExpectedHeader>> = {
   hit: { rcode: 0, answers: [2], authoritative: true, authorities: "any" },
   nxdomain: { rcode: 3, answers: [0], authoritative: true, authorities: "some" },

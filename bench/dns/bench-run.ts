@@ -11,33 +11,35 @@ import type { SampleJournal } from "../report/sample-journal.ts";
 import type { ServerDriver } from "./server-driver.ts";
 
 export interface BenchSettings {
-  /** Numbers of hosts. */
+  /** Zone sizes, in hosts. */
   readonly sizes: readonly number[];
   readonly rounds: number;
-  /** Of one load. */
+  /** Duration of each load. */
   readonly seconds: number;
-  /** Of the load before the first round, which fills caches and lets compilers work. */
+  /** Duration of the warm-up load before the first round, which fills caches and triggers JIT compilation. */
   readonly warmSeconds: number;
   readonly startWithinMs: number;
-  /** Lines of a query file. */
+  /** Lines per query file. */
   readonly queries: number;
 }
 
-/** What all sections share: the settings, where samples go, the files made once, and what went wrong. */
+/** The state shared by all sections: settings, the sample journal, generated files and failures. */
 export class BenchRun {
   readonly settings: BenchSettings;
   readonly placement: CorePlacement;
   readonly journal: SampleJournal;
-  /** Writes the result as far as it is known. */
+  /** Writes the results so far. */
   readonly save: (section: SectionName) => Promise<void>;
-  /** A folder for this run alone. */
+  /** A temporary folder for this run. */
   readonly folder: string;
   readonly drivers: readonly ServerDriver[];
-  /** Servers that were skipped, wrong answers, lost datagrams: all of it belongs into the result. */
+  /** Skipped servers, wrong answers and lost datagrams, to be listed in the report. */
   readonly remarks: string[] = [];
-  /** Those of the remarks that make a run useless as a proof. */
+  /** The remarks that invalidate the run. */
   readonly failures: string[] = [];
-  /** Servers that did not come up with a zone of a size: not tried again, as each try may take minutes. */
+  /**
+   * Server and zone size combinations that failed to start. They are not retried, because an attempt may take minutes.
+   */
   readonly #broken = new Set<string>();
   readonly #files = new Map<string, Promise<string>>();
 
@@ -50,7 +52,7 @@ export class BenchRun {
     this.drivers = given.drivers;
   }
 
-  /** The size that sections with one size use. */
+  /** The size for sections that measure only one. */
   get mainSize(): number {
     return this.settings.sizes.includes(10_000) ? 10_000 : this.settings.sizes.at(-1)!;
   }
@@ -65,24 +67,24 @@ export class BenchRun {
     this.failures.push(text);
   }
 
-  /** Keeps a sample, so that an aborted run loses nothing that was measured. */
+  /** Saves a sample immediately, so that an interrupted run loses nothing. */
   async record(sample: Sample<SectionName>): Promise<void> {
     await this.journal.add(sample);
     await this.save(sample.section);
   }
 
   zoneFile(hosts: number): Promise<string> {
-    return this.#made(`zone-${hosts}`, (file) => writeBenchZone(file, hosts));
+    return this.#cachedFile(`zone-${hosts}`, (file) => writeBenchZone(file, hosts));
   }
 
   queryFile(mix: QueryMix, hosts: number): Promise<string> {
     const { queries } = this.settings;
-    return this.#made(`queries-${mix}-${hosts}`, (file) =>
+    return this.#cachedFile(`queries-${mix}-${hosts}`, (file) =>
       writeQueryFile(file, { mix, hosts, queries, seed: hosts }),
     );
   }
 
-  /** Starts a server; `undefined`, with the failure noted, where it does not come up. */
+  /** Starts a server. If that fails, records the failure and returns `undefined`. */
   async start(
     driver: ServerDriver,
     options: { readonly hosts: number } & Partial<Omit<StartOptions, "zoneFile">>,
@@ -109,7 +111,7 @@ export class BenchRun {
     }
   }
 
-  #made(name: string, write: (file: string) => Promise<void>): Promise<string> {
+  #cachedFile(name: string, write: (file: string) => Promise<void>): Promise<string> {
     const file = path.join(this.folder, name);
     const made = this.#files.get(name) ?? write(file).then(() => file);
     this.#files.set(name, made);

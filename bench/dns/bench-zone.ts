@@ -7,18 +7,18 @@ export const origin = "cloud.example.com";
 /** How many CNAMEs (`alias0`, `alias1`, …) a zone of this size holds. */
 export const aliasesOf = (hosts: number): number => Math.min(hosts, 1000);
 
-/** A size as reports name it. */
+/** Formats a zone size for reports. */
 export const hostsText = (hosts: number): string => `${hosts.toLocaleString("en-US")} hosts`;
 
-/** The two addresses of a host; `change` other than 0 is what an update made of the first. */
+/** The two addresses of a host. A nonzero `change` varies the first, for dynamic updates. */
 export function addressesOf(host: number, change = 0): readonly [string, string] {
   const tail = `${(host >>> 16) & 255}.${(host >>> 8) & 255}.${host & 255}`;
   return [`${10 + change}.${tail}`, `110.${tail}`];
 }
 
 /**
- * Writes the bench's zone file: SOA, two NS with glue, `hosts` names with two A records each, up to 1,000 CNAMEs to them, one
- * wildcard and one delegated child. The same size makes the same file.
+ * Writes the benchmark's zone file: SOA, two NS with glue, `hosts` names with two A records each, up to 1,000 CNAMEs to
+ * them, one wildcard and one delegation. The content depends only on the size.
  */
 export async function writeBenchZone(file: string, hosts: number): Promise<void> {
   const stream = createWriteStream(file);

@@ -1,18 +1,18 @@
 import { run } from "../../e2e/harness/command.ts";
 
 /**
- * Puts both sides onto cores and into the round-robin real-time class, as far as this machine permits: ahead of all normal work
- * like FIFO, but threads on one core take turns. In the FIFO class V8's threads may wait for one another for ever, and so may
- * servers for a client whose threads have all their cores.
+ * Pins client and server to cores and runs them under SCHED_RR, as far as this machine permits. Like SCHED_FIFO it
+ * preempts all normal work, but threads on one core take turns. Under SCHED_FIFO, V8's threads can deadlock, and a
+ * client whose threads occupy all of a server's cores can starve it.
  */
 export interface CorePlacement {
-  /** The words before a command that pin it and let it go before all normal work. */
-  readonly favoured: (cores: string) => readonly string[];
-  /** The same, in the real-time class from its start. */
+  /** A command prefix that pins the command and gives it the highest nice priority. */
+  readonly highPriority: (cores: string) => readonly string[];
+  /** A command prefix that pins the command and starts it under SCHED_RR. */
   readonly realTime: (cores: string) => readonly string[];
-  /** Moves all threads of running processes into the real-time class. */
+  /** Moves all threads of running processes to SCHED_RR. */
   readonly promote: (pids: readonly number[]) => Promise<void>;
-  /** What was permitted, for the result. */
+  /** Describes what was permitted, for the report. */
   readonly note: string;
 }
 
@@ -20,8 +20,8 @@ const roundRobin = ["chrt", "-r", "50"] as const;
 const nice = ["nice", "-n", "-20"] as const;
 
 /**
- * Finds out what is permitted. The real-time class keeps all other work off both sides' cores; where it is not permitted, other work on
- * the machine is part of the figures, and the note says so.
+ * Detects what is permitted. Real-time scheduling keeps other work off the measured cores. Without it, other load on
+ * the machine affects the figures, and the note says so.
  */
 export async function corePlacement(): Promise<CorePlacement> {
   const hasRealTime = await permitted(roundRobin);
@@ -29,7 +29,7 @@ export async function corePlacement(): Promise<CorePlacement> {
   const hasCores = await permitted(["taskset", "-c", "1"]);
   const pinned = (cores: string): string[] => (hasCores ? ["taskset", "-c", cores] : []);
   return {
-    favoured: (cores) => [...(hasNice ? nice : []), ...pinned(cores)],
+    highPriority: (cores) => [...(hasNice ? nice : []), ...pinned(cores)],
     realTime: (cores) => [...(hasRealTime ? roundRobin : []), ...pinned(cores)],
     async promote(pids) {
       if (!hasRealTime) return;
@@ -44,7 +44,7 @@ export async function corePlacement(): Promise<CorePlacement> {
   };
 }
 
-async function permitted(words: readonly string[]): Promise<boolean> {
-  const tried = await run(words[0]!, [...words.slice(1), "true"]).catch(() => undefined);
+async function permitted(prefix: readonly string[]): Promise<boolean> {
+  const tried = await run(prefix[0]!, [...prefix.slice(1), "true"]).catch(() => undefined);
   return tried?.code === 0;
 }

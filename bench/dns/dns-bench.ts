@@ -37,17 +37,17 @@ const references = [
   { server: "BIND", sign: "/B" },
 ];
 
-/** A smoke run goes without CoreDNS, which may have to be built. */
+/** A smoke run skips CoreDNS, which may have to be built first. */
 export interface DnsBenchOptions extends BenchRunOptions<BenchSettings> {
   readonly sections: readonly SectionName[];
-  /** Names of the servers to measure; all where it is absent. */
-  readonly servers?: readonly string[];
+  /** Names of the servers to measure. Default: all. */
+  readonly servers: readonly string[] | undefined;
 }
 
 /**
- * Measures `meridian dns` beside other servers, section by section, and writes the result after each of them.
+ * Compares `meridian dns` with other servers, and writes the results after each section.
  *
- * @returns what failed: servers that did not start or answered wrongly, with CI=true also servers that are not installed
+ * @returns the failures: servers that did not start or gave wrong answers, and with CI=true also missing servers
  */
 export async function runDnsBench(options: DnsBenchOptions): Promise<readonly string[]> {
   const folder = await mkdtemp(path.join(tmpdir(), "meridian-bench-"));
@@ -114,15 +114,19 @@ async function presentDrivers({ smoke, servers }: DnsBenchOptions): Promise<{
     ({ name }) => servers?.includes(name) ?? (!smoke || name !== coredns.name),
   );
   for (const driver of wanted) {
-    const absence = await driver.absence();
-    if (absence === undefined) drivers.push(driver);
-    else skipped.push(`${driver.name}: skipped, ${absence}`);
+    const skipReason = await driver.skipReason();
+    if (skipReason === undefined) drivers.push(driver);
+    else skipped.push(`${driver.name}: skipped, ${skipReason}`);
   }
   return { drivers, skipped };
 }
 
 const resultFiles = ({ resultFolder, machine }: DnsBenchOptions): ResultFiles<SectionName> => ({
-  ...{ resultFolder, machine, name: "dns", frame: frame(machine), order: sectionNames },
+  resultFolder,
+  machine,
+  name: "dns",
+  frame: frame(machine),
+  order: sectionNames,
   sectionOf: (name) => ({ ...sections[name], subject: "server", references }),
 });
 

@@ -9,13 +9,13 @@ export interface DnsperfOptions {
   readonly threads: number;
   readonly clients: number;
   readonly outstanding: number;
-  /** Queries a second at most; without it, as many as come back. */
-  readonly pace?: number;
+  /** Maximum queries per second. Default: unlimited. */
+  readonly pace: number | undefined;
   /** Send this COOKIE option (RFC 7873) with each query. */
-  readonly cookie?: Uint8Array;
-  /** Also list each answer, for the percentiles; only for a paced run, as it costs the client time. */
+  readonly cookie: Uint8Array | undefined;
+  /** Also prints each response, for percentiles. Use it only with `pace`, because it slows the client down. */
   readonly percentiles: boolean;
-  /** The words before the command: class and cores. */
+  /** A command prefix that sets the scheduling class and the cores. */
   readonly placement: readonly string[];
 }
 
@@ -35,7 +35,7 @@ export interface DnsperfFigures {
   };
 }
 
-/** Runs dnsperf (EDNS on, RD set) and reads what it printed. */
+/** Runs dnsperf (EDNS on, RD set) and parses its output. */
 export async function dnsperf(options: DnsperfOptions): Promise<DnsperfFigures> {
   const [program, ...args] = [
     ...options.placement,

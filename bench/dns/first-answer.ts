@@ -3,10 +3,10 @@ import { addressesOf, origin } from "./bench-zone.ts";
 import { composeRawQuestion, parseRawHeader } from "./raw-question.ts";
 
 /**
- * Asks a server that starts every few milliseconds until it answers rightly: both addresses of `host1`. Earlier answers, such as
- * SERVFAIL while it loads, do not count.
+ * Polls a starting server every few milliseconds until it returns both addresses of `host1`. Other responses, such as
+ * SERVFAIL while it loads, are ignored.
  *
- * @returns whether it did before `signal` was aborted
+ * @returns whether it answered correctly before `signal` aborted
  */
 export function firstAnswer(port: number, signal: AbortSignal): Promise<boolean> {
   const question = composeRawQuestion({ id: 1, name: `host1.${origin}`, type: "A" });
@@ -16,12 +16,12 @@ export function firstAnswer(port: number, signal: AbortSignal): Promise<boolean>
     const ask = setInterval(() => socket.send(question, port, "127.0.0.1", () => undefined), 2);
     const end = (answered: boolean): void => {
       clearInterval(ask);
-      signal.removeEventListener("abort", give);
+      signal.removeEventListener("abort", onAbort);
       socket.close();
       resolve(answered);
     };
-    const give = (): void => end(false);
-    signal.addEventListener("abort", give, { once: true });
+    const onAbort = (): void => end(false);
+    signal.addEventListener("abort", onAbort, { once: true });
     socket.on("message", (message) => {
       const { rcode, answers } = parseRawHeader(message);
       if (rcode === 0 && answers === 2 && message.includes(address)) end(true);

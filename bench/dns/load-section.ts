@@ -1,5 +1,5 @@
-import { wrongAnswers, watchedAnswers } from "./answer-watch.ts";
-import { askCookie } from "./ask-cookie.ts";
+import { wrongAnswers, checkAnswersDuring } from "./answer-watch.ts";
+import { fetchCookie } from "./ask-cookie.ts";
 import type { BenchRun } from "./bench-run.ts";
 import { dnsperf } from "./dnsperf.ts";
 import type { DnsperfFigures, DnsperfOptions } from "./dnsperf.ts";
@@ -11,7 +11,7 @@ import type { Figure, Sample } from "../report/sample.ts";
 import type { SectionName } from "./section-names.ts";
 import { udpBufferErrors } from "./session-figures.ts";
 
-/** A load on servers that run already: one table of the report. */
+/** A load on running servers, reported as one table. */
 export interface LoadCase {
   readonly section: SectionName;
   readonly case: string;
@@ -40,7 +40,10 @@ export const latencyFigures: readonly Figure[] = [
   { key: "answeredPercent", title: "answered %", digits: 3, compared: false },
 ];
 
-/** Starts all servers over one zone, runs the cases' rounds in turn, only the measured server awake, and stops them. */
+/**
+ * Starts all servers with one zone, runs every round of every case, and stops them. Only the measured server is
+ * unpaused.
+ */
 export async function measureLoads(
   run: BenchRun,
   options: { readonly hosts: number; readonly cookies: boolean },
@@ -50,10 +53,10 @@ export async function measureLoads(
   if (open.length === 0) return;
   await using servers = await ServerSet.start(run, run.drivers, options);
   for (const load of open) {
-    for (const name of servers.names) await servers.awake(name, (server) => warmUp(run, server, load));
+    for (const name of servers.names) await servers.whileResumed(name, (server) => warmUp(run, server, load));
     for (const { round, names } of roundsLeft(run, load)) {
       for (const name of servers.names.filter((server) => names.has(server))) {
-        await servers.awake(name, (server) => measureRound(run, server, { load, round }));
+        await servers.whileResumed(name, (server) => measureRound(run, server, { load, round }));
       }
     }
   }
@@ -113,7 +116,7 @@ export interface LoadPlacement {
   readonly seconds: number;
 }
 
-/** One measured load on a server, with its answers watched. */
+/** Measures one load on a server while checking its answers. */
 export async function measuredLoad(
   run: BenchRun,
   server: RunningServer,
@@ -122,7 +125,7 @@ export async function measuredLoad(
   const { load } = placement;
   const errorsBefore = await udpBufferErrors();
   const cpuBefore = await server.cpuSeconds();
-  const watched = await watchedAnswers(
+  const watched = await checkAnswersDuring(
     { port: server.port, hosts: load.hosts, kinds: kindsOf(load.mix) },
     runLoad(run, server, placement).then(async (figures) => ({
       figures,
@@ -162,15 +165,15 @@ async function runLoad(
     threads,
     clients: 8,
     outstanding: 100,
-    ...(load.pace === undefined ? {} : { pace: load.pace }),
-    ...(load.cookie === true ? { cookie: await askCookie(server.port) } : {}),
+    pace: load.pace,
+    cookie: load.cookie === true ? await fetchCookie(server.port) : undefined,
     percentiles: load.pace !== undefined,
     placement: run.placement.realTime(cores),
   };
   return dnsperf(options);
 }
 
-/** The answers' rcodes must be those of the mix: a server that refuses is fast. */
+/** Checks that the rcodes match the mix, because a server that refuses queries would look fast. */
 function wrongRcodes(figures: DnsperfFigures, mix: QueryMix): string[] {
   const share = (figures.rcodes["NXDOMAIN"] ?? 0) / figures.completed;
   const known = (figures.rcodes["NOERROR"] ?? 0) + (figures.rcodes["NXDOMAIN"] ?? 0);

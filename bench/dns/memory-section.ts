@@ -13,10 +13,10 @@ export const memoryFigures: readonly Figure[] = [
   { key: "startCpuSeconds", title: "start, CPU s", digits: 2, compared: true },
 ];
 
-/** Starts each server alone, from nothing to its first right answer, and weighs it before and after a load. */
+/** Starts each server alone, times its first correct answer, and measures its memory before and after a load. */
 export async function measureMemory(run: BenchRun): Promise<void> {
   for (const hosts of run.settings.sizes) {
-    // A start of a million names takes seconds and varies little.
+    // Starting with a million names takes seconds and varies little.
     const rounds = hosts >= 1_000_000 ? Math.min(3, run.settings.rounds) : run.settings.rounds;
     for (let round = 0; round < rounds; round++) {
       for (const driver of run.drivers) {

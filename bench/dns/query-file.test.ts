@@ -18,13 +18,13 @@ async function queries(name: string, seed: number, mix: "hit" | "mixed" = "mixed
   return (await readFile(file, "utf8")).trimEnd().split("\n");
 }
 
-test("one seed writes one query file, another seed another", async () => {
+test("the query file depends only on the seed", async () => {
   const first = await queries("first", 7);
   assert.deepEqual(await queries("again", 7), first);
   assert.notDeepEqual(await queries("other", 8), first);
 });
 
-test("each twenty lines of the mixed file have its shares, so that a short run asks what a long one asks", async () => {
+test("every block of twenty lines has the mix's proportions, so short and long runs are comparable", async () => {
   const lines = await queries("mixed", 1);
   assert.equal(lines.length, 2000);
   const shares: readonly (readonly [RegExp, number])[] = [
@@ -47,7 +47,7 @@ test("each twenty lines of the mixed file have its shares, so that a short run a
   }
 });
 
-test("a query file asks for hosts and aliases that the zone has", async () => {
+test("a query file only names hosts and aliases that exist in the zone", async () => {
   const zone = path.join(folder, "zone");
   await writeBenchZone(zone, 50);
   const owners = new Set((await readFile(zone, "utf8")).split("\n").map((line) => line.split(" ")[0]!));

@@ -4,16 +4,15 @@ import { benchQuestion } from "./bench-question.ts";
 import type { QuestionKind } from "./bench-question.ts";
 import { seededDraws } from "./seeded-draws.ts";
 
-/** A load: addresses of hosts only, or with all that resolvers ask beside. */
+/** `hit` only queries host addresses. `mixed` adds the other queries that resolvers typically send. */
 export type QueryMix = "hit" | "mixed";
 
-/** Twenty questions of each mix; a file repeats them shuffled, so that each part of it has the same shares. */
+/** A block of twenty queries per mix. A file repeats it shuffled, so that every part has the same proportions. */
 const blocks: Readonly<Record<QueryMix, Readonly<Partial<Record<QuestionKind, number>>>>> = {
   hit: { hit: 20 },
   mixed: { hit: 12, nxdomain: 3, nodata: 2, cname: 1, wildcard: 1, referral: 1 },
 };
 
-/** The kinds of questions in a mix. */
 export const kindsOf = (mix: QueryMix): readonly QuestionKind[] =>
   Object.keys(blocks[mix]) as readonly QuestionKind[];
 
@@ -28,7 +27,7 @@ export interface QueryFileOptions {
   readonly seed: number;
 }
 
-/** Writes a query file for dnsperf: one `name type` per line, the same for the same options. */
+/** Writes a deterministic query file for dnsperf, with one `name type` per line. */
 export async function writeQueryFile(file: string, options: QueryFileOptions): Promise<void> {
   const draw = seededDraws(options.seed);
   const block = Object.entries(blocks[options.mix]).flatMap(([kind, count]) =>

@@ -1,4 +1,4 @@
-// Messages by hand: the bench must not judge a server with that server's own code.
+// Messages are encoded here, so that the benchmark does not check Meridian's server with Meridian's own codec.
 
 const types = { A: 1, NS: 2, SOA: 6, AAAA: 28 } as const;
 

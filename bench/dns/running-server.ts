@@ -12,25 +12,25 @@ import { cpuSeconds, memoryOf, sessionProcesses } from "./session-figures.ts";
 import type { MemoryFigures } from "./session-figures.ts";
 
 export interface StartOptions extends Omit<ServerSettings, "folder" | "port"> {
-  /** The server's own folder is made below it. */
+  /** The parent of the server's own folder. */
   readonly folder: string;
   readonly placement: CorePlacement;
-  /** Cores in taskset's words. */
+  /** A CPU list in taskset's syntax. */
   readonly cores: string;
   readonly startWithinMs: number;
 }
 
-/** Leaders of the sessions that run now: they would outlive an interrupted bench. */
+/** The leaders of running sessions, which would otherwise outlive an interrupted benchmark. */
 const leaders = new Set<ChildProcess>();
 process.on("exit", () => {
   for (const leader of leaders) signal(leader, "SIGKILL");
 });
 
-/** One server, started as a session of its own and answering. */
+/** A running server in its own process session. */
 export class RunningServer implements AsyncDisposable {
   readonly name: string;
   readonly port: number;
-  /** From the start of the command to the first right answer. */
+  /** Time from launching the command to the first correct answer. */
   readonly startMs: number;
   readonly #leader: ChildProcess;
   readonly #folder: string;
@@ -47,21 +47,21 @@ export class RunningServer implements AsyncDisposable {
     this.#folder = folder;
   }
 
-  /** Starts a server in a fresh folder and waits for its first right answer. */
+  /** Starts a server in a fresh folder and waits for its first correct answer. */
   static async start(driver: ServerDriver, options: StartOptions): Promise<RunningServer> {
     const folder = path.join(options.folder, driver.name.replaceAll(/\W+/g, "-").toLowerCase());
     await rm(folder, { recursive: true, force: true });
     await mkdir(folder, { recursive: true });
     const port = await freePort();
     const { command, env } = await driver.prepare({ ...options, folder, port });
-    const [program, ...args] = [...options.placement.favoured(options.cores), ...command];
+    const [program, ...args] = [...options.placement.highPriority(options.cores), ...command];
     const log = path.join(folder, "output");
     await using logFile = await open(log, "w");
     const begin = performance.now();
     const leader = spawn(program!, args, {
-      detached: true, // a session of its own, by which all its processes are found
+      detached: true, // a new session, whose ID identifies all its processes
       stdio: ["ignore", logFile.fd, logFile.fd],
-      ...(env === undefined ? {} : { env }),
+      env,
     });
     leaders.add(leader);
     const over = new AbortController();
@@ -79,8 +79,8 @@ export class RunningServer implements AsyncDisposable {
         `${driver.name} gave no correct answer within ${Math.round(startMs)} ms; output: ${printed.slice(-2000)}`,
       );
     }
-    // Only now: while Node loads modules its main thread may poll without sleeping, and in the FIFO class on one core the threads
-    // that it waits for would then never run.
+    // Promote only after startup. While Node loads modules its main thread may busy-poll, which under SCHED_FIFO on one
+    // core would starve the threads that it waits for.
     await options.placement.promote(await sessionProcesses(leader.pid!));
     return new RunningServer({ name: driver.name, port, startMs }, leader, folder);
   }
@@ -94,7 +94,7 @@ export class RunningServer implements AsyncDisposable {
     return memoryOf(await sessionProcesses(this.#leader.pid!));
   }
 
-  /** Halts all its processes, so that they take nothing from the server that is measured. */
+  /** Stops all its processes, so that they take no CPU from the measured server. */
   pause(): void {
     signal(this.#leader, "SIGSTOP");
   }
@@ -118,7 +118,7 @@ export class RunningServer implements AsyncDisposable {
   }
 }
 
-/** To the whole process group; a group that has ended is no error. */
+/** Signals the whole process group. Ignores a group that has already exited. */
 function signal(leader: ChildProcess, name: NodeJS.Signals): void {
   if (leader.pid === undefined) return;
   try {
@@ -128,7 +128,7 @@ function signal(leader: ChildProcess, name: NodeJS.Signals): void {
   }
 }
 
-/** A port that is free for UDP and for TCP now. */
+/** Returns a port that is currently free for both UDP and TCP. */
 async function freePort(): Promise<number> {
   for (;;) {
     const tcp = createServer();

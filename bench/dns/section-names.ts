@@ -1,4 +1,4 @@
-/** The parts of the DNS bench, in the order in which they run. */
+/** In execution order. */
 export const sectionNames = [
   "dns-udp",
   "dns-cookies",

@@ -8,14 +8,14 @@ import type { SectionName } from "./section-names.ts";
 import { measureTwoWorkers, twoWorkersFigures } from "./two-workers-section.ts";
 import { measureUpdates, updateFigures } from "./update-section.ts";
 
-/** One part of the DNS bench, which can be run alone. */
+/** A section of the DNS benchmark that can be run on its own. */
 export interface Section {
   readonly title: string;
   readonly figures: readonly Figure[];
   readonly measure: (run: BenchRun) => Promise<void>;
 }
 
-/** Queries a second of the latency section: half of what the slowest server manages. */
+/** Queries per second in the latency section: half the throughput of the slowest server. */
 const pace = 20_000;
 
 export const sections: Readonly<Record<SectionName, Section>> = {

@@ -1,4 +1,4 @@
-/** A small generator of uniform numbers (mulberry32): the same seed draws the same numbers on every machine. */
+/** A small seeded generator of uniform integers (mulberry32), which gives the same sequence on every machine. */
 export function seededDraws(seed: number): (below: number) => number {
   let state = seed >>> 0;
   return (below) => {

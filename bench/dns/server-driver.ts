@@ -1,12 +1,12 @@
-/** What a server is started with. Each start gets a fresh folder, so nothing is left of an earlier one. */
+/** Settings for one start of a server. Each start gets a fresh folder, so no state carries over. */
 export interface ServerSettings {
   readonly folder: string;
   readonly port: number;
   readonly zoneFile: string;
   readonly workers: number;
-  /** Answer DNS cookies, where that is a setting. */
+  /** Enables DNS cookies, if the server has a setting for them. */
   readonly cookies: boolean;
-  /** Take updates signed with the bench's TSIG key; without it the zone is fixed. */
+  /** Accepts updates signed with the benchmark's TSIG key. Otherwise the zone is static. */
   readonly updates: boolean;
 }
 
@@ -15,14 +15,14 @@ export interface ServerCommand {
   readonly env?: NodeJS.ProcessEnv;
 }
 
-/** How one server is configured and started: rate limiting off, minimal answers on, threads as told. */
+/** Configures and starts one server, with rate limiting off, minimal responses on and the given number of workers. */
 export interface ServerDriver {
   readonly name: string;
-  /** Why it cannot run here, or undefined. */
-  readonly absence: () => Promise<string | undefined>;
+  /** Returns why it cannot run here, or `undefined` if it can. */
+  readonly skipReason: () => Promise<string | undefined>;
   readonly version: () => Promise<string>;
   /** Writes its configuration into the folder. */
   readonly prepare: (settings: ServerSettings) => Promise<ServerCommand>;
-  /** Whether it takes part in a section that not every server can. */
+  /** Optional features that some sections need. */
   readonly can: { readonly twoWorkers: boolean; readonly updates: () => Promise<boolean> };
 }

@@ -2,11 +2,11 @@ import type { BenchRun } from "./bench-run.ts";
 import type { RunningServer, StartOptions } from "./running-server.ts";
 import type { ServerDriver } from "./server-driver.ts";
 
-/** Servers that run side by side over one zone, all of them paused but the one that is measured. */
+/** Servers that run with the same zone. All but the one being measured are paused. */
 export class ServerSet implements AsyncDisposable {
   readonly #servers = new Map<string, RunningServer>();
 
-  /** Starts these servers one after the other; one that does not come up is a failure of the run and left out. */
+  /** Starts the servers one by one. A server that fails to start is recorded as a failure and left out. */
   static async start(
     run: BenchRun,
     drivers: readonly ServerDriver[],
@@ -26,8 +26,8 @@ export class ServerSet implements AsyncDisposable {
     return [...this.#servers.keys()];
   }
 
-  /** Wakes one server for the time of `measure`. */
-  async awake<T>(name: string, measure: (server: RunningServer) => Promise<T>): Promise<T> {
+  /** Resumes one server for the duration of `measure`. */
+  async whileResumed<T>(name: string, measure: (server: RunningServer) => Promise<T>): Promise<T> {
     const server = this.#servers.get(name)!;
     server.resume();
     try {

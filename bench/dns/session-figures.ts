@@ -1,6 +1,6 @@
 import { readFile, readdir } from "node:fs/promises";
 
-// A server is the session that the bench started it in: all its processes with all their threads.
+// A server's resource usage covers all processes and threads of the session that it was started in.
 
 /** The processes of a session, its leader first. */
 export async function sessionProcesses(session: number): Promise<number[]> {
@@ -13,7 +13,7 @@ export async function sessionProcesses(session: number): Promise<number[]> {
   return found.toSorted((a, b) => a - b);
 }
 
-/** User and system time that these processes have used, in seconds; one that ended meanwhile counts as 0. */
+/** User and system time of these processes, in seconds. A process that has exited counts as 0. */
 export async function cpuSeconds(pids: readonly number[]): Promise<number> {
   let ticks = 0;
   for (const pid of pids) {
@@ -23,16 +23,16 @@ export async function cpuSeconds(pids: readonly number[]): Promise<number> {
   return ticks / ticksPerSecond;
 }
 
-/** User and system time of the commands that this process has waited for, in seconds. */
+/** User and system time of this process's reaped children, in seconds. */
 export async function waitedCpuSeconds(): Promise<number> {
   const fields = (await statFields(process.pid))!;
   return (Number(fields[13]) + Number(fields[14])) / ticksPerSecond;
 }
 
 export interface MemoryFigures {
-  /** Resident, pages that processes share counted in each. */
+  /** Resident memory, with shared pages counted once per process. */
   readonly rssMebibytes: number;
-  /** Resident, shared pages counted once. */
+  /** Resident memory, with shared pages counted once in total. */
   readonly pssMebibytes: number;
 }
 
@@ -60,7 +60,10 @@ export async function udpBufferErrors(): Promise<number> {
 /** USER_HZ: 100 on every Linux that Node runs on. */
 const ticksPerSecond = 100;
 
-/** `/proc/PID/stat` from the state on: 1 parent, 3 session, 11 to 14 user, system, and the waited-for children's. */
+/**
+ * The fields of `/proc/PID/stat` from the state on: 1 is the parent, 3 the session, and 11 to 14 are utime, stime,
+ * cutime and cstime.
+ */
 async function statFields(pid: number): Promise<string[] | undefined> {
   const text = await readFile(`/proc/${pid}/stat`, "utf8").catch(() => undefined);
   return text?.slice(text.lastIndexOf(")") + 2).split(" ");

@@ -1,4 +1,4 @@
-/** The key of all updates in the bench. No secret: it never leaves loopback. */
+/** The TSIG key for all updates. It is not a real secret, since it is only used on loopback. */
 export const benchKey: { readonly name: string; readonly algorithm: string; readonly secret: string } = {
   name: "bench-key",
   algorithm: "hmac-sha256",

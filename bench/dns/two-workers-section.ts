@@ -22,8 +22,8 @@ export const twoWorkersFigures: readonly Figure[] = [
 ];
 
 /**
- * Two workers that share both cores with a client of two threads, beside one worker on one core with a client on the other. The
- * gain is the ratio of the two rates in one round.
+ * Compares two workers that share both cores with a two-thread client against one worker with the client on the other
+ * core. The gain is the ratio of the two query rates in the same round.
  */
 export async function measureTwoWorkers(run: BenchRun): Promise<void> {
   const hosts = run.mainSize;
@@ -42,15 +42,17 @@ export async function measureTwoWorkers(run: BenchRun): Promise<void> {
   const names = single.names.filter((name) => double.names.includes(name));
   const { seconds, warmSeconds } = run.settings;
   const one = (name: string, length: number): Promise<Record<string, number>> =>
-    single.awake(name, (server) =>
+    single.whileResumed(name, (server) =>
       measuredLoad(run, server, { load, cores: "1", threads: 1, seconds: length }),
     );
   const two = (name: string, length: number): Promise<Record<string, number>> =>
-    double.awake(name, (server) =>
+    double.whileResumed(name, (server) =>
       measuredLoad(run, server, { load, cores: "0,1", threads: 2, seconds: length }),
     );
   for (const name of names) {
-    const wrong = await double.awake(name, ({ port }) => wrongAnswers({ port, hosts, kinds: ["hit"] }, 0));
+    const wrong = await double.whileResumed(name, ({ port }) =>
+      wrongAnswers({ port, hosts, kinds: ["hit"] }, 0),
+    );
     if (wrong.length > 0) run.fail(`${name}, ${section}: ${wrong.join("; ")}`);
     await one(name, warmSeconds);
     await two(name, warmSeconds);

@@ -4,39 +4,43 @@ import { addressesOf, origin } from "./bench-zone.ts";
 import { composeRawQuestion, parseRawHeader } from "./raw-question.ts";
 import { composeAddressUpdate } from "./update-message.ts";
 
-// A program of its own, so that it can have a core and the real-time class: `node update-client.js JSON` prints UpdateTimes.
+// Runs as a separate process, so that it can be pinned and run under SCHED_RR. `node update-client.js JSON` prints
+// UpdateTimes.
 
-/** What the client is told. Each change takes the next host, so that no answer is an old one. */
-export interface UpdateOrder {
+/** Each update changes the next host, so that an earlier answer cannot be mistaken for the new one. */
+export interface UpdateJob {
   readonly port: number;
   readonly firstHost: number;
   readonly hosts: number;
   readonly changes: number;
-  /** Makes the new addresses, with the number of the pass over the hosts; far from that of the run before. */
+  /**
+   * Determines the new addresses, together with the number of the pass over the hosts. Must be far from the previous
+   * run's value.
+   */
   readonly firstChange: number;
-  /** Ask for the name until the new address is in the answer; else wait for the update's own answer only. */
+  /** Polls the name until the answer has the new address. Otherwise only waits for the UPDATE response. */
   readonly watch: boolean;
 }
 
 export interface UpdateTimes {
-  /** From the sent UPDATE to its answer. */
+  /** Time from sending each UPDATE to its response. */
   readonly acceptedMs: readonly number[];
-  /** From the sent UPDATE to the first answer with the new address; empty without `watch`. */
+  /** Time from sending each UPDATE to the first answer with the new address. Empty without `watch`. */
   readonly seenMs: readonly number[];
   readonly rcodes: Readonly<Record<string, number>>;
 }
 
-const order = JSON.parse(process.argv[2]!) as UpdateOrder;
-const updates = await connected(order.port);
-const questions = await connected(order.port);
+const job = JSON.parse(process.argv[2]!) as UpdateJob;
+const updates = await connected(job.port);
+const questions = await connected(job.port);
 const acceptedMs: number[] = [];
 const seenMs: number[] = [];
 const rcodes: Record<string, number> = {};
-for (let n = 0; n < order.changes; n++) {
-  const host = (order.firstHost + n) % order.hosts;
+for (let n = 0; n < job.changes; n++) {
+  const host = (job.firstHost + n) % job.hosts;
   const name = `host${host}.${origin}`;
-  const addresses = addressesOf(host, 1 + ((order.firstChange + Math.floor(n / order.hosts)) % 90));
-  const id = (order.firstChange * 1000 + n) & 0xffff;
+  const addresses = addressesOf(host, 1 + ((job.firstChange + Math.floor(n / job.hosts)) % 90));
+  const id = (job.firstChange * 1000 + n) & 0xffff;
   const update = composeAddressUpdate({ id, name, addresses, timeSeconds: Math.floor(Date.now() / 1000) });
   const begin = performance.now();
   const accepted = answered(updates, id).then((message) => {
@@ -45,7 +49,7 @@ for (let n = 0; n < order.changes; n++) {
     rcodes[rcode] = (rcodes[rcode] ?? 0) + 1;
   });
   updates.send(update);
-  if (order.watch) {
+  if (job.watch) {
     const wanted = Buffer.from(addresses[0].split(".").map(Number));
     for (;;) {
       const answer = answered(questions, id);
@@ -67,7 +71,7 @@ async function connected(port: number): Promise<Socket> {
   return socket;
 }
 
-/** The next message with this id. */
+/** Resolves with the next message that has this ID. */
 function answered(socket: Socket, id: number): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error("no answer within 20 s")), 20_000);

@@ -11,7 +11,7 @@ export interface AddressUpdate {
   readonly timeSeconds: number;
 }
 
-/** An UPDATE (RFC 2136) that puts these addresses in place of a name's A records, signed with the bench's key (RFC 8945). */
+/** Builds an UPDATE (RFC 2136) that replaces a name's A records, signed with the benchmark's TSIG key (RFC 8945). */
 export function composeAddressUpdate(update: AddressUpdate): Buffer {
   const header = Buffer.alloc(12);
   header.writeUInt16BE(update.id, 0);
@@ -72,7 +72,7 @@ function record(
 }
 
 function uint16(value: number): Buffer {
-  const octets = Buffer.alloc(2);
-  octets.writeUInt16BE(value);
-  return octets;
+  const bytes = Buffer.alloc(2);
+  bytes.writeUInt16BE(value);
+  return bytes;
 }

@@ -8,7 +8,7 @@ import type { RunningServer } from "./running-server.ts";
 import type { Figure } from "../report/sample.ts";
 import type { ServerDriver } from "./server-driver.ts";
 import { ServerSet } from "./server-set.ts";
-import type { UpdateOrder, UpdateTimes } from "./update-client.ts";
+import type { UpdateJob, UpdateTimes } from "./update-client.ts";
 
 export const updateFigures: readonly Figure[] = [
   { key: "seenMs", title: "visible, ms", digits: 2, compared: true },
@@ -17,13 +17,13 @@ export const updateFigures: readonly Figure[] = [
   { key: "cpuMicrosecondsPerUpdate", title: "µs CPU/update", digits: 0, compared: true },
 ];
 
-const changesSeen = 20;
-const changesWeighed = 100;
+const latencyRunChanges = 20;
+const cpuRunChanges = 100;
 const client = path.join(path.dirname(fileURLToPath(import.meta.url)), "update-client.js");
 
 /**
- * One name changed by a signed UPDATE: the time until an answer shows it, and the server's CPU for one such change, at each size.
- * A round's time is its median of 20 changes.
+ * For each zone size, measures how long a signed UPDATE of one name takes to appear in answers, and the server's CPU
+ * per update. Each round reports the median of 20 updates.
  */
 export async function measureUpdates(run: BenchRun): Promise<void> {
   const drivers: ServerDriver[] = [];
@@ -37,10 +37,12 @@ export async function measureUpdates(run: BenchRun): Promise<void> {
     const rounds = Array.from({ length: run.settings.rounds }, (_, round) => round);
     if (drivers.every(({ name }) => rounds.every((round) => run.journal.has(key(name, round))))) continue;
     await using servers = await ServerSet.start(run, drivers, { hosts, updates: true });
-    // Round -1 opens journals and warms compilers.
+    // Round -1 is a warm-up that opens journals and triggers JIT compilation.
     for (const round of [-1, ...rounds]) {
       for (const name of servers.names.filter((server) => !run.journal.has(key(server, round)))) {
-        const values = await servers.awake(name, (server) => measureRound(run, server, { hosts, round }));
+        const values = await servers.whileResumed(name, (server) =>
+          measureRound(run, server, { hosts, round }),
+        );
         if (values === undefined || round < 0) continue;
         await run.record({ ...key(name, round), values });
         console.error(
@@ -56,23 +58,24 @@ async function measureRound(
   server: RunningServer,
   { hosts, round }: { readonly hosts: number; readonly round: number },
 ): Promise<Record<string, number> | undefined> {
-  const order = { port: server.port, hosts, firstHost: (round + 1) * changesSeen };
-  // An address that a host has already would look like a change already seen. The CPU's changes make up to 10 passes.
+  const job = { port: server.port, hosts, firstHost: (round + 1) * latencyRunChanges };
+  // Avoid addresses that a host already has, which would look like an instant update. The CPU run makes up to 10
+  // passes.
   const firstChange = 30 * (round + 1);
-  const changes = Math.min(changesSeen, hosts);
-  const seen = await runClient(run, { ...order, changes, firstChange, watch: true });
+  const changes = Math.min(latencyRunChanges, hosts);
+  const seen = await runClient(run, { ...job, changes, firstChange, watch: true });
   const cpuBefore = await server.cpuSeconds();
-  const weighed = await runClient(run, {
-    ...order,
-    changes: changesWeighed,
+  const cpuRun = await runClient(run, {
+    ...job,
+    changes: cpuRunChanges,
     firstChange: firstChange + 5,
     watch: false,
   });
   const cpu = (await server.cpuSeconds()) - cpuBefore;
-  const refused = [seen, weighed].some(({ rcodes }) => Object.keys(rcodes).some((rcode) => rcode !== "0"));
+  const refused = [seen, cpuRun].some(({ rcodes }) => Object.keys(rcodes).some((rcode) => rcode !== "0"));
   if (refused) {
     run.fail(
-      `${server.name}: refused updates, rcodes ${JSON.stringify(seen.rcodes)} ${JSON.stringify(weighed.rcodes)}`,
+      `${server.name}: refused updates, rcodes ${JSON.stringify(seen.rcodes)} ${JSON.stringify(cpuRun.rcodes)}`,
     );
     return undefined;
   }
@@ -81,16 +84,11 @@ async function measureRound(
     seenMs: times.p50,
     seenMsMax: times.max,
     acceptedMs: summary(seen.acceptedMs).p50,
-    cpuMicrosecondsPerUpdate: (cpu / changesWeighed) * 1e6,
+    cpuMicrosecondsPerUpdate: (cpu / cpuRunChanges) * 1e6,
   };
 }
 
-async function runClient(run: BenchRun, order: UpdateOrder): Promise<UpdateTimes> {
-  const [program, ...args] = [
-    ...run.placement.realTime("1"),
-    process.execPath,
-    client,
-    JSON.stringify(order),
-  ];
+async function runClient(run: BenchRun, job: UpdateJob): Promise<UpdateTimes> {
+  const [program, ...args] = [...run.placement.realTime("1"), process.execPath, client, JSON.stringify(job)];
   return JSON.parse(await output(program, args, { timeoutMs: 120_000 })) as UpdateTimes;
 }

@@ -25,10 +25,10 @@ const references = [{ server: "bare Node", sign: "/n" }];
 export async function runFootprintBench(
   options: BenchRunOptions<FootprintSettings>,
 ): Promise<readonly string[]> {
-  const absence = (await imageAbsence()) ?? (await realControlPlaneAbsence());
-  if (absence !== undefined) {
-    console.error(`footprint is skipped: ${absence}`);
-    return process.env["CI"] === "true" ? [absence] : [];
+  const skipReason = (await imageAbsence()) ?? (await realControlPlaneAbsence());
+  if (skipReason !== undefined) {
+    console.error(`footprint is skipped: ${skipReason}`);
+    return process.env["CI"] === "true" ? [skipReason] : [];
   }
   const { settings, resume, command } = options;
   const image = await buildImage();
@@ -64,7 +64,11 @@ const resultFiles = ({
   resultFolder,
   machine,
 }: BenchRunOptions<FootprintSettings>): ResultFiles<typeof section> => ({
-  ...{ resultFolder, machine, name: section, frame: frame(machine), order: [section] },
+  resultFolder,
+  machine,
+  name: section,
+  frame: frame(machine),
+  order: [section],
   sectionOf: () => ({ title: "Start, memory and idle CPU", subject: "run", figures, references }),
 });
 
@@ -103,7 +107,8 @@ async function measureSize(
     }
   };
   const node = `if=${image.rootfs}/bin/node`;
-  // Cached pages are charged to the cgroup that read them first: here the bench's, as after an image pull the runtime's.
+  // Cached pages are charged to the cgroup that reads them first. Read them here, as the container runtime does in an
+  // image pull.
   await output("dd", [node, "of=/dev/null", "bs=1M"]);
   record("first start, no peer key", await measureStart(fleet, plan));
   await restarts("restart, no peer key");
@@ -113,7 +118,7 @@ async function measureSize(
     "restart, CPU limit 500m",
     await measureStart(fleet, { ...plan, container: { ...container, cpuLimit: 0.5 } }),
   );
-  // Evicted, Node's executable counts against the container's limit.
+  // Once evicted from the page cache, Node's executable counts against the container's limit.
   await output("dd", [node, "iflag=nocache", "count=0"]);
   record("restart, cold page cache", await measureStart(fleet, plan));
   return runs;

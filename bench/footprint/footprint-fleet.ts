@@ -25,7 +25,7 @@ import {
   fleetKeyText,
   freeNetwork,
   hostName,
-  placeOf,
+  endpointsOf,
   targetOf,
 } from "../gslb/fleet-place.ts";
 
@@ -34,11 +34,11 @@ export const peerTag = "c1";
 const ownTag = "c2";
 const operatorNamespace = "k8gb";
 
-/** What surrounds the measured operator: its control plane with the Gslbs, and one peer cluster. */
+/** The measured operator's environment: its control plane with the Gslbs, and one peer cluster. */
 export class FootprintFleet implements AsyncDisposable {
   readonly #network = freeNetwork();
-  /** Where the operator answers. */
-  readonly address: string = placeOf(this.#network, ownTag).dns.address;
+  /** The operator's listen address. */
+  readonly address: string = endpointsOf(this.#network, ownTag).dns.address;
   readonly gslbs: number;
   readonly #peer = new ClusterProcess(peerTag, "meridian-cluster");
   readonly #plane: RealControlPlane;
@@ -51,7 +51,7 @@ export class FootprintFleet implements AsyncDisposable {
     this.gslbs = gslbs;
   }
 
-  /** Creates the objects and starts the peer. Returns how to run the operator. */
+  /** Creates the objects and starts the peer. Returns the operator's container options. */
   async prepare(): Promise<ContainerOptions> {
     const { address, gslbs } = this;
     const [client, network, tags] = [this.#client, this.#network, [peerTag, ownTag]];
@@ -89,7 +89,7 @@ export class FootprintFleet implements AsyncDisposable {
         DNS_ZONES: `${benchParentZone}:${benchZone}:30`,
         CLUSTER_EXPOSED_IPS: targetOf(ownTag),
         MERIDIAN_DNS_ADDRESSES: address,
-        MERIDIAN_PEERS: `${peerTag}=${placeOf(network, peerTag).dns.address}:${dnsPort}`,
+        MERIDIAN_PEERS: `${peerTag}=${endpointsOf(network, peerTag).dns.address}:${dnsPort}`,
         MERIDIAN_SHUTDOWN_DELAY_SECONDS: "0",
         METRICS_ADDRESS: `${address}:8080`,
         POD_NAMESPACE: operatorNamespace,

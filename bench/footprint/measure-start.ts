@@ -21,9 +21,9 @@ export const startFigures: readonly Figure[] = [
 export interface StartPlan {
   readonly image: Image;
   readonly container: ContainerOptions;
-  /** How long the operator runs on after it has written every status. */
+  /** How long the operator keeps running after it has written every status. */
   readonly settleMs: number;
-  /** How long idle CPU is measured after that. Absent: it is not. */
+  /** How long to measure idle CPU after that. If unset, it is not measured. */
   readonly idleMs?: number;
 }
 
@@ -79,7 +79,7 @@ async function untilAnswered(
 ): Promise<readonly number[]> {
   using probe = new AnswerProbe();
   const wanted = hosts.map((index) => ({ address, index, target: targetOf(peerTag), isPrimaryReady: true }));
-  return await probe.until(wanted, { everyMs: 10, withinMs: timeoutMs / 2 });
+  return await probe.until(wanted, { intervalMs: 10, timeoutMs: timeoutMs / 2 });
 }
 
 async function cpuSeconds({ pid }: Container): Promise<number> {

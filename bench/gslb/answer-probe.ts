@@ -3,35 +3,38 @@ import { composeRawQuestion } from "../dns/raw-question.ts";
 import { machineMs } from "./cluster-protocol.ts";
 import { dnsPort, hostName } from "./fleet-place.ts";
 
-/** An answer that is waited for. */
+/** An answer to wait for. */
 export interface WantedAnswer {
-  /** Of the DNS server. */
+  /** The DNS server's address. */
   readonly address: string;
-  /** Of the application. */
+  /** The application's index. */
   readonly index: number;
-  /** The primary's address: to be answered alone, or to be missing among others. */
+  /**
+   * The primary's address. It must be the only answer if the primary is ready, and absent from a non-empty answer if
+   * not.
+   */
   readonly target: string;
   readonly isPrimaryReady: boolean;
 }
 
-/** How often and how long it is asked. */
+/** Polling interval and timeout. */
 export interface ProbeOptions {
-  readonly everyMs: number;
-  readonly withinMs: number;
+  readonly intervalMs: number;
+  readonly timeoutMs: number;
 }
 
-interface Asked {
+interface PendingQuery {
   readonly id: number;
   readonly question: Buffer;
   readonly address: string;
-  isAsked: boolean;
+  isSent: boolean;
 }
 
-/** So many are asked at a time, of many that are waited for: a flood would be the servers' only work. */
-const askedAtOnce = 40;
+/** Limit on the queries sent per poll. A flood of probes would dominate the servers' load. */
+const queriesPerPoll = 40;
 const idsMax = 65_536;
 
-/** Asks the DNS servers of a fleet, again and again, until they answer as wanted. */
+/** Polls the DNS servers of a fleet until they return the wanted answers. */
 export class AnswerProbe implements Disposable {
   readonly #socket: Socket = createSocket("udp4");
   readonly #waiting = new Map<number, { readonly wanted: WantedAnswer; readonly seen: () => void }>();
@@ -44,33 +47,33 @@ export class AnswerProbe implements Disposable {
     });
   }
 
-  /** @returns when each was answered first, in their order; rejects where one never is */
+  /** @returns when each wanted answer was first seen, in the same order. Rejects on timeout. */
   async until(
     wanted: readonly WantedAnswer[],
-    { everyMs, withinMs }: ProbeOptions,
+    { intervalMs, timeoutMs }: ProbeOptions,
   ): Promise<readonly number[]> {
-    const endMs = machineMs() + withinMs;
+    const endMs = machineMs() + timeoutMs;
     const seenMs = new Map<number, number>();
-    const open = new Map<number, Asked>();
-    const ask = (asked: Asked): void => {
-      asked.isAsked = true;
-      this.#socket.send(asked.question, dnsPort, asked.address);
+    const open = new Map<number, PendingQuery>();
+    const send = (query: PendingQuery): void => {
+      query.isSent = true;
+      this.#socket.send(query.question, dnsPort, query.address);
     };
-    const askNext = (): void => {
-      // Those that were asked are the first.
-      for (const each of open.values()) if (!each.isAsked) return ask(each);
+    const sendNext = (): void => {
+      // Queries are sent in order, so this sends the first one that is still unsent.
+      for (const each of open.values()) if (!each.isSent) return send(each);
     };
     for (const [at, each] of wanted.entries()) {
       const id = (this.#id = (this.#id + 1) % idsMax);
       const question = Buffer.from(composeRawQuestion({ id, name: hostName(each.index), type: "A" }));
-      open.set(at, { id, question, address: each.address, isAsked: false });
+      open.set(at, { id, question, address: each.address, isSent: false });
       this.#waiting.set(id, {
         wanted: each,
         seen: () => {
           seenMs.set(at, machineMs());
           open.delete(at);
           this.#waiting.delete(id);
-          askNext();
+          sendNext();
         },
       });
     }
@@ -81,11 +84,11 @@ export class AnswerProbe implements Disposable {
         const { index, address, target, isPrimaryReady } = wanted[at]!;
         const what = `${isPrimaryReady ? "with" : "without"} ${target}`;
         throw new Error(
-          `${address} did not answer ${hostName(index)} ${what} within ${withinMs} ms; ${open.size - 1} other answers are also pending`,
+          `${address} did not answer ${hostName(index)} ${what} within ${timeoutMs} ms; ${open.size - 1} other answers are also pending`,
         );
       }
-      for (const each of [...open.values()].slice(0, askedAtOnce)) ask(each);
-      await new Promise((resolve) => setTimeout(resolve, everyMs));
+      for (const each of [...open.values()].slice(0, queriesPerPoll)) send(each);
+      await new Promise((resolve) => setTimeout(resolve, intervalMs));
     }
     return wanted.map((_, at) => seenMs.get(at)!);
   }
@@ -96,8 +99,8 @@ export class AnswerProbe implements Disposable {
 }
 
 function isAsWanted(message: Buffer, { target, isPrimaryReady }: WantedAnswer): boolean {
-  const octets = Buffer.from(target.split(".").map(Number));
+  const bytes = Buffer.from(target.split(".").map(Number));
   const answers = message.readUInt16BE(6);
-  const holdsPrimary = message.indexOf(octets, 12) >= 0;
+  const holdsPrimary = message.indexOf(bytes, 12) >= 0;
   return isPrimaryReady ? answers === 1 && holdsPrimary : answers > 0 && !holdsPrimary;
 }

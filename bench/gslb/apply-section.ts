@@ -9,18 +9,20 @@ export const applyFigures: readonly Figure[] = [
   { key: "apiWrites", title: "API writes/Gslb", digits: 2, compared: false },
 ];
 
-/** Makes the Gslbs of `more` applications from one on, in every cluster at once; times are from the first request on. */
+/**
+ * Creates `more` Gslbs, starting at index `first`, in all clusters at once. Times are measured from the first request.
+ */
 export async function measureApply(
   fleet: BenchFleet,
   first: number,
   more: number,
 ): Promise<Record<string, number>> {
   const before = await fleet.counts();
-  const applied = Promise.all(fleet.living.map((cluster) => cluster.call("apply", first, first + more)));
+  const applied = Promise.all(fleet.live.map((cluster) => cluster.call("apply", first, first + more)));
   const indexes = Array.from({ length: more }, (_, at) => first + at);
   const seen = fleet.probe.until(
     indexes.flatMap((index) => fleet.wanted(index, true)),
-    { everyMs: 50, withinMs: 120_000 },
+    { intervalMs: 50, timeoutMs: 120_000 },
   );
   const times = await applied;
   const startedMs = Math.min(...times.map((each) => each.startedMs));

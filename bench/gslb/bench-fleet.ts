@@ -1,37 +1,37 @@
+import { forEachParallel } from "@meridian/runtime";
 import { AnswerProbe, type WantedAnswer } from "./answer-probe.ts";
 import { ClusterProcess, type ClusterProgram } from "./cluster-process.ts";
 import { machineMs, type ClusterCounts } from "./cluster-protocol.ts";
-import { freeNetwork, placeOf, tagsOf, targetOf } from "./fleet-place.ts";
+import { freeNetwork, endpointsOf, tagsOf, targetOf } from "./fleet-place.ts";
 import { openParentSocket } from "./parent-socket.ts";
 
-/** What a fleet of the bench consists of. */
 export interface FleetPlan {
   readonly program: ClusterProgram;
   readonly clusters: number;
-  /** How many of them, the last ones, are stand-ins, which are not measured. */
+  /** How many of the clusters, counted from the end, are unmeasured stubs. */
   readonly standIns: number;
-  /** In every cluster. */
+  /** Gslbs per cluster. */
   readonly gslbs: number;
-  /** Applications that are there and get their Gslb later. */
+  /** Additional applications that exist from the start but get their Gslb later. */
   readonly more: number;
   readonly periodSeconds: number;
 }
 
-/** Clusters that are prepared at once: more than the machine's cores would only wait for each other. */
-const preparedAtOnce = 2;
-/** Hosts that are looked at to see that a start is over. */
-const lookedAt = 50;
-const calmMs = 6_000;
+/** Clusters prepared concurrently. More than the number of cores would not be faster. */
+const prepareConcurrency = 2;
+/** Hosts that are probed to confirm that startup is complete. */
+const probedHosts = 50;
+const quietMs = 6_000;
 const startWithinMs = 900_000;
 
-/** Several clusters of the same applications, each in a process of its own. */
+/** Several clusters with the same applications, each in its own process. */
 export class BenchFleet implements AsyncDisposable {
   readonly plan: FleetPlan;
   readonly tags: readonly string[];
   readonly probe: AnswerProbe = new AnswerProbe();
-  /** Until each cluster answered, all being started at once. */
+  /** Time until each cluster answered, with all starting at once. */
   readonly startMs: number[] = [];
-  /** What that took of each in the mean. */
+  /** Mean CPU time per cluster for the start. */
   startCpuMs = 0;
   readonly #network = freeNetwork();
   readonly #clusters: readonly ClusterProcess[];
@@ -47,7 +47,7 @@ export class BenchFleet implements AsyncDisposable {
     );
   }
 
-  /** Starts all clusters; resolves when all answer every host alike. */
+  /** Starts all clusters, and resolves when all of them return the same answers. */
   static async start(plan: FleetPlan): Promise<BenchFleet> {
     const fleet = new BenchFleet(plan);
     try {
@@ -63,25 +63,25 @@ export class BenchFleet implements AsyncDisposable {
     return this.#clusters.find((cluster) => cluster.tag === tag)!;
   }
 
-  /** Those that are measured: whole, and neither dead nor silent. */
-  get living(): readonly ClusterProcess[] {
+  /** The measured clusters: those that are not stubs, killed or halted. */
+  get live(): readonly ClusterProcess[] {
     return this.#clusters.filter(({ tag }) => !this.#unmeasured.has(tag));
   }
 
-  /** Makes a cluster's servers refuse from now on, or say nothing. */
-  async lose(tag: string, how: "dead" | "silent"): Promise<void> {
+  /** Kills a cluster so that its ports refuse connections, or halts it so that they time out. */
+  async lose(tag: string, how: "killed" | "halted"): Promise<void> {
     this.#unmeasured.add(tag);
-    if (how === "silent") this.cluster(tag).halt();
+    if (how === "halted") this.cluster(tag).halt();
     else await this.cluster(tag).kill();
   }
 
-  /** What every living cluster should answer for a host while the primary serves it or does not. */
+  /** The answer that each live cluster should return for a host, depending on whether the primary is ready. */
   wanted(index: number, isPrimaryReady: boolean): readonly WantedAnswer[] {
     const common = { index, target: targetOf(this.tags[0]!), isPrimaryReady };
-    return this.living.map(({ tag }) => ({ ...common, address: placeOf(this.#network, tag).dns.address }));
+    return this.live.map(({ tag }) => ({ ...common, address: endpointsOf(this.#network, tag).dns.address }));
   }
 
-  /** Up to so many of the applications that have a Gslb from the start, evenly apart. */
+  /** Returns up to `countMax` evenly spaced indexes of the applications that have a Gslb from the start. */
   spreadIndexes(countMax: number): readonly number[] {
     const { gslbs } = this.plan;
     const count = Math.min(gslbs, countMax);
@@ -89,7 +89,7 @@ export class BenchFleet implements AsyncDisposable {
   }
 
   async counts(): Promise<readonly ClusterCounts[]> {
-    return Promise.all(this.living.map((cluster) => cluster.call("counts")));
+    return Promise.all(this.live.map((cluster) => cluster.call("counts")));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -101,33 +101,35 @@ export class BenchFleet implements AsyncDisposable {
   async #start(): Promise<void> {
     const { clusters, gslbs, more, periodSeconds } = this.plan;
     this.#parent = await openParentSocket(this.#network, clusters);
-    const waiting = [...this.#clusters];
-    const prepare = async (): Promise<void> => {
-      for (let cluster = waiting.shift(); cluster !== undefined; cluster = waiting.shift())
-        await cluster.call("prepare", {
-          ...{ tag: cluster.tag, tags: this.tags, network: this.#network, periodSeconds },
-          ...{ applications: gslbs + more, gslbs },
-        });
-    };
-    await Promise.all(Array.from({ length: preparedAtOnce }, prepare));
+    await forEachParallel(this.#clusters, prepareConcurrency, (cluster) =>
+      cluster.call("prepare", {
+        tag: cluster.tag,
+        tags: this.tags,
+        network: this.#network,
+        periodSeconds,
+        applications: gslbs + more,
+        gslbs,
+      }),
+    );
     const cpuMs = async (): Promise<number> =>
-      (await this.counts()).reduce((sum, counts) => sum + counts.cpuMs, 0) / this.living.length;
+      (await this.counts()).reduce((sum, counts) => sum + counts.cpuMs, 0) / this.live.length;
     const before = await cpuMs();
-    const started = this.living.map(async (cluster) => this.startMs.push(await cluster.call("start")));
+    const started = this.live.map(async (cluster) => this.startMs.push(await cluster.call("start")));
     await Promise.all(started);
     this.startCpuMs = (await cpuMs()) - before;
-    // Before the questions: hundreds a second would wait in the socket of a busy cluster, and those of its peers behind them.
+    // Settle before probing. Hundreds of probes a second would queue in a busy cluster's socket and delay its peers'
+    // queries.
     await this.settled();
-    const wanted = this.spreadIndexes(lookedAt).flatMap((index) => this.wanted(index, true));
-    await this.probe.until(wanted, { everyMs: 50, withinMs: startWithinMs });
+    const wanted = this.spreadIndexes(probedHosts).flatMap((index) => this.wanted(index, true));
+    await this.probe.until(wanted, { intervalMs: 50, timeoutMs: startWithinMs });
     await this.settled();
   }
 
   /**
-   * Until nothing is reconciled or written any more because of what was done to the fleet: for longer than Gslbs that are
-   * young miss nobody.
+   * Waits until no cluster has reconciled or written anything for `quietMs`, which is longer than the grace period in
+   * which a new Gslb does not report missing peers.
    *
-   * @returns when the last of that was seen, to a second
+   * @returns the time of the last activity, accurate to a second
    */
   async settled(): Promise<number> {
     const endMs = machineMs() + startWithinMs;
@@ -137,7 +139,7 @@ export class BenchFleet implements AsyncDisposable {
         .map(({ apiWrites, reconciles }) => `${apiWrites} ${reconciles}`)
         .join();
       if (counts !== last.counts) last = { counts, atMs: machineMs() };
-      else if (machineMs() - last.atMs >= calmMs) return last.atMs;
+      else if (machineMs() - last.atMs >= quietMs) return last.atMs;
       await new Promise((resolve) => setTimeout(resolve, 1000));
     }
     throw new Error(`the fleet did not settle within ${startWithinMs} ms`);

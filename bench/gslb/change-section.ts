@@ -12,26 +12,25 @@ export const changeFigures: readonly Figure[] = [
   { key: "reconciles", title: "reconciles", digits: 2, compared: false },
 ];
 
-/** How the changes follow each other. */
 export interface ChangeOptions {
   readonly changes: number;
   readonly gapMs: number;
-  /** A change is not waited for before the next one. */
+  /** Starts the next change without waiting for the previous one to propagate. */
   readonly overlapping: boolean;
-  readonly everyMs: number;
-  readonly withinMs: number;
+  readonly intervalMs: number;
+  readonly timeoutMs: number;
 }
 
 /**
- * Takes the primary's endpoints of one host after the other away, and gives them back in a second round.
+ * Marks the primary's endpoints unready for one host after another, then ready again in a second round.
  *
- * @returns the figures; the CPU is that of the whole while, so a part of it belongs to the questions by which answers are seen
+ * @returns the figures. CPU covers the whole period, so it includes answering the probes.
  */
 export async function measureChanges(
   fleet: BenchFleet,
   options: ChangeOptions,
 ): Promise<Record<string, number>> {
-  const { changes, gapMs, overlapping, everyMs, withinMs } = options;
+  const { changes, gapMs, overlapping, intervalMs, timeoutMs } = options;
   const { gslbs } = fleet.plan;
   const primary = fleet.cluster(fleet.tags[0]!);
   const before = await fleet.counts();
@@ -42,7 +41,7 @@ export async function measureChanges(
     const index = Math.floor(((at % half) * gslbs) / half);
     const isReady = Math.floor(at / half) % 2 === 1;
     const wanted = fleet.wanted(index, isReady);
-    const seen = fleet.probe.until(wanted, { everyMs, withinMs });
+    const seen = fleet.probe.until(wanted, { intervalMs, timeoutMs });
     seen.catch(() => {}); // awaited below
     const acceptedMs = await primary.call("setReady", index, isReady);
     const times = (await seen).map((seenMs) => Math.max(0, seenMs - acceptedMs));
@@ -52,7 +51,7 @@ export async function measureChanges(
   const open: Promise<void>[] = [];
   for (let at = 0; at < changes; at++) {
     const startedMs = machineMs();
-    // A host is given back once it was seen to be gone, and not before.
+    // Restore a host only after its failover has been observed.
     const done = (open[at - half] ?? Promise.resolve()).then(() => change(at));
     open.push(done);
     if (!overlapping) await done;
@@ -61,14 +60,18 @@ export async function measureChanges(
   }
   await Promise.all(open);
   const after = await fleet.counts();
-  // Writes follow the answers; the CPU of the wait for them is no change's.
+  // API writes lag behind the answers, so wait for them, but do not count the CPU used while waiting.
   await fleet.settled();
   const written = await fleet.counts();
   const each = (key: keyof ClusterCounts, then = after): number =>
     then.reduce((sum, counts, at) => sum + counts[key] - before[at]![key], 0) / changes / then.length;
   const { p50, p99 } = summary(all);
   return {
-    ...{ p50, p99, ownP50: summary(own).p50 },
-    ...{ cpuMs: each("cpuMs"), apiWrites: each("apiWrites", written), reconciles: each("reconciles") },
+    p50,
+    p99,
+    ownP50: summary(own).p50,
+    cpuMs: each("cpuMs"),
+    apiWrites: each("apiWrites", written),
+    reconciles: each("reconciles"),
   };
 }

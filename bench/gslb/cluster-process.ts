@@ -2,12 +2,11 @@ import { fork, type ChildProcess } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { ClusterCommands } from "./cluster-protocol.ts";
 
-/** What the processes of a fleet run. */
 export type ClusterProgram = "meridian-cluster" | "polling-cluster" | "stand-in-cluster";
 
 type Pending = { readonly resolve: (value: never) => void; readonly reject: (error: Error) => void };
 
-/** One cluster in a process of its own. */
+/** One cluster in a child process. */
 export class ClusterProcess {
   readonly tag: string;
   readonly #child: ChildProcess;
@@ -43,12 +42,12 @@ export class ClusterProcess {
     return answer as ReturnType<ClusterCommands[Name]>;
   }
 
-  /** Halts the process: its servers are silent. */
+  /** Stops the process, so that requests to its servers time out. */
   halt(): void {
     this.#child.kill("SIGSTOP");
   }
 
-  /** Ends it at once: its servers refuse. */
+  /** Kills the process, so that its ports refuse connections. */
   async kill(): Promise<void> {
     if (this.#child.exitCode !== null || this.#child.signalCode !== null) return;
     const gone = new Promise((resolve) => this.#child.once("exit", resolve));

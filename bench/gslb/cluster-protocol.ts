@@ -1,16 +1,16 @@
-/** What a cluster of the bench is, whatever it runs. */
-export interface ClusterSetting {
+/** The configuration of a benchmark cluster, for any `ClusterProgram`. */
+export interface ClusterConfig {
   readonly tag: string;
   readonly tags: readonly string[];
   readonly network: string;
-  /** Applications whose objects are there before the cluster starts. */
+  /** The number of applications whose objects exist before the cluster starts. */
   readonly applications: number;
-  /** Of these, how many have their Gslb already; the others get it by `apply`. */
+  /** How many of them already have a Gslb. The others get one through `apply`. */
   readonly gslbs: number;
   readonly periodSeconds: number;
 }
 
-/** What a cluster has done since its process began; of one that is not measured in some respect, 0. */
+/** A cluster's counters since its process started. Counters that a program does not measure are 0. */
 export interface ClusterCounts {
   /** User and system time of everything in the cluster's process, in ms: API server, operator and DNS server. */
   readonly cpuMs: number;
@@ -20,30 +20,30 @@ export interface ClusterCounts {
   readonly tcpConnections: number;
   /** Requests of its operator to its API server. */
   readonly apiRequests: number;
-  /** Of these, POST, PUT, PATCH and DELETE. */
+  /** The POST, PUT, PATCH and DELETE requests among them. */
   readonly apiWrites: number;
   readonly reconciles: number;
 }
 
-/** Moments are ms of the machine's monotonic clock, the same in every process. */
+/** Timestamps are `machineMs` values, which are comparable between processes. */
 export interface ClusterCommands {
-  /** Puts the objects there. */
-  prepare(setting: ClusterSetting): Promise<void>;
-  /** Starts the cluster. @returns the ms from the start of its operator until it answers */
+  /** Creates the objects. */
+  prepare(setting: ClusterConfig): Promise<void>;
+  /** Starts the cluster. @returns the milliseconds from the operator's start until it answers */
   start(): Promise<number>;
-  /** Stops the cluster and starts it again from what is stored. @returns as `start` */
+  /** Restarts the cluster from its stored state. @returns the same as `start` */
   restart(): Promise<number>;
-  /** Marks an application's only endpoint. @returns when the write was accepted */
+  /** Sets the readiness of an application's only endpoint. @returns when the write was accepted */
   setReady(index: number, ready: boolean): Promise<number>;
-  /** Makes Gslbs. @returns when the first was sent and the last accepted */
+  /** Creates Gslbs. @returns when the first was sent and the last was accepted */
   apply(from: number, to: number): Promise<{ readonly startedMs: number; readonly endedMs: number }>;
   counts(): Promise<ClusterCounts>;
 }
 
-/** Of the machine's monotonic clock. */
+/** The machine's monotonic clock, in milliseconds. */
 export const machineMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
-/** Serves commands to the parent process, until that is gone. */
+/** Serves commands from the parent process, and exits when it disconnects. */
 export function serveCommands(commands: Partial<ClusterCommands>): void {
   const table = commands as unknown as Readonly<Record<string, (...args: unknown[]) => Promise<unknown>>>;
   process.on(

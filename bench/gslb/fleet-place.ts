@@ -1,7 +1,7 @@
 import type { Endpoint } from "@meridian/runtime";
 
 /** Where a cluster's servers listen. */
-export interface BenchPlace {
+export interface ClusterEndpoints {
   readonly apiServer: Endpoint;
   readonly operator: Endpoint;
   readonly dns: Endpoint;
@@ -9,24 +9,23 @@ export interface BenchPlace {
 
 export const benchZone = "cloud.example.com";
 export const benchParentZone = "example.com";
-/** Of every DNS server of a fleet, each on a loopback address of its own. */
+/** The port of every DNS server in a fleet. Each server has its own loopback address. */
 export const dnsPort = 10_053;
 
-/** The key by which the clusters of a fleet copy each other's views. */
+/** The TSIG key for zone transfers between the clusters of a fleet. */
 export const fleetKeyText: string = `key "meridian-peers" { algorithm hmac-sha256; secret "${Buffer.alloc(32, "b").toString("base64")}"; };`;
 
 /** The geo tags of a fleet's clusters; the first is the primary of every host. */
 export const tagsOf = (clusterCount: number): readonly string[] =>
   Array.from({ length: clusterCount }, (_, index) => `c${index + 1}`);
 
-/** `127.a.b` of a fleet: runs beside each other must not meet. */
+/** Picks a random `127.a.b` prefix for a fleet, so that concurrent runs do not collide. */
 export function freeNetwork(): string {
   const octet = (): number => 1 + Math.floor(Math.random() * 250);
   return `127.${octet()}.${octet()}`;
 }
 
-/** The place of one cluster. */
-export function placeOf(network: string, tag: string): BenchPlace {
+export function endpointsOf(network: string, tag: string): ClusterEndpoints {
   const address = `${network}.${tag.slice(1)}`;
   return {
     apiServer: { address, port: 10_443 },
@@ -35,13 +34,13 @@ export function placeOf(network: string, tag: string): BenchPlace {
   };
 }
 
-/** Where the parent zone's server is, which only clusters that find each other through it ask. */
-export const parentPlace = (network: string): { readonly address: string; readonly port: number } => ({
+/** The parent zone's server. Only clusters that discover their peers through the parent zone query it. */
+export const parentEndpoint = (network: string): { readonly address: string; readonly port: number } => ({
   address: `${network}.250`,
   port: dnsPort,
 });
 
 export const appName = (index: number): string => `app-${index}`;
 export const hostName = (index: number): string => `${appName(index)}.${benchZone}`;
-/** Where a cluster serves every application. */
+/** The load balancer address of all applications in a cluster. */
 export const targetOf = (tag: string): string => `192.0.2.${tag.slice(1)}`;

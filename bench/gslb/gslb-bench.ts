@@ -8,18 +8,8 @@ import { applyFigures } from "./apply-section.ts";
 import { changeFigures } from "./change-section.ts";
 import { lossFigures } from "./loss-section.ts";
 import { gslbSectionNames, type GslbSectionName } from "./section-names.ts";
-import { measureFleet, type FleetCase } from "./measure-fleet.ts";
-import { quietFigures } from "./quiet-section.ts";
-
-/** What the balancer is measured with. */
-export interface GslbSettings {
-  readonly fleets: readonly FleetCase[];
-  readonly periodSeconds: number;
-  readonly changes: number;
-  /** Gslbs that are applied at once. */
-  readonly applied: number;
-  readonly applyRounds: number;
-}
+import { measureFleet, type FleetCase, type GslbSettings } from "./measure-fleet.ts";
+import { idleFigures } from "./quiet-section.ts";
 
 export type GslbBenchOptions = BenchRunOptions<GslbSettings>;
 
@@ -37,7 +27,7 @@ const sections: Readonly<
     title: "Time from an EndpointSlice write to the new answer, and cost per change and cluster",
     figures: changeFigures,
   },
-  "gslb-quiet": { title: "Idle cost per cluster", figures: quietFigures },
+  "gslb-quiet": { title: "Idle cost per cluster", figures: idleFigures },
   "gslb-apply": { title: "Creating Gslbs in all clusters at once", figures: applyFigures },
   "gslb-start": {
     title: "Time from operator start to the first answer",
@@ -49,9 +39,9 @@ const sections: Readonly<
 const references = [{ server: "polling as k8gb", sign: "/k" }];
 
 /**
- * Measures fleets of Meridian, and one that polls as k8gb does, and writes the result after each of them.
+ * Measures Meridian fleets and a model that polls like k8gb, and writes the results after each fleet.
  *
- * @returns what failed
+ * @returns the failures
  */
 export async function runGslbBench(options: GslbBenchOptions): Promise<readonly string[]> {
   const { settings, smoke, resume } = options;
@@ -101,7 +91,11 @@ const nameOf = ({ gslbs, clusters, standIns }: FleetCase): string =>
   `${gslbs.toLocaleString("en-US")} Gslbs, ${clusters} clusters${standIns === 0 ? "" : ` (${standIns} stubs)`}`;
 
 const resultFiles = ({ resultFolder, machine }: GslbBenchOptions): ResultFiles<GslbSectionName> => ({
-  ...{ resultFolder, machine, name: "gslb", frame: frame(machine), order: gslbSectionNames },
+  resultFolder,
+  machine,
+  name: "gslb",
+  frame: frame(machine),
+  order: gslbSectionNames,
   sectionOf: (name) => ({ ...sections[name], subject: "fleet", references }),
 });
 

@@ -12,14 +12,14 @@ export const lossFigures: readonly Figure[] = [
   { key: "restMs", title: "first to last host, ms", digits: 0, compared: false },
 ];
 
-/** Hosts that are looked at, from the first to the last: as many as are asked at a time. */
-const lookedAt = 40;
+/** Hosts to probe, spread from the first to the last. Equal to the number of queries per poll. */
+const probedHosts = 40;
 
-/** Kills the primary of every host, so that it can tell nobody, and watches the answers of the next cluster. */
+/** Kills the primary of every host, so that it cannot send NOTIFY, and watches the answers of the next cluster. */
 export async function measureLoss(fleet: BenchFleet): Promise<Record<string, number>> {
-  await fleet.lose(fleet.tags[0]!, "dead");
+  await fleet.lose(fleet.tags[0]!, "killed");
   const lostMs = machineMs();
-  const wanted = fleet.spreadIndexes(lookedAt).map((index) => fleet.wanted(index, false)[0]!);
-  const seen = await fleet.probe.until(wanted, { everyMs: 50, withinMs: 300_000 });
+  const wanted = fleet.spreadIndexes(probedHosts).map((index) => fleet.wanted(index, false)[0]!);
+  const seen = await fleet.probe.until(wanted, { intervalMs: 50, timeoutMs: 300_000 });
   return { noticedMs: Math.min(...seen) - lostMs, restMs: Math.max(...seen) - Math.min(...seen) };
 }

@@ -4,7 +4,7 @@ import { httpTo } from "@meridian/controller/testing";
 import { customResourceDefinitions, dnsKeysLabel } from "@meridian/gslb";
 import { customResourceDefinitionType, endpointSliceType, namespaceType, secretType } from "@meridian/kube";
 import { startCluster, type Cluster } from "@meridian/meridian";
-import { silentLogger } from "@meridian/runtime";
+import { forEachParallel, silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { Registry } from "prom-client";
 import {
@@ -15,34 +15,34 @@ import {
   slice,
   types,
 } from "../../test/simulation/fleet/application.ts";
-import { machineMs, serveCommands, type ClusterCommands, type ClusterSetting } from "./cluster-protocol.ts";
+import { machineMs, serveCommands, type ClusterCommands, type ClusterConfig } from "./cluster-protocol.ts";
 import {
   appName,
   benchParentZone,
   benchZone,
   fleetKeyText,
   hostName,
-  placeOf,
+  endpointsOf,
   targetOf,
 } from "./fleet-place.ts";
 
 const token = "bench";
-const writesAtOnce = 16;
+const writeConcurrency = 16;
 const runtime = nodeRuntime({ dataFolder: "/nonexistent", log: silentLogger });
 
-/** Where the operator's Secret of the fleet's key is. */
+/** The namespace of the Secret with the peer key. */
 const operatorNamespace = "k8gb";
 
-/** One cluster of Meridian: API server, operator and DNS server in this process, with the store in memory. */
+/** One Meridian cluster in this process: an API server with in-memory storage, the operator and the DNS server. */
 class MeridianCluster implements ClusterCommands {
-  #setting!: ClusterSetting;
+  #setting!: ClusterConfig;
   #storage!: Storage;
   #cluster: Cluster | undefined;
   #registry = new Registry();
-  /** The people of the cluster; what they ask is not counted. */
+  /** A client that acts as the cluster's user. Its requests are not counted. */
   #user: KubeClient | undefined;
 
-  async prepare(setting: ClusterSetting): Promise<void> {
+  async prepare(setting: ClusterConfig): Promise<void> {
     this.#setting = setting;
     this.#storage = await openMemoryStorage(runtime, { persistent: false });
     const tokens = [{ token, username: "bench", groups: ["system:masters"] }];
@@ -59,43 +59,48 @@ class MeridianCluster implements ClusterCommands {
     for (const name of [namespaceName, operatorNamespace])
       await client.create(namespaceType, { apiVersion: "v1", kind: "Namespace", metadata: { name } });
     await client.create(secretType, {
-      ...{ apiVersion: "v1", kind: "Secret" },
+      apiVersion: "v1",
+      kind: "Secret",
       metadata: { namespace: operatorNamespace, name: "peers", labels: { [dnsKeysLabel]: "tsig" } },
       stringData: { "peers.key": fleetKeyText },
     });
-    await inParallel(0, setting.applications, async (index) => {
+    await forEachParallel(Array(setting.applications).keys(), writeConcurrency, async (index) => {
       const name = appName(index);
       await client.create(types.service, service(name));
       await client.create(types.slice, slice(name, true));
       await client.create(types.ingress, ingress(name, hostName(index)));
-      if (index < setting.gslbs) await this.#makeGslb(client, index);
+      if (index < setting.gslbs) await this.#createGslb(client, index);
     });
   }
 
   async start(): Promise<number> {
     const { tag, tags, network, periodSeconds } = this.#setting;
-    const place = placeOf(network, tag);
+    const endpoints = endpointsOf(network, tag);
     this.#registry = new Registry();
     const peers = tags.filter((other) => other !== tag);
     const endpointOf = (other: string): string => {
-      const { address, port } = placeOf(network, other).dns;
+      const { address, port } = endpointsOf(network, other).dns;
       return `${other}=${address}:${port}`;
     };
     this.#cluster = await startCluster(runtime, {
-      ...{ storage: this.#storage, token, registry: this.#registry },
-      ...{ apiServer: place.apiServer, operator: place.operator, dns: place.dns },
+      storage: this.#storage,
+      token,
+      registry: this.#registry,
+      apiServer: endpoints.apiServer,
+      operator: endpoints.operator,
+      dns: endpoints.dns,
       operatorEnvironment: {
         CLUSTER_GEO_TAG: tag,
         EXT_GSLB_CLUSTERS_GEO_TAGS: tags.join(","),
         DNS_ZONES: `${benchParentZone}:${benchZone}:30`,
         CLUSTER_EXPOSED_IPS: targetOf(tag),
-        MERIDIAN_DNS_ADDRESSES: place.dns.address,
+        MERIDIAN_DNS_ADDRESSES: endpoints.dns.address,
         MERIDIAN_PEERS: peers.map(endpointOf).join(","),
         RECONCILE_REQUEUE_SECONDS: String(periodSeconds),
       },
     });
     const startedMs = machineMs();
-    const { address, port } = place.apiServer;
+    const { address, port } = endpoints.apiServer;
     this.#user = new KubeClient(runtime, { origin: `http://${address}:${port}`, token });
     await this.#cluster.ready;
     return machineMs() - startedMs;
@@ -116,7 +121,9 @@ class MeridianCluster implements ClusterCommands {
 
   async apply(from: number, to: number): Promise<{ readonly startedMs: number; readonly endedMs: number }> {
     const startedMs = machineMs();
-    await inParallel(from, to, (index) => this.#makeGslb(this.#user!, index));
+    await forEachParallel(Array(to - from).keys(), writeConcurrency, (at) =>
+      this.#createGslb(this.#user!, from + at),
+    );
     return { startedMs, endedMs: machineMs() };
   }
 
@@ -143,24 +150,16 @@ class MeridianCluster implements ClusterCommands {
 
   async #total(
     name: string,
-    isMeant: (labels: Readonly<Record<string, unknown>>) => boolean = () => true,
+    matches: (labels: Readonly<Record<string, unknown>>) => boolean = () => true,
   ): Promise<number> {
     const { values = [] } = (await this.#registry.getSingleMetric(name)?.get()) ?? {};
-    return values.reduce((sum, { labels, value }) => (isMeant(labels) ? sum + value : sum), 0);
+    return values.reduce((sum, { labels, value }) => (matches(labels) ? sum + value : sum), 0);
   }
 
-  async #makeGslb(client: KubeClient, index: number): Promise<void> {
+  async #createGslb(client: KubeClient, index: number): Promise<void> {
     const strategy = { type: "failover", primaryGeoTag: this.#setting.tags[0]!, dnsTtlSeconds: 5 };
     await client.create(types.gslb, gslb(appName(index), strategy));
   }
-}
-
-async function inParallel(from: number, to: number, task: (index: number) => Promise<void>): Promise<void> {
-  let next = from;
-  const work = async (): Promise<void> => {
-    while (next < to) await task(next++);
-  };
-  await Promise.all(Array.from({ length: writesAtOnce }, work));
 }
 
 serveCommands(new MeridianCluster());

@@ -5,14 +5,14 @@ import { K8gbObjects } from "../../test/simulation/k8gb/k8gb-objects.ts";
 import { K8gbOperator } from "../../test/simulation/k8gb/k8gb-operator.ts";
 import { answerAsPlugin } from "../../test/simulation/k8gb/plugin-answer.ts";
 import type { WantedApplication } from "../../test/simulation/fleet/cluster-user.ts";
-import { machineMs, serveCommands, type ClusterCommands, type ClusterSetting } from "./cluster-protocol.ts";
+import { machineMs, serveCommands, type ClusterCommands, type ClusterConfig } from "./cluster-protocol.ts";
 import {
   appName,
   benchParentZone,
   benchZone,
   hostName,
-  parentPlace,
-  placeOf,
+  parentEndpoint,
+  endpointsOf,
   targetOf,
 } from "./fleet-place.ts";
 
@@ -20,15 +20,15 @@ const runtime = nodeRuntime({ dataFolder: "/nonexistent", log: silentLogger });
 const zones = [{ name: benchZone, parent: benchParentZone }];
 
 /**
- * One cluster that finds out about others as k8gb does, over real sockets: its operator and its DNS server as they are
- * simulated, without an API server, so that only what is asked and when is to be compared.
+ * A cluster that polls its peers like k8gb. It runs the simulator's model of k8gb's operator and DNS server on real
+ * sockets. It has no API server, so only its queries and their timing are comparable.
  */
 class PollingCluster implements ClusterCommands {
   readonly #objects = new K8gbObjects(zones, () => Date.now());
-  #setting!: ClusterSetting;
+  #setting!: ClusterConfig;
   #dnsMessages = 0;
 
-  async prepare(setting: ClusterSetting): Promise<void> {
+  async prepare(setting: ClusterConfig): Promise<void> {
     this.#setting = setting;
     for (let index = 0; index < setting.gslbs; index++) this.#objects.want(this.#wanted(index, true));
   }
@@ -36,7 +36,7 @@ class PollingCluster implements ClusterCommands {
   async start(): Promise<number> {
     const startedMs = machineMs();
     const { tag, tags, network, periodSeconds } = this.#setting;
-    const { dns } = placeOf(network, tag);
+    const { dns } = endpointsOf(network, tag);
     await runtime.network.serveUdp({
       ...dns,
       // oxlint-disable-next-line max-params -- the shape of AnswerDatagram
@@ -50,9 +50,9 @@ class PollingCluster implements ClusterCommands {
           siteOf: () => undefined,
           serial: 1,
         };
-        const octets = answerAsPlugin(content, query, { client: client.address, random: runtime.random });
-        output.set(octets);
-        return octets.length;
+        const bytes = answerAsPlugin(content, query, { client: client.address, random: runtime.random });
+        output.set(bytes);
+        return bytes.length;
       },
     });
     const operator = new K8gbOperator(runtime, {
@@ -60,7 +60,7 @@ class PollingCluster implements ClusterCommands {
       peers: tags.filter((other) => other !== tag),
       objects: this.#objects,
       addresses: [dns.address],
-      edge: parentPlace(network),
+      edge: parentEndpoint(network),
       periodMs: periodSeconds * 1000,
       zonePeriodMs: 300_000,
     });
@@ -90,7 +90,10 @@ class PollingCluster implements ClusterCommands {
       cpuMs: (user + system) / 1000,
       residentMiB: process.memoryUsage.rss() / 2 ** 20,
       dnsMessages: this.#dnsMessages,
-      ...{ tcpConnections: 0, apiRequests: 0, apiWrites: 0, reconciles: 0 },
+      tcpConnections: 0,
+      apiRequests: 0,
+      apiWrites: 0,
+      reconciles: 0,
     };
   }
 

@@ -2,7 +2,7 @@ import type { Figure } from "../report/sample.ts";
 import type { BenchFleet } from "./bench-fleet.ts";
 import type { ClusterCounts } from "./cluster-protocol.ts";
 
-export const quietFigures: readonly Figure[] = [
+export const idleFigures: readonly Figure[] = [
   { key: "dnsMessages", title: "DNS queries received/period", digits: 1, compared: true },
   { key: "tcpConnections", title: "TCP connections/period", digits: 1, compared: false },
   { key: "apiWrites", title: "API writes/period", digits: 1, compared: false },
@@ -12,8 +12,8 @@ export const quietFigures: readonly Figure[] = [
   { key: "residentMiB", title: "RSS MiB", digits: 0, compared: false },
 ];
 
-/** Measures periods in which nothing changes, by cluster. */
-export async function measureQuiet(fleet: BenchFleet, periods: number): Promise<Record<string, number>> {
+/** Measures the cost per cluster of periods without changes. */
+export async function measureIdle(fleet: BenchFleet, periods: number): Promise<Record<string, number>> {
   const before = await fleet.counts();
   const ms = periods * fleet.plan.periodSeconds * 1000;
   await new Promise((resolve) => setTimeout(resolve, ms));

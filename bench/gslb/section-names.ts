@@ -1,4 +1,4 @@
-/** The parts of the balancer's bench, in the order of the report. */
+/** In report order. */
 export const gslbSectionNames = [
   "gslb-change",
   "gslb-quiet",

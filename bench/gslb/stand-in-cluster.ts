@@ -10,16 +10,16 @@ import {
 import { viewTransferServer } from "@meridian/gslb";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { serveCommands, type ClusterSetting } from "./cluster-protocol.ts";
-import { appName, benchZone, fleetKeyText, placeOf, targetOf } from "./fleet-place.ts";
+import { serveCommands, type ClusterConfig } from "./cluster-protocol.ts";
+import { appName, benchZone, fleetKeyText, endpointsOf, targetOf } from "./fleet-place.ts";
 
-// A cluster of a fleet that does not fit the machine, as far as its peers can tell: it gives away a view of all hosts, and
-// fetches the primary's changes when it is told of any. It has no API server, and decides nothing.
+// A stub cluster for fleets that are too large for the machine. To its peers it looks real: it serves a view of all
+// hosts, and transfers the primary's changes on NOTIFY. It has no API server and makes no decisions.
 
 const runtime = nodeRuntime({ dataFolder: "/nonexistent", log: silentLogger });
 const viewName = `_localtargets.${benchZone}`;
 
-async function prepare({ tag, tags: [primary = ""], network, gslbs }: ClusterSetting): Promise<void> {
+async function prepare({ tag, tags: [primary = ""], network, gslbs }: ClusterConfig): Promise<void> {
   const { clock, random, log } = runtime;
   const lines = [
     `$ORIGIN ${viewName}.`,
@@ -41,7 +41,7 @@ async function prepare({ tag, tags: [primary = ""], network, gslbs }: ClusterSet
   authority.requests = createRequestPipeline({ clock, log, keyring, authority, transfer });
 
   const transfers = new ZoneTransferClient(runtime, {});
-  const primaries = [{ ...placeOf(network, primary).dns, key: keys[0]! }];
+  const primaries = [{ ...endpointsOf(network, primary).dns, key: keys[0]! }];
   let have: { readonly haveSerial?: number } = {};
   let fetching = Promise.resolve();
   authority.onNotify = () => {
@@ -50,7 +50,7 @@ async function prepare({ tag, tags: [primary = ""], network, gslbs }: ClusterSet
       if (fetched.kind === "whole" || fetched.kind === "changes") have = { haveSerial: fetched.soa.serial };
     });
   };
-  await serveDns(runtime, { authority, listen: [placeOf(network, tag).dns] });
+  await serveDns(runtime, { authority, listen: [endpointsOf(network, tag).dns] });
 }
 
 serveCommands({ prepare });

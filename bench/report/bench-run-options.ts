@@ -1,14 +1,14 @@
-/** What every bench is run with, beside what it measures. */
+/** Options shared by all benchmarks. */
 export interface BenchRunOptions<Settings> {
   readonly settings: Settings;
-  /** A cut that shows that the bench works; its figures are no results. */
+  /** A short run that only checks that the benchmark works. Its figures are meaningless. */
   readonly smoke: boolean;
   readonly resume: boolean;
   readonly machine: string;
-  /** The command that measures the same again. */
+  /** The command that reproduces the run. */
   readonly command: string;
-  /** Where the results go, as JSON and as text; sections that are not measured now are kept in them. */
+  /** The folder of the JSON and Markdown results. Sections that are not measured in this run are preserved. */
   readonly resultFolder: string;
-  /** Where samples are kept until the next run. */
+  /** The file that stores samples until the next run. */
   readonly journalFile: string;
 }

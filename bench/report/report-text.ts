@@ -3,21 +3,21 @@ import type { ReportedFigure, SectionReport } from "./section-report.ts";
 
 export interface ReportedSection {
   readonly title: string;
-  /** What the first column holds. */
+  /** The title of the first column. */
   readonly subject: string;
   readonly figures: readonly Figure[];
   readonly references: readonly Reference[];
   readonly report: SectionReport;
 }
 
-/** What a page of results says before its tables. */
+/** The text above the tables of a results page. */
 export interface ReportFrame {
   readonly title: string;
-  /** Lines on how to read it. */
+  /** Lines that explain how to read the tables. */
   readonly reading: readonly string[];
 }
 
-/** The results as a page of tables in Markdown. */
+/** Renders the results as a Markdown page. */
 export function reportText(frame: ReportFrame, sections: readonly ReportedSection[]): string {
   return [`# ${frame.title}`, "", ...frame.reading, ...sections.flatMap(sectionText), ""].join("\n");
 }

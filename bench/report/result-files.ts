@@ -4,14 +4,14 @@ import { reportText } from "./report-text.ts";
 import type { ReportFrame, ReportedSection } from "./report-text.ts";
 import type { SectionReport } from "./section-report.ts";
 
-/** Where the results of one bench stand, and how they are written down. */
+/** The location and layout of one benchmark's result files. */
 export interface ResultFiles<Section extends string> {
   readonly resultFolder: string;
-  /** Of `NAME.json` and `NAME.md`. */
+  /** The base name of `NAME.json` and `NAME.md`. */
   readonly name: string;
   readonly machine: string;
   readonly frame: ReportFrame;
-  /** All there are, in the order of the text. */
+  /** All sections, in report order. */
   readonly order: readonly Section[];
   readonly sectionOf: (name: Section) => Omit<ReportedSection, "report">;
 }
@@ -21,7 +21,7 @@ interface ResultFile<Section extends string> {
   readonly sections: Partial<Record<Section, SectionReport>>;
 }
 
-/** Puts one section's report into the result files and leaves the others in them as they are. */
+/** Writes one section's report to the result files, and keeps the other sections. */
 export async function writeSection<Section extends string>(
   { resultFolder, name, machine, frame, order, sectionOf }: ResultFiles<Section>,
   section: Section,

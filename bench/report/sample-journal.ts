@@ -3,7 +3,7 @@ import path from "node:path";
 import { BenchUsageError } from "../bench-usage-error.ts";
 import type { Sample } from "./sample.ts";
 
-/** Samples of this run, one JSON line each, so that an aborted run is gone on with by `--resume`. */
+/** The samples of this run, one JSON line each, so that `--resume` can continue an interrupted run. */
 export class SampleJournal {
   readonly #file: string;
   readonly #samples: Sample[];
@@ -14,9 +14,9 @@ export class SampleJournal {
   }
 
   /**
-   * Opens the journal. Its first line is `settings`; samples of other settings are never mixed in.
+   * Opens the journal. Its first line is `settings`, so that samples from different settings are never mixed.
    *
-   * @throws BenchUsageError where `resume` is asked for and the journal is of other settings
+   * @throws BenchUsageError if `resume` is set and the journal has different settings
    */
   static async open(
     file: string,

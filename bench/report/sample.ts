@@ -1,8 +1,8 @@
-/** What one round measured of one of the programs that are compared. */
+/** The measurements of one program in one round. */
 export interface Sample<Section extends string = string> {
-  /** The part of the bench, which can be run alone. */
+  /** The benchmark section, which can be run on its own. */
   readonly section: Section;
-  /** Which load and size, in words; samples of one case are compared. */
+  /** Describes the load and size. Samples of the same case are compared. */
   readonly case: string;
   /** The server or client. */
   readonly server: string;
@@ -10,18 +10,18 @@ export interface Sample<Section extends string = string> {
   readonly values: Readonly<Record<string, number>>;
 }
 
-/** A figure of a section, as the report shows it. */
+/** A column of a section's report. */
 export interface Figure {
   readonly key: string;
   readonly title: string;
   readonly digits: number;
-  /** Whether the report sets it in ratio to those of the references in the same run. */
+  /** Whether the report also shows its ratio to each reference in the same run. */
   readonly compared: boolean;
 }
 
 /** A program that the others are compared with. */
 export interface Reference {
   readonly server: string;
-  /** How the report heads the column of the ratios. */
+  /** The title of the ratio column. */
   readonly sign: string;
 }

@@ -20,7 +20,7 @@ const part = {
   ],
 };
 
-test("a figure is the median of its rounds, in ratio to those of the references", () => {
+test("a figure is the median of its rounds, with its ratio to each reference", () => {
   const samples = [
     ...[100, 300, 200].map((rate, round) => sample("Meridian", round, rate)),
     ...[90, 110, 100].map((rate, round) => sample("gdnsd", round, rate)),
@@ -33,7 +33,7 @@ test("a figure is the median of its rounds, in ratio to those of the references"
   });
 });
 
-test("where a peer was not measured there is no ratio to it", () => {
+test("there is no ratio to a reference that was not measured", () => {
   const [only] = reportedCases([sample("NSD", 0, 5)], part);
   assert.deepEqual(only?.servers["NSD"], {
     queriesPerSecond: { median: 5, min: 5, max: 5, rounds: 1 },

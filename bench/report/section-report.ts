@@ -1,13 +1,13 @@
 import { summary } from "../summary.ts";
 import type { Figure, Reference, Sample } from "./sample.ts";
 
-/** A figure's middle and its extremes over the rounds. */
+/** A figure's median and range over the rounds. */
 export interface ReportedFigure {
   readonly median: number;
   readonly min: number;
   readonly max: number;
   readonly rounds: number;
-  /** What the median is of that of each reference in the same run, by the reference's name. */
+  /** The ratio of the median to each reference's median in the same run, by reference name. */
   readonly to?: Readonly<Record<string, number>>;
 }
 
@@ -16,11 +16,11 @@ export interface ReportedCase {
   readonly servers: Readonly<Record<string, Readonly<Record<string, ReportedFigure>>>>;
 }
 
-/** A section's result as the files in `bench/results` keep it. */
+/** A section's result, as stored in `bench/results`. */
 export interface SectionReport {
   readonly command: string;
   readonly measured: string;
-  /** False while it is measured, and for ever where it was aborted. */
+  /** False while the section is running, and if it was interrupted. */
   readonly complete: boolean;
   readonly conditions: string;
   readonly versions: Readonly<Record<string, string>>;
@@ -28,14 +28,14 @@ export interface SectionReport {
   readonly cases: readonly ReportedCase[];
 }
 
-/** What of the samples is summed up, and how. */
+/** Selects the samples and figures to summarize. */
 export interface ReportedPart {
   readonly section: string;
   readonly figures: readonly Figure[];
   readonly references: readonly Reference[];
 }
 
-/** Sums up the samples of one section, case by case. */
+/** Summarizes the samples of one section, case by case. */
 export function reportedCases(
   samples: readonly Sample[],
   { section, figures, references }: ReportedPart,

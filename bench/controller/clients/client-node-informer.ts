@@ -2,10 +2,10 @@ import { pathToFileURL } from "node:url";
 import { parseArgs } from "node:util";
 import { serveCommands } from "./serve-commands.ts";
 
-// The informer of `@kubernetes/client-node`: `client-node-informer.js --kubeconfig FILE --module FILE`, the latter its
-// entry, of whatever version.
+// Runs the informer of `@kubernetes/client-node`: `client-node-informer.js --kubeconfig FILE --module FILE`. `--module`
+// is the entry point of the version to measure.
 
-/** The part of `@kubernetes/client-node` that is measured, which its versions have in common. */
+/** The part of `@kubernetes/client-node` that is used here, which is the same in all measured versions. */
 interface ClientNode {
   readonly KubeConfig: new () => NodeKubeConfig;
   readonly CoreV1Api: unknown;
@@ -49,7 +49,7 @@ await serveCommands({
     informer.on("add", () => {});
     informer.on("update", ({ metadata }) => updates.add(metadata.name));
     informer.on("delete", () => {});
-    // It ends at each error unless it is started again, as its documentation shows; there after 5 s.
+    // The informer stops on every error and must be restarted. Its documentation does that after 5 s.
     informer.on("error", () => void setTimeout(() => void informer.start(), 1_000));
     await informer.start();
   },

@@ -4,10 +4,10 @@ import { Controller } from "@meridian/controller";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { cpuMs } from "./own-figures.ts";
-import { tell } from "./serve-commands.ts";
+import { sendReport } from "./serve-commands.ts";
 
-// Our controller: `meridian-controller.js --keys N --workers N --reconcile-ms N` reconciles keys that are all queued at
-// its start, once each.
+// Runs Meridian's controller: `meridian-controller.js --keys N --workers N --reconcile-ms N`. All keys are queued at
+// the start and reconciled once.
 
 const { values } = parseArgs({
   options: {
@@ -27,8 +27,10 @@ const controller = new Controller(nodeRuntime({ dataFolder: ".", log: silentLogg
   async reconcile() {
     if (reconcileMs > 0) await sleep(reconcileMs);
     if (--left > 0) return;
-    tell("reconciled", {
-      ...{ keys: keys.length, ms: performance.now() - startedMs, cpuMs: cpuMs() - cpuBeforeMs },
+    sendReport("reconciled", {
+      keys: keys.length,
+      ms: performance.now() - startedMs,
+      cpuMs: cpuMs() - cpuBeforeMs,
     });
     stopping.abort();
   },

@@ -9,8 +9,8 @@ import { nodeRuntime } from "@meridian/runtime/node";
 import { serveCommands } from "./serve-commands.ts";
 import type { UpdateLog } from "./update-log.ts";
 
-// Our informer: `meridian-informer.js --kubeconfig FILE [--streaming] [--decode] [--protobuf] [--uncompressed]`. Its handler takes keys, or,
-// with `--decode`, objects.
+// Runs Meridian's informer: `meridian-informer.js --kubeconfig FILE [--streaming] [--decode] [--protobuf]
+// [--uncompressed]`. Its handler receives keys, or objects with `--decode`.
 
 const { values } = parseArgs({
   options: {
@@ -22,12 +22,19 @@ const { values } = parseArgs({
   },
 });
 const configMaps: ResourceType<ConfigMap> = {
-  ...{ group: "", version: "v1", plural: "configmaps", kind: "ConfigMap", namespaced: true },
+  group: "",
+  version: "v1",
+  plural: "configmaps",
+  kind: "ConfigMap",
+  namespaced: true,
 };
 const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
 const client = clientFromKubeconfig(runtime, await readFile(values.kubeconfig, "utf8"));
 const informer = new Informer<ConfigMap>(runtime, {
-  ...{ client, type: configMaps, namespace: "bench", watchList: values.streaming },
+  client,
+  type: configMaps,
+  namespace: "bench",
+  watchList: values.streaming,
   compressed: !values.uncompressed,
   ...(values.protobuf ? { wireFormat: protobuf } : {}),
 });

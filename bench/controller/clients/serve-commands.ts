@@ -4,19 +4,19 @@ import type { ClientReports } from "../client-report.ts";
 import { cpuMs } from "./own-figures.ts";
 import { UpdateLog } from "./update-log.ts";
 
-/** An informer in JavaScript, as the bench sees it. */
+/** A JavaScript informer under measurement. */
 export interface MeasuredInformer {
-  /** Resolves when the handler has been told of every object; the handler tells `updates` of each update. */
+  /** Resolves when the handler has seen every object. The handler reports each update to `updates`. */
   start(updates: UpdateLog): Promise<void>;
-  /** How many are in the copy. */
+  /** The number of objects in the informer cache. */
   objects(): number;
 }
 
-/** Does what stdin says with an informer until it ends, then ends the process: see `ClientReports`. */
+/** Executes commands from stdin, and exits when it closes. See `ClientReports` for the protocol. */
 export async function serveCommands(informer: MeasuredInformer): Promise<void> {
-  const updates = new UpdateLog((report) => tell("seen", report));
+  const updates = new UpdateLog((report) => sendReport("seen", report));
   const rssBytes = (): number => process.memoryUsage.rss();
-  tell("ready", { rssBytes: rssBytes(), cpuMs: cpuMs() });
+  sendReport("ready", { rssBytes: rssBytes(), cpuMs: cpuMs() });
   for await (const line of createInterface(process.stdin)) {
     const [command = "", argument = ""] = line.split(" ");
     switch (command) {
@@ -24,8 +24,10 @@ export async function serveCommands(informer: MeasuredInformer): Promise<void> {
         const [startedMs, cpuBeforeMs] = [performance.now(), cpuMs()];
         await informer.start(updates);
         const ms = performance.now() - startedMs;
-        tell("synced", {
-          ...{ ms, cpuMs: cpuMs() - cpuBeforeMs, rssBytes: rssBytes() },
+        sendReport("synced", {
+          ms,
+          cpuMs: cpuMs() - cpuBeforeMs,
+          rssBytes: rssBytes(),
           objects: informer.objects(),
         });
         break;
@@ -35,21 +37,22 @@ export async function serveCommands(informer: MeasuredInformer): Promise<void> {
           globalThis.gc?.();
           await sleep(50);
         }
-        tell("collected", {
-          ...{ rssBytes: rssBytes(), objects: informer.objects() },
+        sendReport("collected", {
+          rssBytes: rssBytes(),
+          objects: informer.objects(),
           heapBytes: process.memoryUsage().heapUsed,
         });
         break;
       case "expect":
         updates.expect(Number(argument));
-        tell("expecting", {});
+        sendReport("expecting", {});
         break;
       case "record":
         updates.record();
-        tell("recording", {});
+        sendReport("recording", {});
         break;
       case "recorded":
-        tell("recorded", updates.recorded());
+        sendReport("recorded", updates.recorded());
         break;
       default:
         throw new Error(`unknown command ${JSON.stringify(line)}`);
@@ -58,7 +61,6 @@ export async function serveCommands(informer: MeasuredInformer): Promise<void> {
   process.exit();
 }
 
-/** Tells the bench. */
-export function tell<At extends keyof ClientReports>(at: At, report: ClientReports[At]): void {
+export function sendReport<At extends keyof ClientReports>(at: At, report: ClientReports[At]): void {
   process.stdout.write(`${JSON.stringify({ at, ...report })}\n`);
 }

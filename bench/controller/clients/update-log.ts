@@ -1,7 +1,7 @@
 import type { ClientReports } from "../client-report.ts";
 import { cpuMs } from "./own-figures.ts";
 
-/** Counts the updates that a handler is told of. */
+/** Counts and timestamps the updates that a handler receives. */
 export class UpdateLog {
   readonly #onSeen: (report: ClientReports["seen"]) => void;
   #expected = 0;

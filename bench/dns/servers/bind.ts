@@ -7,7 +7,8 @@ import { benchKey } from "../tsig-key.ts";
 
 export const bind: ServerDriver = {
   name: "BIND",
-  absence: async () => ((await installed("named")) ? undefined : "named not found (Debian package: bind9)"),
+  skipReason: async () =>
+    (await installed("named")) ? undefined : "named not found (Debian package: bind9)",
   version: async () => (await output("named", ["-v"])).trim(),
   can: { twoWorkers: true, updates: () => Promise.resolve(true) },
   async prepare({ folder, port, zoneFile, workers, updates }) {

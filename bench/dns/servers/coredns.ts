@@ -8,7 +8,7 @@ import type { ServerDriver } from "../server-driver.ts";
 /** CoreDNS with its `file` plugin. It has no cookies. */
 export const coredns: ServerDriver = {
   name: "CoreDNS",
-  absence: () => peerAbsence("coredns"),
+  skipReason: () => peerAbsence("coredns"),
   async version() {
     return (await output(await peerProgram("coredns"), ["-version"])).split("\n")[0]!;
   },

@@ -7,7 +7,8 @@ import type { ServerDriver } from "../server-driver.ts";
 /** Its cookies are on by default, and it answers a CNAME without its target. */
 export const gdnsd: ServerDriver = {
   name: "gdnsd",
-  absence: async () => ((await installed("gdnsd")) ? undefined : "gdnsd not found (Debian package: gdnsd)"),
+  skipReason: async () =>
+    (await installed("gdnsd")) ? undefined : "gdnsd not found (Debian package: gdnsd)",
   version: async () => /gdnsd version \S+/.exec(Object.values(await run("gdnsd", [])).join(""))?.[0] ?? "",
   can: { twoWorkers: true, updates: () => Promise.resolve(false) },
   async prepare({ folder, port, zoneFile, workers }) {

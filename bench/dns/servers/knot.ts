@@ -7,14 +7,14 @@ import { benchKey } from "../tsig-key.ts";
 
 export const knot: ServerDriver = {
   name: "Knot",
-  absence: async () => ((await installed("knotd")) ? undefined : "knotd not found (Debian package: knot)"),
+  skipReason: async () => ((await installed("knotd")) ? undefined : "knotd not found (Debian package: knot)"),
   version: async () => (await output("knotd", ["--version"])).trim(),
   can: { twoWorkers: true, updates: () => Promise.resolve(true) },
   async prepare({ folder, port, zoneFile, workers, cookies, updates }) {
     const config = path.join(folder, "knot.conf");
     const storage = path.join(folder, "storage");
     await mkdir(storage);
-    // Never written back: Knot 3.2 has crashed when commits came while it wrote a file of a million names.
+    // Zone file sync is off, because Knot 3.2 has crashed on commits that arrived while it wrote a million names.
     await writeFile(
       config,
       `server:

@@ -6,17 +6,17 @@ import { origin } from "../bench-zone.ts";
 import type { ServerCommand, ServerDriver, ServerSettings } from "../server-driver.ts";
 import { benchKey } from "../tsig-key.ts";
 
-/** `meridian dns` with the datapath of choice: `mmsg` (threads, many datagrams per system call) or plain `dgram`. */
+/** `meridian dns` with the given datapath: `mmsg` (worker threads, batched system calls) or plain `dgram`. */
 export function meridian(datapath: "mmsg" | "dgram"): ServerDriver {
   return {
     name: datapath === "mmsg" ? "Meridian" : "Meridian (dgram)",
-    async absence() {
+    async skipReason() {
       if ((await knownOptions()).has("datapath") || datapath === "dgram") return undefined;
       return "this `meridian dns` has no --datapath";
     },
     version: async () => `node ${process.version}`,
     can: {
-      // One socket per thread on one port is what plain dgram cannot have on Node 20.
+      // On Node 20, dgram cannot bind one socket per thread to the same port.
       twoWorkers: datapath === "mmsg",
       updates: async () => (await knownOptions()).has("config"),
     },
@@ -30,7 +30,7 @@ export function meridian(datapath: "mmsg" | "dgram"): ServerDriver {
           ...["--zone-file", zoneFile, "--origin", origin, "--listen", `127.0.0.1:${port}`],
           ...(options.has("datapath") ? ["--datapath", datapath] : []),
           ...(options.has("workers") ? ["--workers", String(workers)] : []),
-          // Off on all sides: one client asks as fast as it can.
+          // Rate limiting is off for all servers, because a single client sends as fast as it can.
           ...(options.has("no-rate-limit") ? ["--no-rate-limit"] : []),
         ],
       };
@@ -38,7 +38,7 @@ export function meridian(datapath: "mmsg" | "dgram"): ServerDriver {
   };
 }
 
-/** Keys and what they may change stand in a configuration file (JSON is YAML). */
+/** TSIG keys and update rules need a configuration file. It is written as JSON, which is valid YAML. */
 async function withConfig(
   { folder, port, zoneFile, workers }: ServerSettings,
   datapath: string,
@@ -54,7 +54,11 @@ async function withConfig(
     config,
     JSON.stringify({
       listen: [`127.0.0.1:${port}`],
-      ...{ workers, datapath, rateLimit: "off", keys: [benchKey], zones: [zone] },
+      workers,
+      datapath,
+      rateLimit: "off",
+      keys: [benchKey],
+      zones: [zone],
     }),
   );
   return { command: [process.execPath, meridianMain, "dns", "--config", config] };
@@ -62,7 +66,7 @@ async function withConfig(
 
 let known: Promise<ReadonlySet<string>> | undefined;
 
-/** The names of the options that `meridian dns --help` lists, asked for once. */
+/** The option names that `meridian dns --help` lists, cached. */
 function knownOptions(): Promise<ReadonlySet<string>> {
   known ??= output(process.execPath, [meridianMain, "dns", "--help"]).then(
     (help) => new Set([...help.matchAll(/--([a-z][a-z-]*)/g)].map((match) => match[1]!)),

@@ -6,7 +6,7 @@ import type { ServerDriver } from "../server-driver.ts";
 
 export const nsd: ServerDriver = {
   name: "NSD",
-  absence: async () => ((await installed("nsd")) ? undefined : "nsd not found (Debian package: nsd)"),
+  skipReason: async () => ((await installed("nsd")) ? undefined : "nsd not found (Debian package: nsd)"),
   version: async () => (await run("nsd", ["-v"])).stderr.split("\n")[0]!,
   can: { twoWorkers: true, updates: () => Promise.resolve(false) },
   async prepare({ folder, port, zoneFile, workers, cookies }) {
