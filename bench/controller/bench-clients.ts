@@ -1,7 +1,7 @@
 import { fileURLToPath } from "node:url";
 import { output } from "../../e2e/harness/command.ts";
 import { peerAbsence, peerProgram } from "../../e2e/harness/peer-programs.ts";
-import { clientNode, nodeLts } from "./node-parts.ts";
+import { clientNode, nodeLts } from "./npm-installs.ts";
 
 export interface ClientCommand {
   readonly command: readonly string[];

@@ -2,7 +2,7 @@ import type { Figure } from "../report/sample.ts";
 import type { BenchServer } from "./bench-server.ts";
 import { caseText } from "./controller-run.ts";
 import type { ControllerRun } from "./controller-run.ts";
-import type { SyncedClients } from "./standing-clients.ts";
+import type { SyncedClients } from "./synced-clients.ts";
 
 export const catchUpFigures: readonly Figure[] = [
   { key: "eventsPerSecond", title: "events/s", digits: 0, compared: true },

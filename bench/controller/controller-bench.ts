@@ -15,12 +15,12 @@ import { ControllerRun } from "./controller-run.ts";
 import type { ControllerSettings } from "./controller-run.ts";
 import { halfOpenFigures, measureHalfOpen } from "./half-open-section.ts";
 import { liveFigures, measureLive } from "./live-section.ts";
-import { MeridianBenchServer } from "./own-bench-server.ts";
-import { KubeBenchServer } from "./real-bench-server.ts";
+import { MeridianBenchServer } from "./meridian-bench-server.ts";
+import { KubeBenchServer } from "./kube-bench-server.ts";
 import { measureReconcile, reconcileFigures } from "./reconcile-section.ts";
 import { controllerSectionNames } from "./section-names.ts";
 import type { ControllerSectionName } from "./section-names.ts";
-import { SyncedClients } from "./standing-clients.ts";
+import { SyncedClients } from "./synced-clients.ts";
 import { measureSync, syncFigures } from "./sync-section.ts";
 
 export interface ControllerBenchOptions extends BenchRunOptions<ControllerSettings> {

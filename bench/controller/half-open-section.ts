@@ -3,7 +3,7 @@ import type { Figure } from "../report/sample.ts";
 import type { BenchServer } from "./bench-server.ts";
 import { caseText } from "./controller-run.ts";
 import type { ControllerRun } from "./controller-run.ts";
-import type { SyncedClient, SyncedClients } from "./standing-clients.ts";
+import type { SyncedClient, SyncedClients } from "./synced-clients.ts";
 
 export const halfOpenFigures: readonly Figure[] = [
   { key: "noticedMs", title: "time to reconnect, ms", digits: 0, compared: true },

@@ -4,7 +4,7 @@ import { summary } from "../summary.ts";
 import type { BenchServer } from "./bench-server.ts";
 import { caseText } from "./controller-run.ts";
 import type { ControllerRun } from "./controller-run.ts";
-import type { SyncedClients } from "./standing-clients.ts";
+import type { SyncedClients } from "./synced-clients.ts";
 import { updateDelays } from "./update-delays.ts";
 import type { Writes } from "./update-delays.ts";
 

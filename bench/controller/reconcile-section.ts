@@ -3,7 +3,7 @@ import { peerAbsence, peerProgram } from "../../e2e/harness/peer-programs.ts";
 import type { Figure } from "../report/sample.ts";
 import { ClientProcess } from "./client-process.ts";
 import type { ControllerRun } from "./controller-run.ts";
-import { nodeLts } from "./node-parts.ts";
+import { nodeLts } from "./npm-installs.ts";
 
 export const reconcileFigures: readonly Figure[] = [
   { key: "keysPerSecond", title: "keys/s", digits: 0, compared: true },

@@ -1,5 +1,5 @@
 import { output } from "../../e2e/harness/command.ts";
-import { waitedCpuSeconds } from "./session-figures.ts";
+import { waitedCpuSeconds } from "./process-stats.ts";
 
 export interface DnsperfOptions {
   readonly port: number;

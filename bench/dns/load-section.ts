@@ -1,5 +1,5 @@
-import { wrongAnswers, checkAnswersDuring } from "./answer-watch.ts";
-import { fetchCookie } from "./ask-cookie.ts";
+import { wrongAnswers, checkAnswersDuring } from "./answer-checks.ts";
+import { fetchCookie } from "./fetch-cookie.ts";
 import type { BenchRun } from "./bench-run.ts";
 import { dnsperf } from "./dnsperf.ts";
 import type { DnsperfFigures, DnsperfOptions } from "./dnsperf.ts";
@@ -9,7 +9,7 @@ import type { RunningServer } from "./running-server.ts";
 import { ServerSet } from "./server-set.ts";
 import type { Figure, Sample } from "../report/sample.ts";
 import type { SectionName } from "./section-names.ts";
-import { udpBufferErrors } from "./session-figures.ts";
+import { udpBufferErrors } from "./process-stats.ts";
 
 /** A load on running servers, reported as one table. */
 export interface LoadCase {

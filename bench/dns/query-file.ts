@@ -2,7 +2,7 @@ import { createWriteStream } from "node:fs";
 import { once } from "node:events";
 import { benchQuestion } from "./bench-question.ts";
 import type { QuestionKind } from "./bench-question.ts";
-import { seededDraws } from "./seeded-draws.ts";
+import { seededRandom } from "./seeded-random.ts";
 
 /** `hit` only queries host addresses. `mixed` adds the other queries that resolvers typically send. */
 export type QueryMix = "hit" | "mixed";
@@ -29,7 +29,7 @@ export interface QueryFileOptions {
 
 /** Writes a deterministic query file for dnsperf, with one `name type` per line. */
 export async function writeQueryFile(file: string, options: QueryFileOptions): Promise<void> {
-  const draw = seededDraws(options.seed);
+  const draw = seededRandom(options.seed);
   const block = Object.entries(blocks[options.mix]).flatMap(([kind, count]) =>
     Array.from({ length: count }, () => kind as QuestionKind),
   );

@@ -8,8 +8,8 @@ import path from "node:path";
 import type { CorePlacement } from "./core-placement.ts";
 import { firstAnswer } from "./first-answer.ts";
 import type { ServerDriver, ServerSettings } from "./server-driver.ts";
-import { cpuSeconds, memoryOf, sessionProcesses } from "./session-figures.ts";
-import type { MemoryFigures } from "./session-figures.ts";
+import { cpuSeconds, memoryOf, sessionProcesses } from "./process-stats.ts";
+import type { MemoryFigures } from "./process-stats.ts";
 
 export interface StartOptions extends Omit<ServerSettings, "folder" | "port"> {
   /** The parent of the server's own folder. */

@@ -1,4 +1,4 @@
-import { wrongAnswers } from "./answer-watch.ts";
+import { wrongAnswers } from "./answer-checks.ts";
 import type { BenchRun } from "./bench-run.ts";
 import { hostsText } from "./bench-zone.ts";
 import { measuredLoad } from "./load-section.ts";

@@ -27,7 +27,7 @@ import {
   hostName,
   endpointsOf,
   targetOf,
-} from "../gslb/fleet-place.ts";
+} from "../gslb/fleet-addresses.ts";
 
 /** The peer is the primary of every host. */
 export const peerTag = "c1";

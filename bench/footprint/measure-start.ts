@@ -4,7 +4,7 @@ import { startContainer, type Container, type ContainerOptions } from "../../e2e
 import type { Image } from "../../e2e/harness/image.ts";
 import { AnswerProbe } from "../gslb/answer-probe.ts";
 import { machineMs } from "../gslb/cluster-protocol.ts";
-import { dnsPort, targetOf } from "../gslb/fleet-place.ts";
+import { dnsPort, targetOf } from "../gslb/fleet-addresses.ts";
 import type { Figure } from "../report/sample.ts";
 import { peerTag, type FootprintFleet } from "./footprint-fleet.ts";
 

@@ -1,7 +1,7 @@
 import { createSocket, type Socket } from "node:dgram";
 import { composeRawQuestion } from "../dns/raw-question.ts";
 import { machineMs } from "./cluster-protocol.ts";
-import { dnsPort, hostName } from "./fleet-place.ts";
+import { dnsPort, hostName } from "./fleet-addresses.ts";
 
 /** An answer to wait for. */
 export interface WantedAnswer {

@@ -2,7 +2,7 @@ import { forEachParallel } from "@meridian/runtime";
 import { AnswerProbe, type WantedAnswer } from "./answer-probe.ts";
 import { ClusterProcess, type ClusterProgram } from "./cluster-process.ts";
 import { machineMs, type ClusterCounts } from "./cluster-protocol.ts";
-import { freeNetwork, endpointsOf, tagsOf, targetOf } from "./fleet-place.ts";
+import { freeNetwork, endpointsOf, tagsOf, targetOf } from "./fleet-addresses.ts";
 import { openParentSocket } from "./parent-socket.ts";
 
 export interface FleetPlan {

@@ -9,7 +9,7 @@ import { changeFigures } from "./change-section.ts";
 import { lossFigures } from "./loss-section.ts";
 import { gslbSectionNames, type GslbSectionName } from "./section-names.ts";
 import { measureFleet, type FleetCase, type GslbSettings } from "./measure-fleet.ts";
-import { idleFigures } from "./quiet-section.ts";
+import { idleFigures } from "./idle-section.ts";
 
 export type GslbBenchOptions = BenchRunOptions<GslbSettings>;
 

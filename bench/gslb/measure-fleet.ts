@@ -4,7 +4,7 @@ import { BenchFleet } from "./bench-fleet.ts";
 import { measureChanges } from "./change-section.ts";
 import type { ClusterProgram } from "./cluster-process.ts";
 import { measureLoss } from "./loss-section.ts";
-import { measureIdle } from "./quiet-section.ts";
+import { measureIdle } from "./idle-section.ts";
 import type { GslbSectionName } from "./section-names.ts";
 
 /** A fleet, and the scenarios to run in addition to the change and idle measurements. */

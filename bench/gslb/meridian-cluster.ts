@@ -24,7 +24,7 @@ import {
   hostName,
   endpointsOf,
   targetOf,
-} from "./fleet-place.ts";
+} from "./fleet-addresses.ts";
 
 const token = "bench";
 const writeConcurrency = 16;

@@ -1,7 +1,7 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { composeMessage, parseMessage } from "@meridian/dns";
-import { parentEndpoint, endpointsOf, tagsOf } from "./fleet-place.ts";
+import { parentEndpoint, endpointsOf, tagsOf } from "./fleet-addresses.ts";
 
 /** Serves the addresses of the clusters' name servers, as the parent zone's servers do. */
 export async function openParentSocket(network: string, clusterCount: number): Promise<Disposable> {

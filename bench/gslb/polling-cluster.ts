@@ -14,7 +14,7 @@ import {
   parentEndpoint,
   endpointsOf,
   targetOf,
-} from "./fleet-place.ts";
+} from "./fleet-addresses.ts";
 
 const runtime = nodeRuntime({ dataFolder: "/nonexistent", log: silentLogger });
 const zones = [{ name: benchZone, parent: benchParentZone }];

@@ -11,7 +11,7 @@ import { viewTransferServer } from "@meridian/gslb";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { serveCommands, type ClusterConfig } from "./cluster-protocol.ts";
-import { appName, benchZone, fleetKeyText, endpointsOf, targetOf } from "./fleet-place.ts";
+import { appName, benchZone, fleetKeyText, endpointsOf, targetOf } from "./fleet-addresses.ts";
 
 // A stub cluster for fleets that are too large for the machine. To its peers it looks real: it serves a view of all
 // hosts, and transfers the primary's changes on NOTIFY. It has no API server and makes no decisions.

@@ -3,7 +3,7 @@ import { parseArgs } from "node:util";
 import { Controller } from "@meridian/controller";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { cpuMs } from "./own-figures.ts";
+import { cpuMs } from "./cpu-time.ts";
 import { sendReport } from "./serve-commands.ts";
 
 // Runs Meridian's controller: `meridian-controller.js --keys N --workers N --reconcile-ms N`. All keys are queued at

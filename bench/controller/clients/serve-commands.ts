@@ -1,7 +1,7 @@
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClientReports } from "../client-report.ts";
-import { cpuMs } from "./own-figures.ts";
+import { cpuMs } from "./cpu-time.ts";
 import { UpdateLog } from "./update-log.ts";
 
 /** A JavaScript informer under measurement. */

@@ -1,5 +1,5 @@
 import type { ClientReports } from "../client-report.ts";
-import { cpuMs } from "./own-figures.ts";
+import { cpuMs } from "./cpu-time.ts";
 
 /** Counts and timestamps the updates that a handler receives. */
 export class UpdateLog {

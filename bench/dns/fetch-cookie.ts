@@ -1,4 +1,4 @@
-import { queryUdp } from "./ask-udp.ts";
+import { queryUdp } from "./query-udp.ts";
 import { origin } from "./bench-zone.ts";
 
 const clientCookie = Uint8Array.from([1, 2, 3, 4, 5, 6, 7, 8]);

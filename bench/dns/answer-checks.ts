@@ -1,7 +1,7 @@
-import { queryUdp } from "./ask-udp.ts";
+import { queryUdp } from "./query-udp.ts";
 import { benchQuestion, expectedHeaders } from "./bench-question.ts";
 import type { QuestionKind } from "./bench-question.ts";
-import { seededDraws } from "./seeded-draws.ts";
+import { seededRandom } from "./seeded-random.ts";
 
 export interface WatchOptions {
   readonly port: number;
@@ -11,7 +11,7 @@ export interface WatchOptions {
 
 /** Sends one query of each kind and describes the wrong answers. Returns an empty list if all are correct. */
 export async function wrongAnswers(options: WatchOptions, seed: number): Promise<string[]> {
-  const draw = seededDraws(seed);
+  const draw = seededRandom(seed);
   const wrong: string[] = [];
   for (const kind of options.kinds) {
     const question = benchQuestion(kind, options.hosts, draw);

@@ -13,7 +13,7 @@ import type { BenchServer } from "./bench-server.ts";
 import { configMaps, createBenchNamespace, touchObject } from "./bench-writes.ts";
 
 const writeConcurrency = 64;
-const program = fileURLToPath(new URL("own-server-process.js", import.meta.url));
+const program = fileURLToPath(new URL("meridian-server-process.js", import.meta.url));
 
 interface Parts {
   readonly folder: string;

@@ -1,5 +1,5 @@
 /** A small seeded generator of uniform integers (mulberry32), which gives the same sequence on every machine. */
-export function seededDraws(seed: number): (below: number) => number {
+export function seededRandom(seed: number): (below: number) => number {
   let state = seed >>> 0;
   return (below) => {
     state = (state + 0x6d2b79f5) >>> 0;
