@@ -5,8 +5,8 @@ import { nodeRuntime } from "@meridian/runtime/node";
 import { kubeconfigText } from "../../e2e/harness/kubeconfig-text.ts";
 import { TestAuthority } from "../../e2e/harness/test-authority.ts";
 
-// Runs Meridian's API server with in-memory storage: `meridian-server-process.js FOLDER`. It prints a one-line kubeconfig
-// and serves until it is killed.
+// Runs Meridian's API server with in-memory storage: `meridian-server-process.js FOLDER`.
+// It prints a one-line kubeconfig and serves until it is killed.
 
 const [folder = "."] = process.argv.slice(2);
 const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });

@@ -11,7 +11,9 @@ export interface Command {
   readonly signal?: AbortSignal;
   /** Also copies its standard error to this process's, as it is written. */
   readonly forwardStderr?: boolean;
-  /** Connects its standard input and standard error to this process's, so it can prompt. `stderr` is then not captured. */
+  /**
+   * Connects its standard input and standard error to this process's, so it can prompt. `stderr` is then not captured.
+   */
   readonly interactive?: boolean;
 }
 

@@ -37,7 +37,10 @@ export function splitList(text: string, separator = ","): readonly string[] {
     .filter((item) => item !== "");
 }
 
-/** Drops the byte order mark and the final line break that a file adds to a password. Spaces may be part of it, and stay. */
+/**
+ * Drops the byte order mark and the final line break that a file adds to a password. Spaces may be part of it, and
+ * stay.
+ */
 export function trimPassword(text: string): string {
   return text.replace(/^\ufeff|[\r\n]+$/g, "");
 }

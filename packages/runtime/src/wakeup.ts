@@ -8,7 +8,10 @@ export class Wakeup {
     this.#resolve?.();
   }
 
-  /** Resolves at the next wake-up, or at once if there was one since the last wait. Also resolves when the signal aborts. */
+  /**
+   * Resolves at the next wake-up, or at once if there was one since the last wait. Also resolves when the signal
+   * aborts.
+   */
   async wait(signal?: AbortSignal): Promise<void> {
     if (!this.#isPending && signal?.aborted !== true) {
       let onAbort = (): void => {};

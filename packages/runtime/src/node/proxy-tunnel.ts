@@ -66,7 +66,9 @@ function openByConnect(proxy: URL, to: TunnelTarget, signal: AbortSignal): Promi
   });
 }
 
-/** Without `servername`, Node would verify the proxy's certificate against the `Host` header, which names the target. */
+/**
+ * Without `servername`, Node would verify the proxy's certificate against the `Host` header, which names the target.
+ */
 function proxyTlsOptions(proxy: URL, { caPem }: TunnelTarget): ConnectionOptions {
   const host = hostOf(proxy);
   return { ca: systemCertificates().concat(caPem ?? []), servername: isIP(host) === 0 ? host : "" };

@@ -49,6 +49,11 @@ export class Boot {
     for (const release of this.#releases) release();
     this.#releases.clear();
   }
+
+  /** The number of registered cleanups, for leak tests. */
+  get held(): number {
+    return this.#releases.size;
+  }
 }
 
 /** Returns a promise that never settles, to block the code of a crashed node. */

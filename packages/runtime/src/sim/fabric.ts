@@ -100,7 +100,7 @@ export class Fabric {
 
   /** Schedules keepalive checks on both ends of every connection between the two hosts. */
   suspectBetween(a: Host, b: Host): void {
-    for (const end of a.connectionEnds) if (end.peerIs(b)) end.suspectPeer();
-    for (const end of b.connectionEnds) if (end.peerIs(a)) end.suspectPeer();
+    for (const end of a.wireEnds) if (end.peerIs(b)) end.suspectPeer();
+    for (const end of b.wireEnds) if (end.peerIs(a)) end.suspectPeer();
   }
 }

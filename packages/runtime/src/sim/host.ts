@@ -2,7 +2,28 @@ import { formatEndpoint, type Endpoint } from "../endpoint.ts";
 import { NetworkError } from "../network.ts";
 import type { Boot } from "./boot.ts";
 import type { Prng } from "./prng.ts";
-import type { ConnectionEnd } from "./connection-end.ts";
+import type { Keepalive, WireMessage, WireReader } from "./wire-message.ts";
+
+/** One end of a simulated connection. Messages arrive once and in order, or the connection breaks. */
+export interface ConnectionEnd {
+  readonly host: Host;
+  readonly boot: Boot;
+  readonly local: Endpoint;
+  readonly remote: Endpoint;
+  readonly open: boolean;
+  reader: WireReader | undefined;
+  keepalive: Keepalive;
+  send(message: WireMessage): void;
+  /** Releases this end once everything has been sent. Notifying the peer is up to the protocol above. */
+  close(): void;
+  /** Aborts the connection. The peer receives a reset unless the link is cut. */
+  reset(reason: string): void;
+  /** Called when this end's node crashes. Sends a reset, unless `reason` is undefined because the power is off. */
+  die(reason: string | undefined): void;
+  /** Schedules a keepalive check, after a link to the peer was cut or the peer crashed. */
+  suspectPeer(): void;
+  peerIs(host: Host): boolean;
+}
 
 export interface DatagramSink {
   readonly local: Endpoint;
@@ -21,7 +42,7 @@ export class Host {
   readonly datagramPorts: PortTable<DatagramSink>;
   readonly connectionPorts: PortTable<ConnectionSink>;
   /** This host's ends of all open connections. */
-  readonly connectionEnds: Set<ConnectionEnd> = new Set();
+  readonly wireEnds: Set<ConnectionEnd> = new Set();
   /** The running process, or `undefined` after a crash. */
   boot: Boot | undefined;
   /** False while the machine is powered off. It then sends nothing, not even a reset for a closed port. */

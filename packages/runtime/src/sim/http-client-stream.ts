@@ -57,7 +57,7 @@ export class ClientStream {
         return;
       }
       case "chunk":
-        this.#chunks.push(frame.bytes);
+        this.#chunks.push(frame.octets);
         return this.#wake();
       case "end":
         this.#end();

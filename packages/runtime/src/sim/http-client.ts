@@ -4,11 +4,10 @@ import type { Boot } from "./boot.ts";
 import { never } from "./boot.ts";
 import { dial } from "./dialing.ts";
 import type { Fabric } from "./fabric.ts";
-import type { Host } from "./host.ts";
+import type { ConnectionEnd, Host } from "./host.ts";
 import type { ClientFrame, ServerFrame } from "./http-frames.ts";
 import { lowerCased } from "./http-frames.ts";
 import { ClientStream } from "./http-client-stream.ts";
-import type { ConnectionEnd } from "./connection-end.ts";
 
 const connectTimeoutMs = 10_000;
 const triesMax = 3;
@@ -90,7 +89,7 @@ class ClientSession {
   constructor(boot: Boot, end: ConnectionEnd) {
     this.#boot = boot;
     this.#end = end;
-    end.keepalive = { idleMs: 15_000, timeoutMs: 10_000 };
+    end.keepalive = { idleMs: 15_000, answerMs: 10_000 };
     end.reader = {
       receive: (message) => this.#receive(message as ServerFrame),
       broken: (error) => this.#fail(error),
@@ -138,7 +137,7 @@ class ClientSession {
       method: request.method,
       target: request.target,
       headers: lowerCased(request.headers ?? {}),
-      bytes: new Uint8Array(request.body ?? []),
+      octets: new Uint8Array(request.body ?? []),
     });
     return stream.response;
   }

@@ -3,11 +3,10 @@ import { NetworkError } from "../network.ts";
 import type { Logger } from "../logger.ts";
 import type { Boot } from "./boot.ts";
 import { never } from "./boot.ts";
-import type { ConnectionSink, Host } from "./host.ts";
+import type { ConnectionEnd, ConnectionSink, Host } from "./host.ts";
 import { formatEndpoint } from "../endpoint.ts";
 import type { ClientFrame, ServerFrame } from "./http-frames.ts";
 import { lowerCased, streamWindowBytes } from "./http-frames.ts";
-import type { ConnectionEnd } from "./connection-end.ts";
 import type { World } from "./world.ts";
 import { scheduleAfter } from "./world.ts";
 
@@ -122,7 +121,7 @@ class ServerConnection {
       method: frame.method,
       target: frame.target,
       headers: frame.headers,
-      body: frame.bytes,
+      body: frame.octets,
       client: this.#end.remote,
       signal: stream.signal,
     };
@@ -239,7 +238,7 @@ class ServerStream {
     }
     if (this.#abandoned || chunk.length === 0) return;
     this.#outstandingBytes += chunk.length;
-    this.#send({ kind: "chunk", stream: this.#id, bytes: new Uint8Array(chunk) });
+    this.#send({ kind: "chunk", stream: this.#id, octets: new Uint8Array(chunk) });
   }
 
   /** Closes the handler's body iterator. An iterator that is blocked is only notified through the request's signal. */

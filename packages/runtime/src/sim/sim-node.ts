@@ -123,7 +123,7 @@ export class SimNode {
     this.#fabric.world.timers.cancelOwnedBy(boot);
     this.#host.datagramPorts.releaseAll();
     this.#host.connectionPorts.releaseAll();
-    for (const end of [...this.#host.connectionEnds]) {
+    for (const end of [...this.#host.wireEnds]) {
       end.die(kind === "process" ? "the peer's process exited" : undefined);
     }
     if (kind === "process") this.#platter.loseProcess();

@@ -1,8 +1,8 @@
 import { formatEndpoint, type Endpoint } from "../endpoint.ts";
 import type { NetworkErrorCode, TcpConnection, TcpListener } from "../network.ts";
 import { NetworkError } from "../network.ts";
-import type { ConnectionSink, Host } from "./host.ts";
-import type { ConnectionEnd, WireMessage } from "./connection-end.ts";
+import type { ConnectionEnd, ConnectionSink, Host } from "./host.ts";
+import type { WireMessage } from "./wire-message.ts";
 
 /** How many bytes may be in flight or unread before `write` blocks. */
 const windowBytes = 256 * 1024;
@@ -32,7 +32,7 @@ export function listenSimTcp(
   };
 }
 
-type Data = WireMessage & { readonly kind: "octets"; readonly bytes: Uint8Array };
+type Data = WireMessage & { readonly kind: "octets"; readonly octets: Uint8Array };
 type Credit = WireMessage & { readonly kind: "credit"; readonly byteCount: number };
 
 /** One side of a simulated TCP connection, with flow control. */
@@ -72,7 +72,7 @@ export class SimTcpConnection implements TcpConnection {
     this.#throwIfFailed();
     if (bytes.length === 0) return;
     this.#outstandingBytes += bytes.length;
-    const message: Data = { kind: "octets", bytes: new Uint8Array(bytes) };
+    const message: Data = { kind: "octets", octets: new Uint8Array(bytes) };
     this.#end.send(message);
   }
 
@@ -117,7 +117,7 @@ export class SimTcpConnection implements TcpConnection {
   }
 
   #receive(message: WireMessage): void {
-    if (isData(message)) this.#inbox.push(message.bytes);
+    if (isData(message)) this.#inbox.push(message.octets);
     else if (isCredit(message)) this.#outstandingBytes -= message.byteCount;
     else if (message.kind === "fin") this.#receivedFin = true;
     this.#closeWhenBothEnded();

@@ -1,9 +1,9 @@
 import { formatEndpoint, type Endpoint } from "../endpoint.ts";
 import { NetworkError } from "../network.ts";
 import type { Boot } from "./boot.ts";
-import type { ConnectionEnd, Keepalive, WireMessage, WireReader } from "./connection-end.ts";
+import type { Keepalive, WireMessage, WireReader } from "./wire-message.ts";
 import type { Fabric } from "./fabric.ts";
-import type { Host } from "./host.ts";
+import type { ConnectionEnd, Host } from "./host.ts";
 import { drawDelayMs } from "./links.ts";
 import type { Prng } from "./prng.ts";
 import type { Timer } from "./timer-queue.ts";
@@ -19,7 +19,7 @@ export class WireEnd implements ConnectionEnd {
   readonly host: Host;
   readonly boot: Boot;
   reader: WireReader | undefined;
-  keepalive: Keepalive = { idleMs: 30_000, timeoutMs: 10_000 };
+  keepalive: Keepalive = { idleMs: 30_000, answerMs: 10_000 };
   readonly #fabric: Fabric;
   #peer: WireEnd | undefined;
   #random: Prng | undefined;
@@ -38,7 +38,7 @@ export class WireEnd implements ConnectionEnd {
     this.host = options.host;
     this.local = options.local;
     this.#lastReceivedMs = fabric.world.nowMs;
-    options.host.connectionEnds.add(this);
+    options.host.wireEnds.add(this);
   }
 
   /** Joins two ends. Called once for each pair. */
@@ -80,9 +80,9 @@ export class WireEnd implements ConnectionEnd {
 
   suspectPeer(): void {
     if (!this.open || this.#peer === undefined) return;
-    const { idleMs, timeoutMs } = this.keepalive;
+    const { idleMs, answerMs } = this.keepalive;
     const elapsedMs = this.#fabric.world.nowMs - this.#lastReceivedMs;
-    const dueMs = this.#fabric.world.nowMs + idleMs - (elapsedMs % idleMs) + timeoutMs;
+    const dueMs = this.#fabric.world.nowMs + idleMs - (elapsedMs % idleMs) + answerMs;
     if (this.#keepaliveTimer !== undefined) this.#fabric.world.timers.cancel(this.#keepaliveTimer);
     this.#keepaliveTimer = this.#fabric.world.timers.schedule(dueMs, () => this.#probe(), this.boot);
   }
@@ -151,7 +151,7 @@ export class WireEnd implements ConnectionEnd {
     const { world } = this.#fabric;
     if (peer.open) {
       peer.#lastReceivedMs = world.nowMs;
-      world.trace.add(world.nowMs, `connection ${this.#describe()} ${message.kind}`, message.bytes);
+      world.trace.add(world.nowMs, `connection ${this.#describe()} ${message.kind}`, message.octets);
       peer.boot.enter(() => {
         if (peer.open) peer.reader?.receive(message);
       });
@@ -194,7 +194,7 @@ export class WireEnd implements ConnectionEnd {
   #release(): void {
     this.#open = false;
     this.#waiting.length = 0;
-    this.host.connectionEnds.delete(this);
+    this.host.wireEnds.delete(this);
     if (this.#retry !== undefined) this.#fabric.world.timers.cancel(this.#retry.timer);
     this.#retry = undefined;
     if (this.#keepaliveTimer !== undefined) this.#fabric.world.timers.cancel(this.#keepaliveTimer);

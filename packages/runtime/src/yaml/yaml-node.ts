@@ -28,7 +28,9 @@ export interface YamlMap {
 /** One key of a mapping and its value. */
 export interface YamlEntry {
   readonly key: string;
-  /** The key for error messages. A typo such as `{secret:abc}` makes a secret part of the key, so that part is hidden. */
+  /**
+   * The key for error messages. A typo such as `{secret:abc}` makes a secret part of the key, so that part is hidden.
+   */
   readonly label: string;
   readonly line: number;
   readonly value: YamlNode;
