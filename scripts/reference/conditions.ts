@@ -235,7 +235,7 @@ const gslbConditions: readonly Condition[] = [
         "PeerUnreachable",
         "False",
         "The peers in the message do not answer.",
-        "Check the ZoneDelegation's `PeersReachable` condition, and the path to the peer's DNS port.",
+        "Check the peer's operator, and the network path to its DNS port.",
       ],
     ],
   },

@@ -323,3 +323,10 @@ test("answers contain only targets that were reported healthy", () => {
     }),
   );
 });
+
+test("the reason distinguishes an unavailable primary from one that is not in the fleet", () => {
+  const reason = (primary: string): string | undefined =>
+    decide(input(failover(primary), { peers: [view("us", "empty", [])] })).reasons[0]?.text;
+  assert.match(reason("us") ?? "", /because the primary us is unavailable$/);
+  assert.match(reason("US") ?? "", /because the primary US is not a known cluster$/);
+});

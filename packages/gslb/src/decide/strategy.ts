@@ -69,6 +69,7 @@ export interface Decision {
 export function decide(input: DecideInput): Decision {
   const candidates = candidatesOf(input);
   const primary = input.strategy.type === "failover" ? input.strategy.primaryGeoTag : undefined;
+  const isPrimaryKnown = candidates.some((candidate) => candidate.geoTag === primary);
   const primaryServes =
     primary !== undefined && candidates.some((candidate) => candidate.geoTag === primary && candidate.serves);
 
@@ -77,7 +78,11 @@ export function decide(input: DecideInput): Decision {
   for (const candidate of candidates) {
     const picked = candidate.serves && (!primaryServes || candidate.geoTag === primary);
     if (picked) targets.set(candidate.geoTag, candidate.targets);
-    reasons.push({ geoTag: candidate.geoTag, picked, ...reasonOf(candidate, { primary, primaryServes }) });
+    reasons.push({
+      geoTag: candidate.geoTag,
+      picked,
+      ...reasonOf(candidate, { primary, primaryServes, isPrimaryKnown }),
+    });
   }
   return { targets, reasons };
 }
@@ -181,7 +186,11 @@ function familiesOf(views: readonly PeerView[]): FamilyTargets {
 
 function reasonOf(
   candidate: Candidate,
-  failover: { readonly primary: string | undefined; readonly primaryServes: boolean },
+  failover: {
+    readonly primary: string | undefined;
+    readonly primaryServes: boolean;
+    readonly isPrimaryKnown: boolean;
+  },
 ): { readonly rule: ReasonRule; readonly text: string } {
   const { primary, primaryServes } = failover;
   if (primary === undefined || !candidate.serves) return { rule: candidate.rule, text: candidate.text };
@@ -193,6 +202,11 @@ function reasonOf(
       }
     : {
         rule: "PrimaryUnavailable",
-        text: `${candidate.text} and is used because ${primary === "" ? "no primary is set" : `the primary ${primary} is unavailable`}`,
+        text: `${candidate.text} and is used because ${whyNoPrimary(primary, failover.isPrimaryKnown)}`,
       };
+}
+
+function whyNoPrimary(primary: string, isKnown: boolean): string {
+  if (primary === "") return "no primary is set";
+  return isKnown ? `the primary ${primary} is unavailable` : `the primary ${primary} is not a known cluster`;
 }

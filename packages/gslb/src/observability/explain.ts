@@ -1,5 +1,5 @@
 import type { Zone } from "@meridian/dns";
-import { formatTime, parseObjectKey, type Condition } from "@meridian/kube";
+import { findCondition, formatTime, parseObjectKey, type Condition } from "@meridian/kube";
 import { formatEndpoint } from "@meridian/runtime";
 import { addressFamilies } from "../decide/address-family.ts";
 import { canonicalName } from "../decide/dns-name.ts";
@@ -24,6 +24,8 @@ export interface ExplainFacts {
   /** All hosts that local Gslbs claim. */
   readonly hosts: readonly string[];
   readonly latest: LatestPlan | undefined;
+  /** The latest plans of all local Gslbs, by `namespace/name`. */
+  readonly plans?: ReadonlyMap<string, LatestPlan>;
   /** The current peer views, which may be newer than those behind the latest plan. */
   readonly views: readonly PeerView[];
   readonly sessions: readonly Pick<PeerSession, "geoTag" | "servers">[];
@@ -34,6 +36,7 @@ export interface ExplainFacts {
 }
 
 const knownHostsMax = 50;
+const unresolvedMax = 5;
 
 /** Explains this cluster's answer for a host from in-memory state. Sends no queries. */
 export function explain(facts: ExplainFacts): Explanation {
@@ -74,7 +77,9 @@ function problem(facts: ExplainFacts, plan: HostPlan | undefined): Pick<Explanat
     const isCovered = wildcard !== undefined && facts.zone.recordSetsOf(facts.host).length === 0;
     const cover = isCovered ? `; it matches the wildcard ${wildcard.host} of Gslb ${wildcard.holder}` : "";
     const fleet = facts.isPeerOnly ? "; it answers with the targets and strategy that its peers publish" : "";
-    return { problem: `this cluster has no Gslb for ${facts.host}${cover}${fleet}` };
+    return {
+      problem: `this cluster has no Gslb for ${facts.host}${cover}${fleet}${isCovered ? "" : unresolvedText(facts)}`,
+    };
   }
   if (facts.latest === undefined) return { problem: `Gslb ${facts.holder} has not been reconciled yet` };
   if (plan === undefined)
@@ -85,6 +90,16 @@ function problem(facts: ExplainFacts, plan: HostPlan | undefined): Pick<Explanat
   return refusal === undefined
     ? {}
     : { problem: `the records of Gslb ${facts.holder} are not served for this host: ${refusal}` };
+}
+
+/** A Gslb with a wrong reference has no hosts, so it may be the one that was meant for this host. */
+function unresolvedText({ plans = new Map() }: ExplainFacts): string {
+  const unresolved = [...plans].flatMap(([key, { plan }]: [string, LatestPlan]) => {
+    const condition = findCondition(plan.status.conditions, "ResolvedRefs");
+    return plan.hosts.length === 0 && condition?.status === "False" ? [`${key} (${condition.message})`] : [];
+  });
+  if (unresolved.length === 0) return "";
+  return `; Gslbs with unresolved references: ${unresolved.slice(0, unresolvedMax).join(", ")}`;
 }
 
 function strategy(latest: LatestPlan | undefined): Pick<Explanation, "strategy"> {

@@ -109,6 +109,7 @@ function explainHost(
     wildcard: zone === undefined ? undefined : coveringWildcard(host, zone.origin, gslbs.claims),
     hosts: gslbs.claims.hosts,
     latest: holder === undefined ? undefined : gslbs.latest(holder),
+    plans: gslbs.plans,
     views: views.of(host),
     sessions: zone === undefined ? [] : peers.sessions(zone.origin),
     zone,

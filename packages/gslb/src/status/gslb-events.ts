@@ -45,8 +45,8 @@ export function clusterChangeNotes(before: GslbPlan | undefined, after: GslbPlan
     type: to.length === 0 ? "Warning" : "Normal",
     reason: "ClustersChanged",
     message: isServed(host, after)
-      ? `${host} is answered from ${listed(to)} instead of ${listed(from)}: ${why}`
-      : `${host} would be answered from ${listed(to)} instead of ${listed(from)}, but its records are not served (see the Programmed condition): ${why}`,
+      ? `${host} is ${changeText(from, to)}: ${why}`
+      : `${host} would be ${changeText(from, to)}, but its records are not served (see the Programmed condition): ${why}`,
   }));
 }
 
@@ -71,6 +71,8 @@ function wording(condition: {
     : { reason: "ReconcileError", message: `error resolving references (${condition.message})` };
 }
 
-function listed(tags: readonly string[]): string {
-  return tags.length === 0 ? "no cluster" : tags.join(", ");
+function changeText(from: readonly string[], to: readonly string[]): string {
+  if (to.length === 0) return `no longer answered from ${from.join(", ")}, and has no healthy cluster left`;
+  if (from.length === 0) return `answered from ${to.join(", ")} after having no healthy cluster`;
+  return `answered from ${to.join(", ")} instead of ${from.join(", ")}`;
 }

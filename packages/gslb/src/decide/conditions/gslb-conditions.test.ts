@@ -10,11 +10,11 @@ test("conditions name what is missing: the Service, the address or an accepted h
     findCondition(result.status.conditions, type)?.message ?? "absent";
   assert.match(
     messageOf(plan({ health: "notFound" }), "Healthy"),
-    /is NotFound: Service demo\/app not found \(create it or correct the backend\)$/,
+    /has no backend: Service demo\/app not found \(create it or correct the backend\)$/,
   );
   assert.match(
     messageOf(plan({ servers: [{ host, services: [] }] }), "Healthy"),
-    /is NotFound: no route sends its requests to a usable Service; see ResolvedRefs/,
+    /has no usable backend; ResolvedRefs names any wrong port or reference/,
   );
   const exposed = { targets: { A: [], AAAA: [] }, source: "the referenced object" };
   assert.match(

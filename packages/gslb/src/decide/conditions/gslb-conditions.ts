@@ -140,9 +140,9 @@ function unhealthyMessage({ host, health, services, outage, unverifiable }: Host
   }
   const missing = services.filter(({ state, isRefused = false }) => state === "notFound" && !isRefused);
   if (missing.length === 0)
-    return `${host} is NotFound: no route sends its requests to a usable Service; see ResolvedRefs, and check for weights of 0 and fixed error responses`;
+    return `${host} has no usable backend; ResolvedRefs names any wrong port or reference; otherwise check the routes for weights of 0 and fixed error responses`;
   const names = missing.map(({ namespace, name }) => `${namespace}/${name}`).join(", ");
-  return `${host} is NotFound: Service ${names} not found (create it or correct the backend)`;
+  return `${host} has no backend: Service ${names} not found (create it or correct the backend)`;
 }
 
 /**
@@ -187,7 +187,7 @@ function peersReachable({ snapshot, hosts }: ConditionFacts): ConditionOutcome |
   if (reported.length > 0) {
     // The error is left out because it changes between attempts. `explain` shows it.
     const tags = [...new Set(reported.map(({ geoTag }) => geoTag))].sort();
-    const message = `DNS queries to ${tags.join(", ")} are failing; check the operator there, the network path to its DNS server, and the ZoneDelegation's conditions`;
+    const message = `DNS queries to ${tags.join(", ")} are failing; check the operator there and the network path to its DNS server`;
     return outcome("PeersReachable", "False", { reason: "PeerUnreachable", message });
   }
   const reason = views.length === 0 ? "NoPeers" : "PeersReachable";

@@ -119,6 +119,6 @@ function manualDelegation({
         type,
         status: "Unknown",
         reason: "NoProvider",
-        message: `no DNS provider is configured and no delegation to this cluster was found in ${parentZone}; add the record ${loadBalancedZone} NS ${ownNameServer} and its glue address records, or configure a provider`,
+        message: `no DNS provider is configured and no delegation to this cluster was found in ${parentZone}; add the record ${loadBalancedZone} NS ${ownNameServer} and its glue address records (the external addresses of this cluster's DNS Service), or configure a provider`,
       };
 }
