@@ -10,12 +10,12 @@ import test, { after, before } from "node:test";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { FrameReader, toFrame } from "../message/frame-reader.ts";
-import { assertSound } from "../testdata/assert-sound.ts";
+import { assertSound } from "../testdata/assert-valid-response.ts";
 import { caseZoneText, concat, describe, hex, plainEdns, question } from "../testdata/case-zone.ts";
 import { datapaths, exchangeDatagram, startDnsCommand, type DnsCommand } from "../testdata/dns-command.ts";
-import { packetReports, reportApex, zoneReports } from "../testdata/field-reports.ts";
+import { packetReports, reportApex, zoneReports } from "../testdata/regression-cases.ts";
 import { ruleCases } from "../testdata/rule-cases.ts";
-import { sixtyCases, tcpCases } from "../testdata/sixty-cases.ts";
+import { sixtyCases, tcpCases } from "../testdata/response-cases.ts";
 
 const runtime = nodeRuntime({ dataFolder: tmpdir(), log: silentLogger });
 const probe = question("www.p.test", "AAAA", { id: 1 });

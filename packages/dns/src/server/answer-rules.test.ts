@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { assertSound } from "../testdata/assert-sound.ts";
+import { assertSound } from "../testdata/assert-valid-response.ts";
 import { parseMessage } from "../message/message.ts";
 import { authorityOf, caseZoneText, describe, exchange, plainEdns, question } from "../testdata/case-zone.ts";
 import { ruleCases } from "../testdata/rule-cases.ts";

@@ -1,6 +1,6 @@
 import type { Edns, Message } from "../message/message.ts";
 import { concat, hex, plainEdns, question } from "./case-zone.ts";
-import { opt, raw, withOption, wwwQuestion, type ResponseCase } from "./sixty-cases.ts";
+import { opt, raw, withOption, wwwQuestion, type ResponseCase } from "./response-cases.ts";
 
 const soa = "p.test SOA ns1.p.test. hostmaster.p.test. 7 7200 1800 86400 30";
 const www = "www.p.test A 192.0.2.1, www.p.test A 192.0.2.2";

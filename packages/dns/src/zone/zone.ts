@@ -4,7 +4,7 @@ import { ContentBuilder } from "./content-builder.ts";
 import { buildChanges, type OwnerContent, type RecordProblem } from "./record-check.ts";
 import type { RecordSet } from "./record-set.ts";
 import { isNewerSerial, nextSerial } from "./serial.ts";
-import { treeDifference } from "./tree-difference.ts";
+import { treeDifference } from "./tree-diff.ts";
 import { allRecordSets, recordSetsOf, wireSetsOf } from "./tree-sets.ts";
 import type { ZoneDelta, ZoneSnapshot } from "./wire-record.ts";
 import { wireRecordsOf, wireSetFromText } from "./wire-set.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { answersFrom, type ZoneAnswers } from "../testdata/zone-answers.ts";
 import { conditionOf, peersKnown, serversOf, withPeers, zoneDelegation } from "../testdata/zone-samples.ts";
-import { FakeProvider, openZoneWorld } from "../testdata/zone-world.ts";
+import { FakeProvider, openZoneWorld } from "../testdata/zone-harness.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 
 /** A controller for these ZoneDelegations in an otherwise empty cluster. */

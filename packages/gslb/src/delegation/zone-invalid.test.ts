@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { ZoneDelegation, ZoneDelegationSpec } from "../resources/zone-delegation.ts";
 import { answersFrom, type ZoneAnswers } from "../testdata/zone-answers.ts";
 import { conditionOf, finalized, peersKnown, withPeers, zoneDelegation } from "../testdata/zone-samples.ts";
-import { FakeProvider, openZoneWorld, type ZoneWorld } from "../testdata/zone-world.ts";
+import { FakeProvider, openZoneWorld, type ZoneWorld } from "../testdata/zone-harness.ts";
 
 /** Delegates `a.x`, changes the object, and starts a second operator on the resulting state. */
 async function restartedWith(

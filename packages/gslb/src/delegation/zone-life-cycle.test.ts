@@ -9,7 +9,7 @@ import {
   withPeers,
   zoneDelegation,
 } from "../testdata/zone-samples.ts";
-import { FakeProvider, openZoneWorld } from "../testdata/zone-world.ts";
+import { FakeProvider, openZoneWorld } from "../testdata/zone-harness.ts";
 
 /** The answers of a parent that has no delegation. */
 const undelegated = answersFrom(new Map([["x NS", ["ns.x."]]]));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger, type Logger } from "@meridian/runtime";
 import type { DelegatedZone } from "../delegation/providers/delegation-provider.ts";
-import { FakeProvider } from "../testdata/zone-world.ts";
+import { FakeProvider } from "../testdata/zone-harness.ts";
 import { DelegationCounters } from "./delegation-counters.ts";
 
 const { signal } = new AbortController();

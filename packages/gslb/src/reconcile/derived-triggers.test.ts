@@ -23,7 +23,7 @@ import {
   route,
   to,
   type Backend,
-} from "../testdata/foreign-objects.ts";
+} from "../testdata/routing-objects.ts";
 import { createGslbFixture, type GslbFixture } from "../testdata/gslb-fixture.ts";
 
 // Checks which Gslbs are reconciled after changes to Gateways, ReferenceGrants and the nodes behind NodePort Services.

@@ -5,7 +5,7 @@ import { findCondition, ingressType, type KubeObject } from "@meridian/kube";
 import type { Gslb, GslbStrategy } from "../resources/gslb.ts";
 import { dnsEndpointType, gslbType } from "../resources/resource-types.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
-import { endpointSlice, service } from "../testdata/foreign-objects.ts";
+import { endpointSlice, service } from "../testdata/routing-objects.ts";
 import { createGslbFixture, type GslbFixture } from "../testdata/gslb-fixture.ts";
 
 /** A Gslb with an embedded Ingress for one host. */

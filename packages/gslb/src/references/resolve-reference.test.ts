@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Ingress, KubeObject, Service } from "@meridian/kube";
 import type { Gslb, GslbSpec } from "../resources/gslb.ts";
 import { fakeSource } from "../testdata/fake-source.ts";
-import { counted, object } from "../testdata/foreign-objects.ts";
+import { counted, object } from "../testdata/routing-objects.ts";
 import { resolveReference } from "./resolve-reference.ts";
 
 function ingress(

@@ -13,7 +13,7 @@ import {
   to,
   toHosts,
   virtualService,
-} from "../testdata/foreign-objects.ts";
+} from "../testdata/routing-objects.ts";
 import { resolveReference } from "./resolve-reference.ts";
 
 // Resolving Gateway API routes and Istio VirtualServices: k8gb's test tables, plus cases that k8gb gets wrong.

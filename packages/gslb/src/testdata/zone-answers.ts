@@ -1,5 +1,5 @@
 import type { ResourceRecord, Verdict } from "@meridian/dns";
-import type { ZoneWorldOptions } from "./zone-world.ts";
+import type { ZoneWorldOptions } from "./zone-harness.ts";
 
 /** Record data from the edge DNS server and the peers, keyed by `name type`. `fail` simulates a timeout. */
 export type ZoneAnswers = Map<string, readonly string[] | "fail">;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { answersFrom, type ZoneAnswers } from "../../testdata/zone-answers.ts";
 import { peersKnown, serversOf, zoneDelegation } from "../../testdata/zone-samples.ts";
-import { openZoneWorld } from "../../testdata/zone-world.ts";
+import { openZoneWorld } from "../../testdata/zone-harness.ts";
 
 const dynamic = { MERIDIAN_GEO_TAGS: "dynamic" };
 

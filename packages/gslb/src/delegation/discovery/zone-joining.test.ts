@@ -7,7 +7,7 @@ import {
   openZoneWorld,
   type ZoneWorld,
   type ZoneWorldOptions,
-} from "../../testdata/zone-world.ts";
+} from "../../testdata/zone-harness.ts";
 
 const pair = { loadBalancedZone: "a.x", parentZone: "x" };
 const dynamic = { MERIDIAN_GEO_TAGS: "dynamic" };

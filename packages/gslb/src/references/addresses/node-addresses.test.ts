@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { KubeObject } from "@meridian/kube";
 import { fakeSource } from "../../testdata/fake-source.ts";
-import { endpointSlice, node, nodePort, referTo } from "../../testdata/foreign-objects.ts";
+import { endpointSlice, node, nodePort, referTo } from "../../testdata/routing-objects.ts";
 import { resolveReference } from "../resolve-reference.ts";
 
 // The addresses of a NodePort Service.

@@ -12,7 +12,7 @@ import {
   route,
   service,
   virtualService,
-} from "../../testdata/foreign-objects.ts";
+} from "../../testdata/routing-objects.ts";
 import { resolveReference } from "../resolve-reference.ts";
 
 // The addresses of referenced objects: k8gb's "Exposed IPs" test table, plus cases that k8gb gets wrong.

@@ -4,7 +4,7 @@ import { Simulation } from "@meridian/runtime/sim";
 import { parseOperatorConfig } from "../../../config/operator-config.ts";
 import { FakeGrid, type GridZone } from "../../../testdata/fake-grid.ts";
 import { zoneDelegation } from "../../../testdata/zone-samples.ts";
-import { openZoneWorld } from "../../../testdata/zone-world.ts";
+import { openZoneWorld } from "../../../testdata/zone-harness.ts";
 import type { DelegatedZone } from "../delegation-provider.ts";
 import { InfobloxProvider } from "./infoblox-provider.ts";
 import { WapiClient } from "./wapi-client.ts";

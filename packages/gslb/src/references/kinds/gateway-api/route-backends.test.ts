@@ -11,7 +11,7 @@ import {
   route,
   to,
   type Backend,
-} from "../../../testdata/foreign-objects.ts";
+} from "../../../testdata/routing-objects.ts";
 
 // A route may use backends in its own namespace, and those that a ReferenceGrant allows.
 

@@ -11,7 +11,7 @@ import {
   referTo,
   route,
   to,
-} from "../../../testdata/foreign-objects.ts";
+} from "../../../testdata/routing-objects.ts";
 import { resolveReference } from "../../resolve-reference.ts";
 
 // A route serves the hosts that its listeners match, on the parents that accept it.

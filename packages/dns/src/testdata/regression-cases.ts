@@ -1,6 +1,6 @@
 import type { Edns } from "../message/message.ts";
 import { concat, hex, plainEdns, question } from "./case-zone.ts";
-import { opt, raw, sixtyCases, wwwQuestion, type ResponseCase } from "./sixty-cases.ts";
+import { opt, raw, sixtyCases, wwwQuestion, type ResponseCase } from "./response-cases.ts";
 
 /**
  * A regression case from another DNS server's bug report: a zone `p.`, a query, and the response in `describe` format.

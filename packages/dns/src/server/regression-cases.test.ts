@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { parseMessage } from "../message/message.ts";
-import { assertSound } from "../testdata/assert-sound.ts";
+import { assertSound } from "../testdata/assert-valid-response.ts";
 import { authorityOf, caseZoneText, describe, exchange, plainEdns, question } from "../testdata/case-zone.ts";
-import { packetReports, reportApex, zoneReports } from "../testdata/field-reports.ts";
+import { packetReports, reportApex, zoneReports } from "../testdata/regression-cases.ts";
 
 for (const { id, zone, ask, expect } of zoneReports) {
   test(`field report ${id}`, () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { parseMessage } from "../message/message.ts";
-import { assertSound } from "../testdata/assert-sound.ts";
+import { assertSound } from "../testdata/assert-valid-response.ts";
 import {
   authorityOf,
   caseZoneText,
@@ -11,7 +11,7 @@ import {
   plainEdns,
   question,
 } from "../testdata/case-zone.ts";
-import { opt, raw, sixtyCases, tcpCases, withOption, wwwQuestion } from "../testdata/sixty-cases.ts";
+import { opt, raw, sixtyCases, tcpCases, withOption, wwwQuestion } from "../testdata/response-cases.ts";
 
 for (const [name, message, expected] of sixtyCases) {
   test(`case ${name}`, () => {
