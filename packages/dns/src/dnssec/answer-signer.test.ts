@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { parseMessage, type Message } from "../message/message.ts";
 import type { Authority } from "../server/authority.ts";
 import { authorityOf, caseZoneText, describe, exchange, question } from "../testdata/case-zone.ts";
-import { askSigned, SetClock, signZones } from "../testdata/signed-zone.ts";
+import { askSigned, ManualClock, signZones } from "../testdata/signed-zone.ts";
 
 const zoneText = `${caseZoneText}
 signed NS ns.signed
@@ -377,7 +377,7 @@ test("an RRset is re-signed when its TTL or data changes, but not for a query in
 });
 
 test("signatures are backdated, valid for days, and renewed halfway to expiration", () => {
-  const clock = new SetClock();
+  const clock = new ManualClock();
   const authority = authorityOf([zoneText], { clock });
   const { answers } = signZones(authority, ["p.test"], { clock, lifetimeSeconds: 5 * 86_400 });
   const times = (): readonly number[] =>
@@ -399,7 +399,7 @@ test("signatures are backdated, valid for days, and renewed halfway to expiratio
 });
 
 test("a random subdomain flood is rate limited with truncated responses", () => {
-  const clock = new SetClock();
+  const clock = new ManualClock();
   const authority = authorityOf([zoneText], { clock });
   const { answers } = signZones(authority, ["p.test"], { clock, signaturesPerSecond: 20 });
   askSigned(authority, ["p.test", "SOA"]);
@@ -429,7 +429,7 @@ test("a random subdomain flood is rate limited with truncated responses", () => 
 });
 
 test("a rate-limited response over TCP is SERVFAIL, never unsigned", () => {
-  const clock = new SetClock();
+  const clock = new ManualClock();
   const authority = authorityOf([zoneText], { clock });
   signZones(authority, ["p.test"], { clock, signaturesPerSecond: 4 });
   const texts = Array.from({ length: 10 }, (_, index) =>
@@ -442,7 +442,7 @@ test("a rate-limited response over TCP is SERVFAIL, never unsigned", () => {
 });
 
 test("the signature cache stays within its size limit under a flood", () => {
-  const clock = new SetClock();
+  const clock = new ManualClock();
   const authority = authorityOf([zoneText], { clock });
   const { answers } = signZones(authority, ["p.test"], {
     clock,

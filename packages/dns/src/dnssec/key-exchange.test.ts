@@ -7,7 +7,7 @@ import { rdataFromText } from "../message/rdata.ts";
 import { typeDnskey } from "../message/type-numbers.ts";
 import type { Authority } from "../server/authority.ts";
 import { authorityOf } from "../testdata/case-zone.ts";
-import { askSigned, SetClock, testKey } from "../testdata/signed-zone.ts";
+import { askSigned, ManualClock, testKey } from "../testdata/signed-zone.ts";
 import { AnswerSigner } from "./answer-signer.ts";
 import { KeyExchange } from "./key-exchange.ts";
 import { introduceKey } from "./key-rollover.ts";
@@ -30,7 +30,7 @@ interface Cluster {
 
 /** Clusters that serve one zone, a parent that follows their CDS records, and a shared clock. */
 class Fleet {
-  readonly clock = new SetClock();
+  readonly clock = new ManualClock();
   readonly clusters: Cluster[] = [];
   readonly unreachable = new Set<string>();
   /** Clusters that are not in the delegation, so resolvers do not query them. */

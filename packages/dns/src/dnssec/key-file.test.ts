@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { generateKeyPairSync } from "node:crypto";
 import { test } from "node:test";
 import { inspect } from "node:util";
-import { steadyRandom } from "../testdata/case-zone.ts";
+import { fixedRandom } from "../testdata/case-zone.ts";
 import { generateKey } from "./generate-key.ts";
 import { keyFromFiles, keyFromPem, keyToFiles } from "./key-file.ts";
 import { keyState } from "./signing-key.ts";
 
 const at = Date.UTC(2026, 10, 30, 12) / 1000;
-const key = generateKey(steadyRandom, {
+const key = generateKey(fixedRandom, {
   secureEntryPoint: true,
   times: { publish: at, activate: at + 60, retire: at + 120, remove: at + 180 },
 });

@@ -3,7 +3,7 @@ import test from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
 import { silentLogger } from "@meridian/runtime";
 import { Authority } from "../server/authority.ts";
-import { question, exchange, stillClock } from "../testdata/case-zone.ts";
+import { question, exchange, frozenClock } from "../testdata/case-zone.ts";
 import { askSigned, signZones, testKeys } from "../testdata/signed-zone.ts";
 import { UpdateServer } from "../update/update-server.ts";
 import { parseZoneFile } from "../zone/zone-file.ts";
@@ -34,7 +34,7 @@ www 30 RRSIG ${signature("NSEC", 3, { ttl: 30 })}
 function serve(text: string): Authority {
   const { zone, problems } = parseZoneFile(text);
   assert.ok(zone !== undefined, JSON.stringify(problems));
-  const authority = new Authority({ random: new Simulation({ seed: 1 }).random("a"), clock: stillClock });
+  const authority = new Authority({ random: new Simulation({ seed: 1 }).random("a"), clock: frozenClock });
   authority.setZone(zone);
   return authority;
 }
@@ -170,7 +170,11 @@ test("a zone file with an unsigned SOA or too many NSEC3 iterations is rejected"
 test("a presigned zone rejects signing keys and updates, and an unsigned zone rejects RRSIG records", async () => {
   const authority = serve(signedText);
   const zone = authority.zone("p.test")!;
-  const context = { clock: stillClock, log: silentLogger, answers: new AnswerSigner({ clock: stillClock }) };
+  const context = {
+    clock: frozenClock,
+    log: silentLogger,
+    answers: new AnswerSigner({ clock: frozenClock }),
+  };
   assert.throws(() => new ZoneKeys(zone, { keys: testKeys }, context), /BadZone|already signed/);
   const node = new Simulation({ seed: 1 }).node({ name: "n", addresses: ["10.0.0.1"] });
   await assert.rejects(

@@ -7,7 +7,7 @@ import { typeFromText } from "../message/codes.ts";
 import { foldName, foldNameText, nameFromText } from "../name/name.ts";
 import { authorityOf, caseZoneText, exchange, question } from "../testdata/case-zone.ts";
 import { mutate, seededIntegers } from "../testdata/mutator.ts";
-import { askSigned, SetClock, signZones, testKeys } from "../testdata/signed-zone.ts";
+import { askSigned, ManualClock, signZones, testKeys } from "../testdata/signed-zone.ts";
 import { CanonicalSet } from "./canonical-set.ts";
 import { dnskeyOf, keyTagOf, type SigningKey } from "./signing-key.ts";
 
@@ -86,7 +86,7 @@ function checkAnswer(message: Message): void {
 }
 
 test(`the responses to ${count} random queries have valid signatures (FUZZ_SEED=${seed})`, () => {
-  const clock = new SetClock();
+  const clock = new ManualClock();
   const authority = authorityOf([zoneText], { clock });
   signZones(authority, ["p.test"], { clock, signaturesPerSecond: 1e9, cacheOctetsMax: 20_000 });
   const draw = seededIntegers(seed);
@@ -117,7 +117,7 @@ test(`the responses to ${count} random queries have valid signatures (FUZZ_SEED=
 });
 
 test("mutated queries with DO cause no internal error and no oversized response", () => {
-  const clock = new SetClock();
+  const clock = new ManualClock();
   const authority = authorityOf([zoneText], { clock });
   signZones(authority, ["p.test"], { clock, signaturesPerSecond: 1e9, cacheOctetsMax: 20_000 });
   const edns = { payloadSize: 1232, version: 0, dnssecOk: true, options: [] };

@@ -1,6 +1,6 @@
 import { typeNsec, typeNsec3, typeNsec3Param } from "../message/type-numbers.ts";
 import { parentName, type Name } from "../name/name.ts";
-import { precedingPlace } from "../zone/denial-index.ts";
+import { predecessorIndex } from "../zone/denial-index.ts";
 import { header, node as nodeWord, nodeFlag } from "../zone/zone-layout.ts";
 import type { ZoneView } from "../zone/zone-view.ts";
 import { isOfChain, nsec3Owner, readNsec3Parameters, type Nsec3Parameters } from "./nsec3-hash.ts";
@@ -118,7 +118,7 @@ export class StoredDenial {
 
   /** Returns the node whose NSEC record matches or covers a name. */
   #covering(name: Name): number {
-    return this.#nodeAt(header.nsec, precedingPlace(this.#view, header.nsec, name));
+    return this.#nodeAt(header.nsec, predecessorIndex(this.#view, header.nsec, name));
   }
 
   #matching(name: Name, chain: Nsec3Parameters): number {
@@ -129,7 +129,7 @@ export class StoredDenial {
   #hashCovering(name: Name, chain: Nsec3Parameters): number {
     const view = this.#view;
     const count = view.words[header.nsec3Count]!;
-    let place = precedingPlace(view, header.nsec3, nsec3Owner(name, view.origin, chain));
+    let place = predecessorIndex(view, header.nsec3, nsec3Owner(name, view.origin, chain));
     for (let steps = 0; steps < count && steps < foreignNodesMax; steps++) {
       const node = this.#nodeAt(header.nsec3, place);
       if (this.#isLink(node, chain)) return node;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { silentLogger } from "@meridian/runtime";
 import { authorityOf } from "../testdata/case-zone.ts";
-import { askSigned, SetClock, testKey, testKeys } from "../testdata/signed-zone.ts";
+import { askSigned, ManualClock, testKey, testKeys } from "../testdata/signed-zone.ts";
 import { AnswerSigner } from "./answer-signer.ts";
 import { OnlineSigner, type ZoneSigning } from "./online-signer.ts";
 import { introduceKey, scheduleTakeover } from "./key-rollover.ts";
@@ -14,7 +14,7 @@ const tag = (key: SigningKey): number => keyTagOf(dnskeyOf(key));
 const delays = { dnskeyTtl: 60, recordTtlMax: 60, dsTtl: 60, propagation: 10 };
 
 function setup(label?: string) {
-  const clock = new SetClock();
+  const clock = new ManualClock();
   const authority = authorityOf([zoneText], { clock });
   const answers = new AnswerSigner({ clock });
   const signings: ZoneSigning[] = [];

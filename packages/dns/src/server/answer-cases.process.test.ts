@@ -10,12 +10,12 @@ import test, { after, before } from "node:test";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { FrameReader, toFrame } from "../message/frame-reader.ts";
-import { assertSound } from "../testdata/assert-valid-response.ts";
+import { assertValidResponse } from "../testdata/assert-valid-response.ts";
 import { caseZoneText, concat, describe, hex, plainEdns, question } from "../testdata/case-zone.ts";
 import { datapaths, exchangeDatagram, startDnsCommand, type DnsCommand } from "../testdata/dns-command.ts";
-import { packetReports, reportApex, zoneReports } from "../testdata/regression-cases.ts";
+import { packetRegressions, regressionApex, zoneRegressions } from "../testdata/regression-cases.ts";
 import { ruleCases } from "../testdata/rule-cases.ts";
-import { sixtyCases, tcpCases } from "../testdata/response-cases.ts";
+import { udpCases, tcpCases } from "../testdata/response-cases.ts";
 
 const runtime = nodeRuntime({ dataFolder: tmpdir(), log: silentLogger });
 const probe = question("www.p.test", "AAAA", { id: 1 });
@@ -29,7 +29,10 @@ function renamed(text: string, index: number): string {
 
 before(async () => {
   folder = await mkdtemp(path.join(tmpdir(), "meridian-cases-"));
-  const texts = [caseZoneText, ...zoneReports.map(({ zone }, index) => renamed(reportApex + zone, index))];
+  const texts = [
+    caseZoneText,
+    ...zoneRegressions.map(({ zone }, index) => renamed(regressionApex + zone, index)),
+  ];
   const args: string[] = [];
   for (const [index, text] of texts.entries()) {
     const file = path.join(folder, `zone-${index}`);
@@ -49,11 +52,11 @@ for (const { datapath, skip } of datapaths) {
   const ask = (message: Uint8Array, more: { probe?: Uint8Array } = {}): Promise<Uint8Array | undefined> =>
     exchangeDatagram(runtime, { to: servers.get(datapath)!.local, message, ...more });
 
-  for (const [name, message, expected] of [...sixtyCases, ...packetReports, ...ruleCases]) {
+  for (const [name, message, expected] of [...udpCases, ...packetRegressions, ...ruleCases]) {
     test(`${datapath}: ${name}`, { skip }, async () => {
       const reply = await ask(message, expected === "silence" ? { probe } : {});
       assert.equal(describe(reply, "sorted"), expected);
-      if (reply !== undefined) assertSound(message, reply);
+      if (reply !== undefined) assertValidResponse(message, reply);
     });
   }
 
@@ -68,13 +71,13 @@ for (const { datapath, skip } of datapaths) {
     assert.equal(describe(await ask(update)), "REFUSED opt 10=0102030405060708+16");
   });
 
-  for (const [index, report] of zoneReports.entries()) {
+  for (const [index, report] of zoneRegressions.entries()) {
     test(`${datapath}: ${report.id}`, { skip }, async () => {
       const [name, ...rest] = report.ask;
       const asked = question(renamed(name, index), ...rest);
       const reply = await ask(asked);
       assert.equal(describe(reply, "sorted"), renamed(report.expect, index));
-      assertSound(asked, reply!);
+      assertValidResponse(asked, reply!);
     });
   }
 }
@@ -102,7 +105,7 @@ for (const [name, message, expected] of tcpCases) {
     const [reply, ...more] = await askTcp([toFrame(message)], { end: true });
     assert.equal(more.length, 0);
     assert.equal(describe(reply, "sorted"), expected);
-    assertSound(message, reply!, "tcp");
+    assertValidResponse(message, reply!, "tcp");
   });
 }
 

@@ -10,8 +10,8 @@ import {
   hex,
   plainEdns,
   question,
-  steadyRandom,
-  stillClock,
+  fixedRandom,
+  frozenClock,
 } from "../testdata/case-zone.ts";
 import { AnswerCore } from "./answer-core.ts";
 import type { Authority } from "./authority.ts";
@@ -19,8 +19,8 @@ import { RateLimit } from "./rate-limit.ts";
 
 const nowMs = 1_700_000_000_000;
 
-function at(seconds: { value: number }): { readonly now: () => number } & typeof stillClock {
-  return { ...stillClock, now: () => nowMs + 1000 * seconds.value };
+function at(seconds: { value: number }): { readonly now: () => number } & typeof frozenClock {
+  return { ...frozenClock, now: () => nowMs + 1000 * seconds.value };
 }
 
 function withOptions(...options: { code: number; octets: Uint8Array }[]): Uint8Array {
@@ -137,7 +137,7 @@ test("rate limits similar responses, except with a valid cookie, over TCP or thr
 
 test("a worker core answers queries like the main thread, defers the rest, and shares its counters", () => {
   const authority = authorityOf([caseZoneText]);
-  const core = new AnswerCore(authority.share(), { random: steadyRandom, clock: stillClock, slot: 1 });
+  const core = new AnswerCore(authority.share(), { random: fixedRandom, clock: frozenClock, slot: 1 });
   const output = new Uint8Array(4_096);
   const client = new ReusedClient("udp", { address: "192.0.2.200", port: 40_000 });
   const run = (message: Uint8Array): number => core.answer(message, 0, message.length, client, output);
@@ -162,7 +162,7 @@ test("a worker core sees record changes automatically, and zone removals after u
   const authority = authorityOf([caseZoneText]);
   let shared = authority.share();
   authority.onShareChanged = () => (shared = authority.share());
-  const core = new AnswerCore(shared, { random: steadyRandom, clock: stillClock, slot: 1 });
+  const core = new AnswerCore(shared, { random: fixedRandom, clock: frozenClock, slot: 1 });
   const output = new Uint8Array(4_096);
   const client = new ReusedClient("udp", { address: "192.0.2.200", port: 40_000 });
   const run = (name: string): string => {

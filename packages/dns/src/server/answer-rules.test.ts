@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import test from "node:test";
-import { assertSound } from "../testdata/assert-valid-response.ts";
+import { assertValidResponse } from "../testdata/assert-valid-response.ts";
 import { parseMessage } from "../message/message.ts";
 import { authorityOf, caseZoneText, describe, exchange, plainEdns, question } from "../testdata/case-zone.ts";
 import { ruleCases } from "../testdata/rule-cases.ts";
@@ -9,7 +9,7 @@ for (const [name, message, expected] of ruleCases) {
   test(`response rule: ${name}`, () => {
     const reply = exchange(authorityOf([caseZoneText]), message);
     assert.equal(describe(reply), expected);
-    if (reply !== undefined) assertSound(message, reply);
+    if (reply !== undefined) assertValidResponse(message, reply);
   });
 }
 

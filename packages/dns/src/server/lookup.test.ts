@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import test from "node:test";
 import fc from "fast-check";
 import { parseMessage, type MessageRecord } from "../message/message.ts";
-import { exchange, question, steadyRandom } from "../testdata/case-zone.ts";
+import { exchange, question, fixedRandom } from "../testdata/case-zone.ts";
 import { naiveAnswer, type NaiveAnswer, type NaiveRecord } from "../testdata/naive-lookup.ts";
 import type { RecordSet } from "../zone/record-set.ts";
 import { Zone } from "../zone/zone.ts";
@@ -95,7 +95,7 @@ test("property: any small zone answers like a reference implementation of RFC 10
       zoneRecords,
       fc.array(fc.tuple(asked, type), { minLength: 1, maxLength: 20 }),
       (records, questions) => {
-        const authority = new Authority({ random: steadyRandom });
+        const authority = new Authority({ random: fixedRandom });
         const zone = emptyZone();
         zone.replace(changesOf(records));
         authority.setZone(zone);
@@ -134,7 +134,7 @@ test("property: a zone built incrementally answers like one built at once", () =
         assert.equal(changed.nameCount, made.nameCount);
         assert.deepEqual([...changed.recordSets()].slice(1), [...made.recordSets()].slice(1));
         const [first, second] = [changed, made].map((zone) => {
-          const authority = new Authority({ random: steadyRandom });
+          const authority = new Authority({ random: fixedRandom });
           authority.setZone(zone);
           return authority;
         });
@@ -152,7 +152,7 @@ test("returns part of an oversized localtargets RRset, because k8gb uses neither
   const zone = emptyZone();
   const set = (name: string): RecordSet[] => [{ name, type: "A", ttl: 5, data }];
   zone.replace(new Map(["localtargets-a.z", "a.z"].map((name) => [name, set(name)])));
-  const authority = new Authority({ random: steadyRandom });
+  const authority = new Authority({ random: fixedRandom });
   authority.setZone(zone);
   const ask = (name: string, transport: "udp" | "tcp"): { octets: number; tc: boolean; data: string[] } => {
     const octets = exchange(authority, question(name, "A"), { transport })!;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { parseMessage } from "../message/message.ts";
-import { authorityOf, exchange, plainEdns, question, stillClock } from "../testdata/case-zone.ts";
+import { authorityOf, exchange, plainEdns, question, frozenClock } from "../testdata/case-zone.ts";
 
 const zoneText = `
 $ORIGIN p.test.
@@ -16,7 +16,7 @@ _localtargets TXT "stands for the apex of a view"
 
 test("localtargets names get SERVFAIL after the lease expires, and other names are unaffected", () => {
   let nowMs = 0;
-  const authority = authorityOf([zoneText], { clock: { ...stillClock, monotonicMs: () => nowMs } });
+  const authority = authorityOf([zoneText], { clock: { ...frozenClock, monotonicMs: () => nowMs } });
   const rcodes = (): readonly number[] =>
     ["www", "localtargets-www", "LocalTargets-www", "localtargets-none", "_Localtargets", "none"].map(
       (label) => parseMessage(exchange(authority, question(`${label}.p.test`, "A"))!).rcode,

@@ -1,24 +1,24 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { parseMessage } from "../message/message.ts";
-import { assertSound } from "../testdata/assert-valid-response.ts";
+import { assertValidResponse } from "../testdata/assert-valid-response.ts";
 import { authorityOf, caseZoneText, describe, exchange, plainEdns, question } from "../testdata/case-zone.ts";
-import { packetReports, reportApex, zoneReports } from "../testdata/regression-cases.ts";
+import { packetRegressions, regressionApex, zoneRegressions } from "../testdata/regression-cases.ts";
 
-for (const { id, zone, ask, expect } of zoneReports) {
+for (const { id, zone, ask, expect } of zoneRegressions) {
   test(`field report ${id}`, () => {
     const asked = question(...ask);
-    const reply = exchange(authorityOf([reportApex + zone]), asked);
+    const reply = exchange(authorityOf([regressionApex + zone]), asked);
     assert.equal(describe(reply), expect);
-    assertSound(asked, reply!);
+    assertValidResponse(asked, reply!);
   });
 }
 
-for (const [id, message, expected] of packetReports) {
+for (const [id, message, expected] of packetRegressions) {
   test(`field report ${id}`, () => {
     const reply = exchange(authorityOf([caseZoneText]), message);
     assert.equal(describe(reply), expected);
-    if (reply !== undefined) assertSound(message, reply);
+    if (reply !== undefined) assertValidResponse(message, reply);
   });
 }
 
@@ -32,7 +32,7 @@ test("field report A10: a zone written in upper case is found", () => {
 test("field report B7: a chain of forty aliases ends after sixteen steps, each alias once", () => {
   const zone = Array.from({ length: 40 }, (_, index) => `c${index} CNAME c${index + 1}`).join("\n");
   const reply = describe(
-    exchange(authorityOf([reportApex + zone]), question("c0.p", "A"), { transport: "tcp" }),
+    exchange(authorityOf([regressionApex + zone]), question("c0.p", "A"), { transport: "tcp" }),
   );
   assert.match(reply, /^NOERROR aa an: c0\.p CNAME c1\.p\./);
   assert.equal(reply.match(/CNAME/g)!.length, 17);
@@ -40,7 +40,7 @@ test("field report B7: a chain of forty aliases ends after sixteen steps, each a
 
 test("field report D6: a response with EDNS options never exceeds the client's payload size", () => {
   const addresses = Array.from({ length: 40 }, (_, index) => `h A 192.0.2.${index + 1}`).join("\n");
-  const authority = authorityOf([reportApex + addresses], { serverId: "x".repeat(60) });
+  const authority = authorityOf([regressionApex + addresses], { serverId: "x".repeat(60) });
   const options = [
     { code: 10, octets: new Uint8Array(8) },
     { code: 3, octets: new Uint8Array() },
@@ -56,7 +56,7 @@ test("field report D6: a response with EDNS options never exceeds the client's p
 });
 
 test("field report C6: a host without targets gets NODATA for every type", () => {
-  const authority = authorityOf([reportApex + "h A 192.0.2.1\nbelow.h A 192.0.2.2"]);
+  const authority = authorityOf([regressionApex + "h A 192.0.2.1\nbelow.h A 192.0.2.2"]);
   const soa = "p SOA ns.example. h.example. 2 2 3 4 30";
   authority.zone("p")!.replace(new Map([["h.p", [{ name: "h.p", type: "A", ttl: 5, data: [] }]]]));
   for (const type of ["A", "AAAA", "TXT", "HTTPS"])
@@ -65,7 +65,7 @@ test("field report C6: a host without targets gets NODATA for every type", () =>
 });
 
 test("field report C10: two servers with the same records give identical responses after every change", () => {
-  const zone = reportApex + "h CNAME lb.q.\nlb A 192.0.2.1";
+  const zone = regressionApex + "h CNAME lb.q.\nlb A 192.0.2.1";
   const [first, second] = [authorityOf([zone]), authorityOf([zone])];
   for (let round = 0; round < 200; round++) {
     const data = [`192.0.2.${round % 250}`, "192.0.2.251"];
@@ -84,8 +84,8 @@ test("field report C10: two servers with the same records give identical respons
 });
 
 test("field report D5: a response that UDP truncates is complete over TCP", () => {
-  const { zone, ask } = zoneReports.find(({ id }) => id.startsWith("D5 "))!;
-  const reply = exchange(authorityOf([reportApex + zone]), question(...ask), { transport: "tcp" })!;
+  const { zone, ask } = zoneRegressions.find(({ id }) => id.startsWith("D5 "))!;
+  const reply = exchange(authorityOf([regressionApex + zone]), question(...ask), { transport: "tcp" })!;
   assert.equal(parseMessage(reply).answers.length, 52);
 });
 
@@ -95,7 +95,7 @@ test("field report E8: over TCP, owners beyond offset 16,383 are written without
     { length: count },
     (_, index) => `s SRV 1 2 3 target-${index}\ntarget-${index} A 192.0.2.${index % 256}`,
   );
-  const authority = authorityOf([reportApex + zone.join("\n")]);
+  const authority = authorityOf([regressionApex + zone.join("\n")]);
   const reply = exchange(authority, question("s.p", "SRV"), { transport: "tcp" })!;
   const { answers, additional, truncated } = parseMessage(reply);
   assert.ok(reply.length > 2 * 0x4000 && !truncated);
@@ -112,7 +112,7 @@ test("field report E8: a referral of over 16,383 octets has all its glue", () =>
     const server = `${long}-${index}.sub`;
     return `sub NS ${server}\n${server} A 192.0.2.${index % 256}\n${server} AAAA 2001:db8::1:${index}`;
   });
-  const authority = authorityOf([reportApex + zone.join("\n")]);
+  const authority = authorityOf([regressionApex + zone.join("\n")]);
   const reply = exchange(authority, question("x.sub.p", "A"), { transport: "tcp" })!;
   const { authority: servers, additional, truncated, rcode } = parseMessage(reply);
   assert.deepEqual([rcode, truncated], [0, false]);

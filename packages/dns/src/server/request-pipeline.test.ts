@@ -7,8 +7,8 @@ import {
   loadZone,
   plainEdns,
   question,
-  steadyRandom,
-  stillClock,
+  fixedRandom,
+  frozenClock,
 } from "../testdata/case-zone.ts";
 import { SignedRequest } from "../tsig/signed-request.ts";
 import { parseTsigKey } from "../tsig/tsig-key.ts";
@@ -39,13 +39,13 @@ interface Fixture {
 function createFixture(options: Partial<RequestPipelineOptions> = {}): Fixture {
   const notifies: NotifyHint[] = [];
   const authority = new Authority({
-    random: steadyRandom,
-    clock: stillClock,
+    random: fixedRandom,
+    clock: frozenClock,
     onNotify: (hint) => void notifies.push(hint),
   });
   authority.setZone(loadZone(caseZoneText));
   const pipeline = createRequestPipeline({
-    clock: stillClock,
+    clock: frozenClock,
     log: silentLogger,
     keyring: new TsigKeyring([key]),
     authority,
@@ -64,7 +64,7 @@ function createFixture(options: Partial<RequestPipelineOptions> = {}): Fixture {
     notifies,
     send,
     async sendSigned(message, transport) {
-      const request = new SignedRequest(message, { key, clock: stillClock });
+      const request = new SignedRequest(message, { key, clock: frozenClock });
       const answers = await send(request.message, transport);
       assert.equal(answers.length, 1);
       const verdict = request.verify(answers[0]!);
@@ -166,7 +166,7 @@ test("a handler receives the key name and size limit, and each of its messages i
     },
   });
   const plain = question("p.test", "AXFR");
-  const request = new SignedRequest(plain, { key, clock: stillClock });
+  const request = new SignedRequest(plain, { key, clock: frozenClock });
   const answers = await send(request.message, "tcp");
   assert.deepEqual(
     answers.map((answer) => request.verifyNext(answer).kind),
@@ -255,7 +255,7 @@ test("unauthenticated UDP requests are rate limited, and signed ones are not", a
     rcodes.push(message === undefined ? "dropped" : message.truncated ? "slipped" : message.rcode);
   }
   assert.deepEqual(rcodes, [5, 5, "dropped", "slipped", "dropped", "slipped"]);
-  const unknownKey = new SignedRequest(update, { key: { ...key, name: "other" }, clock: stillClock });
+  const unknownKey = new SignedRequest(update, { key: { ...key, name: "other" }, clock: frozenClock });
   assert.equal((await send(unknownKey.message)).length, 0);
   assert.equal((await send(update, "tcp")).length, 1);
   assert.equal((await sendSigned(update)).rcode, 5);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { parseMessage } from "../message/message.ts";
-import { assertSound } from "../testdata/assert-valid-response.ts";
+import { assertValidResponse } from "../testdata/assert-valid-response.ts";
 import {
   authorityOf,
   caseZoneText,
@@ -11,13 +11,13 @@ import {
   plainEdns,
   question,
 } from "../testdata/case-zone.ts";
-import { opt, raw, sixtyCases, tcpCases, withOption, wwwQuestion } from "../testdata/response-cases.ts";
+import { opt, raw, udpCases, tcpCases, withOption, wwwQuestion } from "../testdata/response-cases.ts";
 
-for (const [name, message, expected] of sixtyCases) {
+for (const [name, message, expected] of udpCases) {
   test(`case ${name}`, () => {
     const reply = exchange(authorityOf([caseZoneText]), message);
     assert.equal(describe(reply), expected);
-    if (reply !== undefined) assertSound(message, reply);
+    if (reply !== undefined) assertValidResponse(message, reply);
   });
 }
 
@@ -25,7 +25,7 @@ for (const [name, message, expected] of tcpCases) {
   test(`case ${name}`, () => {
     const reply = exchange(authorityOf([caseZoneText]), message, { transport: "tcp" });
     assert.equal(describe(reply, "sorted"), expected);
-    assertSound(message, reply!, "tcp");
+    assertValidResponse(message, reply!, "tcp");
   });
 }
 

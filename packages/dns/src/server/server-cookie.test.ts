@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import test from "node:test";
 import { ReusedClient } from "@meridian/runtime";
-import { hex, stillClock } from "../testdata/case-zone.ts";
+import { hex, frozenClock } from "../testdata/case-zone.ts";
 import { CookieSecrets } from "./cookie-secrets.ts";
 import { ServerCookie } from "./server-cookie.ts";
 import { SipHash } from "./sip-hash.ts";
@@ -36,7 +36,7 @@ for (const [secret, client, address, seconds, expected] of vectors) {
   test(`the cookie for ${address} matches the RFC 9018 test vector`, () => {
     const cookie = new ServerCookie({
       secret: hex(secret),
-      clock: { ...stillClock, now: () => seconds * 1000 },
+      clock: { ...frozenClock, now: () => seconds * 1000 },
     });
     const output = new Uint8Array(24);
     assert.equal(
@@ -57,7 +57,7 @@ test("a cached cookie is invalid from another address, if modified, after expiry
   let nowSeconds: number = seconds;
   const secrets = new CookieSecrets();
   secrets.set({ active: hex(secret) });
-  const cookie = new ServerCookie({ secrets, clock: { ...stillClock, now: () => nowSeconds * 1000 } });
+  const cookie = new ServerCookie({ secrets, clock: { ...frozenClock, now: () => nowSeconds * 1000 } });
   const verdict = (from: string, octets: Uint8Array): string =>
     cookie.verify({
       input: octets,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import test from "node:test";
 import { Worker } from "node:worker_threads";
-import { steadyRandom, stillClock } from "../testdata/case-zone.ts";
+import { fixedRandom, frozenClock } from "../testdata/case-zone.ts";
 import type { SwapReaderReport, SwapReaderStart } from "../testdata/swap-reader.ts";
 import type { RecordSet } from "../zone/record-set.ts";
 import { Zone } from "../zone/zone.ts";
@@ -29,7 +29,7 @@ test("responses never mix two versions of a zone that another thread is changing
     nameServerTtl: 1,
   });
   zone.replace(generation(1));
-  const authority = new Authority({ random: steadyRandom, clock: stillClock, rateLimit: false });
+  const authority = new Authority({ random: fixedRandom, clock: frozenClock, rateLimit: false });
   authority.setZone(zone);
   const stop = new SharedArrayBuffer(4);
   const worker = new Worker(new URL("../testdata/swap-reader.js", import.meta.url), {

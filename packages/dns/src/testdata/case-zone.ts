@@ -5,7 +5,7 @@ import { concatenate } from "../message/octets.ts";
 import { parseZoneFile } from "../zone/zone-file.ts";
 import type { Zone } from "../zone/zone.ts";
 
-/** The zone for `sixtyCases` and the other response tables. */
+/** The zone for `udpCases` and the other response tables. */
 export const caseZoneText: string = `
 $ORIGIN p.test.
 $TTL 60
@@ -52,7 +52,7 @@ caa     CAA 0 issue "ca.example"
 `;
 
 /** Returns the same values on every run. */
-export const steadyRandom: Random = {
+export const fixedRandom: Random = {
   uint32: () => 0x12345678,
   float: () => 0.5,
   bytes: (length) => new Uint8Array(length).fill(7),
@@ -60,7 +60,7 @@ export const steadyRandom: Random = {
 };
 
 /** A clock that never advances. */
-export const stillClock: Clock = {
+export const frozenClock: Clock = {
   now: () => 1_700_000_000_000,
   monotonicMs: () => 0,
   sleep: () => Promise.resolve(),
@@ -76,8 +76,8 @@ export function loadZone(text: string): Zone {
 /** Creates an authority from zone file texts. */
 export function authorityOf(texts: readonly string[], options: Partial<AuthorityOptions> = {}): Authority {
   const authority = new Authority({
-    random: steadyRandom,
-    clock: stillClock,
+    random: fixedRandom,
+    clock: frozenClock,
     // The clock never advances, so a rate limit would never reset.
     rateLimit: false,
     ...options,

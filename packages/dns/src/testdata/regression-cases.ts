@@ -1,13 +1,13 @@
 import type { Edns } from "../message/message.ts";
 import { concat, hex, plainEdns, question } from "./case-zone.ts";
-import { opt, raw, sixtyCases, wwwQuestion, type ResponseCase } from "./response-cases.ts";
+import { opt, raw, udpCases, wwwQuestion, type ResponseCase } from "./response-cases.ts";
 
 /**
  * A regression case from another DNS server's bug report: a zone `p.`, a query, and the response in `describe` format.
  */
-export interface ZoneReport {
+export interface ZoneRegression {
   readonly id: string;
-  /** Appended to `reportApex`. */
+  /** Appended to `regressionApex`. */
   readonly zone: string;
   readonly ask: Parameters<typeof question>;
   readonly expect: string;
@@ -19,12 +19,12 @@ const manyServers = Array.from({ length: 12 }, (_, index) => `ns${index}.sub`)
 const addresses = (count: number): string =>
   Array.from({ length: count }, (_, index) => `h A 192.0.2.${index + 1}`).join("\n");
 
-export const reportApex = "$ORIGIN p.\n$TTL 60\n@ SOA ns.example. h.example. 1 2 3 4 30\n@ NS ns.example.\n";
+export const regressionApex = "$ORIGIN p.\n$TTL 60\n@ SOA ns.example. h.example. 1 2 3 4 30\n@ NS ns.example.\n";
 const soa = "p SOA ns.example. h.example. 1 2 3 4 30";
 const nxdomain = `NXDOMAIN aa ns: ${soa}`;
 const nodata = `NOERROR aa ns: ${soa}`;
 
-export const zoneReports: readonly ZoneReport[] = [
+export const zoneRegressions: readonly ZoneRegression[] = [
   {
     id: "A1 a wildcard node without data",
     zone: "f.*.e A 192.0.2.1\nt.e A 192.0.2.2",
@@ -209,7 +209,7 @@ export const zoneReports: readonly ZoneReport[] = [
   },
 ];
 
-const unknownSignature = sixtyCases.find(([name]) => name === "60 a signature of an unknown key")!;
+const unknownSignature = udpCases.find(([name]) => name === "60 a signature of an unknown key")!;
 const withEdns = (type: string, options: Edns["options"], more: Partial<Edns> = {}): Uint8Array =>
   question("www.p.test", type, { edns: { ...plainEdns, options, ...more } });
 const subnet = (data: string): { code: number; octets: Uint8Array } => ({ code: 8, octets: hex(data) });
@@ -225,7 +225,7 @@ function pointerRecord(index: number): string {
 }
 
 /** Regression cases given as raw packets, for the zone `p.test` in `caseZoneText`. */
-export const packetReports: readonly ResponseCase[] = [
+export const packetRegressions: readonly ResponseCase[] = [
   ["D1 EDNS version 100", withEdns("A", [], { version: 100 }), "16 opt"],
   ["D2 an unknown option", withEdns("A", [{ code: 100, octets: hex("0102") }]), `${answered} opt`],
   [

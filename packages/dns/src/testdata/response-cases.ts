@@ -68,7 +68,7 @@ const incremental = question("p.test", "IXFR", {
 });
 
 /** Queries for the zone `p.test` in `caseZoneText`, and their responses over UDP. */
-export const sixtyCases: readonly ResponseCase[] = [
+export const udpCases: readonly ResponseCase[] = [
   ["1 SOA of the apex without EDNS", question("p.test", "SOA"), `NOERROR aa an: ${soa}`],
   ["2 A with RD", question("www.p.test", "A", { recursionDesired: true }), `NOERROR aa an: ${www}`],
   [

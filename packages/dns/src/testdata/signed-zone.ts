@@ -5,7 +5,7 @@ import { ZoneKeys, type ZoneKeysOptions } from "../dnssec/zone-keys.ts";
 import { parseMessage, type Edns, type Message } from "../message/message.ts";
 import type { Authority } from "../server/authority.ts";
 import { silentLogger, type DatagramClient } from "@meridian/runtime";
-import { exchange, question, stillClock } from "./case-zone.ts";
+import { exchange, question, frozenClock } from "./case-zone.ts";
 
 /** A deterministic key pair that is always active. */
 export function testKey(number: number, secureEntryPoint: boolean): SigningKey {
@@ -17,7 +17,7 @@ export function testKey(number: number, secureEntryPoint: boolean): SigningKey {
 export const testKeys: SigningKeys = { own: [testKey(1, true), testKey(2, false)], foreign: [] };
 
 /** A clock that the test advances manually. */
-export class SetClock implements Clock {
+export class ManualClock implements Clock {
   nowMs = 1_700_000_000_000;
   readonly #timers: { at: number; call: () => void }[] = [];
 
@@ -64,7 +64,7 @@ export function signZones(
   origins: readonly string[],
   options: Partial<AnswerSignerOptions> & ZoneKeysOptions & { readonly keys?: SigningKeys } = {},
 ): { readonly answers: AnswerSigner; readonly zoneKeys: readonly ZoneKeys[] } {
-  const { clock = stillClock, keys = testKeys, ...rest } = options;
+  const { clock = frozenClock, keys = testKeys, ...rest } = options;
   const answers = new AnswerSigner({ clock, ...rest });
   const zoneKeys = origins.map((origin) => {
     const zone = authority.zone(origin);

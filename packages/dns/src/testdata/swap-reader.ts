@@ -3,7 +3,7 @@ import { ReusedClient } from "@meridian/runtime";
 import { parseMessage } from "../message/message.ts";
 import { AnswerCore } from "../server/answer-core.ts";
 import type { SharedAuthority } from "../server/shared-authority.ts";
-import { question, steadyRandom, stillClock } from "./case-zone.ts";
+import { question, fixedRandom, frozenClock } from "./case-zone.ts";
 
 /** The reader thread's `workerData`. */
 export interface SwapReaderStart {
@@ -27,7 +27,7 @@ export interface SwapReaderReport {
  */
 const start = workerData as SwapReaderStart;
 const stop = new Int32Array(start.stop);
-const core = new AnswerCore(start.shared, { random: steadyRandom, clock: stillClock, slot: 1 });
+const core = new AnswerCore(start.shared, { random: fixedRandom, clock: frozenClock, slot: 1 });
 const client = new ReusedClient("udp", { address: "192.0.2.1", port: 4_000 });
 const message = question("alias.z", "A", { edns: true });
 const output = new Uint8Array(4_096);

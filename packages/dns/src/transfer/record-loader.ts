@@ -23,7 +23,7 @@ export class RecordLoader {
     this.#loader = new ZoneLoader({
       origin: this.#origin,
       hashSeed,
-      takesAnySignatures: true,
+      allowsPartialSigning: true,
       report: (problem) => void (this.#problem ??= problem),
     });
     this.take = (record) => this.#take(record);

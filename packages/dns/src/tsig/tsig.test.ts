@@ -4,7 +4,7 @@ import test from "node:test";
 import type { Clock } from "@meridian/runtime";
 import { composeMessage, parseMessage } from "../message/message.ts";
 import { nameFromText } from "../name/name.ts";
-import { stillClock } from "../testdata/case-zone.ts";
+import { frozenClock } from "../testdata/case-zone.ts";
 import { SignedRequest } from "./signed-request.ts";
 import { parseTsigKey, type TsigKey } from "./tsig-key.ts";
 import { parseTsigKeyFile } from "./tsig-key-file.ts";
@@ -15,7 +15,7 @@ import { verifyRequest, type RequestVerdict } from "./verify-request.ts";
 
 const secret = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=";
 const key = parseTsigKey({ name: "Key.Example.", algorithm: "HMAC-SHA256", secret });
-const clock = stillClock;
+const clock = frozenClock;
 const clockAt = (aheadSeconds: number): Clock => ({
   ...clock,
   now: () => clock.now() + aheadSeconds * 1_000,

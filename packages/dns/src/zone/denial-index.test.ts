@@ -3,7 +3,7 @@ import test from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
 import { nameFromText, nameToText, type Name } from "../name/name.ts";
 import { compareNames } from "./canonical-order.ts";
-import { precedingPlace } from "./denial-index.ts";
+import { predecessorIndex } from "./denial-index.ts";
 import type { RecordSet } from "./record-set.ts";
 import { header } from "./zone-layout.ts";
 import type { Zone } from "./zone.ts";
@@ -69,7 +69,7 @@ test("the NSEC index stays sorted after any changes, and finds the predecessor o
     for (let tries = 0; tries < 20; tries++) {
       const name = anyName();
       const before = expected.filter((other) => order(other, name) <= 0).at(-1) ?? expected.at(-1);
-      assert.equal(listed(zone)[precedingPlace(zone.tree.view, header.nsec, wire(name))], before);
+      assert.equal(listed(zone)[predecessorIndex(zone.tree.view, header.nsec, wire(name))], before);
     }
   }
 });

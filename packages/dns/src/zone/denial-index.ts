@@ -117,7 +117,7 @@ export class DenialIndex {
  * Returns the list index of the last name that sorts at or before the lowercase `name`. If there is none, the search
  * wraps around to the last name. Returns -1 for an empty list.
  */
-export function precedingPlace(view: ZoneView, word: number, name: Name): number {
+export function predecessorIndex(view: ZoneView, word: number, name: Name): number {
   const { words, octets } = view;
   const start = words[word]!;
   const count = words[word + 1]!;

@@ -8,7 +8,7 @@ import type { OwnerChange, ZoneTree } from "./zone-tree.ts";
  * Returns `undefined` if more than `ownersMax` owners differ. `to` must not change meanwhile, and the result is invalid
  * if `from` does.
  */
-export async function treeDifference(
+export async function diffTrees(
   { from, to }: { readonly from: ZoneTree; readonly to: ZoneTree },
   { slices, ownersMax }: { readonly slices: WorkSlices; readonly ownersMax: number },
 ): Promise<readonly OwnerChange[] | undefined> {

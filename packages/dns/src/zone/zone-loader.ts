@@ -86,7 +86,7 @@ export class ZoneLoader implements FileRecordSink {
   readonly #nameServers: { readonly line: number; readonly server: Name; readonly isApex: boolean }[] = [];
   /** (node, line) pairs of CNAME and DNAME records, for the line numbers of conflicts that are found later. */
   readonly #aliasLines: number[] = [];
-  readonly #takesAnySignatures: boolean;
+  readonly #allowsPartialSigning: boolean;
   /** Line of the first RRSIG, NSEC, NSEC3 or NSEC3PARAM record, or -1. */
   #signatureLine = -1;
 
@@ -98,9 +98,9 @@ export class ZoneLoader implements FileRecordSink {
     /** The hash seed of the authority that will serve the zone. */
     readonly hashSeed?: number | undefined;
     /** Accepts DNSSEC records even if the SOA is unsigned, as while the primary is signing the zone. Default false. */
-    readonly takesAnySignatures?: boolean;
+    readonly allowsPartialSigning?: boolean;
   }) {
-    this.#takesAnySignatures = options.takesAnySignatures ?? false;
+    this.#allowsPartialSigning = options.allowsPartialSigning ?? false;
     this.#expected = options.origin;
     this.#seed = options.hashSeed ?? 0;
     this.#report = options.report;
@@ -325,7 +325,7 @@ export class ZoneLoader implements FileRecordSink {
       },
     );
     const isSigned = given.some((set) => set.type === typeRrsig && set.rdatas.some(coversSoa));
-    if (this.#signatureLine >= 0 && !isSigned && !this.#takesAnySignatures) {
+    if (this.#signatureLine >= 0 && !isSigned && !this.#allowsPartialSigning) {
       const line = this.#signatureLine;
       const message =
         "the zone has RRSIG, NSEC, NSEC3 or NSEC3PARAM records, but its SOA is not signed; load the fully signed zone, or remove them";

@@ -7,7 +7,7 @@ import {
   describe,
   exchange,
   question,
-  steadyRandom,
+  fixedRandom,
 } from "../testdata/case-zone.ts";
 import type { RecordSet } from "./record-set.ts";
 import { isNewerSerial, nextSerial } from "./serial.ts";
@@ -41,7 +41,7 @@ function put(zone: Zone, ...sets: RecordSet[]): boolean {
 }
 
 function served(zone: Zone): (name: string, type: string) => string {
-  const authority = new Authority({ random: steadyRandom });
+  const authority = new Authority({ random: fixedRandom });
   authority.setZone(zone);
   return (name, type) => describe(exchange(authority, question(name, type)));
 }
@@ -56,7 +56,7 @@ test("the apex has exactly the given name servers, with no out-of-zone addresses
 });
 
 test("the SOA of a negative response has the lower of its TTL and its minimum", () => {
-  const authority = new Authority({ random: steadyRandom });
+  const authority = new Authority({ random: fixedRandom });
   authority.setZone(new Zone(options));
   const reply = exchange(authority, question("x.cloud.example.com", "A"))!;
   const ttlAt = 12 + 21 + 4 + 2 + 4;
@@ -236,7 +236,7 @@ test("selects groups in proportion to their weights, and weight 0 only if all ar
 
 test("W-02: counts weighted responses by the tag of the selected group, for up to 32 tags", () => {
   const name = "app.cloud.example.com";
-  const authority = new Authority({ random: steadyRandom });
+  const authority = new Authority({ random: fixedRandom });
   const zone = new Zone(options);
   authority.setZone(zone);
   const drawnOf = (tags: readonly string[]): readonly number[] => tags.map((tag) => authority.drawnFor(tag));
@@ -292,13 +292,13 @@ test("recordSets returns all RRsets in canonical order", () => {
 
 test("a zone belongs to one authority", () => {
   const zone = new Zone(options);
-  const authority = new Authority({ random: steadyRandom });
+  const authority = new Authority({ random: fixedRandom });
   authority.setZone(zone);
   authority.setZone(zone);
-  assert.throws(() => new Authority({ random: steadyRandom }).setZone(zone), { code: "BadZone" });
+  assert.throws(() => new Authority({ random: fixedRandom }).setZone(zone), { code: "BadZone" });
   assert.equal(authority.removeZone("CLOUD.example.com"), true);
   assert.equal(authority.removeZone("cloud.example.com"), false);
-  new Authority({ random: steadyRandom }).setZone(zone);
+  new Authority({ random: fixedRandom }).setZone(zone);
 });
 
 test("the closest zone answers, and its parent answers DS and refers once the child is removed", () => {

@@ -4,7 +4,7 @@ import { ContentBuilder } from "./content-builder.ts";
 import { buildChanges, type OwnerContent, type RecordProblem } from "./record-check.ts";
 import type { RecordSet } from "./record-set.ts";
 import { isNewerSerial, nextSerial } from "./serial.ts";
-import { treeDifference } from "./tree-diff.ts";
+import { diffTrees } from "./tree-diff.ts";
 import { allRecordSets, recordSetsOf, wireSetsOf } from "./tree-sets.ts";
 import type { ZoneDelta, ZoneSnapshot } from "./wire-record.ts";
 import { wireRecordsOf, wireSetFromText } from "./wire-set.ts";
@@ -224,7 +224,7 @@ export class Zone {
     for (let isStale = true; isStale;) {
       const { generation } = this.#tree;
       const trees = { from: this.#tree, to: other.#tree };
-      contents = await treeDifference(trees, { slices, ownersMax: diffOwnersMax });
+      contents = await diffTrees(trees, { slices, ownersMax: diffOwnersMax });
       isStale = this.#tree.generation !== generation;
     }
     // Our DNSSEC keys do not belong in a zone that was signed elsewhere.

@@ -33,17 +33,17 @@ export function isUnconnectable(address: string): boolean {
 }
 
 /**
- * Whether a known address must be kept: the lookup of its family failed, and it is not among the `told` (reported)
+ * Whether a known address must be kept: the lookup of its family failed, and it is not among the `reported` (reported)
  * addresses.
  */
-export function isUntold(
+export function isAddressUnconfirmed(
   address: string,
   {
     unknownFamily,
-    told,
-  }: { readonly unknownFamily: AddressFamily | undefined; readonly told: readonly string[] },
+    reported,
+  }: { readonly unknownFamily: AddressFamily | undefined; readonly reported: readonly string[] },
 ): boolean {
-  return unknownFamily !== undefined && familyOf(address) === unknownFamily && !told.includes(address);
+  return unknownFamily !== undefined && familyOf(address) === unknownFamily && !reported.includes(address);
 }
 
 /**

@@ -6,7 +6,7 @@ import type { GslbStatus } from "../resources/gslb.ts";
 import {
   failover,
   host,
-  isTrue,
+  conditionSummary,
   now,
   plan,
   record,
@@ -37,15 +37,15 @@ test("a healthy primary publishes localtargets, then the host with its local tar
     },
   );
   for (const type of ["Accepted", "ResolvedRefs", "Programmed", "Healthy", "PeersReachable"])
-    assert.match(isTrue(result, type), /^True/, type);
+    assert.match(conditionSummary(result, type), /^True/, type);
 });
 
 test("an unhealthy primary publishes no localtargets and answers with its peers' targets", () => {
   const result = plan({ health: "unhealthy" });
   assert.deepEqual(result.records, [record(host, ["198.51.100.1"], failover)]);
   assert.deepEqual(result.status.serviceHealth, { [host]: "Unhealthy" });
-  assert.equal(isTrue(result, "Accepted"), "True Accepted");
-  assert.equal(isTrue(result, "Healthy"), "False Unhealthy");
+  assert.equal(conditionSummary(result, "Accepted"), "True Accepted");
+  assert.equal(conditionSummary(result, "Healthy"), "False Unhealthy");
 });
 
 test("a host that no cluster serves keeps an empty record and is not in healthyRecords", () => {
@@ -72,7 +72,7 @@ test("a weight for a cluster that left the fleet does not affect the other weigh
     "weight-eu-1-35": "192.0.2.1",
     "weight-us-0-50": "198.51.100.1",
   });
-  assert.equal(isTrue(result, "Accepted"), "False UnknownCluster");
+  assert.equal(conditionSummary(result, "Accepted"), "False UnknownCluster");
 });
 
 test("an IPv6-only name ends with an empty A entry, which k8gb's CoreDNS uses for A queries", () => {
@@ -194,7 +194,7 @@ test("after a restart the stored answer is served until every peer has been quer
     storedAnswer[1],
   );
   assert.equal(result.hosts[0]?.held, true);
-  assert.equal(isTrue(result, "PeersReachable"), "absent");
+  assert.equal(conditionSummary(result, "PeersReachable"), "absent");
 });
 
 test("after a restart local targets that are down are removed from the stored answer immediately", () => {
@@ -219,7 +219,7 @@ test("an unreachable peer's targets are kept until the threshold, and the plan s
   const result = plan({ strategy, views: [view("us", "unreachable", "198.51.100.1"), view("za", "empty")] });
   assert.deepEqual(result.records?.[1]?.targets, ["192.0.2.2", "192.0.2.1", "198.51.100.1"]);
   assert.equal(result.afterMs, 15_000);
-  assert.equal(isTrue(result, "PeersReachable"), "False PeerUnreachable");
+  assert.equal(conditionSummary(result, "PeersReachable"), "False PeerUnreachable");
   assert.match(
     findCondition(result.status.conditions, "PeersReachable")!.message,
     /^DNS queries to us are failing;/,
@@ -230,10 +230,10 @@ test("a peer is reported as unreachable after ten seconds", () => {
   const silentFor = (ms: number): PeerView => ({ ...view("us", "unreachable"), unreachableSince: now - ms });
   const za = view("za", "fresh", "203.0.113.1");
   const short = plan({ views: [silentFor(9_000), za] });
-  assert.equal(isTrue(short, "PeersReachable"), "absent");
+  assert.equal(conditionSummary(short, "PeersReachable"), "absent");
   assert.equal(short.afterMs, 1_000);
   const long = plan({ views: [silentFor(10_000), za] });
-  assert.equal(isTrue(long, "PeersReachable"), "False PeerUnreachable");
+  assert.equal(conditionSummary(long, "PeersReachable"), "False PeerUnreachable");
   assert.equal(long.afterMs, undefined);
 });
 
@@ -250,7 +250,7 @@ test("an invalid spec is reported and keeps the previous answer without withdraw
     plan({ ...wrong, stored: answers }).records?.map(({ dnsName }) => dnsName),
     [`localtargets-${host}`, host],
   );
-  assert.equal(isTrue(result, "Accepted"), "False InvalidSpec");
+  assert.equal(conditionSummary(result, "Accepted"), "False InvalidSpec");
   assert.equal(plan({ strategy: { type: "Wrong" } }).records, undefined);
 });
 
@@ -265,7 +265,7 @@ test("a deleted referenced object withdraws the local targets and leaves the hos
   const reference = { kind: "failed", reason: "NotFound", message: "gone", gone: true } as const;
   const result = plan({ status, reference, stored: storedAnswer });
   assert.deepEqual(result.records, [record(host, ["198.51.100.1"], failover)]);
-  assert.equal(isTrue(result, "ResolvedRefs"), "False NotFound");
+  assert.equal(conditionSummary(result, "ResolvedRefs"), "False NotFound");
 });
 
 test("an unreadable reference keeps the last known servers and uses their current health", () => {
@@ -300,7 +300,7 @@ test("unknown addresses fall back to the last known ones and set a condition", (
   };
   const result = plan({ status, exposed: { source: "test", problem: "lb.example.net cannot be resolved" } });
   assert.deepEqual(result.records?.[0]?.targets, ["192.0.2.7"]);
-  assert.equal(isTrue(result, "ResolvedRefs"), "False ExposedAddressesUnresolved");
+  assert.equal(conditionSummary(result, "ResolvedRefs"), "False ExposedAddressesUnresolved");
 });
 
 const refusals: readonly { readonly name: string; readonly given: Given; readonly reason: string }[] = [
@@ -329,7 +329,7 @@ const refusals: readonly { readonly name: string; readonly given: Given; readonl
 for (const { name, given, reason } of refusals) {
   test(`a host that is ${name} is refused, and the others are served`, () => {
     const result = plan(given);
-    assert.equal(isTrue(result, "Accepted"), `False ${reason}`);
+    assert.equal(conditionSummary(result, "Accepted"), `False ${reason}`);
     assert.ok(findCondition(result.status.conditions, "Accepted")!.message.includes(given.servers![0]!.host));
     assert.equal(result.records?.length, 2);
     assert.equal(result.status.hosts, host);
@@ -367,5 +367,5 @@ test("a DNSEndpoint with another owner is not written", () => {
     stored: [],
   });
   assert.equal(result.records, undefined);
-  assert.equal(isTrue(result, "Programmed"), "False DNSEndpointNotOwned");
+  assert.equal(conditionSummary(result, "Programmed"), "False DNSEndpointNotOwned");
 });

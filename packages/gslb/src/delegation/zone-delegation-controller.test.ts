@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { answersFrom, type ZoneAnswers } from "../testdata/zone-answers.ts";
 import { conditionOf, peersKnown, serversOf, withPeers, zoneDelegation } from "../testdata/zone-samples.ts";
-import { FakeProvider, openZoneWorld } from "../testdata/zone-harness.ts";
+import { FakeProvider, openZoneHarness } from "../testdata/zone-harness.ts";
 import type { ZoneDelegation } from "../resources/zone-delegation.ts";
 
 /** A controller for these ZoneDelegations in an otherwise empty cluster. */
-function controlled(...given: readonly ZoneDelegation[]): ReturnType<typeof openZoneWorld> {
-  return openZoneWorld({ zones: given });
+function controlled(...given: readonly ZoneDelegation[]): ReturnType<typeof openZoneHarness> {
+  return openZoneHarness({ zones: given });
 }
 
 test("a conflicting ZoneDelegation is served once the other is deleted", async () => {
@@ -50,7 +50,7 @@ test("the localtargets zone cannot be delegated", async () => {
 
 test("ZD status: a zone whose name server name would be too long is rejected with the reason", async () => {
   const label = "a".repeat(54);
-  const { controller, objects, settle } = openZoneWorld({
+  const { controller, objects, settle } = openZoneHarness({
     zones: [zoneDelegation("long", `${label}.x`), zoneDelegation("short", "b.x")],
     settings: withPeers,
   });
@@ -62,7 +62,7 @@ test("ZD status: a zone whose name server name would be too long is rejected wit
 test("ZD status: a new cluster and a changed address are recorded, and nothing is written otherwise", async () => {
   const answers: ZoneAnswers = new Map(peersKnown);
   answers.delete("gslb-ns-za-a.x A");
-  const { objects, settle, writes } = openZoneWorld({
+  const { objects, settle, writes } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: { ...withPeers, ZONE_DELEGATION_RECONCILE_REQUEUE_SECONDS: "10" },
     answer: answersFrom(answers),
@@ -83,7 +83,7 @@ test("ZD status: a new cluster and a changed address are recorded, and nothing i
 });
 
 test("Peers' glue, ZD status: every address of every cluster, and no write when nothing changed", async () => {
-  const { objects, settle, writes } = openZoneWorld({
+  const { objects, settle, writes } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: { ...withPeers, MERIDIAN_DNS_ADDRESSES: "192.0.2.1,192.0.2.2" },
     answer: answersFrom(new Map(peersKnown)),
@@ -106,7 +106,7 @@ test("Peers' glue, ZD status: every address of every cluster, and no write when 
 test("D3: peers whose lookup fails stay in the status and the delegation, and peers without an address are removed", async () => {
   const provider = new FakeProvider();
   const answers: ZoneAnswers = new Map(peersKnown);
-  const { objects, settle, change } = openZoneWorld({
+  const { objects, settle, change } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: withPeers,
     answer: answersFrom(answers),
@@ -137,7 +137,7 @@ test("Peers' glue: an unreachable peer is reported in the condition and an Event
     ...peersKnown,
     ["a.x NS", "fail"],
   ]);
-  const { objects, settle, notes } = openZoneWorld({
+  const { objects, settle, notes } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: withPeers,
     answer: answersFrom(answers),
@@ -159,7 +159,7 @@ test("Peers' glue: an unreachable peer is reported in the condition and an Event
 test("conditions that k8gb's CRD prunes are written once and reported once as Events", async () => {
   const provider = new FakeProvider();
   provider.failure = new Error("the API server refuses the DNSEndpoint");
-  const { settle, notes, writes } = openZoneWorld({
+  const { settle, notes, writes } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     provider,
     keep: (status) => (status === undefined ? undefined : { dnsServers: status.dnsServers ?? [] }),
@@ -180,7 +180,7 @@ test("conditions that k8gb's CRD prunes are written once and reported once as Ev
 
 test("D36: a changed local address is delegated at once, and an unknown one changes nothing", async () => {
   const provider = new FakeProvider();
-  const { objects, own, controller, settle } = openZoneWorld({
+  const { objects, own, controller, settle } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     provider,
   });
@@ -207,7 +207,7 @@ test("addresses of a family whose lookup failed are kept for all clusters, and t
     ["gslb-ns-us-a.x A", ["198.51.100.1"]],
     ["gslb-ns-us-a.x AAAA", ["2001:db8::1"]],
   ]);
-  const { objects, own, controller, settle } = openZoneWorld({
+  const { objects, own, controller, settle } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: { EXT_GSLB_CLUSTERS_GEO_TAGS: "us" },
     answer: answersFrom(answers),
@@ -248,7 +248,7 @@ test("addresses of a family whose lookup failed are kept for all clusters, and t
 
 test("without a provider, the condition lists the records that the parent lacks", async () => {
   const answers: ZoneAnswers = new Map([["x NS", ["ns.x."]]]);
-  const { objects, settle } = openZoneWorld({
+  const { objects, settle } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     answer: answersFrom(answers),
   });
@@ -261,7 +261,7 @@ test("without a provider, the condition lists the records that the parent lacks"
 
 test("M-02: a cluster is not delegated to before it answers", async () => {
   const provider = new FakeProvider();
-  const { own, controller, objects, settle } = openZoneWorld({ provider });
+  const { own, controller, objects, settle } = openZoneHarness({ provider });
   own.isAnswering = false;
   objects.set("a-x", zoneDelegation("a-x", "a.x"));
   controller.enqueueAll();
@@ -277,7 +277,7 @@ test("M-02: a cluster is not delegated to before it answers", async () => {
 
 test("an out-of-range negative TTL is clamped with a warning", async () => {
   const zone = zoneDelegation("a-x", "a.x");
-  const { objects, settle, notes } = openZoneWorld({
+  const { objects, settle, notes } = openZoneHarness({
     zones: [{ ...zone, spec: { ...zone.spec!, dnsZoneNegTTL: -5 } }],
   });
   await settle();
@@ -290,7 +290,7 @@ test("an out-of-range negative TTL is clamped with a warning", async () => {
 
 test("a cache that is stale for minutes causes no query storm, and its recovery is noticed", async () => {
   const provider = new FakeProvider();
-  const harness = openZoneWorld({ zones: [zoneDelegation("a-x", "a.x")], provider });
+  const harness = openZoneHarness({ zones: [zoneDelegation("a-x", "a.x")], provider });
   harness.informer.isBehind = true;
   await harness.settle(300_000);
   const tries = provider.calls.length;
@@ -301,7 +301,7 @@ test("a cache that is stale for minutes causes no query storm, and its recovery 
 });
 
 test("an invalid ZoneDelegation gets its status even after a write conflict", async () => {
-  const harness = openZoneWorld({ zones: [zoneDelegation("a-x", "a.elsewhere")] });
+  const harness = openZoneHarness({ zones: [zoneDelegation("a-x", "a.elsewhere")] });
   harness.informer.isBehind = true;
   await harness.settle();
   harness.informer.isBehind = false;

@@ -8,7 +8,11 @@ import {
 import { objectKey } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import type { OperatorConfig } from "../config/operator-config.ts";
-import { refusedZone, zoneConditions, type DelegationOutcome } from "../decide/conditions/zone-conditions.ts";
+import {
+  rejectedZoneConditions,
+  zoneConditions,
+  type DelegationOutcome,
+} from "../decide/conditions/zone-conditions.ts";
 import { zonePairProblem, type ZonePair } from "../decide/zone-names.ts";
 import { delegatedAnnotation, delegatedPairs, delegatedText, samePair } from "./delegated-pairs.ts";
 import type { DelegationProvider } from "./providers/delegation-provider.ts";
@@ -151,7 +155,7 @@ export class ZoneDelegationController {
       const hasFinalizer = this.#options.served.has(name) || delegatedPairs(zone).length > 0;
       if (await this.#objects.writeMetadata(zone, { hasFinalizer }, signal)) return "lagging";
       const dnsServers = zone.status?.dnsServers ?? [];
-      const status = { dnsServers, conditions: refusedZone(problem ?? "") };
+      const status = { dnsServers, conditions: rejectedZoneConditions(problem ?? "") };
       return (await this.#objects.writeStatus(zone, status, signal)) ? undefined : "lagging";
     }
     return this.#reconcileValid(zone, zone.spec, signal);
@@ -184,7 +188,7 @@ export class ZoneDelegationController {
       conditions: zoneConditions({
         delegation,
         unknown,
-        silent: unreachable,
+        unreachable,
         failedTransfers,
         peerCount,
         warning: zoneWarning(zone, this.#options.config.zones),
@@ -230,7 +234,7 @@ export class ZoneDelegationController {
     const delegation: DelegationOutcome = { kind: "withdrawing", message };
     const status = {
       dnsServers: found.entries,
-      conditions: zoneConditions({ delegation, unknown: [], silent: [], peerCount }),
+      conditions: zoneConditions({ delegation, unknown: [], unreachable: [], peerCount }),
     };
     if (!(await this.#objects.writeStatus(zone, status, signal))) return "lagging";
     return { requeueAfterMs: Math.min(...waiting.map(({ afterMs }) => afterMs)) };

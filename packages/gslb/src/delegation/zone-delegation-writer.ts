@@ -10,7 +10,7 @@ import {
   type ZoneDelegation,
   type ZoneDelegationStatus,
 } from "../resources/zone-delegation.ts";
-import { conditionNotes } from "../status/gslb-events.ts";
+import { conditionEvents } from "../status/gslb-events.ts";
 import { WrittenStatuses } from "../status/written-statuses.ts";
 
 export interface ZoneDelegationWriterOptions {
@@ -107,7 +107,7 @@ export class ZoneDelegationWriter {
       if (!isStaleWrite(error)) throw error;
       return false;
     }
-    for (const note of conditionNotes(before, wanted)) this.#options.events.record(zone, note);
+    for (const note of conditionEvents(before, wanted)) this.#options.events.record(zone, note);
     return true;
   }
 

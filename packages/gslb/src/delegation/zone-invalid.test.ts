@@ -3,15 +3,15 @@ import { test } from "node:test";
 import type { ZoneDelegation, ZoneDelegationSpec } from "../resources/zone-delegation.ts";
 import { answersFrom, type ZoneAnswers } from "../testdata/zone-answers.ts";
 import { conditionOf, finalized, peersKnown, withPeers, zoneDelegation } from "../testdata/zone-samples.ts";
-import { FakeProvider, openZoneWorld, type ZoneWorld } from "../testdata/zone-harness.ts";
+import { FakeProvider, openZoneHarness, type ZoneHarness } from "../testdata/zone-harness.ts";
 
 /** Delegates `a.x`, changes the object, and starts a second operator on the resulting state. */
 async function restartedWith(
   { provider, answers }: { readonly provider: FakeProvider; readonly answers: ZoneAnswers },
   changed: Partial<ZoneDelegationSpec>,
   others: readonly ZoneDelegation[] = [],
-): Promise<ZoneWorld> {
-  const first = openZoneWorld({
+): Promise<ZoneHarness> {
+  const first = openZoneHarness({
     zones: [finalized(zoneDelegation("z", "a.x"))],
     settings: withPeers,
     answer: answersFrom(answers),
@@ -19,7 +19,7 @@ async function restartedWith(
   });
   await first.settle();
   const zone = first.objects.get("z")!;
-  const second = openZoneWorld({
+  const second = openZoneHarness({
     zones: [...others, { ...zone, spec: { ...zone.spec!, ...changed } }],
     settings: withPeers,
     answer: answersFrom(answers),
@@ -96,7 +96,7 @@ test("an invalid zone in the annotation is not served and does not block deletio
   const provider = new FakeProvider();
   const zone = finalized(zoneDelegation("z", "-.x"));
   const annotations = { "meridian/delegated": "x:-b.x" };
-  const { objects, answered, settle, remove } = openZoneWorld({
+  const { objects, answered, settle, remove } = openZoneHarness({
     zones: [{ ...zone, metadata: { ...zone.metadata, annotations } }],
     provider,
   });

@@ -9,7 +9,7 @@ import {
   withPeers,
   zoneDelegation,
 } from "../testdata/zone-samples.ts";
-import { FakeProvider, openZoneWorld } from "../testdata/zone-harness.ts";
+import { FakeProvider, openZoneHarness } from "../testdata/zone-harness.ts";
 
 /** The answers of a parent that has no delegation. */
 const undelegated = answersFrom(new Map([["x NS", ["ns.x."]]]));
@@ -17,7 +17,7 @@ const undelegated = answersFrom(new Map([["x NS", ["ns.x."]]]));
 test("D29: a zone is served until its delegation is withdrawn, gone from the parent, and expired from caches", async () => {
   const provider = new FakeProvider();
   const answers: ZoneAnswers = new Map(peersKnown);
-  const harness = openZoneWorld({
+  const harness = openZoneHarness({
     zones: [finalized(zoneDelegation("a-x", "a.x"))],
     settings: withPeers,
     answer: answersFrom(answers),
@@ -57,7 +57,7 @@ test("D30: a withdrawal waits for no other cluster, and the last cluster removes
     const provider = new FakeProvider();
     const answers: ZoneAnswers = new Map([...peersKnown, ["a.x NS", ["gslb-ns-us-a.x."]]]);
     if (isLast) for (const tag of ["us", "za"]) answers.delete(`gslb-ns-${tag}-a.x A`);
-    const { objects, settle, remove } = openZoneWorld({
+    const { objects, settle, remove } = openZoneHarness({
       zones: [finalized(zoneDelegation("a-x", "a.x"))],
       settings: withPeers,
       answer: answersFrom(answers),
@@ -79,7 +79,7 @@ test("an IPv6-only peer and the delegation are kept if AAAA lookups fail", async
     ["gslb-ns-us-a.x A", []],
     ["gslb-ns-us-a.x AAAA", ["2001:db8::1"]],
   ]);
-  const { objects, members, answered, settle, remove } = openZoneWorld({
+  const { objects, members, answered, settle, remove } = openZoneHarness({
     zones: [finalized(zoneDelegation("a-x", "a.x"))],
     settings: { MERIDIAN_GEO_TAGS: "dynamic" },
     answer: answersFrom(answers),
@@ -102,7 +102,7 @@ test("an IPv6-only peer and the delegation are kept if AAAA lookups fail", async
 
 test("a cluster whose peer lookups fail does not remove the peers' delegation", async () => {
   const provider = new FakeProvider();
-  const { objects, settle, remove } = openZoneWorld({
+  const { objects, settle, remove } = openZoneHarness({
     zones: [finalized(zoneDelegation("a-x", "a.x"))],
     settings: withPeers,
     provider,
@@ -119,7 +119,7 @@ test("a cluster whose peer lookups fail does not remove the peers' delegation", 
 
 test("the object is kept and the zone is served until a failing provider succeeds", async () => {
   const provider = new FakeProvider();
-  const { objects, answered, settle, remove } = openZoneWorld({
+  const { objects, answered, settle, remove } = openZoneHarness({
     zones: [finalized(zoneDelegation("a-x", "a.x"))],
     answer: undelegated,
     provider,
@@ -138,7 +138,7 @@ test("the object is kept and the zone is served until a failing provider succeed
 test("D13: a failing provider is retried at least every ZONE_DELEGATION_RECOVERY_SECONDS", async () => {
   const provider = new FakeProvider();
   provider.failure = new Error("no route");
-  const { settle } = openZoneWorld({
+  const { settle } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: { ZONE_DELEGATION_RECOVERY_SECONDS: "5" },
     provider,
@@ -154,7 +154,7 @@ test("D13: a failing provider is retried at least every ZONE_DELEGATION_RECOVERY
 
 test("without doFinalize the object is deleted at once and the parent is unchanged", async () => {
   const provider = new FakeProvider();
-  const { objects, answered, settle, remove } = openZoneWorld({
+  const { objects, answered, settle, remove } = openZoneHarness({
     zones: [finalized(zoneDelegation("a-x", "a.x"), false)],
     provider,
   });
@@ -169,13 +169,13 @@ test("without doFinalize the object is deleted at once and the parent is unchang
 test("D-09: renaming the zone leaves no records behind, even if the operator was not running", async () => {
   for (const isLast of [true, false]) {
     const provider = new FakeProvider();
-    const first = openZoneWorld({ zones: [finalized(zoneDelegation("z", "a.x"))], provider });
+    const first = openZoneHarness({ zones: [finalized(zoneDelegation("z", "a.x"))], provider });
     await first.settle();
     const changed = first.objects.get("z")!;
     // No other cluster serves the new zone yet.
     const answers: ZoneAnswers = new Map([["x NS", ["ns.x."]]]);
     if (!isLast) answers.set("gslb-ns-us-a.x A", ["198.51.100.1"]);
-    const second = openZoneWorld({
+    const second = openZoneHarness({
       zones: [{ ...changed, spec: { ...changed.spec!, loadBalancedZone: "b.x" } }],
       settings: withPeers,
       answer: answersFrom(answers),
@@ -193,7 +193,7 @@ test("D-09: renaming the zone leaves no records behind, even if the operator was
 
 test("D35: a zone whose parent changes is withdrawn from the old parent and served throughout", async () => {
   const provider = new FakeProvider();
-  const { objects, answered, settle, change } = openZoneWorld({
+  const { objects, answered, settle, change } = openZoneHarness({
     zones: [zoneDelegation("z", "a.b.x")],
     provider,
   });
@@ -207,7 +207,7 @@ test("D35: a zone whose parent changes is withdrawn from the old parent and serv
 
 test("D16: two zones can share a name server name, and withdrawing one keeps it for the other", async () => {
   const provider = new FakeProvider();
-  const { answered, settle, remove } = openZoneWorld({
+  const { answered, settle, remove } = openZoneHarness({
     zones: [finalized(zoneDelegation("dots", "a.b.x")), finalized(zoneDelegation("dashes", "a-b.x"))],
     answer: undelegated,
     provider,
@@ -225,7 +225,7 @@ test("D16: two zones can share a name server name, and withdrawing one keeps it 
 test("deleting a rejected object does not withdraw the delegation of the zone's owner", async () => {
   const provider = new FakeProvider();
   const second = finalized(zoneDelegation("second", "a.x"));
-  const { objects, answered, settle } = openZoneWorld({
+  const { objects, answered, settle } = openZoneHarness({
     zones: [
       finalized(zoneDelegation("first", "a.x")),
       {
@@ -247,7 +247,7 @@ test("deleting a rejected object does not withdraw the delegation of the zone's 
 
 test("an object that becomes invalid reports it, and its previous zone is served until it is fixed or deleted", async () => {
   const provider = new FakeProvider();
-  const { objects, answered, settle, change, remove } = openZoneWorld({
+  const { objects, answered, settle, change, remove } = openZoneHarness({
     zones: [finalized(zoneDelegation("z", "a.x"))],
     answer: undelegated,
     provider,
@@ -268,7 +268,7 @@ test("an object that becomes invalid reports it, and its previous zone is served
 test("a withdrawn zone is no longer served while another finalizer holds its object", async () => {
   const provider = new FakeProvider();
   const zone = finalized(zoneDelegation("a-x", "a.x"));
-  const { objects, answered, settle, remove, writes } = openZoneWorld({
+  const { objects, answered, settle, remove, writes } = openZoneHarness({
     zones: [{ ...zone, metadata: { ...zone.metadata, finalizers: ["other/one"] } }],
     answer: undelegated,
     provider,
@@ -285,7 +285,7 @@ test("a withdrawn zone is no longer served while another finalizer holds its obj
 
 test("a configured zone is served until its deleted object is recreated, even under another name", async () => {
   const provider = new FakeProvider();
-  const { objects, answered, settle, remove, controller } = openZoneWorld({
+  const { objects, answered, settle, remove, controller } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: { DNS_ZONES: "x:a.x:30" },
     provider,

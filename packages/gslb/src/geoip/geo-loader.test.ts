@@ -62,30 +62,30 @@ function open(
 test("a geo map in a ConfigMap and its changes take effect at once", async () => {
   const harness = open({}, { server: new FakeServer(configMap(1, "networks: { 10.0.0.0/8: eu }")) });
   await harness.simulation.complete(harness.publisher.opened);
-  assert.deepEqual(harness.publisher.knowledge, { isEmpty: false });
+  assert.deepEqual(harness.publisher.availability, { isEmpty: false });
   const before = harness.states.length;
-  harness.server.tell(configMap(2, "networks: { 10.0.0.0/8: us }"));
+  harness.server.send(configMap(2, "networks: { 10.0.0.0/8: us }"));
   await harness.simulation.run({ untilMs: 1000 });
   assert.equal(harness.states.length, before + 1);
-  harness.server.tell(configMap(3, "networks: [10.0.0.0/8]"));
+  harness.server.send(configMap(3, "networks: [10.0.0.0/8]"));
   await harness.simulation.run({ untilMs: 2000 });
   assert.equal(harness.states.length, before + 1);
-  assert.equal(harness.publisher.knowledge?.problem?.reason, "MapUnusable");
+  assert.equal(harness.publisher.availability?.problem?.reason, "MapUnusable");
   assert.match(
-    harness.publisher.knowledge.problem.message,
+    harness.publisher.availability.problem.message,
     /ConfigMap k8gb\/meridian-geo-map cannot be used: line 1/,
   );
-  harness.server.tell(configMap(4, ""));
+  harness.server.send(configMap(4, ""));
   await harness.simulation.run({ untilMs: 3000 });
-  assert.deepEqual(harness.publisher.knowledge, { isEmpty: true });
+  assert.deepEqual(harness.publisher.availability, { isEmpty: true });
   harness.stop();
 });
 
 test("a missing ConfigMap is an empty map, not an error", async () => {
   const harness = open({});
-  assert.equal(harness.publisher.knowledge, undefined);
+  assert.equal(harness.publisher.availability, undefined);
   await harness.simulation.complete(harness.publisher.opened);
-  assert.deepEqual(harness.publisher.knowledge, { isEmpty: true });
+  assert.deepEqual(harness.publisher.availability, { isEmpty: true });
   harness.stop();
 });
 
@@ -98,10 +98,10 @@ test("a missing file is reported, and is loaded once it exists", async () => {
   });
   const harness = open({ mapPath: "/etc/geo.yaml" }, { openFile });
   await harness.simulation.complete(harness.publisher.opened);
-  assert.equal(harness.publisher.knowledge?.problem?.reason, "MapMissing");
+  assert.equal(harness.publisher.availability?.problem?.reason, "MapMissing");
   text = "countries: { DE: eu }";
   await harness.simulation.run({ untilMs: 60_000 });
-  assert.deepEqual(harness.publisher.knowledge, { isEmpty: false });
+  assert.deepEqual(harness.publisher.availability, { isEmpty: false });
   assert.equal(harness.changes(), 2);
   harness.stop();
 });
@@ -110,7 +110,7 @@ test("a process without file access reports that", async () => {
   const harness = open({ databasePath: "/geoip.mmdb" });
   await harness.simulation.complete(harness.publisher.opened);
   assert.match(
-    harness.publisher.knowledge?.problem?.message ?? "",
+    harness.publisher.availability?.problem?.message ?? "",
     /\/geoip\.mmdb cannot be read \(this process has no file access\)/,
   );
   harness.stop();
@@ -120,9 +120,9 @@ test("a ConfigMap without the key is reported, and the last good map is kept", a
   const harness = open({}, { server: new FakeServer(configMap(1, "networks: { 10.0.0.0/8: eu }")) });
   await harness.simulation.complete(harness.publisher.opened);
   const misnamed: ConfigMap = { ...configMap(2, ""), data: { "geo.yml": "" } };
-  harness.server.tell(misnamed);
+  harness.server.send(misnamed);
   await harness.simulation.run({ untilMs: 1000 });
-  assert.match(harness.publisher.knowledge?.problem?.message ?? "", /key geo\.yaml not found/);
+  assert.match(harness.publisher.availability?.problem?.message ?? "", /key geo\.yaml not found/);
   assert.equal(harness.publisher.status.mapEntries, 1);
   harness.stop();
 });
@@ -136,7 +136,10 @@ test("a forbidden list is reported, and the previous loader's map is used", asyn
   Object.assign(server.client, { listRaw: refuse, watchRaw: refuse });
   const second = open({}, { server, lastGood: first.publisher.lastGood });
   await second.simulation.complete(second.publisher.opened);
-  assert.match(second.publisher.knowledge?.problem?.message ?? "", /forbidden.*the last valid version stays/);
+  assert.match(
+    second.publisher.availability?.problem?.message ?? "",
+    /forbidden.*the last valid version stays/,
+  );
   assert.deepEqual(second.states, first.states);
   second.stop();
 });

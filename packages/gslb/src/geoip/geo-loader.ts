@@ -49,7 +49,7 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
   readonly #configMaps: Informer<ConfigMap> | undefined;
   readonly #forbidden = new Wakeup();
   readonly #selector = new GeoSelector();
-  #knowledge: GeoAvailability | undefined;
+  #availability: GeoAvailability | undefined;
   #open = (): void => {};
 
   constructor(
@@ -85,13 +85,13 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
         const tags = map === undefined ? [] : geoMapTags(map).filter((tag) => /[\s;]/.test(tag));
         if (tags.length > 0)
           runtime.log.warn("the geo map has tags that look like lists; use commas", { tags });
-        if (this.#knowledge !== undefined) this.#updateAvailability({ hasNewData: true });
+        if (this.#availability !== undefined) this.#updateAvailability({ hasNewData: true });
       },
       onProblems: (problems) => {
         for (const { reason, message } of problems)
           runtime.log.error("failed to load the GeoIP database or geo map", { reason, problem: message });
         if (problems.length === 0) runtime.log.info("all geo sources are loaded");
-        if (this.#knowledge !== undefined) this.#updateAvailability();
+        if (this.#availability !== undefined) this.#updateAvailability();
       },
     });
     const wake = (): void => this.#source.wake();
@@ -99,8 +99,8 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
   }
 
   /** Which geo data is available. `undefined` until `opened` resolves. */
-  get knowledge(): GeoAvailability | undefined {
-    return this.#knowledge;
+  get availability(): GeoAvailability | undefined {
+    return this.#availability;
   }
 
   /** Whether the database or the map gives an address a location. */
@@ -135,12 +135,12 @@ export class GeoLoader extends EventEmitter<GeoLoaderEvents> {
     const { databaseType, mapEntries, problems } = this.#source.status;
     const [first] = problems;
     const message = problems.map((problem) => problem.message).join("; ");
-    const knowledge: GeoAvailability = {
+    const availability: GeoAvailability = {
       isEmpty: databaseType === undefined && mapEntries === 0,
       ...(first === undefined ? {} : { problem: { reason: first.reason, message } }),
     };
-    if (!hasNewData && deepEqual(knowledge, this.#knowledge)) return;
-    this.#knowledge = knowledge;
+    if (!hasNewData && deepEqual(availability, this.#availability)) return;
+    this.#availability = availability;
     this.emit("change");
   }
 

@@ -5,7 +5,7 @@ import type { ReferenceOutcome } from "../decide/gslb-snapshot.ts";
 import { embeddedIngress, isEmbeddedBy, withEmbeddedSpec } from "./embedded-ingress.ts";
 import { referenceTarget } from "../references/reference-target.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { isEnding } from "../resources/legacy-gslb.ts";
+import { isDeletingOrMigrating } from "../resources/legacy-gslb.ts";
 import { isWriteRejected } from "../status/write-rejection.ts";
 
 export interface IngressCache {
@@ -34,7 +34,7 @@ export async function writeEmbeddedIngress(
   if (target.by !== "embedded" || gslb.metadata.deletionTimestamp !== undefined) return undefined;
   const { key } = target;
   const stored = options.cache.ingresses.lister.get(key);
-  if (stored === undefined ? isEnding(gslb) : !isEmbeddedBy(stored, gslb)) return undefined;
+  if (stored === undefined ? isDeletingOrMigrating(gslb) : !isEmbeddedBy(stored, gslb)) return undefined;
   const desired = embeddedIngress(gslb);
   try {
     if (stored === undefined) options.log.info("Creating a new Ingress", { ingress: key });

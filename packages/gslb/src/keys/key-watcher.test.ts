@@ -42,18 +42,18 @@ test("keys are emitted on every change, and an invalid Secret keeps its previous
   await simulation.complete(publisher.synced);
   assert.equal(first(), 0);
 
-  server.tell(cookies("one", 2, "1".repeat(32)));
+  server.send(cookies("one", 2, "1".repeat(32)));
   await simulation.run({ untilMs: 20 });
   assert.equal(first(), 0x11);
 
-  server.tell(cookies("one", 3, "not hexadecimal"));
+  server.send(cookies("one", 3, "not hexadecimal"));
   await simulation.run({ untilMs: 30 });
   assert.equal(first(), 0x11);
   assert.equal(notes.length, 1);
   assert.match(notes[0]!, /^one KeysRefused failed to load the keys in this Secret: .*32 hexadecimal digits/);
   assert.doesNotMatch(notes[0]!, /not hex/);
 
-  server.tell(cookies("one", 4, "2".repeat(32)), "DELETED");
+  server.send(cookies("one", 4, "2".repeat(32)), "DELETED");
   await simulation.run({ untilMs: 40 });
   assert.equal(handed.at(-1)?.cookies, undefined);
   stop.abort();
@@ -94,22 +94,22 @@ test("a zone whose keys were removed stays signed with them until it is listed a
   await simulation.complete(publisher.synced);
   assert.equal(signed(), 1);
 
-  server.tell(secret(2, "dnssec", {}));
+  server.send(secret(2, "dnssec", {}));
   await simulation.run({ untilMs: 20 });
   assert.equal(signed(), 1);
   assert.deepEqual(notes, ["dnssec KeysRefused"]);
 
-  server.tell(secret(3, "dnssec", pair), "DELETED");
+  server.send(secret(3, "dnssec", pair), "DELETED");
   await simulation.run({ untilMs: 30 });
   assert.equal(handed.length, 2);
   assert.equal(signed(), 1);
   assert.deepEqual(notes.slice(1), ["dnssec SigningKeysKept"]);
 
-  server.tell(secret(4, "unsigned", { zones: "cloud.example.com.\n" }));
+  server.send(secret(4, "unsigned", { zones: "cloud.example.com.\n" }));
   await simulation.run({ untilMs: 40 });
   assert.equal(signed(), 0);
 
-  server.tell(secret(5, "unsigned", { zones: "cloud.example.com.\n" }), "DELETED");
+  server.send(secret(5, "unsigned", { zones: "cloud.example.com.\n" }), "DELETED");
   await simulation.run({ untilMs: 50 });
   assert.equal(signed(), 0);
   stop.abort();

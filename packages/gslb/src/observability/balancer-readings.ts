@@ -6,7 +6,7 @@ import type { ConvergenceCause } from "./convergence-timer.ts";
 import type { DelegationCounts } from "./delegation-counters.ts";
 
 /** The state of the session with one peer for one zone. */
-export interface PeerReading extends Omit<PeerContact, "heardAtMs"> {
+export interface PeerReading extends Omit<PeerContact, "lastResponseAtMs"> {
   readonly zone: string;
   readonly geoTag: string;
   /** Time since the peer last answered, or `undefined` if it has not answered since startup. */

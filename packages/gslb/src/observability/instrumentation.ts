@@ -103,13 +103,13 @@ export class Instrumentation implements GslbObserver {
 }
 
 function readingOf(session: ReturnType<Peers["sessions"]>[number], nowMs: number): PeerReading {
-  const { isUp, heardAtMs, mode } = session.contact;
+  const { isUp, lastResponseAtMs, mode } = session.contact;
   return {
     zone: session.zone,
     geoTag: session.geoTag,
     isUp,
     mode,
-    serial: session.copy.serial,
-    ageSeconds: heardAtMs === undefined ? undefined : (nowMs - heardAtMs) / 1000,
+    serial: session.transferredView.serial,
+    ageSeconds: lastResponseAtMs === undefined ? undefined : (nowMs - lastResponseAtMs) / 1000,
   };
 }

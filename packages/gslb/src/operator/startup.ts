@@ -109,7 +109,7 @@ async function registerZonesAndHosts(
   // Until the cache has the new ZoneDelegations, their hosts would appear to be outside every zone.
   await pollUntil(runtime, { signal, timeoutMs: stepTimeoutMs }, () => configuredZonesExist(cache, config));
   // Listen before any peer is queried, because a peer sends a NOTIFY only once for each later change.
-  if (config.notify) authority.onNotify = (notify) => notifyRelay.take(notify);
+  if (config.notify) authority.onNotify = (notify) => notifyRelay.handle(notify);
   for (const zone of cache.zones.lister.list()) zones.observe(zone);
   viewStore.retainPeers((zone) => parts.members.of(zone));
   const registered = registerInitialClaims(cache, gslbs);
@@ -209,7 +209,7 @@ async function waitForPeers(
   await Promise.all([
     keyExchanges?.round(signal),
     // A host that only peers declare must not get NXDOMAIN before they have had time to report it.
-    Promise.race([peers.heard(), clock.sleep(2 * peerDeadlineMs, signal).catch(() => {})]),
+    Promise.race([peers.synced(), clock.sleep(2 * peerDeadlineMs, signal).catch(() => {})]),
   ]);
 }
 

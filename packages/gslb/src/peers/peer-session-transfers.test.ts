@@ -159,7 +159,7 @@ test("removing the key drops the transferred view and falls back to per-host pol
   harness.session.setKey(undefined);
   await harness.advance(1_000);
   assert.deepEqual(
-    [harness.session.copy.size, harness.declaredHostsChanges, harness.seen(app)],
+    [harness.session.transferredView.size, harness.declaredHostsChanges, harness.seen(app)],
     [0, [true], "fresh 192.0.2.1"],
   );
 });
@@ -397,10 +397,10 @@ test("a host whose name is too long for the view is transferred and updated like
   const seen = (): readonly string[] => [long, other, wildcard].map((host) => harness.seen(host));
   assert.deepEqual(seen(), ["fresh 192.0.2.2", "empty", "empty"]);
   assert.deepEqual(
-    [long, other, wildcard].map((host) => harness.session.copy.carries(host)),
+    [long, other, wildcard].map((host) => harness.session.transferredView.declares(host)),
     [true, false, true],
   );
-  assert.equal(harness.session.copy.policy(long)?.strategyName, "roundRobin");
+  assert.equal(harness.session.transferredView.policy(long)?.strategyName, "roundRobin");
   peer.publish(
     new Map([
       [long, []],
@@ -416,7 +416,7 @@ test("a host whose name is too long for the view is transferred and updated like
   harness.session.handleNotify();
   await harness.advance(1_000);
   assert.deepEqual(
-    [long, other, wildcard].map((host) => harness.session.copy.carries(host)),
+    [long, other, wildcard].map((host) => harness.session.transferredView.declares(host)),
     [false, true, false],
   );
 });

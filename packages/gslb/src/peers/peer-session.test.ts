@@ -56,6 +56,7 @@ function openSession(hosts: readonly string[]): {
   readonly views: PeerViews;
   readonly changed: string[];
   readonly states: () => string;
+  readonly logged: string[];
 } {
   const simulation = new Simulation({ seed: 1 });
   const { runtime } = simulation.node({ name: "eu", addresses: ["10.0.0.1"] });
@@ -65,17 +66,23 @@ function openSession(hosts: readonly string[]): {
   views.on("change", (host) => changed.push(host));
   views.setPeers("x", ["us"]);
   for (const host of hosts) views.add(host, { zone: "x", thresholdSeconds: 0 });
-  const session = new PeerSession(runtime, {
-    zone: "x",
-    geoTag: "us",
-    dnsClient: peer.client,
-    deadlineMs: 2000,
-    periodMs: 30_000,
-    views,
-    tasks: new TaskScope(silentLogger),
-  });
+  const logged: string[] = [];
+  const record = (message: string): void => void logged.push(message);
+  const log = { ...silentLogger, info: record, warn: record };
+  const session = new PeerSession(
+    { ...runtime, log },
+    {
+      zone: "x",
+      geoTag: "us",
+      dnsClient: peer.client,
+      deadlineMs: 2000,
+      periodMs: 30_000,
+      views,
+      tasks: new TaskScope(silentLogger),
+    },
+  );
   const states = (): string => hosts.map((host) => views.of(host)[0]?.state).join(" ");
-  return { simulation, peer, session, views, changed, states };
+  return { simulation, peer, session, views, changed, states, logged };
 }
 
 test("all hosts are queried as soon as the peer's address is known", async () => {
@@ -109,6 +116,16 @@ test("a peer is unreachable after the timeout, is retried at every poll, and rec
   peer.isSilent = false;
   await simulation.run({ untilMs: 230_010 });
   assert.equal(states(), "empty");
+});
+
+test("the loss and the return of a peer are each logged once, but not a peer that is still starting", async () => {
+  const { simulation, peer, session, logged } = openSession(["a.x"]);
+  session.setServers([server]);
+  for (const [step, isSilent] of [true, false, true, false].entries()) {
+    peer.isSilent = isSilent;
+    await simulation.run({ untilMs: (step + 1) * 100_000 });
+  }
+  assert.deepEqual(logged, ["peer is unreachable", "peer is reachable again"]);
 });
 
 test("a round ends early if the peer is unreachable, regardless of the number of hosts", async () => {

@@ -1,5 +1,5 @@
 import type { DnsClient, TsigKey, ZoneTransferClient } from "@meridian/dns";
-import { Wakeup, type Endpoint, type Runtime } from "@meridian/runtime";
+import { formatEndpoint, Wakeup, type Endpoint, type Runtime } from "@meridian/runtime";
 import { addressFamilies } from "../decide/address-family.ts";
 import { ChildAbort } from "../tasks/child-abort.ts";
 import { oneAtATime } from "../tasks/one-at-a-time.ts";
@@ -16,7 +16,7 @@ import {
   type PeerSessionInput,
 } from "./peer-session-state.ts";
 import type { PeerViews } from "./peer-views.ts";
-import { isReachable, isUnreachable, lastResponseMs } from "./reachability.ts";
+import { isReachable, isUnreachable, lastResponseMs, type Reachability } from "./reachability.ts";
 import { firstPollDelayMs, pollDelayMs, type PeerTimeouts } from "./timeouts.ts";
 import type { TransferredView } from "./transferred-view.ts";
 import { ViewTransfer, type SerialQuery, type ViewCheck } from "./view-transfer.ts";
@@ -43,7 +43,7 @@ export interface PeerSessionOptions extends PeerTimeouts {
 export interface PeerContact {
   readonly isUp: boolean;
   /** When the peer last responded, in monotonic milliseconds. */
-  readonly heardAtMs: number | undefined;
+  readonly lastResponseAtMs: number | undefined;
   /** The fetch mode: `nothing` is undecided, `copy` is zone transfer, and `questions` is per-host polling. */
   readonly mode: "nothing" | "copy" | "questions";
 }
@@ -69,7 +69,7 @@ export class PeerSession {
   readonly zone: string;
   readonly geoTag: string;
   /** Resolves once the view has been transferred or found not to be transferable, or the session is closed. */
-  readonly heard: Promise<void>;
+  readonly synced: Promise<void>;
   readonly #runtime: Pick<Runtime, "clock" | "random" | "log">;
   readonly #options: PeerSessionOptions;
   readonly #tasks: TaskScope;
@@ -80,7 +80,7 @@ export class PeerSession {
   /** New hosts that are queried together in the next microtask. */
   readonly #newHosts = new Set<string>();
   readonly #checkSerial = oneAtATime(() => this.#checkSerialNow());
-  #resolveHeard!: () => void;
+  #resolveSynced!: () => void;
   #state = initialPeerSessionState;
   #lastOrder = 0;
 
@@ -113,7 +113,7 @@ export class PeerSession {
     this.#notifyThrottle = new NotifyThrottle(clock, () =>
       this.#tasks.start("peer check", () => this.#checkAfterNotify()),
     );
-    this.heard = new Promise((resolve) => (this.#resolveHeard = resolve));
+    this.synced = new Promise((resolve) => (this.#resolveSynced = resolve));
     this.#tasks.start("peer polling", (signal) => this.#runPollLoop(signal));
   }
 
@@ -134,7 +134,7 @@ export class PeerSession {
   }
 
   /** The peer's view as last transferred. Its serial is `undefined` if there has been no transfer. */
-  get copy(): TransferredView {
+  get transferredView(): TransferredView {
     return this.#transfer.view;
   }
 
@@ -142,7 +142,7 @@ export class PeerSession {
     const { reachability, fetch } = this.#state;
     return {
       isUp: isReachable(reachability),
-      heardAtMs: lastResponseMs(reachability),
+      lastResponseAtMs: lastResponseMs(reachability),
       mode: contactModes[fetch.mode],
     };
   }
@@ -188,14 +188,24 @@ export class PeerSession {
   close(): void {
     this.#notifyThrottle.close();
     this.#poller.stop();
-    this.#resolveHeard();
+    this.#resolveSynced();
     this.#tasks.abort(new Error("the peer session was closed"));
   }
 
   #dispatch(input: PeerSessionInput): void {
     const { state, effects } = peerSessionStep(this.#state, input);
+    const before = this.#state.reachability;
     this.#state = state;
+    if (state.reachability.status !== before.status) this.#logReachability(before);
     for (const effect of effects) this.#perform(effect);
+  }
+
+  /** Logs the loss and the return of a peer. One that has never responded may just be starting, and is not logged. */
+  #logReachability(before: Reachability): void {
+    if (lastResponseMs(before) === undefined) return;
+    const fields = { zone: this.zone, peer: this.geoTag, servers: this.servers.map(formatEndpoint) };
+    if (isReachable(before)) this.#runtime.log.warn("peer is unreachable", fields);
+    else this.#runtime.log.info("peer is reachable again", fields);
   }
 
   #perform(effect: PeerSessionEffect): void {
@@ -259,7 +269,7 @@ export class PeerSession {
     if (servers === undefined) return;
     const pollsHosts =
       servers.length > 0 && (!this.#canTransfer || (await this.#checkSerial()).kind === "not transferable");
-    this.#resolveHeard();
+    this.#resolveSynced();
     if (!pollsHosts) return;
     const wasPolling = this.#state.fetch.mode === "polling";
     this.#dispatch({ seen: "transfer unavailable" });
@@ -349,7 +359,7 @@ export class PeerSession {
     const { log } = this.#runtime;
     const fields = { zone: this.zone, peer: this.geoTag };
     if (failure === undefined) {
-      log.info("zone transfers from a peer work again", fields);
+      log.info("zone transfers from a peer recovered", fields);
       this.#notifyThrottle.trigger();
     } else {
       log.warn("zone transfer from a peer failed; querying each host over UDP instead", {
@@ -365,7 +375,7 @@ export class PeerSession {
     for (const host of hosts) {
       // A new sequence number is safe, because the transferred view never goes back to older data.
       const order = this.#nextOrder();
-      const carried = view.carries(host);
+      const carried = view.declares(host);
       for (const family of addressFamilies) {
         const targets = view.targets(host, family);
         const summary = carried ? recordCountText(targets.length, family) : "no Gslb for this host";

@@ -127,10 +127,10 @@ export class Peers extends EventEmitter<PeersEvents> {
   }
 
   /** Resolves once every peer's view has been transferred or found not to be transferable; at once without a key. */
-  async heard(): Promise<void> {
+  async synced(): Promise<void> {
     if (this.#key === undefined) return;
     const sessions = [...this.#zones.values()].flatMap((zone) => [...zone.sessions.values()]);
-    await Promise.all(sessions.map((session) => session.heard));
+    await Promise.all(sessions.map((session) => session.synced));
   }
 
   /** Tracks a host, and fetches it from all peers at once if it is new. */

@@ -48,7 +48,7 @@ const app = `app.${zone}`;
 
 test("an AXFR gives the peer's hosts, policies and targets", () => {
   const copy = new TransferredView(zone);
-  assert.deepEqual([copy.serial, copy.carries(app)], [undefined, false]);
+  assert.deepEqual([copy.serial, copy.declares(app)], [undefined, false]);
   const change = copy.apply(
     whole(
       7,
@@ -72,8 +72,8 @@ test("an AXFR gives the peer's hosts, policies and targets", () => {
     ttlSeconds: 5,
     splitBrainThresholdSeconds: 0,
   });
-  assert.deepEqual([copy.carries(`*.x.${zone}`), copy.targets(`*.x.${zone}`, "A")], [true, []]);
-  assert.deepEqual([copy.carries(`other.${zone}`), copy.policy(`other.${zone}`)], [false, undefined]);
+  assert.deepEqual([copy.declares(`*.x.${zone}`), copy.targets(`*.x.${zone}`, "A")], [true, []]);
+  assert.deepEqual([copy.declares(`other.${zone}`), copy.policy(`other.${zone}`)], [false, undefined]);
 });
 
 test("an IXFR changes only the hosts that it names, and reports whether the declared hosts changed", () => {
@@ -84,11 +84,11 @@ test("an IXFR changes only the hosts that it names, and reports whether the decl
   assert.deepEqual(copy.targets(app, "A"), ["192.0.2.9"]);
   const emptied = copy.apply(changes(9, ["app A 5 192.0.2.9"], []));
   assert.deepEqual(
-    [emptied!.declaredHostsChanged, copy.carries(app), copy.targets(app, "A")],
+    [emptied!.declaredHostsChanged, copy.declares(app), copy.targets(app, "A")],
     [false, true, []],
   );
   const gone = copy.apply(changes(10, [`app TXT 5 ${failover}`], []));
-  assert.deepEqual([gone!.declaredHostsChanged, copy.carries(app), copy.size], [true, false, 1]);
+  assert.deepEqual([gone!.declaredHostsChanged, copy.declares(app), copy.size], [true, false, 1]);
   const later = copy.apply(changes(11, [`b TXT 5 ${failover}`], [`b TXT 6 ${failover}`]));
   assert.deepEqual([later!.declaredHostsChanged, copy.policy(`b.${zone}`)?.ttlSeconds], [true, 6]);
 });
@@ -120,7 +120,7 @@ test("the shortened name of a long host is dropped with the host", () => {
   const copy = new TransferredView(zone);
   const isKnownAfter = (serial: number): boolean => {
     copy.apply(changes(serial, [], [`${name} A 5 192.0.2.1`]));
-    return copy.carries(host);
+    return copy.declares(host);
   };
   copy.apply(whole(7, `${name} TXT 5 ${text}`));
   assert.equal(isKnownAfter(8), true);
@@ -134,5 +134,5 @@ test("the shortened name of a long host is dropped with the host", () => {
 test("unknown record types are ignored", () => {
   const copy = new TransferredView(zone);
   copy.apply(whole(7, "app HTTPS 5 1_."));
-  assert.equal(copy.carries(app), false);
+  assert.equal(copy.declares(app), false);
 });

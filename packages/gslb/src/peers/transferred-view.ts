@@ -52,7 +52,7 @@ export class TransferredView {
   }
 
   /** Whether the peer has a Gslb for the host. */
-  carries(host: string): boolean {
+  declares(host: string): boolean {
     return this.#hosts.has(host);
   }
 

@@ -1,6 +1,6 @@
 import { canonicalName } from "../decide/dns-name.ts";
 import { parsePublishedPolicy, publishedPolicyText, type PublishedPolicy } from "../decide/published-host.ts";
-import { localMarks, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { localDnsTypeLabels, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 
 /** Marks DNSEndpoints that hold peer-only hosts: hosts that peers declare and this cluster does not. */
@@ -26,8 +26,8 @@ export function peerOnlyEndpoint(
     kind: dnsEndpointType.kind,
     metadata: {
       ...ref,
-      labels: { ...localMarks, "app.kubernetes.io/managed-by": "meridian", [peerOnlyLabel]: "true" },
-      annotations: { ...localMarks, [zoneAnnotation]: zone },
+      labels: { ...localDnsTypeLabels, "app.kubernetes.io/managed-by": "meridian", [peerOnlyLabel]: "true" },
+      annotations: { ...localDnsTypeLabels, [zoneAnnotation]: zone },
     },
     spec: { endpoints: records },
   };

@@ -17,7 +17,7 @@ const failover = '"v=1" "strategy=failover" "primary=us" "threshold=60"';
 /** A peer session that has only a transferred view. */
 class FakeSession {
   readonly geoTag: string;
-  copy = new TransferredView(zone);
+  transferredView = new TransferredView(zone);
   areDeclaredHostsKnown = false;
   #serial = 0;
 
@@ -28,7 +28,7 @@ class FakeSession {
   /** Replaces the declared hosts and their policies. */
   declare(hosts: Readonly<Record<string, string>>): void {
     this.areDeclaredHostsKnown = true;
-    this.copy.apply({
+    this.transferredView.apply({
       kind: "whole",
       server: { address: "10.0.0.2", port: 53 },
       soa: {

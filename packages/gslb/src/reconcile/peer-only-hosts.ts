@@ -142,12 +142,16 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
     this.#localHosts.delete(name);
     this.#handingOver.delete(name);
     const zone = zoneOf(name, this.#options.zones());
-    const declaring = this.#sessions(zone ?? "").filter(({ copy }) => copy.carries(name));
+    const declaring = this.#sessions(zone ?? "").filter(({ transferredView }) =>
+      transferredView.declares(name),
+    );
     if (zone === undefined || declaring.length === 0) {
       this.#drop(name);
       return this.#options.peers.removeHost(name);
     }
-    const policy = declaring.map(({ copy }) => copy.policy(name)).find((each) => each !== undefined);
+    const policy = declaring
+      .map(({ transferredView }) => transferredView.policy(name))
+      .find((each) => each !== undefined);
     this.#adopt(name, { zone: canonicalName(zone), policy });
     this.touchZone(zone);
   }
@@ -237,12 +241,12 @@ export class PeerOnlyHosts extends EventEmitter<PeerOnlyHostsEvents> {
   #declaredHosts(zone: string): ReadonlyMap<string, DeclaredHost> {
     const declared = new Map<string, DeclaredHost>();
     const zones = this.#options.zones();
-    for (const { copy } of this.#sessions(zone)) {
-      for (const host of copy.hosts()) {
+    for (const { transferredView } of this.#sessions(zone)) {
+      for (const host of transferredView.hosts()) {
         if (declared.get(host)?.policy !== undefined || this.#localHosts.has(host)) continue;
         const isOfZone = canonicalName(zoneOf(host, zones) ?? "") === canonicalName(zone);
         if (!isOfZone || balancedHostProblem(host, zone) !== undefined) continue;
-        declared.set(host, { policy: copy.policy(host) });
+        declared.set(host, { policy: transferredView.policy(host) });
       }
     }
     return declared;

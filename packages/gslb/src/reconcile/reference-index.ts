@@ -9,9 +9,9 @@ import {
 import type { ServiceRef } from "../decide/gslb-snapshot.ts";
 import { exposedServiceKeys } from "../references/exposed-services.ts";
 import {
-  readExposedServices,
-  readObject,
-  readSlices,
+  exposedServicesDependency,
+  objectDependency,
+  slicesDependency,
   type RecordedReads,
   type Selection,
   type SlicePart,
@@ -97,7 +97,7 @@ export class ReferenceIndex {
 
   /** Gslbs that read this part of a Service's EndpointSlices. */
   ofSlices(serviceKey: string, part: SlicePart): Iterable<string> {
-    return this.#byObject.get(readSlices(serviceKey, part)) ?? [];
+    return this.#byObject.get(slicesDependency(serviceKey, part)) ?? [];
   }
 
   /** Gslbs that read objects of a kind. They are enqueued when that kind's informer changes state. */
@@ -111,7 +111,7 @@ export class ReferenceIndex {
     const object = now ?? old;
     if (object === undefined) return keys;
     const { namespace = "" } = object.metadata;
-    const reads = isSame ? [] : [readObject(kind, objectKey(object.metadata))];
+    const reads = isSame ? [] : [objectDependency(kind, objectKey(object.metadata))];
     if (kind === serviceObjects) {
       // After a failed lookup, a Gslb depends on its last known Services without having read them.
       if (old === undefined || now === undefined)
@@ -120,7 +120,7 @@ export class ReferenceIndex {
         service === undefined ? [] : exposedServiceKeys(service),
       );
       if (!isSame || !deepEqual(before, after))
-        reads.push(...[...before!, ...after!].map(readExposedServices));
+        reads.push(...[...before!, ...after!].map(exposedServicesDependency));
     }
     for (const read of reads) for (const key of this.#byObject.get(read) ?? []) keys.add(key);
     for (const scope of [scopeOf(kind, namespace), scopeOf(kind, undefined)])

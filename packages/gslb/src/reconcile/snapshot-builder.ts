@@ -88,7 +88,7 @@ export class SnapshotBuilder {
   /** Reads the objects that `build` will need, so that their informers start. Sends no DNS queries. */
   warmUp({ gslb, resolved }: ResolvedGslb): void {
     exposedAddresses(gslb, {
-      reachedAt: resolved.reachedAt,
+      objectAddresses: resolved.objectAddresses,
       override: this.#sources.exposedOverride,
       lookUp: () => ({ state: "pending" }),
       isBalanced: () => false,

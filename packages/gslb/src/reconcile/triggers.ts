@@ -5,7 +5,7 @@ import type { SlicePart } from "../references/reference-source.ts";
 import { ingressObjects, serviceObjects } from "../resources/core-kinds.ts";
 import type { DnsEndpoint } from "../resources/dns-endpoint.ts";
 import type { GslbStatus } from "../resources/gslb.ts";
-import { readAnnotations } from "../resources/gslb-annotations.ts";
+import { reconciledAnnotations } from "../resources/gslb-annotations.ts";
 import type { ObjectKind } from "../resources/object-kind.ts";
 import { isGslbReference } from "../resources/owner.ts";
 import type { TaskScope } from "../tasks/task-scope.ts";
@@ -52,7 +52,7 @@ function watchGslbs({ cache, gslbs }: TriggerTargets): void {
       const isSame =
         old.metadata.generation === gslb.metadata.generation &&
         old.metadata.uid === gslb.metadata.uid &&
-        readAnnotations.every(
+        reconciledAnnotations.every(
           (name) => old.metadata.annotations?.[name] === gslb.metadata.annotations?.[name],
         ) &&
         deepEqual(old.spec, gslb.spec);

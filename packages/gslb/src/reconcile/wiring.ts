@@ -57,7 +57,7 @@ export function assembleReconcilers(runtime: Runtime, options: Options, inputs: 
     exposedOverride: config.exposedAddresses,
     addressGraceSeconds: config.addressGraceSeconds,
     zones,
-    geo: () => geo.knowledge && { ...geo.knowledge, isLocated: (address) => geo.isLocated(address) },
+    geo: () => geo.availability && { ...geo.availability, isLocated: (address) => geo.isLocated(address) },
     recordRefusals: (key) => recordProblems.of(key),
   });
   const gslbs = new GslbController(runtime, {

@@ -32,7 +32,7 @@ export interface ReferenceSource {
 }
 
 /** The dependency key for an object: `routes.example demo/app`. */
-export function readObject(kind: ObjectKind, key: string): string {
+export function objectDependency(kind: ObjectKind, key: string): string {
   return `${kindName(kind)} ${key}`;
 }
 
@@ -42,12 +42,12 @@ export function readObject(kind: ObjectKind, key: string): string {
 export type SlicePart = "nodes" | "readiness";
 
 /** The dependency key for a Service's EndpointSlices. */
-export function readSlices(serviceKey: string, part: SlicePart): string {
+export function slicesDependency(serviceKey: string, part: SlicePart): string {
   return `slices ${serviceKey} ${part}`;
 }
 
 /** The dependency key for an entry in the index of exposed Services. */
-export function readExposedServices(indexKey: string): string {
+export function exposedServicesDependency(indexKey: string): string {
   return `exposed ${indexKey}`;
 }
 
@@ -72,7 +72,7 @@ export class RecordedReads {
     this.#source = source;
   }
 
-  /** The dependency keys of the lookups, as built by the `read…` functions. */
+  /** The dependency keys of the lookups, as built by the `…Dependency` functions. */
   get objects(): ReadonlySet<string> {
     return this.#objects;
   }
@@ -98,12 +98,12 @@ export class RecordedReads {
 
   get<T extends KubeObject>(kind: ObjectKind<T>, key: string): T | undefined {
     this.#kinds.set(kindName(kind), kind);
-    this.#objects.add(readObject(kind, key));
+    this.#objects.add(objectDependency(kind, key));
     return this.#source.get(kind, key);
   }
 
   slicesOf(serviceKey: string, part: SlicePart): readonly EndpointSlice[] {
-    this.#objects.add(readSlices(serviceKey, part));
+    this.#objects.add(slicesDependency(serviceKey, part));
     return this.#source.slicesOf(serviceKey);
   }
 
@@ -111,7 +111,7 @@ export class RecordedReads {
   exposedServices(indexKeys: readonly string[]): readonly Service[] {
     const found = new Map<string, Service>();
     for (const indexKey of indexKeys) {
-      this.#objects.add(readExposedServices(indexKey));
+      this.#objects.add(exposedServicesDependency(indexKey));
       for (const service of this.#source.exposedServices(indexKey))
         found.set(objectKey(service.metadata), service);
     }

@@ -213,14 +213,14 @@ test("an embedded spec serves only previously admitted hosts while its Ingress i
     fakeSource([]),
   );
   assert.deepEqual(
-    [before.target.by, before.outcome, before.reachedAt().entries],
+    [before.target.by, before.outcome, before.objectAddresses().entries],
     [
       "embedded",
       { kind: "resolved", servers: [{ host: "e.x", services: [{ namespace: "demo", name: "front" }] }] },
       [],
     ],
   );
-  assert.deepEqual(resolveReference(embedded, fakeSource([ingress("g", {})])).reachedAt().entries, [
+  assert.deepEqual(resolveReference(embedded, fakeSource([ingress("g", {})])).objectAddresses().entries, [
     { ip: "192.0.2.1" },
   ]);
 });

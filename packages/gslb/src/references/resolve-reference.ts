@@ -22,7 +22,7 @@ export interface ResolvedReference {
   /** `pending` until the necessary informer caches have synced and the embedded Ingress, if any, has been created. */
   readonly outcome: ReferenceOutcome | { readonly kind: "pending" };
   /** The addresses of some or all Gateways. Read lazily, because an annotation or a setting often replaces them. */
-  readonly reachedAt: (gateways?: readonly string[]) => ObjectAddresses;
+  readonly objectAddresses: (gateways?: readonly string[]) => ObjectAddresses;
   /** Everything that was read so far. */
   readonly reads: RecordedReads;
 }
@@ -39,22 +39,24 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
       target,
       reads,
       outcome: outcomeOf(embeddedRouting(gslb, stored, reads), gslb, reads),
-      reachedAt: () =>
-        stored === undefined ? addressesFrom([]) : target.kind.reachedAt(stored, { reads, ignoresStatus }),
+      objectAddresses: () =>
+        stored === undefined
+          ? addressesFrom([])
+          : target.kind.objectAddresses(stored, { reads, ignoresStatus }),
     };
   }
   const found = target.by === "name" ? byName(target, reads) : bySelector(target, reads);
   if (found.is === "pending")
-    return { target, reads, outcome: { kind: "pending" }, reachedAt: () => addressesOfMissing(found) };
+    return { target, reads, outcome: { kind: "pending" }, objectAddresses: () => addressesOfMissing(found) };
   if (found.is === "missing") return failed({ target, reads }, found.why);
 
   const { object } = found;
   const malformed = (error: unknown): string =>
     `${target.kind.objects.kind} ${objectKey(object.metadata)} is malformed: ${(error as Error).message}; correct it, or its CustomResourceDefinition`;
   // A CRD without a schema lets malformed objects in, and one of them must not stop the other Gslbs.
-  const reachedAt = (gateways?: readonly string[]): ObjectAddresses => {
+  const objectAddresses = (gateways?: readonly string[]): ObjectAddresses => {
     try {
-      return target.kind.reachedAt(object, { reads, gateways, ignoresStatus });
+      return target.kind.objectAddresses(object, { reads, gateways, ignoresStatus });
     } catch (error) {
       return { ...addressProblem(malformed(error)), isUnknown: true };
     }
@@ -63,11 +65,11 @@ export function resolveReference(gslb: Gslb, source: ReferenceSource): ResolvedR
     return {
       target,
       reads,
-      reachedAt,
+      objectAddresses,
       outcome: outcomeOf(target.kind.routing(object, gslb, reads), gslb, reads),
     };
   } catch (error) {
-    return { target, reads, reachedAt, outcome: outcomeOf(unusable(malformed(error)), gslb, reads) };
+    return { target, reads, objectAddresses, outcome: outcomeOf(unusable(malformed(error)), gslb, reads) };
   }
 }
 
@@ -112,6 +114,6 @@ function failed(at: Pick<ResolvedReference, "target" | "reads">, why: ReferenceF
   return {
     ...at,
     outcome: { kind: "failed", ...why },
-    reachedAt: () => ({ entries: [], isUnknown: !why.gone, problems: [] }),
+    objectAddresses: () => ({ entries: [], isUnknown: !why.gone, problems: [] }),
   };
 }

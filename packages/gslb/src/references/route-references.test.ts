@@ -221,14 +221,17 @@ test("a selector searches the reference's namespace, which defaults to the Gslb'
 test("a missing CRD and a forbidden kind are distinguished from a missing object", () => {
   const gslb = referTo(route("HTTPRoute", {}));
   const httpRoutes = "httproutes.gateway.networking.k8s.io";
-  const told = (state: Parameters<typeof fakeSource>[1]): string => {
+  const reported = (state: Parameters<typeof fakeSource>[1]): string => {
     const { outcome } = resolveReference(gslb, fakeSource([], state));
     return outcome.kind === "failed" ? `${outcome.reason} ${outcome.gone}` : outcome.kind;
   };
-  assert.equal(told({}), "NotFound true");
-  assert.equal(told({ [httpRoutes]: { is: "absent" } }), "KindNotServed true");
-  assert.equal(told({ [httpRoutes]: { is: "unreadable", message: "forbidden" } }), "KindUnreadable false");
-  assert.equal(told({ [httpRoutes]: { is: "waiting" } }), "pending");
+  assert.equal(reported({}), "NotFound true");
+  assert.equal(reported({ [httpRoutes]: { is: "absent" } }), "KindNotServed true");
+  assert.equal(
+    reported({ [httpRoutes]: { is: "unreadable", message: "forbidden" } }),
+    "KindUnreadable false",
+  );
+  assert.equal(reported({ [httpRoutes]: { is: "waiting" } }), "pending");
 });
 
 test("a malformed object is reported instead of throwing", () => {
@@ -244,6 +247,9 @@ test("a malformed object is reported instead of throwing", () => {
       /^InvalidReference: (HTTPRoute|VirtualService) demo\/app is malformed: /,
     );
   const lost = route("HTTPRoute", { hostnames: ["app.x"], parentRefs: "edge" });
-  const { entries, isUnknown, problems } = resolveReference(referTo(lost), fakeSource([lost])).reachedAt();
+  const { entries, isUnknown, problems } = resolveReference(
+    referTo(lost),
+    fakeSource([lost]),
+  ).objectAddresses();
   assert.deepEqual([entries, isUnknown, problems.length], [[], true, 1]);
 });

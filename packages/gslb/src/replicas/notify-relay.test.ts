@@ -48,7 +48,7 @@ function open(replicas: readonly Endpoint[] = both): {
 
 test("a NOTIFY is relayed with the replica ID in place of the serial", async () => {
   const { relay, handled, relayed, pass } = open();
-  relay.take({ zone, mname: usName, serial });
+  relay.handle({ zone, mname: usName, serial });
   await pass(10);
   assert.deepEqual(handled, [usName]);
   assert.equal(relayed.length, 1);
@@ -58,11 +58,11 @@ test("a NOTIFY is relayed with the replica ID in place of the serial", async () 
 
 test("a relayed NOTIFY is handled but not relayed again, and a replica ignores its own", async () => {
   const { relay, handled, relayed, pass } = open();
-  relay.take({ zone, mname: usName, serial });
+  relay.handle({ zone, mname: usName, serial });
   await pass(2_000);
   const own = relayed[0]!.soa!.serial;
-  relay.take({ zone, mname: usName, serial: own });
-  relay.take({ zone, mname: usName, serial: own === 7 ? 8 : 7 });
+  relay.handle({ zone, mname: usName, serial: own });
+  relay.handle({ zone, mname: usName, serial: own === 7 ? 8 : 7 });
   await pass(5_000);
   assert.equal(handled.length, 2);
   assert.equal(relayed.length, 1);
@@ -70,10 +70,10 @@ test("a relayed NOTIFY is handled but not relayed again, and a replica ignores i
 
 test("a relayed NOTIFY keeps an unknown sender's name, or has none if the original had none", async () => {
   const { relay, handled, relayed, pass } = open();
-  relay.take({ zone });
+  relay.handle({ zone });
   await pass(2_000);
-  relay.take({ zone, mname: "", serial: 5 });
-  relay.take({ zone, mname: "gslb-ns-za-cloud.example.com", serial });
+  relay.handle({ zone, mname: "", serial: 5 });
+  relay.handle({ zone, mname: "gslb-ns-za-cloud.example.com", serial });
   await pass(2_000);
   assert.deepEqual(handled, [undefined, undefined, "gslb-ns-za-cloud.example.com"]);
   assert.deepEqual(
@@ -85,9 +85,9 @@ test("a relayed NOTIFY keeps an unknown sender's name, or has none if the origin
 test("a flood is relayed once per second and sender, and NOTIFYs that concern no peer are dropped", async () => {
   const { relay, relayed, pass } = open();
   for (let count = 0; count < 1_000; count++) {
-    relay.take({ zone, mname: usName, serial });
-    relay.take({ zone, mname: "gslb-ns-eu-cloud.example.com", serial });
-    relay.take({ zone, mname: `x${count}.example.net`, serial });
+    relay.handle({ zone, mname: usName, serial });
+    relay.handle({ zone, mname: "gslb-ns-eu-cloud.example.com", serial });
+    relay.handle({ zone, mname: `x${count}.example.net`, serial });
   }
   await pass(3_000);
   assert.equal(relayed.length, 4, "the first and the last from us and from unknown peers");
@@ -95,17 +95,17 @@ test("a flood is relayed once per second and sender, and NOTIFYs that concern no
 
 test("a single replica relays nothing", async () => {
   const { relay, handled, relayed, pass } = open(both.slice(0, 1));
-  relay.take({ zone, mname: usName, serial });
+  relay.handle({ zone, mname: usName, serial });
   await pass(10);
   assert.deepEqual([handled.length, relayed.length], [1, 0]);
 });
 
 test("an authenticated NOTIFY is relayed signed, up to ten times per second; one with another key is relayed unsigned", async () => {
   const { relay, relayed, pass } = open();
-  relay.take({ zone, mname: usName, serial, key: "other" });
+  relay.handle({ zone, mname: usName, serial, key: "other" });
   await pass(1_000);
   for (let count = 0; count < 100; count++) {
-    relay.take({ zone, mname: usName, serial, key: key.name });
+    relay.handle({ zone, mname: usName, serial, key: key.name });
     await pass(10);
   }
   assert.deepEqual([relayed[0]!.key, relayed[1]!.key], [undefined, key]);

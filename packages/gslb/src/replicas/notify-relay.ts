@@ -39,7 +39,7 @@ export class NotifyRelay {
     this.#replicaId = Math.floor(random.float() * (maxReplicaId + 1));
   }
 
-  take({ zone, serial, mname, key }: Pick<NotifyHint, "zone" | "mname" | "serial" | "key">): void {
+  handle({ zone, serial, mname, key }: Pick<NotifyHint, "zone" | "mname" | "serial" | "key">): void {
     if (serial === this.#replicaId) return;
     const { peers } = this.#options;
     const sender = peers.handleNotify({ zone, mname: isName(mname) ? mname : undefined, key });

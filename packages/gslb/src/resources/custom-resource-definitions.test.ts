@@ -19,13 +19,13 @@ test("the CRDs are valid", () => {
 });
 
 test("the four CRDs have k8gb's names and printer columns", () => {
-  const told = customResourceDefinitions.map(({ metadata, spec }) => [
+  const reported = customResourceDefinitions.map(({ metadata, spec }) => [
     metadata.name,
     spec.scope,
     (spec.names.shortNames ?? []).join(),
     (spec.versions[0]!.additionalPrinterColumns ?? []).map(({ name }) => name).join(),
   ]);
-  assert.deepEqual(told, [
+  assert.deepEqual(reported, [
     ["gslbs.k8gb.io", "Namespaced", "", "strategy,geoTag,hosts,Accepted,ResolvedRefs,Healthy"],
     ["gslbs.k8gb.absa.oss", "Namespaced", "", "strategy,geoTag,hosts,Healthy"],
     ["zonedelegations.k8gb.io", "Cluster", "zd", "LoadBalancedZone,ParentZone,NegTTL"],

@@ -23,7 +23,7 @@ export const dnsTypeLabel = "k8gb.io/dnstype";
 export const legacyDnsTypeLabel = "k8gb.absa.oss/dnstype";
 
 /** The labels and annotations that mark a DNSEndpoint to be served by the operator's DNS server. */
-export const localMarks: Readonly<Record<string, string>> = {
+export const localDnsTypeLabels: Readonly<Record<string, string>> = {
   [dnsTypeLabel]: "local",
   [legacyDnsTypeLabel]: "local",
 };

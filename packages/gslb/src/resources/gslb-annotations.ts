@@ -14,7 +14,7 @@ export const ignoreDataPlaneAnnotation = "meridian/ignore-data-plane-status";
 /** Annotations whose value is "true" or "false". */
 const booleanAnnotations = [assumeHealthyAnnotation, ignoreDataPlaneAnnotation];
 /** The Gslb annotations that affect a reconcile. */
-export const readAnnotations: readonly string[] = [
+export const reconciledAnnotations: readonly string[] = [
   exposedHostnamesAnnotation,
   exposedAddressesAnnotation,
   hostnameAnnotation,

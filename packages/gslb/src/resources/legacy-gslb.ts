@@ -38,6 +38,6 @@ export function isMigrated(legacy: Gslb): boolean {
 }
 
 /** Whether a Gslb is being deleted or migrated, in which case no more objects are created for it. */
-export function isEnding(gslb: Gslb): boolean {
+export function isDeletingOrMigrating(gslb: Gslb): boolean {
   return gslb.metadata.deletionTimestamp !== undefined || (isLegacy(gslb) && isMigrationRequested(gslb));
 }

@@ -1,7 +1,7 @@
 import { controllerOf, deepEqual, ownerReferenceTo } from "@meridian/kube";
-import { localMarks, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
+import { localDnsTypeLabels, type DnsEndpoint, type DnsEndpointRecord } from "../resources/dns-endpoint.ts";
 import type { Gslb } from "../resources/gslb.ts";
-import { isEnding, typeOfGslb } from "../resources/legacy-gslb.ts";
+import { isDeletingOrMigrating, typeOfGslb } from "../resources/legacy-gslb.ts";
 import { isPredecessor } from "../resources/owner.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 
@@ -14,8 +14,8 @@ export function desiredEndpoint(gslb: Gslb, records: readonly DnsEndpointRecord[
     metadata: {
       name,
       namespace,
-      labels: localMarks,
-      annotations: localMarks,
+      labels: localDnsTypeLabels,
+      annotations: localDnsTypeLabels,
       ownerReferences: [ownerReferenceTo(gslb, typeOfGslb(gslb))],
     },
     spec: { endpoints: records },
@@ -37,8 +37,8 @@ export function withRecords(
   const isControlled = kept.some(({ controller }) => controller === true);
   const metadata = {
     ...stored.metadata,
-    labels: { ...stored.metadata.labels, ...localMarks },
-    annotations: { ...stored.metadata.annotations, ...localMarks },
+    labels: { ...stored.metadata.labels, ...localDnsTypeLabels },
+    annotations: { ...stored.metadata.annotations, ...localDnsTypeLabels },
     ...(isControlled && kept.length === owners.length
       ? {}
       : { ownerReferences: isControlled ? kept : [...kept, ownerReferenceTo(gslb, typeOfGslb(gslb))] }),
@@ -62,7 +62,7 @@ export function isUpToDate(
  * recreated, and a legacy Gslb must not create one that its successor will create.
  */
 export function hasEndpoint(gslb: Gslb, stored: DnsEndpoint | undefined): boolean {
-  return stored === undefined ? !isEnding(gslb) : endpointProblem(stored, gslb) === undefined;
+  return stored === undefined ? !isDeletingOrMigrating(gslb) : endpointProblem(stored, gslb) === undefined;
 }
 
 /** Why the Gslb may not write a stored DNSEndpoint, or `undefined` if it may. */

@@ -11,7 +11,7 @@ import type { Gslb, GslbStatus } from "../resources/gslb.ts";
 import { typeOfGslb } from "../resources/legacy-gslb.ts";
 import { dnsEndpointType } from "../resources/resource-types.ts";
 import { desiredEndpoint, withRecords } from "./endpoint-object.ts";
-import { conditionNotes } from "./gslb-events.ts";
+import { conditionEvents } from "./gslb-events.ts";
 import { WrittenStatuses } from "./written-statuses.ts";
 
 export interface GslbClientOptions {
@@ -75,7 +75,7 @@ export class GslbClient {
       this.#written.delete(key);
       return false;
     }
-    for (const note of conditionNotes(gslb.status, desired)) this.#options.events.record(gslb, note);
+    for (const note of conditionEvents(gslb.status, desired)) this.#options.events.record(gslb, note);
     return true;
   }
 

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { Condition } from "@meridian/kube";
 import type { GslbStatus } from "../resources/gslb.ts";
 import { host, plan, server, type Given } from "../testdata/gslb-plans.ts";
-import { conditionNotes, clusterChangeNotes } from "./gslb-events.ts";
+import { conditionEvents, clusterChangeEvents } from "./gslb-events.ts";
 
 function status(
   ...conditions: readonly (readonly [string, Condition["status"], string, string])[]
@@ -25,7 +25,7 @@ function status(
 const fine = ["Accepted", "True", "Accepted", "fine"] as const;
 const bad = ["Accepted", "False", "InvalidSpec", "spec.strategy.type is wrong"] as const;
 const notesOf = (before: GslbStatus | undefined, after: GslbStatus): readonly string[] =>
-  conditionNotes(before, after).map(({ type, reason, message }) => `${type} ${reason} ${message}`);
+  conditionEvents(before, after).map(({ type, reason, message }) => `${type} ${reason} ${message}`);
 
 test("a new healthy Gslb gets no event", () => {
   assert.deepEqual(notesOf(undefined, status(fine)), []);
@@ -56,7 +56,7 @@ test("reference problems keep the reasons that k8gb's users look for", () => {
   );
 });
 
-const failoverMessage = (given: Given): string => clusterChangeNotes(plan(), plan(given))[0]?.message ?? "";
+const failoverMessage = (given: Given): string => clusterChangeEvents(plan(), plan(given))[0]?.message ?? "";
 
 test("a failover event names the actual cause", () => {
   const { services } = server(host);

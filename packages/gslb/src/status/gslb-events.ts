@@ -15,7 +15,7 @@ interface ConditionedStatus {
  * Events for changed conditions: one for each that became bad or has a new reason or message, and one for each that
  * recovered. A new object that is healthy gets none.
  */
-export function conditionNotes(
+export function conditionEvents(
   before: ConditionedStatus | undefined,
   after: ConditionedStatus,
 ): readonly EventNote[] {
@@ -40,7 +40,7 @@ export function conditionNotes(
 }
 
 /** An event for each host whose serving clusters changed, with the reason. */
-export function clusterChangeNotes(before: GslbPlan | undefined, after: GslbPlan): readonly EventNote[] {
+export function clusterChangeEvents(before: GslbPlan | undefined, after: GslbPlan): readonly EventNote[] {
   return clusterChanges(before, after).map(({ host, from, to, why }) => ({
     type: to.length === 0 ? "Warning" : "Normal",
     reason: "ClustersChanged",

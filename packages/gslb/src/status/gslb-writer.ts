@@ -6,7 +6,7 @@ import type { Gslb } from "../resources/gslb.ts";
 import type { EndpointCache } from "../publish/indexed-endpoint.ts";
 import { CacheLag } from "../cache/cache-lag.ts";
 import { hasEndpoint } from "./endpoint-object.ts";
-import { clusterChangeNotes } from "./gslb-events.ts";
+import { clusterChangeEvents } from "./gslb-events.ts";
 import { GslbClient, type GslbClientOptions } from "./gslb-client.ts";
 import { isWriteRejected } from "./write-rejection.ts";
 import { writingController, type WritingObservers } from "./writing-controller.ts";
@@ -98,7 +98,7 @@ export class GslbWriter {
     // Most reconciles change nothing, such as after a Pod is added, and a large cluster has a steady stream of them.
     if (!isSamePlan(planned.plan, before)) this.#quietAtMs = nowMs + quietMs;
     const { dueMs = nowMs + waitMsMax, notes = [] } = this.#pending.get(key) ?? {};
-    const unrecorded = [...notes.slice(-earlierNotesMax), ...clusterChangeNotes(before, planned.plan)];
+    const unrecorded = [...notes.slice(-earlierNotesMax), ...clusterChangeEvents(before, planned.plan)];
     this.#pending.set(key, { dueMs, notes: unrecorded, ...planned });
     this.controller.enqueue(key);
   }

@@ -16,7 +16,7 @@ export class FakeServer {
   }
 
   /** Sends a watch event. */
-  tell(object: KubeObject, type: "MODIFIED" | "DELETED" = "MODIFIED"): void {
+  send(object: KubeObject, type: "MODIFIED" | "DELETED" = "MODIFIED"): void {
     this.#send({ type, object });
   }
 

@@ -13,7 +13,7 @@ import { watchCluster } from "../reconcile/triggers.ts";
 import { GslbController } from "../reconcile/gslb-controller.ts";
 import { registerInitialClaims } from "../reconcile/initial-claims.ts";
 import { SnapshotBuilder } from "../reconcile/snapshot-builder.ts";
-import type { LookedUp } from "../references/addresses/exposed-addresses.ts";
+import type { AddressLookupState } from "../references/addresses/exposed-addresses.ts";
 import { dnsEndpointType, gslbType, zoneDelegationType } from "../resources/resource-types.ts";
 import { kindName, type ObjectKind } from "../resources/object-kind.ts";
 import { TaskScope } from "../tasks/task-scope.ts";
@@ -29,7 +29,7 @@ export interface GslbFixture extends TestApi {
   /** The reasons of the recorded events. */
   readonly reasons: string[];
   /** Lookup results by hostname. A hostname without an entry is pending. */
-  readonly names: Map<string, LookedUp>;
+  readonly names: Map<string, AddressLookupState>;
   /** Starts the informers and the controller. Resolves when each Gslb has been reconciled once. */
   readonly start: () => Promise<void>;
   /** Installs a CRD that serves the kind in these versions. */
@@ -47,7 +47,7 @@ gslbType, zoneDelegationType, dnsEndpointType, customResourceDefinitionType, ing
   const api = testApi({ types });
   const tasks = new TaskScope(api.runtime.log);
   const cache = new ClusterCache(api.runtime, { client: api.client, tasks });
-  const names = new Map<string, LookedUp>();
+  const names = new Map<string, AddressLookupState>();
   const reasons: string[] = [];
   let reconciled: string[] = [];
   const hosts = new Set<string>();

@@ -87,7 +87,7 @@ export function record(
 /** The labels of a failover record. */
 export const failover = { strategy: "failover" };
 /** A condition as `status reason`, or `absent`. */
-export const isTrue = (result: GslbPlan, type: string): string => {
+export const conditionSummary = (result: GslbPlan, type: string): string => {
   const condition = findCondition(result.status.conditions, type);
   return condition === undefined ? "absent" : `${condition.status} ${condition.reason}`;
 };

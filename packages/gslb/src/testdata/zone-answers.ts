@@ -1,5 +1,5 @@
 import type { ResourceRecord, Verdict } from "@meridian/dns";
-import type { ZoneWorldOptions } from "./zone-harness.ts";
+import type { ZoneHarnessOptions } from "./zone-harness.ts";
 
 /** Record data from the edge DNS server and the peers, keyed by `name type`. `fail` simulates a timeout. */
 export type ZoneAnswers = Map<string, readonly string[] | "fail">;
@@ -8,7 +8,7 @@ export type ZoneAnswers = Map<string, readonly string[] | "fail">;
  * Simulates an edge DNS server that is authoritative for the parent zone. All servers give the same answers, and names
  * that are not in the map get NXDOMAIN.
  */
-export function answersFrom(answers: ZoneAnswers): NonNullable<ZoneWorldOptions["answer"]> {
+export function answersFrom(answers: ZoneAnswers): NonNullable<ZoneHarnessOptions["answer"]> {
   return ({ name, type, servers }): Verdict => {
     const server = servers[0];
     const data = answers.get(`${name} ${type}`);

@@ -14,7 +14,7 @@ import { ZoneMembers } from "../delegation/discovery/zone-members.ts";
 import { zoneDelegationType } from "../resources/resource-types.ts";
 import type { ZoneDelegation, ZoneDelegationStatus } from "../resources/zone-delegation.ts";
 
-export interface ZoneWorldOptions {
+export interface ZoneHarnessOptions {
   readonly zones?: readonly ZoneDelegation[];
   readonly settings?: Readonly<Record<string, string>>;
   readonly provider?: DelegationProvider;
@@ -25,7 +25,7 @@ export interface ZoneWorldOptions {
 }
 
 /** A ZoneDelegation controller in simulated time, with in-memory dependencies. */
-export interface ZoneWorld {
+export interface ZoneHarness {
   readonly controller: ZoneDelegationController;
   readonly members: ZoneMembers;
   readonly objects: Map<string, ZoneDelegation>;
@@ -48,7 +48,7 @@ export interface ZoneWorld {
 }
 
 /** Creates the harness and starts its controller. */
-export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
+export function openZoneHarness(options: ZoneHarnessOptions = {}): ZoneHarness {
   const { zones = [], settings = {}, provider, keep = (status) => status } = options;
   const config = parseOperatorConfig({
     CLUSTER_GEO_TAG: "eu",
@@ -62,7 +62,7 @@ export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
   const notes: EventNote[] = [];
   const answered = new Map<string, readonly string[]>();
   const announcedTo: string[] = [];
-  const own: ZoneWorld["own"] = { addresses: { addresses: ["192.0.2.1"] }, isAnswering: true };
+  const own: ZoneHarness["own"] = { addresses: { addresses: ["192.0.2.1"] }, isAnswering: true };
   const informer = { isBehind: false };
   const lister = { get: (name: string) => objects.get(name), list: () => [...objects.values()] };
   const { geoTag, peerGeoTags, nameServerPrefix, areGeoTagsDynamic: areDynamic } = config;
@@ -114,7 +114,7 @@ export function openZoneWorld(options: ZoneWorldOptions = {}): ZoneWorld {
   });
   void controller.controller.run(new AbortController().signal);
   for (const name of objects.keys()) controller.controller.enqueue(name);
-  const change: ZoneWorld["change"] = (name, changed) => {
+  const change: ZoneHarness["change"] = (name, changed) => {
     const zone = changed(objects.get(name)!);
     if (zone === undefined) objects.delete(name);
     else {

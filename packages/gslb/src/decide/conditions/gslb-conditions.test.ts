@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findCondition } from "@meridian/kube";
-import { host, isTrue, now, plan, view, type Given } from "../../testdata/gslb-plans.ts";
+import { host, conditionSummary, now, plan, view, type Given } from "../../testdata/gslb-plans.ts";
 import type { PeerView } from "../peer-view.ts";
 import type { GslbPlan } from "../plan-gslb.ts";
 
@@ -68,12 +68,16 @@ test("peers without a matching Gslb are reported only after a grace period", () 
 test("PeersCarry is removed when no peer reports its hosts, or there are no peers", () => {
   const tells = { ...view("us", "fresh", "198.51.100.1"), carried: false };
   const before = plan({ views: [tells] });
-  assert.equal(isTrue(before, "PeersCarry"), "False HostNotCarried");
+  assert.equal(conditionSummary(before, "PeersCarry"), "False HostNotCarried");
   const after = (...views: readonly PeerView[]): string =>
-    isTrue(plan({ status: before.status, views }), "PeersCarry");
+    conditionSummary(plan({ status: before.status, views }), "PeersCarry");
   assert.equal(after(view("us", "fresh", "198.51.100.1")), "absent", "it runs k8gb now, or has lost the key");
   assert.equal(after(), "absent", "it has left");
-  assert.equal(isTrue(plan({ status: before.status, servers: [] }), "PeersCarry"), "absent");
+  assert.equal(conditionSummary(plan({ status: before.status, servers: [] }), "PeersCarry"), "absent");
   assert.equal(after(view("us", "unknown")), "False HostNotCarried", "after a start nobody has told yet");
-  assert.equal(after(view("us", "unreachable")), "False HostNotCarried", "and who is silent cannot");
+  assert.equal(
+    after(view("us", "unreachable")),
+    "False HostNotCarried",
+    "an unreachable peer reports nothing",
+  );
 });

@@ -21,7 +21,7 @@ export interface ZoneFacts {
   /** Names of peer name servers that have no known address. */
   readonly unknown: readonly string[];
   /** Geo tags of peers that have an address but are unreachable at it. */
-  readonly silent: readonly string[];
+  readonly unreachable: readonly string[];
   /** Peers whose zone transfers fail, each as `geotag (reason)`. */
   readonly failedTransfers?: readonly string[];
   readonly peerCount: number;
@@ -30,7 +30,7 @@ export interface ZoneFacts {
 }
 
 /** The complete conditions of a ZoneDelegation that cannot be served. */
-export function refusedZone(message: string): readonly ConditionOutcome[] {
+export function rejectedZoneConditions(message: string): readonly ConditionOutcome[] {
   return [
     { type: "Accepted", status: "False", reason: "InvalidZone", message },
     {
@@ -72,9 +72,14 @@ function programmed(delegation: DelegationOutcome): ConditionOutcome {
   }
 }
 
-function peersReachable({ unknown, silent, failedTransfers = [], peerCount }: ZoneFacts): ConditionOutcome {
+function peersReachable({
+  unknown,
+  unreachable,
+  failedTransfers = [],
+  peerCount,
+}: ZoneFacts): ConditionOutcome {
   const type = "PeersReachable";
-  if (unknown.length + silent.length === 0) {
+  if (unknown.length + unreachable.length === 0) {
     if (failedTransfers.length > 0) {
       const message = `zone transfers fail from ${failedTransfers.join(", ")}; failover still works over UDP, but hosts without a Gslb in this cluster are not discovered; expose the peer's DNS port over TCP`;
       return { type, status: "False", reason: "TransferFailed", message };
@@ -89,10 +94,10 @@ function peersReachable({ unknown, silent, failedTransfers = [], peerCount }: Zo
       : [
           `no address found for ${unknown.join(", ")}; check the glue records in the parent zone and EDGE_DNS_SERVERS`,
         ]),
-    ...(silent.length === 0
+    ...(unreachable.length === 0
       ? []
       : [
-          `DNS queries to ${silent.join(", ")} are failing; check that the operator there serves this zone and that its DNS server is reachable`,
+          `DNS queries to ${unreachable.join(", ")} are failing; check that the operator there serves this zone and that its DNS server is reachable`,
         ]),
   ];
   return {

@@ -1,4 +1,4 @@
-import { isUntold, type AddressFamily } from "../../decide/address-family.ts";
+import { isAddressUnconfirmed, type AddressFamily } from "../../decide/address-family.ts";
 import { canonicalName } from "../../decide/dns-name.ts";
 import type { DnsServerEntry } from "../../resources/zone-delegation.ts";
 
@@ -26,7 +26,9 @@ export function dnsServerEntries(
     const had = before.filter((entry) => canonicalName(entry.name) === canonicalName(lookup.name));
     if ("failed" in lookup) return had;
     const { name, addresses, unknownFamily } = lookup;
-    const kept = had.filter(({ address }) => isUntold(address, { unknownFamily, told: addresses }));
+    const kept = had.filter(({ address }) =>
+      isAddressUnconfirmed(address, { unknownFamily, reported: addresses }),
+    );
     return [...addresses.map((address) => ({ name, address })), ...kept];
   });
   return entries.sort((a, b) => compare(a.name, b.name) || compare(a.address, b.address));

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Ingress, Service } from "@meridian/kube";
-import type { LookedUp } from "../../references/addresses/exposed-addresses.ts";
+import type { AddressLookupState } from "../../references/addresses/exposed-addresses.ts";
 import { ownDnsAddresses, type OwnAddressConfig } from "./own-dns-addresses.ts";
 
 const dnsLabels = { "app.kubernetes.io/name": "coredns" };
@@ -30,15 +30,15 @@ function ingress(name: string, labelled: boolean, ...ips: readonly string[]): In
   };
 }
 
-const pending: LookedUp = { state: "pending" };
-const known: LookedUp = { state: "known", targets: { A: ["198.51.100.1"], AAAA: [] } };
+const pending: AddressLookupState = { state: "pending" };
+const known: AddressLookupState = { state: "known", targets: { A: ["198.51.100.1"], AAAA: [] } };
 
 interface Case {
   readonly name: string;
   readonly config?: Partial<OwnAddressConfig>;
   readonly services?: readonly Service[];
   readonly ingresses?: readonly Ingress[];
-  readonly lookedUp?: LookedUp;
+  readonly lookedUp?: AddressLookupState;
   readonly expect: readonly string[] | RegExp;
 }
 

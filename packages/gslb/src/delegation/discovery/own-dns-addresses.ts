@@ -1,7 +1,7 @@
 import { objectKey, type Ingress, type LoadBalancerIngress, type Service } from "@meridian/kube";
 import type { OperatorConfig } from "../../config/operator-config.ts";
 import { splitFamilies, type AddressFamily } from "../../decide/address-family.ts";
-import { knownAddresses, type LookedUp } from "../../references/addresses/exposed-addresses.ts";
+import { knownAddresses, type AddressLookupState } from "../../references/addresses/exposed-addresses.ts";
 
 /** The `AddressCache` key for this cluster's DNS server. It has no slash, so it cannot collide with a Gslb's key. */
 export const ownAddressKey = "own DNS server";
@@ -16,7 +16,7 @@ export type OwnAddressConfig = Pick<
 export interface OwnAddressSources {
   readonly services: (namespace: string) => readonly Service[];
   readonly ingresses: () => readonly Ingress[];
-  readonly lookUp: (hostname: string) => LookedUp;
+  readonly lookUp: (hostname: string) => AddressLookupState;
 }
 
 /** At least one address, IPv4 first, or the reason why there is none. IPv4 alone suffices if the AAAA lookup fails. */

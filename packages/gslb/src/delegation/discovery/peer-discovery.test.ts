@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { answersFrom, type ZoneAnswers } from "../../testdata/zone-answers.ts";
 import { peersKnown, serversOf, zoneDelegation } from "../../testdata/zone-samples.ts";
-import { openZoneWorld } from "../../testdata/zone-harness.ts";
+import { openZoneHarness } from "../../testdata/zone-harness.ts";
 
 const dynamic = { MERIDIAN_GEO_TAGS: "dynamic" };
 
@@ -13,7 +13,7 @@ test("Geo tag mode: clusters are discovered in the parent, including those with 
     ["gslb-ns-us-test-1-a.x A", ["198.51.100.1"]],
     ["gslb-ns-eu-test-1-a.x A", ["192.0.2.9"]],
   ]);
-  const { members, objects, answered, settle } = openZoneWorld({
+  const { members, objects, answered, settle } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: { ...dynamic, CLUSTER_GEO_TAG: "eu-test-1" },
     answer: answersFrom(answers),
@@ -29,7 +29,7 @@ test("Geo tag mode: clusters are discovered in the parent, including those with 
 
 test("P-07: a discovered cluster survives failed lookups and restarts, and leaves when its address is gone", async () => {
   const answers: ZoneAnswers = new Map(peersKnown);
-  const first = openZoneWorld({
+  const first = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: dynamic,
     answer: answersFrom(answers),
@@ -39,7 +39,7 @@ test("P-07: a discovered cluster survives failed lookups and restarts, and leave
   for (const key of answers.keys()) answers.set(key, "fail");
   for (const tag of ["us", "za"]) answers.set(`gslb-ns-${tag}-a.x AAAA`, "fail");
   await first.settle(600_000);
-  const second = openZoneWorld({
+  const second = openZoneHarness({
     zones: [first.objects.get("a-x")!],
     settings: dynamic,
     answer: answersFrom(answers),
@@ -58,7 +58,7 @@ test("P-07: clusters are learned from peers, and this cluster announces itself t
     ["gslb-ns-za-a.x A", ["203.0.113.1"]],
     ["a.x NS", ["gslb-ns-us-a.x.", "gslb-ns-za-a.x."]],
   ]);
-  const { members, announcedTo, settle } = openZoneWorld({
+  const { members, announcedTo, settle } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: { ...dynamic, EXT_GSLB_CLUSTERS_GEO_TAGS: "us" },
     answer: answersFrom(answers),
@@ -74,7 +74,7 @@ test("P-07: clusters are learned from peers, and this cluster announces itself t
 });
 
 test("Geo tag mode: no cluster joins a static fleet", async () => {
-  const { members, settle } = openZoneWorld({
+  const { members, settle } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: { EXT_GSLB_CLUSTERS_GEO_TAGS: "us" },
     answer: answersFrom(new Map(peersKnown)),
@@ -88,7 +88,7 @@ test("a k8gb peer, whose NS set names no cluster, gets no repeated announcements
     ["gslb-ns-us-a.x A", ["198.51.100.1"]],
     ["a.x NS", ["ns1.dns.a.x."]],
   ]);
-  const { announcedTo, settle } = openZoneWorld({
+  const { announcedTo, settle } = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: { ...dynamic, EXT_GSLB_CLUSTERS_GEO_TAGS: "us" },
     answer: answersFrom(answers),

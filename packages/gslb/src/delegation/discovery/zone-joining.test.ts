@@ -4,9 +4,9 @@ import type { ResourceRecord, Verdict } from "@meridian/dns";
 import { finalized, serversOf, zoneDelegation } from "../../testdata/zone-samples.ts";
 import {
   FakeProvider,
-  openZoneWorld,
-  type ZoneWorld,
-  type ZoneWorldOptions,
+  openZoneHarness,
+  type ZoneHarness,
+  type ZoneHarnessOptions,
 } from "../../testdata/zone-harness.ts";
 
 const pair = { loadBalancedZone: "a.x", parentZone: "x" };
@@ -25,7 +25,7 @@ interface Behind {
 function wildcardParent(
   delegated: readonly string[],
   behind: () => Behind | undefined,
-): NonNullable<ZoneWorldOptions["answer"]> {
+): NonNullable<ZoneHarnessOptions["answer"]> {
   return ({ name, type, servers }): Verdict => {
     const server = servers[0]!;
     const answered = (data: readonly string[], authoritative = true): Verdict => ({
@@ -50,7 +50,7 @@ function wildcardParent(
 }
 
 /** Has the same effect as NOTIFYs from these clusters. */
-function notify({ members, controller }: ZoneWorld, tags: readonly string[]): void {
+function notify({ members, controller }: ZoneHarness, tags: readonly string[]): void {
   members.addReported(
     pair,
     tags.map((tag) => `gslb-ns-${tag}-a.x`),
@@ -73,7 +73,7 @@ const fooling: readonly { readonly what: string; readonly behind: Behind | undef
 for (const { what, behind } of fooling)
   test(`clusters from forged NOTIFYs do not join if the parent's wildcard leads ${what}`, async () => {
     const provider = new FakeProvider();
-    const harness = openZoneWorld({
+    const harness = openZoneHarness({
       zones: [finalized(zoneDelegation("a-x", "a.x"))],
       settings: dynamic,
       answer: wildcardParent([], () => behind),
@@ -95,7 +95,7 @@ for (const { what, behind } of fooling)
 
 test("clusters from forged NOTIFYs do not keep the delegation of a former name alive", async () => {
   const provider = new FakeProvider();
-  const harness = openZoneWorld({
+  const harness = openZoneHarness({
     zones: [finalized(zoneDelegation("z", "a.x"))],
     settings: dynamic,
     answer: wildcardParent([], () => undefined),
@@ -111,7 +111,7 @@ test("clusters from forged NOTIFYs do not keep the delegation of a former name a
 
 test("a cluster joins on its NOTIFY before the parent lists it, or on the next one if it was slow to start", async () => {
   let behind: Behind | undefined;
-  const harness = openZoneWorld({
+  const harness = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: dynamic,
     answer: wildcardParent([], () => behind),
@@ -131,7 +131,7 @@ test("a cluster joins on its NOTIFY before the parent lists it, or on the next o
 });
 
 test("a cluster that the parent lists joins even if its server is unreachable", async () => {
-  const harness = openZoneWorld({
+  const harness = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: dynamic,
     answer: wildcardParent(["gslb-ns-us-a.x."], () => undefined),
@@ -143,7 +143,7 @@ test("a cluster that the parent lists joins even if its server is unreachable", 
 test("a server that answers for any name adds at most 32 clusters, and blocks none that the parent lists", async () => {
   const tags = Array.from({ length: 40 }, (_, index) => `x${index}`);
   const named: string[] = [];
-  const harness = openZoneWorld({
+  const harness = openZoneHarness({
     zones: [zoneDelegation("a-x", "a.x")],
     settings: dynamic,
     answer: wildcardParent(named, () => ({

@@ -5,7 +5,7 @@ import { silentLogger } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
 import { TaskScope } from "../../tasks/task-scope.ts";
 import { AddressCache } from "./address-cache.ts";
-import type { LookedUp } from "./exposed-addresses.ts";
+import type { AddressLookupState } from "./exposed-addresses.ts";
 
 /** Answers by family. Queries for an absent family fail. A plain list means IPv4 addresses and no IPv6 ones. */
 type Known = readonly string[] | Families;
@@ -56,7 +56,7 @@ function open(): {
   return { simulation, cache, changed, answers, asked };
 }
 
-const read = (cache: AddressCache, key: string, name: string): LookedUp =>
+const read = (cache: AddressCache, key: string, name: string): AddressLookupState =>
   cache.reading(key, (lookUp) => lookUp(name));
 
 test("a name is resolved in the background, subscribers are notified, and the last good answer is kept", async () => {
@@ -65,7 +65,7 @@ test("a name is resolved in the background, subscribers are notified, and the la
   assert.deepEqual(read(cache, "demo/app", "LB.test."), { state: "pending" });
   await simulation.run({ untilMs: 10 });
   assert.deepEqual(changed, ["demo/app"]);
-  const known: LookedUp = { state: "known", targets: { A: ["192.0.2.1", "192.0.2.2"], AAAA: [] } };
+  const known: AddressLookupState = { state: "known", targets: { A: ["192.0.2.1", "192.0.2.2"], AAAA: [] } };
   assert.deepEqual(read(cache, "demo/app", "lb.test"), known);
   answers.delete("lb.test");
   await simulation.run({ untilMs: 100_000 });
@@ -138,25 +138,25 @@ test("a failed lookup is retried before the period ends", async () => {
 
 test("a failed family is unknown, not empty: the lookup is partial if the other family has addresses, and fails otherwise", async () => {
   const { simulation, cache, answers } = open();
-  const asked = async (known: Known | undefined, untilMs: number): Promise<LookedUp> => {
+  const asked = async (known: Known | undefined, untilMs: number): Promise<AddressLookupState> => {
     if (known === undefined) answers.delete("lb.test");
     else answers.set("lb.test", known);
     await simulation.run({ untilMs });
     return read(cache, "demo/app", "lb.test");
   };
   read(cache, "demo/app", "lb.test");
-  const failed: LookedUp = { state: "failed", verdict: "silence" };
+  const failed: AddressLookupState = { state: "failed", verdict: "silence" };
   assert.deepEqual(await asked({ A: [] }, 4000), failed);
   assert.deepEqual(await asked({ AAAA: ["2001:db8::1"] }, 9000), failed, "IPv4 counts");
-  const half: LookedUp = {
+  const half: AddressLookupState = {
     state: "known",
     targets: { A: ["192.0.2.1"], AAAA: [] },
     unknownFamily: "AAAA",
   };
   assert.deepEqual(await asked({ A: ["192.0.2.1"] }, 14_000), half);
   assert.deepEqual(await asked(undefined, 19_000), half, "what is known of one stands, and no more is known");
-  const whole: LookedUp = { state: "known", targets: { A: ["192.0.2.1"], AAAA: ["2001:db8::1"] } };
+  const whole: AddressLookupState = { state: "known", targets: { A: ["192.0.2.1"], AAAA: ["2001:db8::1"] } };
   assert.deepEqual(await asked({ A: ["192.0.2.1"], AAAA: ["2001:db8::1"] }, 24_000), whole);
-  const withoutA: LookedUp = { state: "known", targets: { A: [], AAAA: ["2001:db8::1"] } };
+  const withoutA: AddressLookupState = { state: "known", targets: { A: [], AAAA: ["2001:db8::1"] } };
   assert.deepEqual(await asked({ A: [] }, 45_000), withoutA);
 });

@@ -6,7 +6,7 @@ import type { FamilyTargets } from "../../decide/address-family.ts";
 import { canonicalName } from "../../decide/dns-name.ts";
 import type { TaskScope } from "../../tasks/task-scope.ts";
 import { queryAddresses, type AddressAnswers, type AddressLookupOptions } from "./address-lookup.ts";
-import type { LookedUp } from "./exposed-addresses.ts";
+import type { AddressLookupState } from "./exposed-addresses.ts";
 
 export interface AddressCacheOptions {
   readonly dnsClient: Pick<DnsClient, "query">;
@@ -20,7 +20,7 @@ export interface AddressCacheOptions {
 interface Entry {
   readonly name: string;
   readonly keys: Set<string>;
-  state: LookedUp;
+  state: AddressLookupState;
   /** Whether the last lookup failed. */
   isFailing: boolean;
 }
@@ -54,7 +54,7 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
    * Runs `read` with a lookup function and subscribes `key` to changes of the names that it looks up. This replaces the
    * key's previous subscriptions. A name without subscribers is evicted.
    */
-  reading<T>(key: string, read: (lookUp: (hostname: string) => LookedUp) => T): T {
+  reading<T>(key: string, read: (lookUp: (hostname: string) => AddressLookupState) => T): T {
     const used = new Set<string>();
     const result = read((hostname) => {
       used.add(canonicalName(hostname));
@@ -76,7 +76,7 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
     else this.#namesOf.set(key, used);
   }
 
-  #lookUp(name: string, key: string): LookedUp {
+  #lookUp(name: string, key: string): AddressLookupState {
     const present = this.#entries.get(name);
     const entry: Entry = present ?? {
       name,
@@ -112,7 +112,7 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
   }
 
   /** Logs the first of a series of failures, with k8gb's message. A name can keep failing for a long time. */
-  #logFailure(entry: Entry, { A }: AddressAnswers, state: LookedUp): void {
+  #logFailure(entry: Entry, { A }: AddressAnswers, state: AddressLookupState): void {
     const failed = "verdict" in A ? A : state.state === "failed" ? state : undefined;
     if (failed !== undefined && !entry.isFailing)
       this.#runtime.log.warn("Dig error", { name: entry.name, verdict: failed.verdict });
@@ -124,14 +124,17 @@ export class AddressCache extends EventEmitter<AddressCacheEvents> {
 export async function lookUpAddresses(
   name: string,
   options: AddressLookupOptions,
-): Promise<Exclude<LookedUp, { state: "pending" }>> {
+): Promise<Exclude<AddressLookupState, { state: "pending" }>> {
   return merged({ state: "pending" }, await queryAddresses(name, options));
 }
 
 /**
  * Merges new answers with the previous state. A family whose query failed keeps its addresses and never becomes empty.
  */
-function merged(before: LookedUp, { A, AAAA }: AddressAnswers): Exclude<LookedUp, { state: "pending" }> {
+function merged(
+  before: AddressLookupState,
+  { A, AAAA }: AddressAnswers,
+): Exclude<AddressLookupState, { state: "pending" }> {
   const known = knownBefore(before);
   const v4 = "addresses" in A ? A.addresses : known.A;
   const v6 = "addresses" in AAAA ? AAAA.addresses : known.AAAA;
@@ -144,7 +147,7 @@ function merged(before: LookedUp, { A, AAAA }: AddressAnswers): Exclude<LookedUp
   return { state: "failed", verdict: "verdict" in AAAA ? AAAA.verdict : "no answer" };
 }
 
-function knownBefore(before: LookedUp): Partial<FamilyTargets> {
+function knownBefore(before: AddressLookupState): Partial<FamilyTargets> {
   if (before.state !== "known") return {};
   const { targets, unknownFamily } = before;
   return unknownFamily === undefined ? targets : { A: targets.A };

@@ -112,7 +112,7 @@ for (const { name, host, servers = [good], A, AAAA = A } of cases)
 
 test("NXDOMAIN for A also covers a failed AAAA query, but NXDOMAIN for AAAA says nothing about A", async () => {
   const server = good;
-  const told = { authoritative: false, records: [], authority: [], additional: [], server };
+  const reported = { authoritative: false, records: [], authority: [], additional: [], server };
   const asked = (deniedFor: string, outcome: "nxdomain" | "nodata"): Promise<AddressAnswers> =>
     queryAddresses("lb.one.test", {
       servers: [server],
@@ -121,7 +121,7 @@ test("NXDOMAIN for A also covers a failed AAAA query, but NXDOMAIN for AAAA says
       dnsClient: {
         query: async ({ type }) =>
           type === deniedFor
-            ? { state: "answered", outcome, ...told }
+            ? { state: "answered", outcome, ...reported }
             : { state: "refused", rcode: "SERVFAIL", server },
       },
     });

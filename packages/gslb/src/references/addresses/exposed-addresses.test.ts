@@ -2,13 +2,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LoadBalancerIngress } from "@meridian/kube";
 import type { Gslb } from "../../resources/gslb.ts";
-import { exposedAddresses, type ExposedSources, type LookedUp } from "./exposed-addresses.ts";
+import { exposedAddresses, type ExposedSources, type AddressLookupState } from "./exposed-addresses.ts";
 import type { ObjectAddresses } from "../kinds/reference-kind.ts";
 
 const hostnames = "k8gb.io/exposed-hostnames";
 const addresses = "k8gb.io/exposed-ip-addresses";
 
-const names: Readonly<Record<string, LookedUp>> = {
+const names: Readonly<Record<string, AddressLookupState>> = {
   "one.test": { state: "known", targets: { A: ["198.51.100.1"], AAAA: ["2001:db8::1"] } },
   "two.test": { state: "known", targets: { A: ["198.51.100.2"], AAAA: [] } },
   "empty.test": { state: "known", targets: { A: [], AAAA: [] } },
@@ -156,16 +156,16 @@ const cases: readonly Case[] = [
 for (const { name, annotations = {}, sources = {}, expect, remaining } of cases) {
   test(`exposed: ${name}`, () => {
     const gslb: Gslb = { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { name: "g", annotations } };
-    const lookUp = (host: string): LookedUp => names[host] ?? { state: "pending" };
+    const lookUp = (host: string): AddressLookupState => names[host] ?? { state: "pending" };
     const isBalanced = (host: string): boolean => host === "app.test";
     const { addresses: entries = [], override = [] } = sources;
     // The object is not read if a source with higher precedence gives the addresses.
     const isStated = override.length > 0 || Object.keys(annotations).length > 0;
-    const reachedAt = (): ObjectAddresses => {
+    const objectAddresses = (): ObjectAddresses => {
       assert.ok(!isStated, "the object was asked");
       return { entries, isUnknown: false, problems: [] };
     };
-    const { targets, problem } = exposedAddresses(gslb, { reachedAt, override, lookUp, isBalanced });
+    const { targets, problem } = exposedAddresses(gslb, { objectAddresses, override, lookUp, isBalanced });
     if (expect instanceof RegExp) {
       assert.match(problem ?? "", expect);
       assert.deepEqual(targets && [...targets.A, ...targets.AAAA], remaining);
@@ -178,13 +178,13 @@ for (const { name, annotations = {}, sources = {}, expect, remaining } of cases)
 
 test("exposed: a family that is unknown for one host name is unknown overall, for the annotation and for the object", () => {
   const gslb: Gslb = { apiVersion: "k8gb.io/v1beta1", kind: "Gslb", metadata: { name: "g" } };
-  const four: LookedUp = {
+  const four: AddressLookupState = {
     state: "known",
     targets: { A: ["198.51.100.2"], AAAA: [] },
     unknownFamily: "AAAA",
   };
   const sources: ExposedSources = {
-    reachedAt: () => ({
+    objectAddresses: () => ({
       entries: [{ hostname: "four.test" }, { hostname: "one.test" }],
       isUnknown: false,
       problems: [],
@@ -208,7 +208,7 @@ for (const address of ["0.0.0.0", "224.0.0.1", "239.1.1.1", "255.255.255.255", "
   test(`exposed: ${address} is dropped and reported, for the annotation and for the object`, () => {
     const given = [address, "223.0.0.1", "ff::1"];
     const sources: ExposedSources = {
-      reachedAt: () => ({ entries: given.map((ip) => ({ ip })), isUnknown: false, problems: [] }),
+      objectAddresses: () => ({ entries: given.map((ip) => ({ ip })), isUnknown: false, problems: [] }),
       override: [],
       lookUp: () => ({ state: "pending" }),
       isBalanced: () => false,

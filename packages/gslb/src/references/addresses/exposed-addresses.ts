@@ -15,7 +15,7 @@ import type { Gslb } from "../../resources/gslb.ts";
 import type { ObjectAddresses } from "../kinds/reference-kind.ts";
 
 /** The state of a host name's address lookup. */
-export type LookedUp =
+export type AddressLookupState =
   | { readonly state: "pending" }
   /** The last good answer of each family, even if later lookups failed. */
   | {
@@ -27,7 +27,10 @@ export type LookedUp =
   | { readonly state: "failed"; readonly verdict: string };
 
 /** Flattens a successful lookup into one list, IPv4 first. */
-export function knownAddresses({ targets, unknownFamily }: Extract<LookedUp, { readonly state: "known" }>): {
+export function knownAddresses({
+  targets,
+  unknownFamily,
+}: Extract<AddressLookupState, { readonly state: "known" }>): {
   readonly addresses: readonly string[];
   readonly unknownFamily?: AddressFamily;
 } {
@@ -40,11 +43,11 @@ export function knownAddresses({ targets, unknownFamily }: Extract<LookedUp, { r
 /** The sources of a Gslb's addresses other than its annotations. */
 export interface ExposedSources {
   /** The referenced object's addresses. They have the lowest precedence. */
-  readonly reachedAt: () => ObjectAddresses;
+  readonly objectAddresses: () => ObjectAddresses;
   /** `CLUSTER_EXPOSED_IPS` */
   readonly override: readonly string[];
   /** Does not block: a name that has not been resolved yet is pending. */
-  readonly lookUp: (hostname: string) => LookedUp;
+  readonly lookUp: (hostname: string) => AddressLookupState;
   /** Whether a local Gslb balances the name, in which case it can resolve to other clusters' addresses. */
   readonly isBalanced: (hostname: string) => boolean;
 }
@@ -116,7 +119,7 @@ export const objectSource = "the referenced object";
 
 function fromObject(sources: ExposedSources): ExposedOutcome {
   const source = objectSource;
-  const { entries, isUnknown, problems, lacking } = sources.reachedAt();
+  const { entries, isUnknown, problems, lacking } = sources.objectAddresses();
   const reported = {
     ...(problems.length === 0 ? {} : { problem: problems.join("; ") }),
     ...(lacking === undefined || entries.length > 0 ? {} : { lacking }),
@@ -168,7 +171,10 @@ function withNames(plain: FamilyTargets, names: readonly string[], from: NameSou
 }
 
 /** @returns the lookup, or what is wrong with the name */
-function lookUpName(name: string, from: NameSource): Exclude<LookedUp, { state: "failed" }> | string {
+function lookUpName(
+  name: string,
+  from: NameSource,
+): Exclude<AddressLookupState, { state: "failed" }> | string {
   const invalid = hostNameProblem(name);
   if (invalid !== undefined) return `is not a valid host name: ${invalid}`;
   if (familyOf(name) !== undefined)

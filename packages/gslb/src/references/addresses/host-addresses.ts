@@ -7,7 +7,7 @@ import type { ResolvedReference } from "../resolve-reference.ts";
 
 /** What the addresses of a Gslb's hosts depend on, besides its reference. */
 export interface HostAddressSources
-  extends Omit<ExposedSources, "reachedAt">, Pick<AddressGrace, "before" | "graceMs" | "clock"> {
+  extends Omit<ExposedSources, "objectAddresses">, Pick<AddressGrace, "before" | "graceMs" | "clock"> {
   /** The local targets that were last published for a host. */
   readonly published: (host: string) => readonly string[];
 }
@@ -18,13 +18,13 @@ export function hostAddresses(
   resolved: ResolvedReference,
   sources: HostAddressSources,
 ): ExposedOutcome {
-  const { outcome, reachedAt } = resolved;
-  if (outcome.kind !== "resolved") return exposedAddresses(gslb, { ...sources, reachedAt });
+  const { outcome, objectAddresses } = resolved;
+  if (outcome.kind !== "resolved") return exposedAddresses(gslb, { ...sources, objectAddresses });
   const isConfigured = hasConfiguredAddresses(gslb, sources.override);
 
   const addressesOf = (server: Server | undefined, last?: readonly string[]): ExposedOutcome => {
     const { host = "", gateways, outage, unready } = server ?? {};
-    const found = exposedAddresses(gslb, { ...sources, reachedAt: () => reachedAt(gateways) });
+    const found = exposedAddresses(gslb, { ...sources, objectAddresses: () => objectAddresses(gateways) });
     // No grace period: the host is down for a known reason, which a condition reports.
     if (outage !== undefined) return found;
     const current =

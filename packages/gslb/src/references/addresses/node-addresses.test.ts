@@ -13,7 +13,7 @@ interface NodeCase {
   readonly objects: readonly KubeObject[];
   readonly states?: Parameters<typeof fakeSource>[1];
   readonly expect: string;
-  readonly told?: RegExp;
+  readonly reported?: RegExp;
 }
 
 const local = { externalTrafficPolicy: "Local" };
@@ -81,7 +81,7 @@ const cases: readonly NodeCase[] = [
     service: local,
     objects: [...three, endpointSlice("s", 1, { a: false })],
     expect: "",
-    told: /^NodePort Service demo\/s has no address: no ready node with a ready endpoint/,
+    reported: /^NodePort Service demo\/s has no address: no ready node with a ready endpoint/,
   },
   {
     name: "Local: a node that is gone",
@@ -93,7 +93,7 @@ const cases: readonly NodeCase[] = [
     name: "no ready node",
     objects: [],
     expect: "",
-    told: /^NodePort Service demo\/s has no address: no ready node has an IPv4 or IPv6 address$/,
+    reported: /^NodePort Service demo\/s has no address: no ready node has an IPv4 or IPv6 address$/,
   },
   {
     name: "the node cache has not synced",
@@ -106,18 +106,19 @@ const cases: readonly NodeCase[] = [
     objects: [],
     states: { "nodes.": { is: "unreadable", message: "forbidden" } },
     expect: "?",
-    told: /^failed to list nodes: forbidden; list the addresses of Service demo\/s in the Gslb's annotation/,
+    reported:
+      /^failed to list nodes: forbidden; list the addresses of Service demo\/s in the Gslb's annotation/,
   },
 ];
 
-for (const { name, service = {}, objects, states, expect, told } of cases)
+for (const { name, service = {}, objects, states, expect, reported } of cases)
   test(`NodePort Service addresses: ${name}`, () => {
     const target = nodePort("s", service);
     const gslb = referTo(target, { "k8gb.io/hostname": "app.x" });
-    const reached = resolveReference(gslb, fakeSource([target, ...objects], states)).reachedAt();
+    const reached = resolveReference(gslb, fakeSource([target, ...objects], states)).objectAddresses();
     const addresses = reached.entries.map(({ ip }) => ip);
     assert.equal([...addresses, ...(reached.isUnknown ? ["?"] : [])].join(" "), expect);
     const text = reached.lacking ?? reached.problems.join("; ");
-    if (told === undefined) assert.equal(text, "");
-    else assert.match(text, told);
+    if (reported === undefined) assert.equal(text, "");
+    else assert.match(text, reported);
   });

@@ -234,13 +234,13 @@ const reached: readonly ReachedCase[] = [
 for (const { name, target, objects, states, expect, lacking } of reached)
   test(`Exposed IPs: ${name}`, () => {
     const source = fakeSource([target, ...objects], states);
-    const reachedAt = resolveReference(referTo(target, hostname), source).reachedAt();
-    const { entries, isUnknown, problems } = reachedAt;
+    const objectAddresses = resolveReference(referTo(target, hostname), source).objectAddresses();
+    const { entries, isUnknown, problems } = objectAddresses;
     const found = [...new Set(entries.flatMap((entry) => entry.ip ?? entry.hostname ?? []))];
     const texts = expect.filter((each) => typeof each === "string");
     assert.deepEqual([...found, ...(isUnknown ? ["?"] : [])], texts);
-    if (lacking === undefined) assert.equal(reachedAt.lacking, undefined);
-    else assert.match(reachedAt.lacking ?? "", lacking);
+    if (lacking === undefined) assert.equal(objectAddresses.lacking, undefined);
+    else assert.match(objectAddresses.lacking ?? "", lacking);
     const patterns = expect.filter((each) => each instanceof RegExp);
     assert.equal(problems.length, patterns.length, problems.join("; "));
     for (const [index, pattern] of patterns.entries()) assert.match(problems[index]!, pattern);

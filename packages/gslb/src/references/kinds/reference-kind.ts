@@ -64,7 +64,7 @@ export interface ReferenceKind {
   /** Other objects must be read through `reads`, so that their changes trigger a reconcile. */
   routing(object: KubeObject, gslb: Gslb, reads: RecordedReads): Routing;
   /** Called only if neither the Gslb nor the configuration lists the addresses. */
-  reachedAt(object: KubeObject, query: AddressQuery): ObjectAddresses;
+  objectAddresses(object: KubeObject, query: AddressQuery): ObjectAddresses;
 }
 
 export function routed(

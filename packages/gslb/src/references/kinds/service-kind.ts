@@ -24,7 +24,7 @@ export const serviceKind: ReferenceKind = {
     const frontend = { outage: teardownOf(service, externalAddresses(service)) };
     return routed([{ host: host.object, frontend, backends: [{ is: "service", namespace, name }] }]);
   },
-  reachedAt: (object, { reads }) => serviceAddresses(object, reads),
+  objectAddresses: (object, { reads }) => serviceAddresses(object, reads),
 };
 
 function serviceAddresses(service: Service, reads: RecordedReads): ObjectAddresses {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Simulation } from "@meridian/runtime/sim";
-import type { LookedUp } from "../../../references/addresses/exposed-addresses.ts";
+import type { AddressLookupState } from "../../../references/addresses/exposed-addresses.ts";
 import type { DnsEndpoint } from "../../../resources/dns-endpoint.ts";
 import { FakeObjects } from "../../../testdata/fake-objects.ts";
 import { leftDelegationAnnotation } from "./delegation-endpoint.ts";
@@ -143,7 +143,7 @@ test("D30: an NS set kept for other clusters is deleted with the last of them, b
   const { provider, store, endpoints } = provided();
   await provider.ensure(zone("cloud.example.com"), signal);
   await provider.withdraw(zone("cloud.example.com"), signal);
-  let found: LookedUp = { state: "failed", verdict: "SERVFAIL" };
+  let found: AddressLookupState = { state: "failed", verdict: "SERVFAIL" };
   const left = new LeftDelegations(
     new Simulation({ seed: 1 }).node({ name: "eu", addresses: ["10.0.0.1"] }).runtime,
     {

@@ -2,7 +2,7 @@ import type { KubeClient } from "@meridian/controller";
 import { deepEqual, isConflict, isNotFound } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { canonicalName } from "../../../decide/dns-name.ts";
-import type { LookedUp } from "../../../references/addresses/exposed-addresses.ts";
+import type { AddressLookupState } from "../../../references/addresses/exposed-addresses.ts";
 import type { DnsEndpoint } from "../../../resources/dns-endpoint.ts";
 import { dnsEndpointType } from "../../../resources/resource-types.ts";
 import {
@@ -17,7 +17,7 @@ export interface LeftDelegationsOptions {
   readonly endpoints: () => readonly DnsEndpoint[];
   /** Whether a zone is delegated by this cluster again. */
   readonly isServed: (zone: string) => boolean;
-  readonly lookUp: (name: string, signal: AbortSignal) => Promise<LookedUp>;
+  readonly lookUp: (name: string, signal: AbortSignal) => Promise<AddressLookupState>;
   readonly periodMs: number;
 }
 

@@ -4,7 +4,7 @@ import { Simulation } from "@meridian/runtime/sim";
 import { parseOperatorConfig } from "../../../config/operator-config.ts";
 import { FakeGrid, type GridZone } from "../../../testdata/fake-grid.ts";
 import { zoneDelegation } from "../../../testdata/zone-samples.ts";
-import { openZoneWorld } from "../../../testdata/zone-harness.ts";
+import { openZoneHarness } from "../../../testdata/zone-harness.ts";
 import type { DelegatedZone } from "../delegation-provider.ts";
 import { InfobloxProvider } from "./infoblox-provider.ts";
 import { WapiClient } from "./wapi-client.ts";
@@ -346,7 +346,7 @@ test("Infoblox: the last write attempt succeeds only if the read-back confirms i
 
 test("Infoblox: entries overwritten after the read-back are restored within seconds, and then writes stop", async () => {
   const { grid, provider, entries } = provided();
-  const { controller, settle } = openZoneWorld({ zones: [zoneDelegation("a-x", "a.x")], provider });
+  const { controller, settle } = openZoneHarness({ zones: [zoneDelegation("a-x", "a.x")], provider });
   await settle();
   controller.enqueueAll();
   await settle();

@@ -1,6 +1,6 @@
 import { deepEqual } from "@meridian/kube";
 import type { Logger } from "@meridian/runtime";
-import { isUntold } from "../../../decide/address-family.ts";
+import { isAddressUnconfirmed } from "../../../decide/address-family.ts";
 import { canonicalName } from "../../../decide/dns-name.ts";
 import { defaultNameServerPrefix, geoTagsOfNameServers, type ZonePair } from "../../../decide/zone-names.ts";
 import type { DelegatedZone, DelegationProvider } from "../delegation-provider.ts";
@@ -261,9 +261,9 @@ function ownEntries({ ownNameServer: name, ownAddresses }: DelegatedZone): reado
 function withOwn(zone: DelegatedZone, present: readonly NameServer[]): readonly NameServer[] {
   const { unknownFamily } = zone;
   const own = ownEntries(zone);
-  const told = own.map(({ address }) => address);
+  const reported = own.map(({ address }) => address);
   const kept = present.filter(
-    (entry) => !isOwn(zone, entry) || isUntold(entry.address, { unknownFamily, told }),
+    (entry) => !isOwn(zone, entry) || isAddressUnconfirmed(entry.address, { unknownFamily, reported }),
   );
   const all = [...own, ...kept];
   return all.sort((a, b) => (a.address < b.address ? -1 : a.address > b.address ? 1 : 0));

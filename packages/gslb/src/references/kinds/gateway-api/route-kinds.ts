@@ -33,7 +33,7 @@ function routeKind(objects: ObjectKind, { namesHosts }: { readonly namesHosts: b
       const host = annotatedHost(gslb, objects.kind);
       return host.is === "found" ? routeRouting(route, [host.object], { gslb, reads }) : host;
     },
-    reachedAt: gatewayAddresses,
+    objectAddresses: gatewayAddresses,
   };
 }
 

@@ -264,7 +264,7 @@ for (const { name, parents, parentRefs = twoParents, expect, reached } of accept
     const { entries } = resolveReference(
       referTo(target),
       fakeSource([target, listening(any), other]),
-    ).reachedAt();
+    ).objectAddresses();
     assert.equal(entries.map((entry) => entry.ip).join(" "), reached);
   });
 

@@ -25,7 +25,7 @@ import type { RecordedReads } from "../../reference-source.ts";
 export const ingressKind: ReferenceKind = {
   objects: ingressObjects,
   routing: ingressRouting,
-  reachedAt: (object) => addressesFrom((object as Ingress).status?.loadBalancer?.ingress),
+  objectAddresses: (object) => addressesFrom((object as Ingress).status?.loadBalancer?.ingress),
 };
 
 /** The hosts of an Ingress, in the order of its rules. */

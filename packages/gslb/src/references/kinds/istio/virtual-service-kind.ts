@@ -29,7 +29,7 @@ import type { RecordedReads } from "../../reference-source.ts";
 export const virtualServiceKind: ReferenceKind = {
   objects: virtualServiceObjects,
   routing: (object, _gslb, reads) => virtualServiceRouting(object, reads),
-  reachedAt(object, { reads, gateways = boundGateways(object) }) {
+  objectAddresses(object, { reads, gateways = boundGateways(object) }) {
     if (gateways.length === 0)
       return addressProblem(
         `VirtualService ${objectKey(object.metadata)} has no Gateway in spec.gateways; add one, or annotate the Gslb with ${exposedAddressesAnnotation}`,
