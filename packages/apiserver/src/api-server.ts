@@ -24,23 +24,26 @@ import { ResourceRegistry } from "./resource/registry.ts";
 import type { ApiContext } from "./verbs/api-context.ts";
 import { OpenStreams } from "./verbs/open-streams.ts";
 
-/** What an API server needs besides the outside world. */
+/** Options for `createApiServer`. */
 export interface ApiServerOptions {
-  /** The truth. The caller opens and closes it. */
+  /** The store for all objects. The caller opens and closes it. */
   readonly storage: Storage;
-  /** Who may come in with which bearer token. Client certificates that the HTTP server verified come in as well. */
+  /** The accepted bearer tokens. Client certificates that the HTTP server has verified are also accepted. */
   readonly tokens: readonly TokenIdentity[];
-  /** Who may do what; by default everything for members of `system:masters`, nothing for others. */
+  /**
+   * Authorizes requests. By default, members of `system:masters` may do anything, other users may only use discovery
+   * and self-reviews, and members of `meridian:history` may also use `/meridian/`.
+   */
   readonly authorizer?: Authorizer;
-  /** Background controllers that shall not run; all run by default. */
+  /** Background controllers to turn off. All run by default. */
   readonly disabledControllers?: readonly BackgroundController[];
 }
 
-/** A Kubernetes-compatible API server: a function from request to response, and the controllers behind it. */
+/** A Kubernetes-compatible API server: an HTTP handler and its background controllers. */
 export interface ApiServer extends AsyncDisposable {
-  /** Serve it with `runtime.network.serveHttp`. Requests that arrive before `ready` wait for it. */
+  /** Pass this to `runtime.network.serveHttp`. API requests that arrive before `ready` resolves wait for it. */
   readonly handler: HttpHandler;
-  /** Resolves when stored definitions are served and the default namespaces exist. */
+  /** Resolves when stored CRDs are served and the default namespaces exist. */
   readonly ready: Promise<void>;
 }
 
@@ -89,7 +92,7 @@ interface Server {
   readonly ready: Promise<void>;
 }
 
-/** Answers one request. Every failure becomes a Status; a fault of the server is logged here and nowhere else. */
+/** Handles one request and converts any error to a `Status`. Unexpected errors are logged only here. */
 async function serve(server: Server, request: HttpRequest): Promise<HttpResponse> {
   const { runtime } = server.front.context;
   let response: HttpResponse;
@@ -122,7 +125,7 @@ async function answer(server: Server, request: HttpRequest): Promise<HttpRespons
   return response ?? respondText(404, "404 page not found\n", { contentType: "text/plain; charset=utf-8" });
 }
 
-/** What of an error a client may see. */
+/** Maps an error to its API response. Returns `undefined` for errors that must not be exposed to clients. */
 function statusErrorOf(error: unknown): StatusError | undefined {
   if (error instanceof StatusError) return error;
   if (!(error instanceof StorageError)) return undefined;

@@ -11,7 +11,7 @@ import {
   widgetsPath,
 } from "./test-api.ts";
 
-test("null says nothing in built-in kinds, and gives way to defaults in custom ones", async () => {
+test("null is ignored in built-in kinds and is defaulted in custom ones", async () => {
   await using api = await TestApi.start();
   const service = await api.post("/api/v1/namespaces/default/services", {
     metadata: { name: "s", labels: null, creationTimestamp: null },
@@ -33,7 +33,7 @@ test("unknown fields of metadata are dropped, with a warning", async () => {
   assert.equal(headers["warning"], '299 - "unknown field \\"metadata.foo\\""');
 });
 
-test("names that objects inherit in JavaScript are ordinary names", async () => {
+test("names of inherited JavaScript properties are treated as ordinary names", async () => {
   await using api = await TestApi.start();
   const data = { constructor: "a", toString: "b", hasOwnProperty: "c" };
   const { body, status } = await api.post(configMapsPath, { ...configMap("constructor"), data });
@@ -50,13 +50,13 @@ test("names that objects inherit in JavaScript are ordinary names", async () => 
   assert.equal((await api.get(`${configMapsPath}?fieldSelector=constructor%3Dx`)).status, 400);
 });
 
-test("a body that is no valid UTF-8 is refused", async () => {
+test("a body that is not valid UTF-8 is rejected", async () => {
   await using api = await TestApi.start();
   const answer = await api.request("POST", configMapsPath, { body: Uint8Array.of(0x7b, 0xff, 0x7d) });
   assert.equal(answer.status, 400);
 });
 
-test("a YAML body that unfolds without end is refused", async () => {
+test("a YAML body with unbounded expansion is rejected", async () => {
   await using api = await TestApi.start();
   const levels = Array.from(
     { length: 30 },
@@ -69,7 +69,7 @@ test("a YAML body that unfolds without end is refused", async () => {
   assert.equal(answer.status, 400);
 });
 
-test("an open watch does not keep a deleted namespace's name busy", async () => {
+test("an open watch does not prevent reusing a deleted namespace's name", async () => {
   await using api = await TestApi.start();
   await api.given("/api/v1/namespaces", { metadata: { name: "n" } });
   const watch = await api.watch("/api/v1/namespaces/n/configmaps?watch=1");
@@ -146,7 +146,7 @@ const body = fc.oneof(
   ),
 );
 
-test("no request makes the server fail", async () => {
+test("no request causes an internal error", async () => {
   const errors: unknown[] = [];
   await using api = await TestApi.start();
   await api.given(configMapsPath, configMap("a", { k: "v" }));
@@ -169,7 +169,7 @@ test("no request makes the server fail", async () => {
   assert.deepEqual(errors, []);
 });
 
-test("no body of a known kind makes the server fail", async () => {
+test("no body for a known kind causes an internal error", async () => {
   await using api = await TestApi.start();
   const paths = ["services", "configmaps", "pods", "secrets", "events"].map(
     (plural) => `/api/v1/namespaces/default/${plural}`,

@@ -21,7 +21,7 @@ interface Outcome {
   readonly stderr: string;
 }
 
-/** The real kubectl against the real handler, over HTTP on a port of its own. */
+/** Runs the real kubectl against the API server over HTTP. */
 class Kubectl implements AsyncDisposable {
   readonly #folder = mkdtempSync(join(tmpdir(), "apiserver-kubectl-"));
   readonly #closing: (() => Promise<void>)[] = [];
@@ -39,7 +39,7 @@ class Kubectl implements AsyncDisposable {
       address: "127.0.0.1",
       port: 0,
       bodyBytesMax: requestBodyBytesMax,
-      // kubectl sends no token over plain HTTP, so it is added here; TLS is checked where the server is wired.
+      // kubectl does not send tokens over plain HTTP, so add one here. TLS is tested where the server is wired up.
       handler: (request) =>
         server.handler({ ...request, headers: { ...request.headers, authorization: "Bearer t" } }),
     });
@@ -86,14 +86,14 @@ class Kubectl implements AsyncDisposable {
     return { code, stdout, stderr };
   }
 
-  /** Runs a command that must succeed, and returns what it printed. */
+  /** Runs a command that must succeed and returns its stdout. */
   async out(command: string, ...more: readonly string[]): Promise<string> {
     const { code, stderr, stdout } = await this.run([...command.split(" "), ...more]);
     assert.equal(code, 0, `kubectl ${command}: ${stderr}`);
     return stdout;
   }
 
-  /** Runs a command that must fail, and returns its complaint. */
+  /** Runs a command that must fail and returns its stderr. */
   async complaint(command: string, ...more: readonly string[]): Promise<string> {
     const { code, stderr, stdout } = await this.run([...command.split(" "), ...more]);
     assert.notEqual(code, 0, `kubectl ${command}: ${stdout}`);
@@ -179,7 +179,7 @@ describe("kubectl", { skip }, () => {
     assert.match(await kubectl.out("explain service.spec.ports.targetPort"), /FIELD: targetPort/);
   });
 
-  test("applies manifests, and sees that nothing changed", async () => {
+  test("applies manifests, and reports them unchanged the second time", async () => {
     assert.match(await kubectl.out("apply -f", manifest), /service\/web created\n/);
     const again = await kubectl.out("apply -f", manifest);
     assert.equal(
@@ -196,21 +196,21 @@ describe("kubectl", { skip }, () => {
     );
   });
 
-  test("a second apply merges by the keys of lists", async () => {
+  test("merges lists by key on a second apply", async () => {
     const changed = { ...service, spec: { ...service.spec, ports: [{ name: "https", port: 443 }] } };
     assert.match(await kubectl.out("apply -f", kubectl.file("changed.json", changed)), /configured/);
     assert.equal(await kubectl.out("get svc web -n demo -o jsonpath={.spec.ports[*].port}"), "443");
     await kubectl.out("apply -f", manifest);
   });
 
-  test("tells differences before it applies them", async () => {
+  test("diffs manifests before applying them", async () => {
     const changed = { ...ingress, spec: { ...ingress.spec, ingressClassName: "other" } };
     const { code, stdout } = await kubectl.run(["diff", "-f", kubectl.file("diff.json", changed)]);
     assert.equal(code, 1);
     assert.match(stdout, /^\+ {2}ingressClassName: other$/m);
   });
 
-  test("describes kinds with what belongs to them", async () => {
+  test("describes objects with their related resources", async () => {
     assert.match(await kubectl.out("describe svc web -n demo"), /Endpoints: +10\.0\.0\.1:8080/);
     assert.match(await kubectl.out("describe ing web -n demo"), /web:http \(10\.0\.0\.1:8080\)/);
     assert.match(await kubectl.out("describe endpointslice web-1 -n demo"), /http {2}8080 {2}TCP/);
@@ -218,7 +218,7 @@ describe("kubectl", { skip }, () => {
     assert.match(await kubectl.out("describe ns demo"), /Status: +Active/);
   });
 
-  test("creates by its generators, which speak protobuf", async () => {
+  test("creates objects with generators, which send protobuf", async () => {
     await kubectl.out("create configmap cm -n demo --from-literal=a=b");
     await kubectl.out("create secret generic s -n demo --from-literal=a=b");
     await kubectl.out("create deployment d -n demo --image=nginx --replicas=0");
@@ -255,7 +255,7 @@ describe("kubectl", { skip }, () => {
     assert.match(await kubectl.out("replace -f", replaced), /replaced/);
   });
 
-  test("custom kinds work like all others, as soon as they are established", async () => {
+  test("handles custom kinds as soon as they are established", async () => {
     const definition = widgetDefinition({
       additionalPrinterColumns: [{ name: "Size", type: "integer", jsonPath: ".spec.size" }],
     });
@@ -285,7 +285,7 @@ describe("kubectl", { skip }, () => {
     );
   });
 
-  test("applies on the server, and meets conflicts there", async () => {
+  test("applies server-side and reports conflicts", async () => {
     const file = kubectl.file("ssa.json", {
       apiVersion: "v1",
       kind: "ConfigMap",
@@ -304,7 +304,7 @@ describe("kubectl", { skip }, () => {
     await kubectl.out("apply --server-side -f", file);
   });
 
-  test("follows changes with get -w", async () => {
+  test("watches changes with get -w", async () => {
     const child = kubectl.start(["get", "cm", "-n", "demo", "-w", "--output-watch-events"]);
     let seen = "";
     const saw = (text: string): Promise<void> =>
@@ -324,7 +324,7 @@ describe("kubectl", { skip }, () => {
     child.kill();
   });
 
-  test("asks who it is and what it may", async () => {
+  test("runs auth whoami and auth can-i", async () => {
     assert.match(await kubectl.out("auth whoami"), /Username +admin/);
     assert.equal((await kubectl.out("auth can-i create pods")).trim(), "yes");
     assert.match(await kubectl.out("auth can-i --list"), /\*\.\*/);
@@ -332,7 +332,7 @@ describe("kubectl", { skip }, () => {
     assert.equal(await kubectl.out("get --raw /readyz"), "ok");
   });
 
-  test("deletes and waits until it is done: objects, kinds, namespaces", async () => {
+  test("deletes objects, CRDs and namespaces, and waits for completion", async () => {
     assert.match(await kubectl.out("delete cm cm -n demo"), /deleted/);
     assert.match(await kubectl.out("delete deploy,ing --all -n demo"), /deleted/);
     await kubectl.out("delete crd widgets.example.com");

@@ -5,7 +5,7 @@ import { type ApiServer, type ApiServerOptions, createApiServer } from "./api-se
 import { openMemoryStorage } from "./storage/index.ts";
 import type { Storage } from "./storage/storage.ts";
 
-/** An answer, with its JSON body read. Tests look into bodies freely, so it is as loose as JSON. */
+/** A response with its body read and parsed. */
 export interface TestAnswer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
@@ -13,20 +13,20 @@ export interface TestAnswer {
   readonly text: string;
 }
 
-/** JSON that tests may look into without checks: what is missing reads as `undefined` in an assertion that fails. */
+/** Loosely typed JSON for assertions. A missing field reads as `undefined` and fails the assertion. */
 export interface TestJson {
   readonly [field: string]: TestJson & string & number & boolean & readonly TestJson[];
 }
 
 export interface TestRequest {
-  /** An object is sent as JSON, a text as it is. */
+  /** Objects are sent as JSON. Strings and bytes are sent unchanged. */
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
   readonly contentType?: string;
   readonly signal?: AbortSignal;
 }
 
-/** An API server over a store in memory and under virtual time, driven through its handler. */
+/** An API server with in-memory storage and virtual time, called directly through its handler. */
 export class TestApi implements AsyncDisposable {
   readonly simulation: Simulation;
   readonly runtime: Runtime;
@@ -70,7 +70,7 @@ export class TestApi implements AsyncDisposable {
     return { ...response, text, body: (isJson ? JSON.parse(text) : {}) as TestJson };
   }
 
-  /** Sends a request as the admin; the answer's body is not read. */
+  /** Sends a request as the admin, without reading the response body. */
   send(method: string, target: string, request: TestRequest = {}): Promise<HttpResponse> {
     const { body } = request;
     const octets =
@@ -118,7 +118,7 @@ export class TestApi implements AsyncDisposable {
     return this.request("PATCH", target, { body, contentType: "application/apply-patch+yaml" });
   }
 
-  /** Creates something that the test needs, and fails the test if that does not work. */
+  /** Creates an object as test setup and asserts that it succeeded. */
   async given(target: string, body: unknown): Promise<TestJson> {
     const answer = await this.post(target, body);
     assert.equal(answer.status, 201, answer.text);
@@ -131,7 +131,7 @@ export class TestApi implements AsyncDisposable {
     return new TestWatch(response, stopping);
   }
 
-  /** Lets virtual time pass. */
+  /** Advances virtual time. */
   async advance(ms: number): Promise<void> {
     await this.simulation.run({ untilMs: this.simulation.nowMs + ms });
   }
@@ -143,7 +143,6 @@ export class TestApi implements AsyncDisposable {
   }
 }
 
-/** An event of a watch. */
 export interface TestEvent {
   readonly type: string;
   readonly object: TestJson;
@@ -166,14 +165,14 @@ export class TestWatch {
     });
   }
 
-  /** What each event was about: `ADDED a`, `BOOKMARK`. */
+  /** The type and object name of each event, such as `ADDED a` or `BOOKMARK`. */
   get story(): readonly string[] {
     return this.events.map(({ object, type }) =>
       [type, object["metadata"]?.["name"]].filter(Boolean).join(" "),
     );
   }
 
-  /** Waits until all that has happened so far has arrived. */
+  /** Waits for pending events to be delivered. */
   async settle(): Promise<void> {
     for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setImmediate(resolve));
   }
@@ -212,7 +211,7 @@ export function namesOf(list: TestJson): readonly string[] {
   return items.map(({ metadata }) => metadata.name);
 }
 
-/** A definition of `widgets.example.com` with one version, and what the test adds to it. */
+/** Returns a single-version CRD for `widgets.example.com`, with the given overrides. */
 export function widgetDefinition(
   version: Readonly<Record<string, unknown>> = {},
   spec: Readonly<Record<string, unknown>> = {},

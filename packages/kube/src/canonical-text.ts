@@ -1,7 +1,9 @@
 import { isJsonArray, isJsonObject, jsonText } from "./json.ts";
 import type { Json } from "./json.ts";
 
-/** JSON with sorted fields: equal values have equal texts, so sets of values become sets of texts. */
+/**
+ * Serializes a value as JSON with sorted keys. Equal values give equal strings, so the result can be a set or map key.
+ */
 export function canonicalText(value: Json): string {
   if (isJsonArray(value)) return `[${value.map(canonicalText).join(",")}]`;
   if (!isJsonObject(value)) return jsonText(value);

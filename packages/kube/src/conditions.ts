@@ -10,7 +10,7 @@ export interface Condition {
   readonly message: string;
 }
 
-/** The condition of a type, or `undefined`. */
+/** Returns the condition with the given type, or `undefined`. */
 export function findCondition<T extends { readonly type: string }>(
   conditions: readonly T[] | undefined,
   type: string,
@@ -24,9 +24,8 @@ export function isConditionTrue(conditions: readonly Condition[] | undefined, ty
 }
 
 /**
- * Replaces or appends the condition of a type. `lastTransitionTime` becomes `now` (ms since the epoch) only where
- * the status changes; otherwise it stays, so that writing the same condition again changes nothing. If nothing
- * changes at all, the given array itself is returned.
+ * Adds or replaces a condition. `lastTransitionTime` is set to `now` (milliseconds since the epoch) only if the status
+ * changes. Returns the same array if nothing changes.
  */
 export function setCondition(
   conditions: readonly Condition[] | undefined,

@@ -33,7 +33,7 @@ const definition = defaultCustomResourceDefinition({
   },
 });
 
-test("a definition gets its singular name and list kind", () => {
+test("defaulting sets a CRD's singular name and list kind", () => {
   assert.equal(definition.spec.names.singular, "gslb");
   assert.equal(definition.spec.names.listKind, "GslbList");
   assert.deepEqual(validateCustomResourceDefinition(definition), []);
@@ -121,7 +121,7 @@ const faults: readonly [name: string, definition: CustomResourceDefinition, expe
 ];
 
 for (const [name, broken, expected] of faults) {
-  test(`a definition with ${name} is refused`, () => {
+  test(`a CRD with ${name} is rejected`, () => {
     const texts = validateCustomResourceDefinition(broken).map(
       ({ field, message }) => `${field}: ${message}`,
     );
@@ -132,7 +132,7 @@ for (const [name, broken, expected] of faults) {
   });
 }
 
-test("a selectable field that exists is taken", () => {
+test("a selectable field that exists is accepted", () => {
   assert.deepEqual(
     validateCustomResourceDefinition(withVersion({ selectableFields: [{ jsonPath: ".spec.mode" }] })),
     [],
@@ -153,7 +153,7 @@ test("scope and kind are immutable once established", () => {
   assert.deepEqual(validateCustomResourceDefinition(withSpec({ scope: "Cluster" }), definition), []);
 });
 
-test("a stored version may not go", () => {
+test("a stored version cannot be removed", () => {
   const renamed = withSpec({ versions: [{ ...version, name: "v1" }] });
   assert.match(
     validateCustomResourceDefinition(renamed, established)[0]?.message ?? "",
@@ -161,7 +161,7 @@ test("a stored version may not go", () => {
   );
 });
 
-test("versions are ordered as discovery orders them", () => {
+test("versions are sorted by Kubernetes version priority", () => {
   const ordered = [
     "v10",
     "v2",

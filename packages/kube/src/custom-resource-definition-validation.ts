@@ -13,7 +13,7 @@ import { validateSelectableFields } from "./selectable-fields-validation.ts";
 import { validateStructuralSchema } from "./schema/validate-structural-schema.ts";
 import type { StatusCause } from "./status.ts";
 
-/** The definition with its defaults: singular name, list kind, no conversion. */
+/** Returns the CRD with defaults for the singular name, the list kind and the conversion strategy (`None`). */
 export function defaultCustomResourceDefinition(
   definition: CustomResourceDefinition,
 ): CustomResourceDefinition {
@@ -38,8 +38,8 @@ export function defaultCustomResourceDefinition(
 }
 
 /**
- * Every rule that a definition breaks, defaults already applied; with `old` also the rules of updates: what is immutable once established, and stored
- * versions that must stay. Metadata is not checked here but for the name.
+ * Validates a defaulted CRD. If `old` is given, also checks the update rules: immutable fields must not change, and
+ * stored versions must not be removed. Of the metadata, only the name and the API approval annotation are checked.
  */
 export function validateCustomResourceDefinition(
   definition: CustomResourceDefinition,
@@ -81,7 +81,7 @@ export function validateCustomResourceDefinition(
 
 const approvalAnnotation = "api-approved.kubernetes.io";
 
-/** Groups of the Kubernetes project are protected: a definition in one must say where it was approved. */
+/** A CRD in a protected group (`k8s.io`, `kubernetes.io`) must have the API approval annotation. */
 function validateApproval({ metadata, spec }: CustomResourceDefinition): StatusCause[] {
   const isProtected = /(^|\.)(k8s|kubernetes)\.io$/.test(spec.group);
   const value = metadata.annotations?.[approvalAnnotation];

@@ -3,7 +3,7 @@ import type { CustomResourceNames } from "./kinds/custom-resource-definition.ts"
 import { validateDns1035Label } from "./names.ts";
 import type { StatusCause } from "./status.ts";
 
-/** Every rule that the names of a custom kind break. Each name alone; whether another definition has it is for the server to know. */
+/** Validates the syntax of a CRD's names. Conflicts with other CRDs are detected by the server. */
 export function validateCustomResourceNames(names: CustomResourceNames, path: string): StatusCause[] {
   const causes: StatusCause[] = [];
   const label = (field: string, text: string): void => {

@@ -28,7 +28,7 @@ test("a value equals its copy", () => {
   fc.assert(fc.property(fc.jsonValue(), (value) => assert.ok(deepEqual(value, structuredClone(value)))));
 });
 
-test("a frozen value cannot be changed anywhere", () => {
+test("freeze makes nested values immutable", () => {
   const value = freeze({ a: [{ b: 1 }] });
   assert.throws(() => {
     Object.assign(value.a[0] ?? {}, { b: 2 });

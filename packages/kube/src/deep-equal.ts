@@ -1,6 +1,6 @@
 /**
- * Semantic equality of JSON values: objects by their fields in any order, arrays by position. A field that is
- * `undefined` counts as absent. Works on typed objects too, as long as they are plain data.
+ * Compares JSON values or other plain data structurally. Key order is ignored, array order is not, and an `undefined`
+ * field counts as absent.
  */
 export function deepEqual(a: unknown, b: unknown): boolean {
   if (a === b) return true;
@@ -27,7 +27,7 @@ function equalObjects(a: Record<string, unknown>, b: Record<string, unknown>): b
   return present === 0;
 }
 
-/** Freezes plain data through and through, and returns it. Parts that are frozen already are not walked again. */
+/** Deeply freezes plain data and returns it. Parts that are already frozen are skipped. */
 export function freeze<T>(value: T): T {
   if (typeof value !== "object" || value === null || Object.isFrozen(value)) return value;
   Object.freeze(value);

@@ -2,21 +2,20 @@ import { canonicalText } from "./canonical-text.ts";
 import { isJsonObject, ownField } from "./json.ts";
 import type { Json } from "./json.ts";
 
-/** How a merged list is to be ordered. */
 export interface ElementOrder {
-  /** The order that the patch asks for (`$setElementOrder`): items, or objects that hold just the merge key. */
+  /** The patch's `$setElementOrder`: items, or objects that contain only the merge key. */
   readonly order: readonly Json[];
-  /** The list as it was before the merge. */
+  /** The list before the merge. */
   readonly old: readonly Json[];
   readonly mergeKey: string | undefined;
 }
 
 /**
- * Orders a merged list. Items that the patch knows follow its order. Items that only the server knows stay in front of the known items
- * that they were in front of.
+ * Orders a merged list. Items named in the patch follow the patch's order. Server-only items stay ahead of the patch
+ * items that they preceded.
  *
- * For example: the server had `[a, x, b, y]`, the patch knows `[b, a]`. Of the known `b` comes first; `x` stood before `b`, so the
- * result is `[x, b, a, y]`.
+ * For example, with `[a, x, b, y]` on the server and `[b, a]` in the patch, `b` comes first. Since `x` preceded `b`,
+ * the result is `[x, b, a, y]`.
  */
 export function orderElements(merged: readonly Json[], { order, old, mergeKey }: ElementOrder): Json[] {
   const wantedPlaces = firstPlaces(order, mergeKey);
@@ -33,7 +32,7 @@ export function orderElements(merged: readonly Json[], { order, old, mergeKey }:
   for (const next of known) {
     for (; at < serverOnly.length; at++) {
       const other = serverOnly[at]!;
-      // A new item has no old place: it goes in at once, and what only the server knows follows.
+      // A new item has no old position, so it goes ahead of the remaining server-only items.
       if (next.old < 0 || other.old > next.old) break;
       result.push(other.item);
     }
@@ -42,7 +41,7 @@ export function orderElements(merged: readonly Json[], { order, old, mergeKey }:
   return [...result, ...serverOnly.slice(at).map(({ item }) => item)];
 }
 
-/** By what an element of a merged list is told from the others, as a text: its merge key, or itself. */
+/** Returns the identity of a list item as a string: its merge key, or the item itself if the list has none. */
 export function elementKey(item: Json, mergeKey: string | undefined): string {
   const key = mergeKey !== undefined && isJsonObject(item) ? ownField(item, mergeKey) : item;
   return key === undefined ? "" : canonicalText(key);

@@ -2,68 +2,68 @@ import { jsonText } from "./json.ts";
 import type { Json } from "./json.ts";
 import type { StatusCause } from "./status.ts";
 
-/** Path of a child field: `child("spec", "dnsName")` is `spec.dnsName`. An empty parent is the root. */
+/** Returns the path of a child field: `childPath("spec", "dnsName")` is `spec.dnsName`. An empty parent is the root. */
 export function childPath(parent: string, field: string): string {
   return parent === "" ? field : `${parent}.${field}`;
 }
 
-/** Path of an array's item, or of a map's entry: `spec.endpoints[0]`, `metadata.labels[app]`. */
+/** Returns the path of an array item or map entry: `spec.endpoints[0]`, `metadata.labels[app]`. */
 export function itemPath(parent: string, key: number | string): string {
   return `${parent}[${key}]`;
 }
 
-/** A required value is missing. */
+/** Returns a field error for a missing required value. */
 export function required(field: string, detail: string = ""): StatusCause {
   return cause("FieldValueRequired", field, join("Required value", detail));
 }
 
-/** A value breaks a rule. Pass `omitted` as the value to keep a long or secret one out of the text. */
+/** Returns a field error for an invalid value. Pass `omitted` to keep a long or secret value out of the message. */
 export function invalidValue(field: string, value: Json | typeof omitted, detail: string): StatusCause {
   return cause("FieldValueInvalid", field, join(`Invalid value${valueText(value)}`, detail));
 }
 
-/** A value is of the wrong type. */
+/** Returns a field error for a value of the wrong type. */
 export function invalidType(field: string, value: Json | typeof omitted, detail: string): StatusCause {
   return cause("FieldValueTypeInvalid", field, join(`Invalid value${valueText(value)}`, detail));
 }
 
-/** A value is none of the allowed ones. */
+/** Returns a field error for a value that is not one of the supported values. */
 export function notSupported(field: string, value: Json, supported: readonly string[]): StatusCause {
   const detail = supported.length === 0 ? "" : `supported values: ${supported.map(goQuote).join(", ")}`;
   return cause("FieldValueNotSupported", field, join(`Unsupported value${valueText(value)}`, detail));
 }
 
-/** The field may not be set (here, now, by this request). */
+/** Returns a field error for a field that may not be set in this context. */
 export function forbiddenField(field: string, detail: string): StatusCause {
   return cause("FieldValueForbidden", field, join("Forbidden", detail));
 }
 
-/** The value occurs twice where it must be unique. */
+/** Returns a field error for a value that must be unique but is repeated. */
 export function duplicate(field: string, value: Json): StatusCause {
   return cause("FieldValueDuplicate", field, `Duplicate value${valueText(value)}`);
 }
 
-/** The value is longer than allowed. The value itself is kept out of the text. */
+/** Returns a field error for a value that is too long. The message does not include the value. */
 export function tooLong(field: string, bytesMax: number): StatusCause {
   const detail = bytesMax >= 0 ? `may not be more than ${bytesMax} bytes` : "value is too long";
   return cause("FieldValueTooLong", field, join("Too long", detail));
 }
 
-/** There are more items than allowed. */
+/** Returns a field error for a collection with too many items. */
 export function tooMany(field: string, actual: number, max: number): StatusCause {
   const detail = `must have at most ${max} ${max === 1 ? "item" : "items"}`;
   return cause("FieldValueTooMany", field, join(`Too many: ${actual}`, detail));
 }
 
-/** A rule itself failed. */
+/** Returns a field error for a failure of the validator itself. */
 export function internalFieldError(field: string, detail: string): StatusCause {
   return cause("InternalError", field, join("Internal error", detail));
 }
 
-/** Stands for a value that is not shown. */
+/** A placeholder that keeps the value out of a field error's message. */
 export const omitted: unique symbol = Symbol("omitted");
 
-/** Quotes text as the API does in messages (that is, as Go's `%q`). */
+/** Quotes a string like Go's `%q`, as kube-apiserver does in its messages. */
 export function goQuote(text: string): string {
   let out = '"';
   for (const char of text) out += quoteChar(char);

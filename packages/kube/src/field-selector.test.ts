@@ -35,12 +35,12 @@ for (const [text, requirements] of parsed) {
 }
 
 for (const text of ["a", "a=b=c", "a=b\\x", "a in (b)"]) {
-  test(`"${text}" is refused with 400`, () => {
+  test(`"${text}" is rejected with 400`, () => {
     assert.throws(() => parseFieldSelector(text), { name: "StatusError", code: 400 });
   });
 }
 
-test("an absent field counts as empty text", () => {
+test("an absent field counts as the empty string", () => {
   const selector = parseFieldSelector("spec.nodeName=,status.phase!=Running");
   assert.equal(
     matchesFields(selector, () => undefined),
@@ -52,7 +52,7 @@ test("an absent field counts as empty text", () => {
   );
 });
 
-test("the text form reads back to the same selector", () => {
+test("a formatted selector parses back to the same selector", () => {
   const requirement = fc.record({
     field: fc.stringMatching(/^[a-z.]{1,10}$/),
     operator: fc.constantFrom("=" as const, "!=" as const),

@@ -1,22 +1,22 @@
 import { badRequest } from "./status-errors.ts";
 
-/** One condition on a field; `field` is the label that the resource declares (`metadata.name`, `spec.nodeName`). */
+/** One term of a field selector. `field` is a selectable field, such as `metadata.name` or `spec.nodeName`. */
 export interface FieldRequirement {
   readonly field: string;
   readonly operator: "=" | "!=";
   readonly value: string;
 }
 
-/** A parsed field selector. No requirement: everything matches. */
+/** A parsed field selector. A selector without requirements matches everything. */
 export interface FieldSelector {
   readonly requirements: readonly FieldRequirement[];
 }
 
 /**
- * Parses `metadata.name=a,status.phase!=Running`. In values `\`, `,` and `=` are written with a backslash before them. Which
- * fields exist is for the resource to say, not for this parser.
+ * Parses a field selector such as `metadata.name=a,status.phase!=Running`. In values, `\`, `,` and `=` must be escaped
+ * with a backslash. Field names are not validated, because they depend on the resource.
  *
- * @throws StatusError 400 BadRequest for bad syntax.
+ * @throws StatusError 400 BadRequest if the syntax is invalid.
  */
 export function parseFieldSelector(text: string): FieldSelector {
   const requirements: FieldRequirement[] = [];
@@ -30,14 +30,14 @@ export function parseFieldSelector(text: string): FieldSelector {
   return { requirements };
 }
 
-/** The text form, which `parseFieldSelector` reads back to the same selector. */
+/** Formats a selector in the syntax that `parseFieldSelector` accepts. */
 export function formatFieldSelector(selector: FieldSelector): string {
   return selector.requirements
     .map(({ field, operator, value }) => `${field}${operator}${value.replace(/[\\,=]/g, "\\$&")}`)
     .join(",");
 }
 
-/** True if all conditions hold; `valueOf` gives a field's text, and an absent field counts as empty text. */
+/** True if all requirements match. `valueOf` returns a field's value; an absent field counts as the empty string. */
 export function matchesFields(
   selector: FieldSelector,
   valueOf: (field: string) => string | undefined,
@@ -47,7 +47,7 @@ export function matchesFields(
   );
 }
 
-/** Splits at commas that no backslash precedes. */
+/** Splits at unescaped commas. */
 function splitTerms(text: string): string[] {
   const terms: string[] = [];
   let start = 0;

@@ -1,6 +1,8 @@
 import type { KubeObject } from "./metadata.ts";
 
-/** A collection in one version of its API group, which is empty for the core group; `plural` is the path segment. */
+/**
+ * Identifies a resource in one API version. `group` is empty for the core group, and `plural` is the URL path segment.
+ */
 export interface GroupVersionResource {
   readonly group: string;
   readonly version: string;
@@ -8,18 +10,20 @@ export interface GroupVersionResource {
 }
 
 /**
- * What a client needs to know to reach a kind: its path and whether it lives in namespaces. `T` is what its objects are to
- * the compiler, so that whoever reads by a `ResourceType<Service>` gets Services; those of a kind that becomes known only
- * when the program runs are just objects.
+ * Identifies a kind, its URL path and its scope. `T` is the type of its objects, so a read with `ResourceType<Service>`
+ * returns a `Service`. Kinds that are discovered at run time use the default, `KubeObject`.
  */
 export interface ResourceType<T extends KubeObject = KubeObject> extends GroupVersionResource {
   readonly kind: string;
   readonly namespaced: boolean;
-  /** Never there: it carries `T`. A method, so that a type that says nothing may be used where one knows better. */
+  /**
+   * A phantom member that carries `T` and never exists at run time. It is a method (and so bivariant), which lets an
+   * untyped `ResourceType` be passed where a typed one is expected.
+   */
   "~objects"?(object: T): void;
 }
 
-/** `apiVersion` of a group and version: `v1`, `apps/v1`. */
+/** Returns the `apiVersion` of a group and version, such as `v1` or `apps/v1`. */
 export function apiVersionOf(of: { readonly group: string; readonly version: string }): string {
   return of.group === "" ? of.version : `${of.group}/${of.version}`;
 }
@@ -32,7 +36,7 @@ export function parseApiVersion(apiVersion: string): { readonly group: string; r
     : { group: apiVersion.slice(0, slash), version: apiVersion.slice(slash + 1) };
 }
 
-/** `namespace/name`, or `name` where there is no namespace: the key of an object within its kind. */
+/** Returns the key of an object within its kind: `namespace/name`, or `name` if it has no namespace. */
 export function objectKey(metadata: { readonly name?: string; readonly namespace?: string }): string {
   const name = metadata.name ?? "";
   return metadata.namespace === undefined || metadata.namespace === ""
@@ -40,7 +44,7 @@ export function objectKey(metadata: { readonly name?: string; readonly namespace
     : `${metadata.namespace}/${name}`;
 }
 
-/** Splits what `objectKey` joined. */
+/** Splits a key made by `objectKey`. */
 export function parseObjectKey(key: string): { readonly namespace?: string; readonly name: string } {
   const slash = key.indexOf("/");
   return slash < 0 ? { name: key } : { namespace: key.slice(0, slash), name: key.slice(slash + 1) };

@@ -1,6 +1,7 @@
 /**
- * A duration as `kubectl` prints ages: `45s`, `5m30s`, `3h15m`, `2d3h`, `400d`, `3y120d`: the larger the coarser. Up to two seconds in the
- * future (clocks differ) count as `0s`; more is `<invalid>`.
+ * Formats a duration as `kubectl` prints ages, with less precision for longer durations: `45s`, `5m30s`, `3h15m`,
+ * `2d3h`, `400d`, `3y120d`. To allow for clock skew, a negative duration of less than 2 seconds is `0s`. A larger
+ * negative duration is `<invalid>`.
  */
 export function humanDuration(ms: number): string {
   const seconds = Math.trunc(ms / 1000);

@@ -1,16 +1,16 @@
-/** The bytes of an IPv4 (4) or IPv6 (16) address in text form, or `undefined` for any other text. Zones (`%eth0`) are not addresses. */
+/** Parses an IPv4 or IPv6 address into 4 or 16 bytes. Returns `undefined` if it is invalid or has a zone (`%eth0`). */
 export function parseIpAddress(text: string): Uint8Array | undefined {
   if (text.length > ipAddressCharactersMax) return undefined;
   return text.includes(":") ? parseIpv6(text) : parseIpv4(text);
 }
 
-/** An address and the number of leading bits that make the network. */
+/** An IP address with a prefix length. */
 export interface Cidr {
   readonly address: Uint8Array;
   readonly prefixLength: number;
 }
 
-/** Parses `10.0.0.0/8`; bits behind the prefix may be set. */
+/** Parses a CIDR such as `10.0.0.0/8`, or returns `undefined` if it is invalid. Host bits may be set. */
 export function parseCidr(text: string): Cidr | undefined {
   const parts = text.split("/");
   if (parts.length !== 2) return undefined;
@@ -21,7 +21,7 @@ export function parseCidr(text: string): Cidr | undefined {
   return prefixLength <= address.length * 8 ? { address, prefixLength } : undefined;
 }
 
-/** True if the address belongs to the network; families never mix. */
+/** True if the network contains the address. Always false if the address families differ. */
 export function cidrContains({ address, prefixLength }: Cidr, other: Uint8Array): boolean {
   if (address.length !== other.length) return false;
   for (let bit = 0; bit < prefixLength; bit += 8) {
@@ -51,7 +51,7 @@ function parseIpv4(text: string): Uint8Array | undefined {
   if (parts.length !== 4) return undefined;
   const bytes = new Uint8Array(4);
   for (const [at, part] of parts.entries()) {
-    // Leading zeros are refused: some programs read them as octal.
+    // Reject leading zeros, because some parsers read them as octal.
     if (!/^(?:0|[1-9]\d{0,2})$/.test(part) || Number(part) > 255) return undefined;
     bytes[at] = Number(part);
   }
@@ -61,13 +61,13 @@ function parseIpv4(text: string): Uint8Array | undefined {
 function parseIpv6(text: string): Uint8Array | undefined {
   const halves = text.split("::");
   if (halves.length > 2) return undefined;
-  // The dotted form stands for the last two groups only (RFC 4291 §2.2).
+  // Dotted IPv4 notation is only allowed for the last two groups (RFC 4291 §2.2).
   if (halves.length === 2 && (halves[0] ?? "").includes(".")) return undefined;
   const head = parseGroups(halves[0] ?? "");
   const tail = halves.length === 2 ? parseGroups(halves[1] ?? "") : [];
   if (head === undefined || tail === undefined) return undefined;
   const missing = 8 - head.length - tail.length;
-  // `::` stands for at least one group; without it all eight must be there.
+  // `::` replaces at least one group. Without it, all eight groups are required.
   if (halves.length === 2 ? missing < 1 : missing !== 0) return undefined;
   const groups = [...head, ...Array.from({ length: missing }, () => 0), ...tail];
   return Uint8Array.from(groups.flatMap((group) => [group >> 8, group & 0xff]));

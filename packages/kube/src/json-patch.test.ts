@@ -34,7 +34,7 @@ const applied: readonly [name: string, patch: Json, result: Json][] = [
 ];
 
 for (const [name, patch, result] of applied) {
-  test(`${name} applies and leaves the target alone`, () => {
+  test(`${name} applies without modifying the target`, () => {
     const before = structuredClone(target);
     assert.deepEqual(applyJsonPatch(target, patch), result);
     assert.deepEqual(target, before);
@@ -62,13 +62,13 @@ const refused: readonly [name: string, patch: Json, code: number][] = [
 ];
 
 for (const [name, patch, code] of refused) {
-  test(`${name} is refused with ${code}`, () => {
+  test(`${name} is rejected with ${code}`, () => {
     assert.throws(() => applyJsonPatch(target, patch), { name: "StatusError", code });
     assert.equal(Object.hasOwn(Object.prototype, "x"), false);
   });
 }
 
-test("a patch with too many operations is refused with 413", () => {
+test("a patch with too many operations is rejected with 413", () => {
   const patch = Array.from({ length: jsonPatchOperationsMax + 1 }, () => ({
     op: "test",
     path: "/items/0",
@@ -77,7 +77,7 @@ test("a patch with too many operations is refused with 413", () => {
   assert.throws(() => applyJsonPatch(target, patch), { code: 413, message: /10000, got 10001/ });
 });
 
-test("copies that double the document again and again are refused with 413", () => {
+test("copy operations that repeatedly double the document are rejected with 413", () => {
   const patch: Json[] = [{ op: "add", path: "/x", value: ["a".repeat(1000)] }];
   for (let i = 0; i < 40; i++) patch.push({ op: "copy", from: "/x", path: "/x/-" });
   assert.throws(() => applyJsonPatch({}, patch), { code: 413 });

@@ -5,10 +5,13 @@ import type { Json } from "./json.ts";
 import { badRequest, requestEntityTooLarge, unprocessable } from "./status-errors.ts";
 import type { StatusError } from "./status.ts";
 
-/** Operations in one patch. */
+/** The maximum number of operations in a JSON patch. */
 export const jsonPatchOperationsMax: number = 10_000;
 
-/** Characters that all `copy` operations of one patch may add together; each could double the document. */
+/**
+ * The maximum number of characters that the `copy` operations of a JSON patch may add in total. Without a limit, each
+ * operation could double the document.
+ */
 export const jsonPatchCopiedCharactersMax: number = 3 * 1024 * 1024;
 
 /** One operation of a JSON patch (RFC 6902 §4). */
@@ -20,10 +23,10 @@ export interface JsonPatchOperation {
 }
 
 /**
- * Applies a JSON patch (RFC 6902), all of it or nothing; the target is not changed.
+ * Applies a JSON patch (RFC 6902) atomically and returns the result. The target is not modified.
  *
- * @throws StatusError 400 BadRequest where the patch is none, 413 RequestEntityTooLarge for too many operations or too much copied, and 422
- * Invalid where an operation cannot be applied: a missing path, a failed `test`.
+ * @throws StatusError 400 BadRequest if the patch is malformed, 413 RequestEntityTooLarge if it has too many operations
+ * or copies too much, and 422 Invalid if an operation fails, for example on a missing path or a failed `test`.
  */
 export function applyJsonPatch(target: Json, operations: readonly JsonPatchOperation[] | Json): Json {
   const patch = parseOperations(operations);
@@ -32,7 +35,7 @@ export function applyJsonPatch(target: Json, operations: readonly JsonPatchOpera
   for (const operation of patch) {
     if (operation.op === "add" || operation.op === "replace") {
       if (operation.path === "") {
-        // The library applies within a document; replacing all of it happens here.
+        // The library patches in place and cannot replace the root.
         document = copyOf(operation.value ?? null);
         continue;
       }
@@ -89,8 +92,8 @@ const isPointer = (path: unknown): path is string =>
   typeof path === "string" && (path === "" || path.startsWith("/"));
 
 /**
- * The container that a pointer's last token names a member of. The library would walk into what objects and arrays
- * inherit (`/constructor/…`, `/items/map/…`) and change it for the whole process, so every step is checked here first.
+ * Resolves a pointer to its parent container and last token. The library would follow inherited properties
+ * (`/constructor/…`, `/items/map/…`) and allow prototype pollution, so every step is checked here first.
  */
 function requireParent(document: Json, pointer: string, operation: JsonPatchOperation): Parent {
   const tokens = pointer.split("/").slice(1).map(unescapeToken);

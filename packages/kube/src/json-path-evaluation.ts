@@ -4,15 +4,15 @@ import type { Json } from "./json.ts";
 import type { FilterOperand, FilterOperator, JsonPathStep } from "./json-path-text.ts";
 import { badRequest } from "./status-errors.ts";
 
-/** Values that one evaluation may visit: a filter over everything in a large object must not hold up the server. */
+/** The maximum number of values visited per evaluation, so that a broad filter cannot stall the server. */
 const jsonPathVisitsMax: number = 100_000;
 
-/** Follows the steps from one value to all that they select. */
+/** Returns all values that the steps select from `value`. */
 export function evaluateSteps(steps: readonly JsonPathStep[], value: Json): Json[] {
   return follow(steps, [value], { left: jsonPathVisitsMax });
 }
 
-/** Values that may still be visited, over all parts of one evaluation. */
+/** The remaining visits, shared by all parts of one evaluation. */
 interface Budget {
   left: number;
 }
@@ -69,7 +69,7 @@ function childrenOf(value: Json): Json[] {
   return isJsonObject(value) ? Object.values(value) : [];
 }
 
-/** The value itself and everything below it, parents first. The depth is that of the parsed JSON. */
+/** Returns the value and all its descendants in pre-order. */
 function descendantsOf(value: Json): Json[] {
   const all: Json[] = [];
   const pending: Json[] = [value];

@@ -1,10 +1,8 @@
 import type { Json } from "./json.ts";
 import { badRequest } from "./status-errors.ts";
 
-/** Characters of a path. */
 const jsonPathCharactersMax: number = 4_096;
 
-/** One step of a path. */
 export type JsonPathStep =
   | { readonly kind: "fields"; readonly names: readonly string[] }
   | { readonly kind: "everything" }
@@ -20,12 +18,12 @@ export type JsonPathStep =
 
 export type FilterOperator = "==" | "!=" | "<" | "<=" | ">" | ">=";
 
-/** A side of a filter: a path from the item itself, or a literal. */
+/** A path relative to the filtered item, or a literal. */
 export type FilterOperand =
   | { readonly kind: "path"; readonly steps: readonly JsonPathStep[] }
   | { readonly kind: "literal"; readonly value: Json };
 
-/** Parses the text of a path. @throws StatusError 400 BadRequest, with the place of the fault. */
+/** @throws StatusError 400 BadRequest, with the position of the syntax error. */
 export function parseJsonPath(path: string): readonly JsonPathStep[] {
   if (path.length > jsonPathCharactersMax) {
     throw badRequest(`the JSON path is longer than ${jsonPathCharactersMax} characters`);
@@ -33,7 +31,7 @@ export function parseJsonPath(path: string): readonly JsonPathStep[] {
   const braced = /^\{(?<inside>[^]*)\}$/.exec(path)?.groups?.["inside"];
   const reader = new PathReader(braced ?? path);
   reader.skip(/[$@]/y);
-  // `spec.host` without a dot in front is what people write.
+  // Accept `spec.host` without the leading dot, which is common.
   const first = reader.skip(/[A-Za-z_][^.[\]]*/y);
   const steps = reader.steps();
   if (!reader.atEnd()) throw reader.fault("unexpected text");
@@ -52,7 +50,7 @@ class PathReader {
     return this.#at >= this.#text.length;
   }
 
-  /** Takes what the sticky pattern matches here. */
+  /** Consumes and returns the match of a sticky pattern at the current position. */
   skip(pattern: RegExp): string | undefined {
     pattern.lastIndex = this.#at;
     const match = pattern.exec(this.#text)?.[0];

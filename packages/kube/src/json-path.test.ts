@@ -59,17 +59,17 @@ for (const path of [
   ".a.[",
   "." + "a".repeat(5000),
 ]) {
-  test(`${path.slice(0, 20)} is refused with 400`, () => {
+  test(`${path.slice(0, 20)} is rejected with 400`, () => {
     assert.throws(() => compileJsonPath(path)(object), { name: "StatusError", code: 400 });
   });
 }
 
-test("a path that would visit too much is stopped", () => {
+test("evaluation stops at the visit limit", () => {
   const wide: Json = Array.from({ length: 1000 }, () => Array.from({ length: 200 }, () => 1));
   assert.throws(() => compileJsonPath("[*][*]")(wide), { code: 400 });
 });
 
-test("any text is parsed or refused with 400", () => {
+test("any input parses or is rejected with 400", () => {
   fc.assert(
     fc.property(fc.stringMatching(/^[ab.[\]*?(@='"),:0\-1 $\\]*$/), (text) => {
       try {
@@ -107,7 +107,7 @@ for (const [type, value, cell] of cells) {
   });
 }
 
-test("a column whose path leads nowhere is null, and the first of several values counts", () => {
+test("a cell is null if its path has no match, and shows the first of several matches", () => {
   assert.equal(tableCell({ type: "string", jsonPath: ".nothing" }, object, now), null);
   assert.equal(tableCell({ type: "string", jsonPath: ".spec.hosts[*]" }, object, now), "a.example.com");
 });

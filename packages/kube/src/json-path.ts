@@ -2,15 +2,17 @@ import { evaluateSteps } from "./json-path-evaluation.ts";
 import { parseJsonPath } from "./json-path-text.ts";
 import type { Json } from "./json.ts";
 
-/** A path that is parsed once and evaluated for many objects. */
+/** A compiled JSONPath. Returns the values that it selects from an object. */
 export type JsonPath = (object: Json) => Json[];
 
 /**
- * Parses a path as printer columns and `kubectl -o jsonpath` have them: `.spec.hosts[0]`, `$.metadata.labels['app.kubernetes.io/name']`,
- * `.status.conditions[?(@.type=="Ready")].status`, `[*]`, `.*`, `..name`, slices `[1:3]`, unions `[0,2]`, with or without `{}` around.
- * Evaluation gives all values that the path selects, in order; none where it leads nowhere.
+ * Compiles a JSONPath in the syntax of printer columns and `kubectl -o jsonpath`: `.spec.hosts[0]`,
+ * `$.metadata.labels['app.kubernetes.io/name']`, `.status.conditions[?(@.type=="Ready")].status`, `[*]`, `.*`,
+ * `..name`, slices (`[1:3]`) and unions (`[0,2]`). Surrounding braces are optional. The compiled path returns all
+ * matches in order, or an empty array.
  *
- * @throws StatusError 400 BadRequest for a path that does not parse; on evaluation 400 if more than `jsonPathVisitsMax` values are visited.
+ * @throws StatusError 400 BadRequest if the syntax is invalid. The compiled path throws the same error if it visits
+ * more than 100,000 values.
  */
 export function compileJsonPath(path: string): JsonPath {
   const steps = parseJsonPath(path);

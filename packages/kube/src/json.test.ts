@@ -9,7 +9,7 @@ import { StatusError } from "./status.ts";
 
 const big = 9_007_199_254_740_993n as unknown as Json;
 
-test("the text of a value keeps the digits of integers beyond 2^53", () => {
+test("jsonText preserves integers beyond 2^53", () => {
   const value: Json = { a: [big, { b: big, "\u2028": "\n" }], c: null, d: 1.5 };
   assert.equal(
     jsonText(value),
@@ -18,7 +18,7 @@ test("the text of a value keeps the digits of integers beyond 2^53", () => {
   assert.equal(jsonText(big), "9007199254740993");
 });
 
-test("messages about integers beyond 2^53 say so, and fail in no other way", () => {
+test("error messages can include integers beyond 2^53", () => {
   assert.match(invalidValue("spec.a", big, "no").message ?? "", /9007199254740993/);
   const operations: Json = [{ op: "copy", from: "/a", path: "/b" }];
   assert.deepEqual(applyJsonPatch({ a: big }, operations), { a: big, b: big });

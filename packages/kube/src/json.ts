@@ -1,12 +1,12 @@
-/** A value that JSON can carry. */
+/** Any JSON value. */
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 
-/** A JSON object. Absent fields are absent, never `undefined`. */
+/** A JSON object. Fields are never `undefined`. */
 export interface JsonObject {
   readonly [field: string]: Json;
 }
 
-/** True for JSON objects: neither `null`, nor an array, nor a scalar. */
+/** True if the value is an object other than `null` or an array. */
 export function isJsonObject(value: unknown): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
@@ -17,16 +17,15 @@ export function isJsonArray(value: unknown): value is readonly Json[] {
 }
 
 /**
- * Reads an own field. Use it wherever the field's name comes from outside: `object[name]` would also find
- * what the prototype has (`constructor`, `toString`).
+ * Reads an own property. Use it for untrusted field names, because `object[name]` also finds inherited properties such
+ * as `constructor` and `toString`.
  */
 export function ownField(object: JsonObject, name: string): Json | undefined {
   return Object.hasOwn(object, name) ? object[name] : undefined;
 }
 
 /**
- * Sets a field of an object under construction. A plain assignment of `__proto__` would change the prototype
- * instead of adding a field.
+ * Sets an own property. Unlike plain assignment, it treats `__proto__` as a field and does not change the prototype.
  */
 export function setField(object: Record<string, Json>, name: string, value: Json): void {
   if (name === "__proto__") {
@@ -36,7 +35,7 @@ export function setField(object: Record<string, Json>, name: string, value: Json
   }
 }
 
-/** The JSON type of a value as schemas name it; whole numbers are `integer`. */
+/** Returns the JSON Schema type of a value. Whole numbers are `integer`. */
 export function jsonTypeOf(
   value: Json,
 ): "null" | "boolean" | "integer" | "number" | "string" | "array" | "object" {
@@ -44,15 +43,12 @@ export function jsonTypeOf(
   if (Array.isArray(value)) return "array";
   if (typeof value === "boolean") return "boolean";
   if (typeof value === "number") return Number.isInteger(value) ? "integer" : "number";
-  // Integers beyond 2^53 reach here as `bigint`, where a server must not lose their last digits.
+  // The API server parses integers beyond 2^53 as `bigint` to preserve their precision.
   if (typeof (value as unknown) === "bigint") return "integer";
   return typeof value === "string" ? "string" : "object";
 }
 
-/**
- * JSON text of a value, for messages and for keys. Integers beyond 2^53 may come as `bigint`, which `JSON.stringify`
- * refuses; here they are digits like other numbers.
- */
+/** Like `JSON.stringify`, but also serializes `bigint` values (used for integers beyond 2^53) as JSON numbers. */
 export function jsonText(value: unknown): string {
   try {
     return JSON.stringify(value);

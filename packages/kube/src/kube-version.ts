@@ -1,6 +1,7 @@
 /**
- * Orders API versions as discovery does, best first: GA before beta before alpha, higher numbers first, and all other texts last in alphabetic order.
- * For `Array.prototype.toSorted`: `["v1alpha1", "v1", "v2beta1"]` becomes `["v1", "v2beta1", "v1alpha1"]`.
+ * Compares API versions by Kubernetes version priority, highest first: GA, then beta, then alpha, with higher numbers
+ * first within each. Other strings sort last, alphabetically. For example, `["v1alpha1", "v1", "v2beta1"]` sorts to
+ * `["v1", "v2beta1", "v1alpha1"]`.
  */
 export function compareKubeVersions(a: string, b: string): number {
   const left = parse(a);

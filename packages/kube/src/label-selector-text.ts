@@ -31,7 +31,7 @@ interface Tokens {
   take(): string | undefined;
 }
 
-/** Whitespace separates; `( ) , ! = == != > <` are tokens of their own; everything else is a word. */
+/** `( ) , ! = == != > <` are tokens. Any other run of non-whitespace characters is a word. */
 function tokenize(text: string): Tokens {
   const tokens = text.match(/==|!=|[=!<>(),]|[^\s=!<>(),]+/g) ?? [];
   let at = 0;
@@ -80,7 +80,7 @@ function parseValueList(tokens: Tokens): string[] {
   if (open !== "(") throw unexpected(open, "'('");
   const values = new Set<string>();
   for (;;) {
-    // `(a,)` and `()` hold the empty value.
+    // `(a,)` and `()` contain the empty value.
     const value = tokens.peek();
     if (isWord(value)) tokens.take();
     else if (value !== "," && value !== ")") throw unexpected(value, "',', ')' or identifier");

@@ -61,7 +61,7 @@ const refused: readonly [selector: string, message: RegExp][] = [
 ];
 
 for (const [selector, message] of refused) {
-  test(`"${selector}" is refused with 400`, () => {
+  test(`"${selector}" is rejected with 400`, () => {
     assert.throws(() => parseLabelSelector(selector), { name: "StatusError", code: 400, message });
   });
 }
@@ -71,7 +71,7 @@ test("an absent selector spec selects nothing and an empty one everything", () =
   assert.equal(matchesLabels(labelSelectorFromSpec({}), { a: "b" }), true);
 });
 
-test("a selector spec means what its text form means", () => {
+test("a selector spec is equivalent to its string form", () => {
   const selector = labelSelectorFromSpec({
     matchLabels: { app: "web" },
     matchExpressions: [
@@ -83,7 +83,7 @@ test("a selector spec means what its text form means", () => {
   assert.equal(formatLabelSelector(selector), "app=web,!canary,tier notin (cache,db),zone");
 });
 
-test("a selector spec with an unknown operator or without values is refused", () => {
+test("a selector spec with an unknown operator or without values is rejected", () => {
   const unknown = { matchExpressions: [{ key: "a", operator: "Like", values: ["b"] }] };
   assert.throws(() => labelSelectorFromSpec(unknown), { code: 400, message: /Unsupported value: "Like"/ });
   const empty = { matchExpressions: [{ key: "a", operator: "In" }] };
@@ -110,7 +110,7 @@ const requirement: fc.Arbitrary<LabelRequirement> = fc.oneof(
   }),
 );
 
-test("the text form of a selector reads back to one that selects the same", () => {
+test("a formatted selector parses back to an equivalent selector", () => {
   const labels = fc.dictionary(word, fc.oneof(word, fc.nat(1000).map(String)), { maxKeys: 4 });
   fc.assert(
     fc.property(fc.array(requirement, { maxLength: 4 }), labels, (requirements, object) => {
@@ -121,7 +121,7 @@ test("the text form of a selector reads back to one that selects the same", () =
   );
 });
 
-test("any text parses or is refused with 400", () => {
+test("any input parses or is rejected with 400", () => {
   fc.assert(
     fc.property(fc.stringMatching(/^[ab=!<>(), in\\\-_/.]*$/), (text) => {
       try {

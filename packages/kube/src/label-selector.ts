@@ -4,21 +4,21 @@ import { parseLabelRequirements } from "./label-selector-text.ts";
 import type { StatusCause } from "./status.ts";
 import { badRequest, causesText } from "./status-errors.ts";
 
-/** One condition on labels. All requirements of a selector must hold. */
+/** One term of a label selector. An object must match all terms. */
 export interface LabelRequirement {
   readonly key: string;
   readonly operator: "=" | "!=" | "in" | "notin" | "exists" | "!" | ">" | "<";
   readonly values: readonly string[];
 }
 
-/** A parsed label selector. No requirement: everything matches. */
+/** A parsed label selector. A selector without requirements matches everything. */
 export interface LabelSelector {
   readonly requirements: readonly LabelRequirement[];
-  /** Set for the selector that matches no object at all. */
+  /** If set, the selector matches no objects. */
   readonly nothing?: true;
 }
 
-/** A selector as resources carry it in their spec (meta/v1 LabelSelector). */
+/** The structured form of a label selector, as used in specs (meta/v1 LabelSelector). */
 export interface LabelSelectorSpec {
   readonly matchLabels?: Readonly<Record<string, string>>;
   readonly matchExpressions?: readonly {
@@ -29,10 +29,10 @@ export interface LabelSelectorSpec {
 }
 
 /**
- * Parses the text form of a selector: `a=b`, `a==b`, `a!=b`, `a in (b,c)`, `a notin (b,c)`, `a`, `!a`, `a>1`, `a<1`, joined by
- * commas. Empty text selects everything. Requirements come out ordered by key.
+ * Parses a label selector: comma-separated terms of the form `a=b`, `a==b`, `a!=b`, `a in (b,c)`, `a notin (b,c)`, `a`,
+ * `!a`, `a>1` or `a<1`. The empty string matches everything. The requirements are sorted by key.
  *
- * @throws StatusError 400 BadRequest for bad syntax, and for keys and values that no label can have.
+ * @throws StatusError 400 BadRequest if the syntax, a key or a value is invalid.
  */
 export function parseLabelSelector(text: string): LabelSelector {
   const requirements = parseLabelRequirements(text);
@@ -44,9 +44,10 @@ export function parseLabelSelector(text: string): LabelSelector {
 }
 
 /**
- * The selector that a `matchLabels`/`matchExpressions` value means. An absent spec selects nothing, an empty one everything.
+ * Converts `matchLabels` and `matchExpressions` to a selector. An undefined spec matches nothing, and an empty spec
+ * matches everything.
  *
- * @throws StatusError 400 BadRequest for an unknown operator and for keys and values that no label can have.
+ * @throws StatusError 400 BadRequest if an operator, a key or a value is invalid.
  */
 export function labelSelectorFromSpec(spec: LabelSelectorSpec | undefined): LabelSelector {
   if (spec === undefined) return { requirements: [], nothing: true };
@@ -62,7 +63,7 @@ export function labelSelectorFromSpec(spec: LabelSelectorSpec | undefined): Labe
   return { requirements: byKey(requirements) };
 }
 
-/** Every rule that a `matchLabels`/`matchExpressions` value breaks; `path` is where it stands in its object. */
+/** Validates `matchLabels` and `matchExpressions`. `path` is the selector's field path, used in the errors. */
 export function validateLabelSelectorSpec(spec: LabelSelectorSpec, path: string): StatusCause[] {
   const causes: StatusCause[] = [];
   const at = (field: string): string => (path === "" ? field : `${path}.${field}`);
@@ -98,7 +99,7 @@ export function validateLabelSelectorSpec(spec: LabelSelectorSpec, path: string)
   return causes;
 }
 
-/** True if an object with these labels is selected. */
+/** True if the labels match the selector. */
 export function matchesLabels(
   selector: LabelSelector,
   labels: Readonly<Record<string, string>> | undefined,
@@ -107,7 +108,7 @@ export function matchesLabels(
   return selector.requirements.every((requirement) => matchesRequirement(requirement, labels ?? {}));
 }
 
-/** The text form, which `parseLabelSelector` reads back to the same selector. The selector of nothing has none. */
+/** Formats a selector in the syntax that `parseLabelSelector` accepts. That syntax cannot express `nothing`. */
 export function formatLabelSelector(selector: LabelSelector): string {
   return selector.requirements.map(formatRequirement).join(",");
 }
@@ -132,7 +133,7 @@ function matchesRequirement(
     case "=":
     case "in":
       return value !== undefined && values.includes(value);
-    // An object without the label is "not equal" too.
+    // These also match objects that lack the label.
     case "!=":
     case "notin":
       return value === undefined || !values.includes(value);

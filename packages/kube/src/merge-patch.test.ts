@@ -43,7 +43,7 @@ const withoutNull = fc
   .jsonValue({ maxDepth: 4 })
   .map((value) => JSON.parse(JSON.stringify(value, (_, member: unknown) => member ?? 0)) as Json);
 
-test("the patch from one value to another leads there", () => {
+test("applying a created patch produces the target value", () => {
   fc.assert(
     fc.property(withoutNull, withoutNull, (from, to) => {
       assert.ok(deepEqual(applyMergePatch(from, createMergePatch(from, to)), to));
@@ -51,7 +51,7 @@ test("the patch from one value to another leads there", () => {
   );
 });
 
-test("applying a patch twice is applying it once", () => {
+test("applying a patch is idempotent", () => {
   fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 4 }), fc.jsonValue({ maxDepth: 4 }), (target, patch) => {
       const once = applyMergePatch(target as Json, patch as Json);

@@ -3,8 +3,8 @@ import { isJsonObject, ownField, setField } from "./json.ts";
 import type { Json } from "./json.ts";
 
 /**
- * Applies a JSON merge patch (RFC 7396): objects merge, `null` removes, everything else replaces. The target is
- * not changed; parts that the patch does not touch are shared with the result.
+ * Applies a JSON merge patch (RFC 7396): objects are merged, `null` removes a field, and other values replace it. The
+ * target is not modified, and unchanged parts are shared with the result.
  */
 export function applyMergePatch(target: Json | undefined, patch: Json): Json {
   if (!isJsonObject(patch)) return patch;
@@ -18,8 +18,8 @@ export function applyMergePatch(target: Json | undefined, patch: Json): Json {
 }
 
 /**
- * The smallest merge patch that turns one object into another; `{}` if they are equal. A merge patch cannot express a
- * `null` inside the new value; such fields are left out.
+ * Returns the minimal merge patch from `from` to `to`, or `{}` if the objects are equal. A merge patch cannot set a
+ * field to `null`, so applying it drops such fields.
  */
 export function createMergePatch(from: Json, to: Json): Json {
   if (!isJsonObject(from) || !isJsonObject(to)) return to;

@@ -1,4 +1,4 @@
-/** Who owns an object (API conventions, "Metadata"). */
+/** A reference to an object's owner (meta/v1 OwnerReference). */
 export interface OwnerReference {
   readonly apiVersion: string;
   readonly kind: string;
@@ -8,7 +8,7 @@ export interface OwnerReference {
   readonly blockOwnerDeletion?: boolean;
 }
 
-/** `metadata` of any object. `resourceVersion` is opaque text everywhere but in the store. */
+/** The `metadata` of an object. Clients must treat `resourceVersion` as opaque. */
 export interface ObjectMeta {
   readonly name?: string;
   readonly generateName?: string;
@@ -26,7 +26,7 @@ export interface ObjectMeta {
   readonly managedFields?: readonly unknown[];
 }
 
-/** Any object of the API: what all kinds share. Typed kinds extend it with `spec`, `status` and so on. */
+/** The fields common to all API objects. Typed kinds extend it with `spec`, `status` and so on. */
 export interface KubeObject {
   readonly apiVersion: string;
   readonly kind: string;

@@ -42,7 +42,7 @@ for (const [rule, valid, invalid] of cases) {
   for (const text of invalid) test(`${rule.name} refuses "${text}"`, () => assert.ok(rule(text).length > 0));
 }
 
-test("texts are those of kube-apiserver", () => {
+test("messages match kube-apiserver's", () => {
   assert.deepEqual(validateDns1123Label("Web"), [
     "a lowercase RFC 1123 label must consist of lower case alphanumeric characters or '-', and must start and end with an alphanumeric character (e.g. 'my-name',  or '123-abc', regex used for validation is '[a-z0-9]([-a-z0-9]*[a-z0-9])?')",
   ]);
@@ -62,7 +62,7 @@ test("a generated name keeps the prefix and is never longer than a label", () =>
   assert.equal(generatedName("p".repeat(80), () => 0).length, 63);
 });
 
-test("the length in UTF-8 is that of the encoder", () => {
+test("utf8Length matches the length of the encoded string", () => {
   fc.assert(
     fc.property(fc.string({ unit: "binary" }), (text) => {
       assert.equal(utf8Length(text), Buffer.byteLength(text));

@@ -1,35 +1,40 @@
 /**
- * The name rules of the API. Each validator returns the rules that a text breaks, worded as kube-apiserver words them; an empty list
- * means valid. Lengths count bytes; everything else allowed is ASCII.
+ * Name validation. Each validator returns error messages in kube-apiserver's wording, or an empty array if the name is
+ * valid. Lengths are in bytes.
  */
 
-/** A DNS label (RFC 1123): namespaces, port names, parts of host names. */
+/** Validates an RFC 1123 DNS label, as used for namespaces and port names. Returns the error messages. */
 export function validateDns1123Label(text: string): string[] {
   const broken = tooLongRule(text, dnsLabelBytesMax);
   if (dns1123Label.test(text)) return broken;
   return [...broken, dns1123Subdomain.test(text) ? "must not contain dots" : dns1123LabelRule];
 }
 
-/** A DNS subdomain (RFC 1123): the name of most objects. */
+/** Validates an RFC 1123 DNS subdomain, as used for most object names. Returns the error messages. */
 export function validateDns1123Subdomain(text: string): string[] {
   const broken = tooLongRule(text, dnsSubdomainBytesMax);
   return dns1123Subdomain.test(text) ? broken : [...broken, dns1123SubdomainRule];
 }
 
-/** A DNS label that starts with a letter (RFC 1035): the name of services. */
+/**
+ * Validates an RFC 1035 DNS label, which starts with a letter, as used for service names. Returns the error messages.
+ */
 export function validateDns1035Label(text: string): string[] {
   const broken = tooLongRule(text, dnsLabelBytesMax);
   return dns1035Label.test(text) ? broken : [...broken, dns1035LabelRule];
 }
 
-/** `*.` and a DNS subdomain (RFC 1034 §4.3.3): wildcard hosts. */
+/** Validates a wildcard host: `*.` followed by a DNS subdomain (RFC 1034 §4.3.3). Returns the error messages. */
 export function validateWildcardDns1123Subdomain(text: string): string[] {
   const broken = tooLongRule(text, dnsSubdomainBytesMax);
   const valid = text.startsWith("*.") && dns1123Subdomain.test(text.slice(2));
   return valid ? broken : [...broken, wildcardRule];
 }
 
-/** The key of a label or annotation: a name of at most 63 bytes, with an optional DNS subdomain and `/` before it. */
+/**
+ * Validates a label or annotation key: a name of at most 63 bytes, with an optional prefix of a DNS subdomain and `/`.
+ * Returns the error messages.
+ */
 export function validateQualifiedName(text: string): string[] {
   const parts = text.split("/");
   if (parts.length > 2) return [qualifiedNameRule];
@@ -46,26 +51,29 @@ export function validateQualifiedName(text: string): string[] {
   return broken;
 }
 
-/** The value of a label: at most 63 bytes, possibly none. */
+/** Validates a label value, which may be empty and has at most 63 bytes. Returns the error messages. */
 export function validateLabelValue(text: string): string[] {
   const broken = tooLongRule(text, dnsLabelBytesMax);
   return text === "" || qualifiedNamePart.test(text) ? broken : [...broken, labelValueRule];
 }
 
-/** The name of a finalizer: a qualified name; without a domain only the three that the API itself knows. */
+/**
+ * Validates a finalizer name: a qualified name with a domain prefix, or one of the three standard finalizers. Returns
+ * the error messages.
+ */
 export function validateFinalizerName(text: string): string[] {
   const broken = validateQualifiedName(text);
   if (broken.length > 0 || text.includes("/") || standardFinalizers.has(text)) return broken;
   return ["name is neither a standard finalizer name nor is it fully qualified"];
 }
 
-/** A name that can stand in a path: neither `.` nor `..`, and without `/` and `%`. */
+/** Validates a URL path segment, which must not be `.` or `..`, or contain `/` or `%`. Returns the error messages. */
 export function validatePathSegmentName(text: string): string[] {
   if (text === "." || text === "..") return [`may not be '${text}'`];
   return ["/", "%"].filter((char) => text.includes(char)).map((char) => `may not contain '${char}'`);
 }
 
-/** The key of a config map or secret. */
+/** Validates a ConfigMap or Secret key. Returns the error messages. */
 export function validateConfigMapKey(text: string): string[] {
   const broken = tooLongRule(text, dnsSubdomainBytesMax);
   if (!/^[-._a-zA-Z0-9]+$/.test(text)) broken.push(configMapKeyRule);
@@ -75,8 +83,8 @@ export function validateConfigMapKey(text: string): string[] {
 }
 
 /**
- * A name made from a `generateName` prefix: the prefix, cut so that 63 bytes suffice, and five random characters. The alphabet has
- * no vowels, so that no words come out. `random` gives numbers in [0, 1).
+ * Generates a name from a `generateName` prefix by appending five random characters, truncating the prefix to fit 63
+ * bytes. The suffix has no vowels, so it cannot spell words. `random` must return numbers in [0, 1).
  */
 export function generatedName(prefix: string, random: () => number): string {
   let suffix = "";
@@ -148,14 +156,14 @@ function tooLongRule(text: string, bytesMax: number): string[] {
   return utf8Length(text) > bytesMax ? [`must be no more than ${bytesMax} bytes`] : [];
 }
 
-/** Bytes of a text in UTF-8. */
+/** Returns the length of a string in UTF-8 bytes. */
 export function utf8Length(text: string): number {
   let bytes = 0;
   for (let at = 0; at < text.length; at++) {
     const unit = text.charCodeAt(at);
     if (unit < 0x80) bytes += 1;
     else if (unit < 0x800) bytes += 2;
-    // A surrogate pair is one code point of four bytes; a lone half becomes U+FFFD, which has three.
+    // A surrogate pair takes four bytes. A lone surrogate is encoded as U+FFFD, which takes three.
     else if (unit >= 0xd800 && unit < 0xdc00 && isLowSurrogate(text.charCodeAt(at + 1))) {
       bytes += 4;
       at++;

@@ -11,19 +11,19 @@ import {
 } from "./names.ts";
 import type { StatusCause } from "./status.ts";
 
-/** Bytes of all annotation keys and values of one object together. */
+/** The maximum total size of an object's annotation keys and values, in bytes. */
 export const annotationsBytesMax: number = 256 * 1024;
 
-/** What metadata must follow beyond the rules for every kind. */
+/** The kind-specific settings of `validateObjectMeta`. */
 export interface ObjectMetaRules {
   readonly namespaced: boolean;
-  /** Rule for the name; `validateDns1123Subdomain` unless the kind has a stricter one. */
+  /** Validates the name. Defaults to `validateDns1123Subdomain`. */
   readonly validateName?: (name: string) => string[];
-  /** Where the metadata stands; `metadata` unless it is that of an embedded object. */
+  /** The field path used in errors. Defaults to `metadata`; set it for embedded objects. */
   readonly path?: string;
 }
 
-/** Every rule that the metadata of an object breaks, whether new or changed. */
+/** Validates an object's metadata on create or update, and returns the field errors. */
 export function validateObjectMeta(metadata: ObjectMeta, rules: ObjectMetaRules): StatusCause[] {
   const path = rules.path ?? "metadata";
   return [
@@ -39,7 +39,10 @@ export function validateObjectMeta(metadata: ObjectMeta, rules: ObjectMetaRules)
   ];
 }
 
-/** Every rule that a change of metadata breaks: immutable fields, finalizers while deleting, a shrinking generation. */
+/**
+ * Validates a metadata update: immutable fields must not change, the generation must not decrease, and no finalizer may
+ * be added during deletion.
+ */
 export function validateObjectMetaUpdate(metadata: ObjectMeta, old: ObjectMeta): StatusCause[] {
   const causes: StatusCause[] = [];
   for (const field of immutableFields) {
@@ -60,7 +63,7 @@ export function validateObjectMetaUpdate(metadata: ObjectMeta, old: ObjectMeta):
   return causes;
 }
 
-/** Every rule that labels break; keys are qualified names. */
+/** Validates label keys and values, and returns the field errors. */
 export function validateLabels(labels: Readonly<Record<string, string>>, path: string): StatusCause[] {
   return Object.entries(labels).flatMap(([key, value]) => [
     ...validateQualifiedName(key).map((rule) => invalidValue(path, key, rule)),
@@ -82,7 +85,7 @@ function validateNames(metadata: ObjectMeta, rules: ObjectMetaRules, path: strin
   const causes: StatusCause[] = [];
   const { name = "", generateName = "" } = metadata;
   if (generateName !== "") {
-    // The suffix follows, so a dash at the end of the prefix does no harm.
+    // A trailing dash is valid, because a suffix will be appended.
     const prefix = generateName.replace(/-$/, "a");
     for (const rule of validateName(prefix)) {
       causes.push(invalidValue(`${path}.generateName`, generateName, rule));
@@ -107,7 +110,7 @@ function validateAnnotations(annotations: Readonly<Record<string, string>>, path
   const causes: StatusCause[] = [];
   for (const [key, value] of Object.entries(annotations)) {
     bytes += utf8Length(key) + utf8Length(value);
-    // Annotation keys are compared case-insensitively by this rule only.
+    // Annotation keys may have upper-case letters in the prefix too.
     for (const rule of validateQualifiedName(key.toLowerCase())) causes.push(invalidValue(path, key, rule));
   }
   if (bytes > annotationsBytesMax) causes.push(tooLong(path, annotationsBytesMax));
@@ -139,7 +142,7 @@ function validateOwnerReference(reference: OwnerReference, path: string): Status
   for (const [field, value] of Object.entries({ kind, name, uid })) {
     if (value === "") causes.push(invalidValue(`${path}.${field}`, value, "must not be empty"));
   }
-  // Events come in thousands and go by themselves; an object owned by one would vanish with it.
+  // Events expire, and an object owned by one would be garbage-collected with it.
   if (kind === "Event" && group === "") {
     const detail = `${apiVersion}, Kind=${kind} is disallowed from being an owner`;
     causes.push(invalidValue(path, reference as unknown as Json, detail));

@@ -2,7 +2,7 @@ import { apiVersionOf } from "./group-version.ts";
 import type { ResourceType } from "./group-version.ts";
 import type { KubeObject, OwnerReference } from "./metadata.ts";
 
-/** An owner reference that makes an object the controller of another, so that it is collected with it. */
+/** Returns a controller reference to `owner`. An object with this reference is garbage-collected with its owner. */
 export function ownerReferenceTo(owner: Pick<KubeObject, "metadata">, type: ResourceType): OwnerReference {
   return {
     apiVersion: apiVersionOf(type),
@@ -14,7 +14,7 @@ export function ownerReferenceTo(owner: Pick<KubeObject, "metadata">, type: Reso
   };
 }
 
-/** Who controls an object, or `undefined`. */
+/** Returns the object's controller reference, or `undefined` if it has none. */
 export function controllerOf(object: Pick<KubeObject, "metadata">): OwnerReference | undefined {
   return object.metadata.ownerReferences?.find((owner) => owner.controller === true);
 }

@@ -1,9 +1,12 @@
-/** An amount as resources have it (`100m`, `1.5Gi`, `2e3`), in billionths; the API knows none smaller. */
+/** A resource quantity (`100m`, `1.5Gi`, `2e3`) in units of 10^-9, the finest precision that the API supports. */
 export interface Quantity {
   readonly nanos: bigint;
 }
 
-/** Parses a quantity (apimachinery `resource.Quantity`), or gives `undefined` for any other text. Fractions of a billionth round up, away from zero. */
+/**
+ * Parses a quantity (apimachinery's `resource.Quantity`), or returns `undefined` if it is invalid. Values finer than
+ * 10^-9 are rounded away from zero.
+ */
 export function parseQuantity(text: string): Quantity | undefined {
   if (text.length > quantityCharactersMax) return undefined;
   const parts =

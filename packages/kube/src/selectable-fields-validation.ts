@@ -3,10 +3,10 @@ import type { CustomResourceVersion } from "./kinds/custom-resource-definition.t
 import type { StructuralSchema } from "./schema/structural-schema.ts";
 import type { StatusCause } from "./status.ts";
 
-/** Fields that one version may offer to field selectors. */
+/** The maximum number of selectable fields per CRD version. */
 const selectableFieldsMax: number = 8;
 
-/** Every rule that `selectableFields` of a version break: simple paths to scalars outside metadata, each once. */
+/** Validates a version's `selectableFields`, which must be unique simple paths to scalars outside `metadata`. */
 export function validateSelectableFields(version: CustomResourceVersion, path: string): StatusCause[] {
   const fields = version.selectableFields ?? [];
   const causes: StatusCause[] = [];

@@ -1,6 +1,6 @@
 import type { Status } from "./status.ts";
 
-/** An error that carries the API's `Status`: a `StatusError`, or what a client throws for one that it received. */
+/** An error with an API `Status`: a `StatusError`, or a client's error for a failed request. */
 export interface StatusFailure extends Error {
   readonly status: Status;
   /** HTTP status code. */
@@ -8,13 +8,16 @@ export interface StatusFailure extends Error {
   readonly reason: string;
 }
 
-/** True for an error that carries the API's `Status`, also one of another copy of this package. */
+/**
+ * True if the error has an API `Status`. The check is structural, so it works across duplicate installs of this
+ * package.
+ */
 export function isStatusError(error: unknown): error is StatusFailure {
   if (!(error instanceof Error) || !("status" in error)) return false;
   return typeof error.status === "object" && error.status !== null;
 }
 
-/** True if there is no such object, also where a bare 404 says so. */
+/** True for a 404 error, with or without the reason `NotFound`. */
 export function isNotFound(error: unknown): boolean {
   return isStatusError(error) && error.code === 404;
 }
@@ -24,17 +27,17 @@ export function isForbidden(error: unknown): boolean {
   return isStatusError(error) && error.code === 403;
 }
 
-/** True if the name of an object to be created is taken. It has the code of a conflict, and another reason. */
+/** True if a create failed because the name is taken (409 with the reason `AlreadyExists`). */
 export function isAlreadyExists(error: unknown): boolean {
   return isStatusError(error) && error.reason === "AlreadyExists";
 }
 
-/** True for a write that saw an older state than the newest. */
+/** True for a write conflict, such as a stale `resourceVersion` (409 with a reason other than `AlreadyExists`). */
 export function isConflict(error: unknown): boolean {
   return isStatusError(error) && error.code === 409 && error.reason !== "AlreadyExists";
 }
 
-/** True if a Status says that the version asked for is newer than the store. */
+/** True if the requested `resourceVersion` is newer than the server's. */
 export function isTooLargeResourceVersion(error: unknown): boolean {
   if (!isStatusError(error) || error.reason !== "Timeout") return false;
   const { details, message } = error.status;
@@ -44,7 +47,7 @@ export function isTooLargeResourceVersion(error: unknown): boolean {
   );
 }
 
-/** True if the history that a request needed is gone: reasons `Expired` and `Gone`, and bare code 410. */
+/** True if the requested `resourceVersion` has been compacted: code 410, or the reason `Expired` or `Gone`. */
 export function isExpired(error: unknown): boolean {
   return (
     isStatusError(error) && (error.code === 410 || error.reason === "Expired" || error.reason === "Gone")

@@ -128,13 +128,13 @@ for (const [error, expected] of cases) {
   });
 }
 
-test("a terminating namespace is told by its cause", () => {
+test("a terminating namespace is identified by its cause", () => {
   const { details } = namespaceTerminating(gslbs, "x", "n").status;
   assert.equal(details?.causes?.[0]?.reason, "NamespaceTerminating");
   assert.equal(details?.causes?.[0]?.field, "metadata.namespace");
 });
 
-test("what is expired and what is too large is recognised", () => {
+test("expired and too-large resource version errors are recognized", () => {
   assert.equal(isExpired(expired("x")), true);
   assert.equal(isExpired(notFound(gslbs, "x")), false);
   assert.equal(isTooLargeResourceVersion(tooLargeResourceVersion("9", "7")), true);
@@ -164,6 +164,6 @@ const texts: readonly [cause: { readonly message?: string }, text: string][] = [
 
 for (const [cause, text] of texts) test(text, () => assert.equal(cause.message, text));
 
-test("quoting follows Go", () => {
+test("quoting matches Go's %q", () => {
   assert.equal(goQuote('a"\\\n\u0001é\u00a0\u{1f600}'), '"a\\"\\\\\\n\\x01é\\u00a0\u{1f600}"');
 });

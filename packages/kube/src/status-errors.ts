@@ -3,19 +3,19 @@ import { isStatusError } from "./status-error-checks.ts";
 import { StatusError } from "./status.ts";
 import type { Status, StatusCause, StatusDetails, StatusReason } from "./status.ts";
 
-/** A collection for messages: `group` is empty for the core group. */
+/** Identifies a resource in error messages. `group` is empty for the core group. */
 export interface GroupResource {
   readonly group: string;
   readonly plural: string;
 }
 
-/** A kind for messages: `group` is empty for the core group. */
+/** Identifies a kind in error messages. `group` is empty for the core group. */
 export interface GroupKind {
   readonly group: string;
   readonly kind: string;
 }
 
-/** 404: there is no object of this name. `gslbs.k8gb.io "x" not found`. */
+/** 404: the object does not exist. The message has the form `gslbs.k8gb.io "x" not found`. */
 export function notFound(resource: GroupResource, name: string): StatusError {
   return failure(404, "NotFound", {
     message: `${resourceText(resource)} ${quote(name)} not found`,
@@ -23,7 +23,7 @@ export function notFound(resource: GroupResource, name: string): StatusError {
   });
 }
 
-/** 404 for a path or a collection that the server does not serve. */
+/** 404: the server does not serve the path or resource. */
 export function unknownPath(): StatusError {
   return failure(404, "NotFound", {
     message: "the server could not find the requested resource",
@@ -31,7 +31,7 @@ export function unknownPath(): StatusError {
   });
 }
 
-/** 409: create of a name that is taken. `deleting` says that the existing object is on its way out. */
+/** 409: the name is already taken. Set `deleting` if the existing object is being deleted. */
 export function alreadyExists(
   resource: GroupResource,
   name: string,
@@ -44,7 +44,7 @@ export function alreadyExists(
   });
 }
 
-/** 409: every name made from this `generateName` prefix was taken; the client may try again. */
+/** 409: every name generated from a `generateName` prefix was taken. The client may retry. */
 export function generateNameConflict(resource: GroupResource, name: string): StatusError {
   return failure(409, "AlreadyExists", {
     message: `${resourceText(resource)} ${quote(name)} already exists, the server was not able to generate a unique name for the object`,
@@ -52,11 +52,11 @@ export function generateNameConflict(resource: GroupResource, name: string): Sta
   });
 }
 
-/** What the API says when the resourceVersion of a write is not the stored one. */
+/** The error message for a write with a stale `resourceVersion`. */
 export const staleObjectMessage: string =
   "the object has been modified; please apply your changes to the latest version and try again";
 
-/** 409: a write that saw an older state, or a failed precondition. The default message is that of a stale resourceVersion. */
+/** 409: a stale write or a failed precondition. The message defaults to `staleObjectMessage`. */
 export function conflict(
   resource: GroupResource,
   name: string,
@@ -68,12 +68,12 @@ export function conflict(
   });
 }
 
-/** 409: server-side apply met fields of other managers; one cause per field, reason `FieldManagerConflict`. */
+/** 409: server-side apply conflicts with other field managers. Pass one `FieldManagerConflict` cause per field. */
 export function applyConflict(causes: readonly StatusCause[], message: string): StatusError {
   return failure(409, "Conflict", { message, details: { causes } });
 }
 
-/** 422: the object breaks rules, one cause per broken rule; the message lists each once. */
+/** 422: the object failed validation. The message lists each distinct cause. */
 export function invalid(kind: GroupKind, name: string, causes: readonly StatusCause[]): StatusError {
   const kindText = kind.group === "" ? kind.kind : `${kind.kind}.${kind.group}`;
   const list = causesText(causes);
@@ -83,7 +83,7 @@ export function invalid(kind: GroupKind, name: string, causes: readonly StatusCa
   });
 }
 
-/** 422 without a field to blame: a JSON patch whose operations do not apply. */
+/** 422 without a field path, for example when a JSON patch cannot be applied. */
 export function unprocessable(message: string): StatusError {
   return failure(422, "Invalid", {
     message: `the server rejected our request due to an error in our request: ${message}`,
@@ -91,17 +91,20 @@ export function unprocessable(message: string): StatusError {
   });
 }
 
-/** 400: a request that cannot be understood. */
+/** 400: the request is malformed. */
 export function badRequest(message: string): StatusError {
   return failure(400, "BadRequest", { message });
 }
 
-/** 401: no credentials, or none that the server accepts. Says nothing else on purpose. */
+/** 401: credentials are missing or invalid. The message deliberately gives no detail. */
 export function unauthorized(): StatusError {
   return failure(401, "Unauthorized", { message: "Unauthorized" });
 }
 
-/** 403: admission or a rule of the resource forbids it. `gslbs.k8gb.io "x" is forbidden: because`. */
+/**
+ * 403: denied by admission or by a rule of the resource. The message has the form `gslbs.k8gb.io "x" is forbidden:
+ * because`.
+ */
 export function forbidden(
   resource: GroupResource,
   name: string,
@@ -115,7 +118,7 @@ export function forbidden(
   });
 }
 
-/** Who wanted to do what, for the text that an authorizer's refusal carries. */
+/** The user and action that an authorization error describes. */
 export type AccessAttempt =
   | {
       readonly user: string;
@@ -128,7 +131,7 @@ export type AccessAttempt =
     }
   | { readonly user: string; readonly verb: string; readonly path: string; readonly reason?: string };
 
-/** 403: the authorizer said no. */
+/** 403: the authorizer denied the request. */
 export function accessDenied(attempt: AccessAttempt): StatusError {
   const reason = attempt.reason === undefined || attempt.reason === "" ? "" : `: ${attempt.reason}`;
   if ("path" in attempt) {
@@ -145,7 +148,10 @@ export function accessDenied(attempt: AccessAttempt): StatusError {
   );
 }
 
-/** 403: create in a namespace that is being deleted. The cause is what clients look for. */
+/**
+ * 403: the object cannot be created because its namespace is being deleted. Clients detect this by the
+ * `NamespaceTerminating` cause.
+ */
 export function namespaceTerminating(resource: GroupResource, name: string, namespace: string): StatusError {
   return forbidden(resource, name, {
     message: `unable to create new content in namespace ${namespace} because it is being terminated`,
@@ -159,7 +165,10 @@ export function namespaceTerminating(resource: GroupResource, name: string, name
   });
 }
 
-/** 410: the history asked for is gone. `continueToken` lets a pager go on from the newest state. */
+/**
+ * 410: the requested resource version was compacted. `continueToken` lets a paginated list resume at the latest
+ * version.
+ */
 export function expired(message: string, options: { readonly continueToken?: string } = {}): StatusError {
   return failure(410, "Expired", {
     message,
@@ -167,12 +176,12 @@ export function expired(message: string, options: { readonly continueToken?: str
   });
 }
 
-/** 410 for a watch whose start is older than the oldest version that history can resume from. */
+/** 410: a watch starts at a resource version older than the oldest one retained. */
 export function tooOldResourceVersion(asked: string, oldest: string): StatusError {
   return expired(`too old resource version: ${asked} (${oldest})`);
 }
 
-/** 504: a read of at least this version, which the store has not reached. */
+/** 504: the requested resource version is newer than the server's. */
 export function tooLargeResourceVersion(
   asked: string,
   current: string,
@@ -187,7 +196,7 @@ export function tooLargeResourceVersion(
   });
 }
 
-/** 405: the resource has no such verb. */
+/** 405: the resource does not support the verb. */
 export function methodNotAllowed(resource: GroupResource, verb: string): StatusError {
   return failure(405, "MethodNotAllowed", {
     message: `${verb} is not supported on resources of kind ${quote(resourceText(resource))}`,
@@ -195,7 +204,7 @@ export function methodNotAllowed(resource: GroupResource, verb: string): StatusE
   });
 }
 
-/** 405: a path that has other methods, but not this one. */
+/** 405: the path does not support the HTTP method. */
 export function methodNotAllowedHere(): StatusError {
   return failure(405, "MethodNotAllowed", {
     message: "the server does not allow this method on the requested resource",
@@ -203,14 +212,14 @@ export function methodNotAllowedHere(): StatusError {
   });
 }
 
-/** 406: none of the media types that the client accepts can be produced. */
+/** 406: the server cannot produce any of the accepted media types. */
 export function notAcceptable(supported: readonly string[]): StatusError {
   return failure(406, "NotAcceptable", {
     message: `only the following media types are accepted: ${supported.join(", ")}`,
   });
 }
 
-/** 415: a body (or patch) of a media type that is not understood here. */
+/** 415: the content type of the body or patch is not supported. */
 export function unsupportedMediaType(supported: readonly string[]): StatusError {
   return failure(415, "UnsupportedMediaType", {
     message: `the body of the request was in an unknown format - accepted media types include: ${supported.join(", ")}`,
@@ -222,12 +231,12 @@ export function requestEntityTooLarge(message: string): StatusError {
   return failure(413, "RequestEntityTooLarge", { message: `Request entity too large: ${message}` });
 }
 
-/** 429: overload; the client waits for `retryAfterSeconds`. */
+/** 429: the server is overloaded. The client should retry after `retryAfterSeconds`. */
 export function tooManyRequests(message: string, retryAfterSeconds: number): StatusError {
   return failure(429, "TooManyRequests", { message, details: { retryAfterSeconds } });
 }
 
-/** 500: a fault of the server itself. */
+/** 500: an internal server error. */
 export function internalError(message: string, options?: ErrorOptions): StatusError {
   return failure(500, "InternalError", {
     message: `Internal error occurred: ${message}`,
@@ -236,7 +245,7 @@ export function internalError(message: string, options?: ErrorOptions): StatusEr
   });
 }
 
-/** 500: the storage could not be reached in time. */
+/** 500: the operation could not be completed in time. The client should retry. */
 export function serverTimeout(resource: GroupResource, verb: string): StatusError {
   return failure(500, "ServerTimeout", {
     message: `The ${verb} operation against ${resourceText(resource)} could not be completed at this time, please try again.`,
@@ -244,12 +253,12 @@ export function serverTimeout(resource: GroupResource, verb: string): StatusErro
   });
 }
 
-/** 503: the server does not serve (yet, or any more). */
+/** 503: the server is starting or shutting down. */
 export function serviceUnavailable(message: string): StatusError {
   return failure(503, "ServiceUnavailable", { message });
 }
 
-/** 504: the request ran out of time. */
+/** 504: the request timed out. */
 export function timeout(message: string, options: { readonly retryAfterSeconds?: number } = {}): StatusError {
   const { retryAfterSeconds } = options;
   return failure(504, "Timeout", {
@@ -258,7 +267,7 @@ export function timeout(message: string, options: { readonly retryAfterSeconds?:
   });
 }
 
-/** The `Status` of a request that succeeded without an object to return. */
+/** Returns the `Status` for a successful request that has no object to return. */
 export function successStatus(details?: StatusDetails): Status {
   return {
     kind: "Status",
@@ -270,13 +279,13 @@ export function successStatus(details?: StatusDetails): Status {
   };
 }
 
-/** The `Status` of any failure: that of a StatusError, and 500 InternalError for everything else. */
+/** Returns the `Status` of a status error, or a 500 InternalError for any other error. */
 export function statusOf(error: unknown): Status {
   if (isStatusError(error)) return error.status;
   return internalError(error instanceof Error ? error.message : String(error)).status;
 }
 
-/** The list of failed rules as the API prints it: one as it is, several in brackets, each text once. */
+/** Formats field errors as kube-apiserver does: without duplicates, and in brackets if there are several. */
 export function causesText(causes: readonly StatusCause[]): string {
   const texts = new Set(
     causes.map((cause) => `${cause.field ?? "<nil>"}: ${cause.message ?? cause.reason ?? ""}`),
@@ -314,7 +323,7 @@ function forbiddenSubject(resource: GroupResource, name: string): string {
   return name === "" ? resourceText(resource) : `${resourceText(resource)} ${quote(name)}`;
 }
 
-/** In `details` of these errors `kind` holds the plural, as kube-apiserver does. */
+/** As in kube-apiserver, `details.kind` holds the resource's plural name in these errors. */
 function detailsOf(resource: GroupResource, name: string): StatusDetails {
   return {
     ...named(name),

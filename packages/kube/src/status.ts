@@ -37,7 +37,7 @@ export type StatusReason =
   /** 503: the server is not serving requests. */
   | "ServiceUnavailable";
 
-/** One cause of a failure: which field, which rule. */
+/** One cause of a failure, usually a field error. */
 export interface StatusCause {
   readonly reason?: string;
   readonly message?: string;
@@ -53,20 +53,20 @@ export interface StatusDetails {
   readonly retryAfterSeconds?: number;
 }
 
-/** The API's answer where there is no object to return. */
+/** The response to a request that fails or has no object to return (meta/v1 Status). */
 export interface Status {
   readonly kind: "Status";
   readonly apiVersion: "v1";
   readonly metadata: { readonly continue?: string };
   readonly status: "Success" | "Failure";
   readonly message?: string;
-  /** A `StatusReason`, or one that this code does not know. */
+  /** A `StatusReason`, or another reason defined by the server. */
   readonly reason?: string;
   readonly details?: StatusDetails;
   readonly code: number;
 }
 
-/** A failure that the API reports as a `Status`: thrown by the server's parts, and by a client that received one. */
+/** An error with an API `Status`. The API server throws it to produce an error response. */
 export class StatusError extends Error {
   override readonly name = "StatusError";
   readonly status: Status;

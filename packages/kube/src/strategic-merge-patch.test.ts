@@ -169,12 +169,12 @@ const refused: readonly [name: string, patch: Json][] = [
 ];
 
 for (const [name, patch] of refused) {
-  test(`${name} is refused with 400`, () => {
+  test(`${name} is rejected with 400`, () => {
     assert.throws(() => applyStrategicMergePatch(containers({ name: "a" }), patch, pod), { code: 400 });
   });
 }
 
-test("without merge keys and directives it is a merge patch", () => {
+test("without merge keys or directives it behaves like a merge patch", () => {
   const object = fc.dictionary(fc.stringMatching(/^[a-z]{1,2}$/), fc.jsonValue({ maxDepth: 3 }));
   fc.assert(
     fc.property(object, object, (target, patch) => {
@@ -185,7 +185,7 @@ test("without merge keys and directives it is a merge patch", () => {
   );
 });
 
-test("merging and ordering a long list reads each of its items a few times", () => {
+test("merging and ordering a long list takes linear time", () => {
   const names = Array.from({ length: 300 }, (_, index) => `c${index}`);
   const { items, reads } = countedItems("name", names);
   const patch = {

@@ -4,26 +4,29 @@ import type { Json, JsonObject } from "./json.ts";
 import { elementKey, orderElements } from "./element-order.ts";
 import { badRequest } from "./status-errors.ts";
 
-/** What strategic merge must know of a kind: which lists merge, by which key. Every structural schema is one. */
+/**
+ * The schema information that strategic merge patch needs: which lists are merged, and by which key. A
+ * `StructuralSchema` is assignable to it.
+ */
 export interface PatchSchema {
   readonly properties?: Readonly<Record<string, PatchSchema>>;
   readonly items?: PatchSchema;
   readonly additionalProperties?: PatchSchema | boolean;
   /** `merge`, `replace`, `retainKeys`, or several joined by commas. */
   readonly "x-kubernetes-patch-strategy"?: string;
-  /** The field by which items of a merging list are the same item; absent for lists of scalars. */
+  /** The field that identifies an item of a merged list. Unset for lists of scalars. */
   readonly "x-kubernetes-patch-merge-key"?: string;
 }
 
 /**
- * Applies a strategic merge patch: as a merge patch, but a list whose schema says `merge` is merged item by item, by its merge
- * key. Directives: `$patch: replace|delete|merge`, `$retainKeys`, `$deleteFromPrimitiveList/FIELD`, `$setElementOrder/FIELD`.
- * The target is not changed.
+ * Applies a strategic merge patch. It works like a merge patch, except that lists with the `merge` strategy are merged
+ * item by item using their merge key. Supports the directives `$patch: replace|delete|merge`, `$retainKeys`,
+ * `$deleteFromPrimitiveList/FIELD` and `$setElementOrder/FIELD`. The target is not modified.
  *
- * For example, with containers merged by `name`, `{containers: [{name: "a", image: "v2"}]}` changes one field of one container, and
- * `{containers: [{name: "a", $patch: "delete"}]}` removes that container.
+ * For example, with containers merged by `name`, `{containers: [{name: "a", image: "v2"}]}` changes one field of one
+ * container, and `{containers: [{name: "a", $patch: "delete"}]}` removes that container.
  *
- * @throws StatusError 400 BadRequest for unknown directives and for list items without their merge key.
+ * @throws StatusError 400 BadRequest if a directive is unknown or a list item lacks its merge key.
  */
 export function applyStrategicMergePatch(target: Json, patch: Json, schema: PatchSchema): Json {
   if (!isJsonObject(patch))
@@ -61,7 +64,7 @@ function mergeObject(target: JsonObject, patch: JsonObject, schema: PatchSchema 
   return result;
 }
 
-/** One field of a patch, with the parallel directives that belong to it. */
+/** One field of a patch, with its `$deleteFromPrimitiveList` and `$setElementOrder` directives. */
 interface FieldPatch {
   readonly path: string;
   readonly change: Json | undefined;
@@ -70,7 +73,7 @@ interface FieldPatch {
   readonly order: readonly Json[] | undefined;
 }
 
-/** Names with a change of their own, and names that only a parallel directive mentions. */
+/** Returns the fields that the patch sets or that one of its list directives names. */
 function fieldsToMerge(patch: JsonObject): Set<string> {
   const names = new Set<string>();
   for (const key of Object.keys(patch)) {
@@ -127,7 +130,7 @@ function mergeItems(
     if (isJsonObject(item)) return item;
     throw badRequest(`cannot merge ${field.path}: items must be objects with the merge key ${mergeKey}`);
   });
-  // A lone {$patch: replace} among the items means: the other items are the whole list.
+  // A {$patch: replace} item means that the other items replace the whole list.
   if (changes.some((item) => ownField(item, "$patch") === "replace")) {
     return changes.filter((item) => !Object.hasOwn(item, "$patch")).map(withoutDirectives);
   }
@@ -154,7 +157,7 @@ function mergeItems(
   return result.filter((item) => item !== undefined);
 }
 
-/** Where in a list the items of each merge key are. */
+/** Maps each merge key to the indexes of its items. */
 function placesByKey(items: readonly Json[], mergeKey: string): Map<string, number[]> {
   const places = new Map<string, number[]>();
   items.forEach((item, at) => {
@@ -168,7 +171,7 @@ function placesByKey(items: readonly Json[], mergeKey: string): Map<string, numb
   return places;
 }
 
-/** `$retainKeys` lists the fields that may stay: it is how the other members of a union go away. */
+/** Drops the fields that `$retainKeys` does not list. Clients use it to clear the other members of a union. */
 function retainedFields(target: JsonObject, patch: JsonObject): JsonObject {
   const retained = listDirective(patch, "$retainKeys");
   if (retained === undefined) return target;
@@ -210,7 +213,7 @@ function fieldSchema(schema: PatchSchema | undefined, name: string): PatchSchema
   return typeof additional === "object" ? additional : undefined;
 }
 
-/** The plain object that a patch describes where there is nothing to merge it with. */
+/** Strips the directives from a patch that replaces a value instead of merging with it. */
 function withoutDirectives(patch: JsonObject): JsonObject {
   const result: Record<string, Json> = {};
   for (const [name, value] of Object.entries(patch)) {

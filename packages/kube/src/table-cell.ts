@@ -5,7 +5,7 @@ import { jsonText } from "./json.ts";
 import type { Json } from "./json.ts";
 import { parseTime } from "./timestamp.ts";
 
-/** A column of a table, and where its value stands in the object. */
+/** A table column. `jsonPath` selects its value from an object. */
 export interface TableColumn {
   readonly name: string;
   readonly type: string;
@@ -15,14 +15,14 @@ export interface TableColumn {
   readonly jsonPath: string;
 }
 
-/** Gives a column's cell for an object; `now` in ms since the epoch is what ages are counted from. */
+/** Computes a column's cell for an object. Ages are relative to `now`, in milliseconds since the epoch. */
 export type TableCell = (object: Json, now: number) => Json;
 
 /**
- * Prepares a column. A cell is `null` where the object has no value, or one of another type. Type `string` prints any value; `date` prints
- * the age of a timestamp. If the path selects several values, the first counts, as in kube-apiserver.
+ * Compiles a column. A cell is `null` if the value is missing or has the wrong type. The `string` type prints any
+ * value, and `date` prints the age of a timestamp. As in kube-apiserver, only the first match of the path is used.
  *
- * @throws StatusError 400 BadRequest for a path that does not parse.
+ * @throws StatusError 400 BadRequest if the path is invalid.
  */
 export function compileTableCell(column: Pick<TableColumn, "type" | "jsonPath">): TableCell {
   const path = compileJsonPath(column.jsonPath);
@@ -32,12 +32,12 @@ export function compileTableCell(column: Pick<TableColumn, "type" | "jsonPath">)
   };
 }
 
-/** The cell of one column for one object. Use `compileTableCell` for many objects. */
+/** Computes one cell. Use `compileTableCell` to process many objects. */
 export function tableCell(column: Pick<TableColumn, "type" | "jsonPath">, object: Json, now: number): Json {
   return compileTableCell(column)(object, now);
 }
 
-/** A path too expensive for this object leaves the cell empty; the list must not fail for it. */
+/** If the path exceeds its visit limit, leave the cell empty rather than fail the whole list. */
 function firstValue(path: JsonPath, object: Json): Json | undefined {
   try {
     return path(object)[0];
@@ -61,7 +61,10 @@ function cellOf(value: Json, type: string, now: number): Json {
   }
 }
 
-/** How long ago a timestamp is; `<unknown>` for none, `<invalid>` for what is no timestamp or lies ahead. */
+/**
+ * Formats the age of a timestamp. Returns `<unknown>` if it is empty, and `<invalid>` if it is malformed or in the
+ * future.
+ */
 export function ageOf(timestamp: string, now: number): string {
   if (timestamp === "") return "<unknown>";
   const ms = parseTime(timestamp);

@@ -18,20 +18,20 @@ const times: readonly [text: string, ms: number | undefined][] = [
 ];
 
 for (const [text, ms] of times) {
-  test(`"${text}" is ${ms ?? "no time"}`, () => {
+  test(`"${text}" is ${ms ?? "invalid"}`, () => {
     const parsed = parseTime(text);
     if (ms === undefined) assert.equal(parsed, undefined);
     else assert.ok(Math.abs((parsed ?? NaN) - ms) < 0.001);
   });
 }
 
-test("times are written in whole seconds and micro times with six decimals", () => {
+test("Time is formatted in whole seconds and MicroTime with six decimal places", () => {
   const ms = Date.UTC(2026, 0, 2, 3, 4, 5, 678);
   assert.equal(formatTime(ms), "2026-01-02T03:04:05Z");
   assert.equal(formatMicroTime(ms), "2026-01-02T03:04:05.678000Z");
 });
 
-test("a micro time reads back to the same time", () => {
+test("a formatted MicroTime parses back to the same time", () => {
   fc.assert(
     fc.property(fc.integer({ min: 0, max: 4e12 }), (ms) => {
       assert.equal(parseTime(formatMicroTime(ms)), ms);

@@ -1,11 +1,14 @@
-/** `2026-01-02T03:04:05Z`: RFC 3339 in UTC and whole seconds, as metadata carries it. `ms` since the epoch. */
+/**
+ * Formats milliseconds since the epoch as an RFC 3339 UTC time in whole seconds, as used in metadata:
+ * `2026-01-02T03:04:05Z`.
+ */
 export function formatTime(ms: number): string {
   return `${new Date(Math.floor(ms / 1000) * 1000).toISOString().slice(0, 19)}Z`;
 }
 
 /**
- * `2026-01-02T03:04:05.678000Z`: RFC 3339 with exactly six decimals (MicroTime), as leases and events carry it. kube-apiserver refuses
- * any other number of decimals. Fractions of a millisecond are kept.
+ * Formats milliseconds since the epoch as a MicroTime, as used in leases and events: `2026-01-02T03:04:05.678000Z`.
+ * kube-apiserver requires exactly six decimal places. Fractions of a millisecond are preserved.
  */
 export function formatMicroTime(ms: number): string {
   const micros = Math.floor(ms * 1000);
@@ -14,8 +17,8 @@ export function formatMicroTime(ms: number): string {
 }
 
 /**
- * Milliseconds since the epoch of an RFC 3339 time with any number of decimals (microseconds are kept as fractions), or `undefined` for
- * any other text, also for days that do not exist.
+ * Parses an RFC 3339 time with up to nine decimal places into milliseconds since the epoch, with microsecond precision.
+ * Returns `undefined` if the string is malformed or the date does not exist.
  */
 export function parseTime(text: string): number | undefined {
   const parts = rfc3339.exec(text)?.groups;
@@ -30,7 +33,7 @@ export function parseTime(text: string): number | undefined {
 const rfc3339 =
   /^(?<date>\d{4}-\d\d-\d\d)[Tt](?<time>\d\d:\d\d:\d\d)(?:\.(?<fraction>\d{1,9}))?(?<zone>[Zz]|[+-]\d\d:\d\d)$/;
 
-/** `Date.parse` takes 30 February for 2 March. */
+/** `Date.parse` accepts dates such as 30 February and rolls them over into the next month. */
 function isRealDay(date: string): boolean {
   const ms = Date.parse(`${date}T00:00:00Z`);
   return !Number.isNaN(ms) && new Date(ms).toISOString().startsWith(date);

@@ -12,7 +12,7 @@ const as = (token: string, request: TestRequest = {}): TestRequest => ({
   headers: { authorization: `Bearer ${token}` },
 });
 
-test("compaction has a right of its own, which is no right to any object", async () => {
+test("compaction needs its own permission, which grants no access to objects", async () => {
   await using api = await TestApi.start({ tokens });
   const cases: readonly (readonly [token: string, status: number, objects: number])[] = [
     ["admin-token", 200, 200],
@@ -34,7 +34,7 @@ test("compaction has a right of its own, which is no right to any object", async
   assert.equal(refused.body["message"], 'forbidden: User "guest" cannot post path "/meridian/compact"');
 });
 
-test("the history says what was written, by whom and with what", async () => {
+test("the history lists each write with its user and field manager", async () => {
   await using api = await TestApi.start({ tokens });
   await api.given(`${configMapsPath}?fieldManager=painter`, configMap("a"));
   await api.merge(`${configMapsPath}/a?fieldManager=plumber`, { data: { x: "1" } });
@@ -62,7 +62,7 @@ test("the history says what was written, by whom and with what", async () => {
   assert.equal(changes.at(-1)?.["resourceVersion"], body["resourceVersion"]);
 });
 
-test("what the server wrote by itself has no writer", async () => {
+test("writes by the server itself have no user", async () => {
   await using api = await TestApi.start({ tokens });
   const { body } = await api.get("/meridian/history");
   const first = (body["changes"] as unknown as readonly Record<string, string>[])[0];
@@ -70,7 +70,7 @@ test("what the server wrote by itself has no writer", async () => {
   assert.equal(first?.["user"], undefined);
 });
 
-test("after a compaction the history begins later, and an older watch is Expired", async () => {
+test("compaction truncates the history, and an older watch fails with Expired", async () => {
   await using api = await TestApi.start({ tokens });
   const versions: string[] = [];
   for (const name of ["a", "b", "c", "d"]) {
@@ -108,7 +108,7 @@ const malformed: readonly (readonly [body: string, message: RegExp])[] = [
   ['{"keeep":1}', /unknown field "keeep"/],
 ];
 for (const [body, message] of malformed) {
-  test(`a compaction asked for by ${body} is refused`, async () => {
+  test(`a compaction request with the body ${body} is rejected`, async () => {
     await using api = await TestApi.start({ tokens });
     const answer = await api.request("POST", "/meridian/compact", { body });
     assert.equal(answer.status, 400);
@@ -116,7 +116,7 @@ for (const [body, message] of malformed) {
   });
 }
 
-test("requests are counted by user, verb and resource, and open watches with them", async () => {
+test("requests and open watches are counted by user, verb and resource", async () => {
   await using api = await TestApi.start({ tokens });
   const counted = async (): Promise<readonly unknown[]> => {
     const { body } = await api.get("/meridian/requests");
@@ -143,7 +143,7 @@ test("requests are counted by user, verb and resource, and open watches with the
   assert.ok((await counted()).includes("admin watch  configmaps 1 0"));
 });
 
-test("other methods and other paths are no part of it", async () => {
+test("other methods and paths are not served", async () => {
   await using api = await TestApi.start({ tokens });
   assert.equal((await api.get("/meridian/compact")).status, 405);
   assert.equal((await api.post("/meridian/history", {})).status, 405);

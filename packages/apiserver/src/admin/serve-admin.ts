@@ -8,8 +8,8 @@ import type { Revision, StorageEvent } from "../storage/storage.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 
 /**
- * What an operator may do that is no part of the Kubernetes API: see the history and who wrote it, see who asks for what, and
- * forget the history. `undefined` for a path that is none of these. The caller has checked the right to the path.
+ * Serves the admin endpoints, which are not part of the Kubernetes API: write history, request counts and compaction.
+ * Returns `undefined` for any other path. The caller must have authorized the request.
  *
  * @throws StatusError 400, 405.
  */
@@ -26,7 +26,7 @@ export function serveAdmin(
   return undefined;
 }
 
-/** One write that the history still holds. */
+/** A write that has not been compacted yet. */
 export interface HistoryChange {
   readonly resourceVersion: string;
   readonly type: "created" | "changed" | "deleted";
@@ -34,7 +34,7 @@ export interface HistoryChange {
   readonly resource: string;
   readonly namespace?: string;
   readonly name: string;
-  /** Absent for what the server wrote by itself, and where nobody remembers. */
+  /** Unset for writes by the server itself and for writes that are no longer in the ledger. */
   readonly user?: string;
   readonly fieldManager?: string;
 }
@@ -42,7 +42,9 @@ export interface HistoryChange {
 const changesDefault = 100;
 const changesMax = 1_000;
 
-/** `GET /meridian/history?limit=N`: the newest changes, oldest first, and how far back a watch may begin. */
+/**
+ * `GET /meridian/history?limit=N`: the latest changes, oldest first, and the oldest version that a watch can start at.
+ */
 async function serveHistory(
   context: ApiContext,
   http: HttpRequest,
@@ -80,7 +82,7 @@ async function eventsOf(
 
 function changeOf(context: ApiContext, event: StorageEvent): HistoryChange {
   const key = event.type === "put" ? event.record.key : event.key;
-  // A key is the root, a folder of two parts, and then namespace and name or the name alone.
+  // Keys have the form `/registry/GROUP/PLURAL/[NAMESPACE/]NAME`.
   const [folderStart = "", folderEnd = "", ...rest] = key.slice(rootKey.length).split("/");
   const definition = context.registry.ofFolder(`${folderStart}/${folderEnd}`)?.definition;
   const name = rest.pop() ?? "";
@@ -96,15 +98,15 @@ function changeOf(context: ApiContext, event: StorageEvent): HistoryChange {
   };
 }
 
-/** `GET /meridian/requests`: how many requests of each user and kind there were, and which watches are open. */
+/** `GET /meridian/requests`: request counts and open watches by user, verb and resource. */
 async function serveRequests(context: ApiContext, http: HttpRequest): Promise<HttpResponse> {
   allowOnly(http, "GET");
   return respond(200, { requests: context.requests.all() });
 }
 
 /**
- * `POST /meridian/compact`: forgets the history. The body says what stays: `{"keep": 4}` the newest four changes,
- * `{"resourceVersion": "17"}` what came after 17; without a body nothing stays. The present is not touched.
+ * `POST /meridian/compact`: compacts the history without changing current objects. `{"keep": 4}` keeps the last four
+ * changes, `{"resourceVersion": "17"}` keeps those after version 17, and an empty body keeps none.
  */
 async function serveCompact(context: ApiContext, http: HttpRequest): Promise<HttpResponse> {
   allowOnly(http, "POST");

@@ -1,17 +1,16 @@
 import type { Revision } from "../storage/storage.ts";
 
-/** Who a write came from: the user as authenticated, and the field manager that the request named or its program. */
+/** The authenticated user and the field manager of a write. */
 export interface Writer {
   readonly user: string;
   readonly manager: string;
 }
 
-/** Most writes whose writer is remembered. */
 const entriesMax = 1_000;
 
 /**
- * Who wrote the newest revisions. It is for people who look: the store knows nothing of users, and after a restart nobody
- * remembers.
+ * Records who wrote the most recent revisions, for the history endpoint. Storage does not record users, so this is held
+ * in memory and lost on restart.
  */
 export class WriteLedger {
   readonly #writers = new Map<Revision, Writer>();
@@ -25,7 +24,7 @@ export class WriteLedger {
     }
   }
 
-  /** `undefined` for what the server wrote by itself, and for what is forgotten. */
+  /** Returns `undefined` for writes by the server itself and for evicted entries. */
   writerOf(revision: Revision): Writer | undefined {
     return this.#writers.get(revision);
   }

@@ -13,12 +13,12 @@ import { type ManagerEntry, parseManagedFields, sameManager } from "./managed-fi
 import { withEntries } from "./record-update.ts";
 import { checkDistinct, pathText, withObjectMeta } from "./typed-value.ts";
 
-/** What one server-side apply asks for. */
+/** The inputs of one server-side apply. */
 export interface Application {
-  /** What the manager wants, and nothing else. */
+  /** The applied configuration: only the fields that the manager wants to own. */
   readonly configuration: ApiObject;
   readonly manager: string;
-  /** Take fields over from other managers. */
+  /** Whether to take ownership of conflicting fields. */
   readonly force: boolean;
   /** RFC 3339, whole seconds. */
   readonly time: string;
@@ -26,14 +26,14 @@ export interface Application {
 }
 
 const lastAppliedAnnotation = "kubectl.kubernetes.io/last-applied-configuration";
-/** Owns what was there before anybody kept track. */
+/** The manager assigned to the existing fields of an object that has no `managedFields`. */
 const untrackedManager = "before-first-apply";
 
 /**
- * Lays a configuration over the live object (KEP-555): what it names is set and owned; what this manager named last
- * time and nobody else owns is removed. Pure.
+ * Merges an applied configuration into the live object (KEP-555). The manager owns the fields that it applies. Fields
+ * that it applied before but now omits are removed, unless another manager owns them. Pure.
  *
- * @throws StatusError 400, 409 naming each field that another manager has set otherwise.
+ * @throws StatusError 400, or 409 listing each field that conflicts with another manager.
  */
 export function applyConfiguration(
   resource: ServedResource,
@@ -74,7 +74,7 @@ export function applyConfiguration(
   ]);
 }
 
-/** What the path lets a configuration set: the status, or everything else. */
+/** Returns the part of a configuration that the request may set: the status, or everything else. */
 function writablePart(resource: ServedResource, configuration: ApiObject, subresource: string): ApiObject {
   const { status, ...rest } = configuration;
   if (subresource === "status") {
@@ -84,7 +84,7 @@ function writablePart(resource: ServedResource, configuration: ApiObject, subres
   return resource.version.hasStatus ? asObject(rest) : configuration;
 }
 
-/** The managers of the live object; an object that nobody kept track of belongs to an unknown one. */
+/** Returns the live object's managers. If it has none, its fields are attributed to `before-first-apply`. */
 function trackedEntries(
   live: ApiObject,
   application: Application & { readonly schema: StructuralSchema },
@@ -103,7 +103,7 @@ function trackedEntries(
   ];
 }
 
-/** kubectl's own annotation goes on being kept up, owned by nobody, so that client-side apply works afterwards. */
+/** Keeps kubectl's last-applied annotation up to date, without an owner, so that client-side apply still works. */
 function withLastApplied(
   result: ApiObject,
   live: ApiObject,
@@ -116,7 +116,7 @@ function withLastApplied(
   return { ...result, metadata: { ...metadata, annotations: applied } };
 }
 
-/** What client-side apply set last, as far as it still stands: where somebody set another value since, it is theirs. */
+/** Returns the fields of the last client-side apply whose values have not been changed since. */
 function lastAppliedFields(live: ApiObject, schema: StructuralSchema): FieldSet {
   const text = live.metadata.annotations?.[lastAppliedAnnotation];
   if (text === undefined) return FieldSet.empty;

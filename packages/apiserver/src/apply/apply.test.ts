@@ -25,11 +25,11 @@ function managersOf(body: TestJson): Readonly<Record<string, unknown>> {
   );
 }
 
-/** Applies as a manager; further query parameters may follow its name. */
+/** Applies as the given field manager. More query parameters may be appended to its name. */
 const as = (api: TestApi, manager: string, body: unknown): Promise<TestAnswer> =>
   api.apply(`${path}?fieldManager=${manager}`, body);
 
-test("apply creates, and what it names is owned", async () => {
+test("apply creates the object and owns the applied fields", async () => {
   await using api = await TestApi.start();
   const { body, status } = await as(api, "one", config({ k: "v" }, { labels: { l: "x" } }));
   assert.equal(status, 201);
@@ -41,7 +41,7 @@ test("apply creates, and what it names is owned", async () => {
   assert.equal(again.body["metadata"]?.["resourceVersion"], body["metadata"]?.["resourceVersion"]);
 });
 
-test("what a manager no longer applies goes, unless another owns it too", async () => {
+test("a field that is no longer applied is removed, unless another manager also owns it", async () => {
   await using api = await TestApi.start();
   await as(api, "one", config({ a: "1", b: "1", c: "1" }));
   await as(api, "two", config({ b: "1" }));
@@ -53,7 +53,7 @@ test("what a manager no longer applies goes, unless another owns it too", async 
   });
 });
 
-test("a field that another manager set otherwise is a conflict, until it is forced", async () => {
+test("changing another manager's field is a conflict, unless forced", async () => {
   await using api = await TestApi.start();
   await as(api, "one", config({ a: "1", b: "1" }));
   const refused = await as(api, "two", config({ a: "2" }));
@@ -71,7 +71,7 @@ test("a field that another manager set otherwise is a conflict, until it is forc
   });
 });
 
-test("several conflicts are told by manager", async () => {
+test("multiple conflicts are grouped by manager", async () => {
   await using api = await TestApi.start();
   await as(api, "one", config({ a: "1", b: "1" }));
   await as(api, "two", config({ c: "1" }));
@@ -82,7 +82,7 @@ test("several conflicts are told by manager", async () => {
   );
 });
 
-test("an update takes the fields that it sets from whoever owned them", async () => {
+test("an update takes ownership of the fields that it sets", async () => {
   await using api = await TestApi.start();
   await as(api, "one", config({ a: "1", b: "1" }));
   await api.merge(`${path}?fieldManager=hand`, { data: { a: "9", b: null } });
@@ -92,7 +92,7 @@ test("an update takes the fields that it sets from whoever owned them", async ()
   assert.match(String(refused.body["message"]), /conflict with "hand" using v1 at 2026-.*Z: \.data\.a$/);
 });
 
-test("items of a keyed list are owned one by one", async () => {
+test("items of a list-map are owned individually", async () => {
   await using api = await TestApi.start();
   const service = (...ports: readonly object[]): unknown => ({
     apiVersion: "v1",
@@ -114,7 +114,7 @@ test("items of a keyed list are owned one by one", async () => {
   assert.equal(doubled.status, 400);
 });
 
-test("an object that nobody kept track of belongs to an unknown manager", async () => {
+test("fields of an object without managedFields belong to before-first-apply", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, config({ a: "1" }));
   await api.merge(path, { metadata: { managedFields: [] } });
@@ -122,7 +122,7 @@ test("an object that nobody kept track of belongs to an unknown manager", async 
   assert.deepEqual(Object.keys(managersOf(body)).sort(), ["before-first-apply/Update", "one/Apply"]);
 });
 
-test("the status is applied by itself, and its owners are kept apart", async () => {
+test("the status is applied separately and has its own managers", async () => {
   await using api = await TestApi.start();
   const ingresses = "/apis/networking.k8s.io/v1/namespaces/default/ingresses";
   const ingress = (fields: object): unknown => ({
@@ -166,7 +166,7 @@ const refusals: readonly (readonly [
   ["that is no YAML", "?fieldManager=x", "a: [", 400, /YAML/],
 ];
 for (const [name, query, body, status, message] of refusals) {
-  test(`an apply ${name} is refused`, async () => {
+  test(`an apply ${name} is rejected`, async () => {
     await using api = await TestApi.start();
     const answer = await api.apply(`${path}${query}`, body);
     assert.equal(answer.status, status, answer.text);
@@ -180,7 +180,7 @@ test("force is for apply only", async () => {
   assert.equal((await api.merge(`${path}?force=true`, {})).status, 422);
 });
 
-test("updates of many managers are kept in few entries", async () => {
+test("the number of Update entries in managedFields is capped", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, config({}));
   for (let index = 0; index < 15; index++) {
@@ -205,7 +205,7 @@ const fieldSetOf = (depth: number): fc.Arbitrary<FieldSet> =>
     });
 const fieldSet = fieldSetOf(2);
 
-test("field sets survive their written form, and are sets", () => {
+test("field sets round-trip through fieldsV1 and obey set laws", () => {
   fc.assert(
     fc.property(fieldSet, fieldSet, (a, b) => {
       assert.ok(parseFieldsV1(JSON.parse(JSON.stringify(composeFieldsV1(a))))?.equals(a));
@@ -216,7 +216,7 @@ test("field sets survive their written form, and are sets", () => {
   );
 });
 
-test("kubectl takes over what its client-side apply set, save what somebody else set otherwise since", async () => {
+test("kubectl takes over the fields of its client-side apply, except those changed since", async () => {
   await using api = await TestApi.start();
   const lastApplied = JSON.stringify(config({ a: "1", b: "1" }));
   const annotations = { "kubectl.kubernetes.io/last-applied-configuration": lastApplied };

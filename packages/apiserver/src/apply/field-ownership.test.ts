@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { ApiObject } from "../resource/definition.ts";
 import { compareFields } from "./field-ownership.ts";
 
-test("comparing objects of many fields, all of them others, reads each a few times", () => {
+test("diffing objects with many disjoint fields takes linear time", () => {
   const count = 300;
   let reads = 0;
   const data = {};

@@ -4,7 +4,7 @@ import { asJson } from "../resource/definition.ts";
 import { FieldSet, FieldSetBuilder, type PathElement } from "./field-set.ts";
 import { isNamedField, partsOf, valueKind } from "./typed-value.ts";
 
-/** Fields that nobody manages, since the server owns them. */
+/** Server-owned fields, which never appear in `managedFields`. */
 const unmanaged: FieldSet = new FieldSet(
   new Set(["f:apiVersion", "f:kind", "f:metadata"]),
   new Map([
@@ -31,14 +31,14 @@ const unmanaged: FieldSet = new FieldSet(
   ]),
 );
 
-/** The set without what nobody manages. */
+/** Removes the server-owned fields from a set. */
 export function managed(set: FieldSet): FieldSet {
   const below = set.child("f:metadata").differenceBelow(unmanaged.child("f:metadata"));
   const without = set.differenceBelow(unmanaged);
   return below.isEmpty ? without : without.union(new FieldSet(new Set(), new Map([["f:metadata", below]])));
 }
 
-/** The fields that an applied configuration names. */
+/** Returns the fields that an applied configuration sets. */
 export function fieldsOf(object: ApiObject, schema: StructuralSchema): FieldSet {
   const builder = new FieldSetBuilder();
   collect(asJson(object), schema, builder);
@@ -56,14 +56,13 @@ function collect(value: Json, schema: StructuralSchema | undefined, into: FieldS
   }
 }
 
-/** What differs between two states of an object. */
 export interface FieldChanges {
   readonly removed: FieldSet;
-  /** Added, or with another value. */
+  /** Added or modified fields. */
   readonly set: FieldSet;
 }
 
-/** Compares two states by the parts that can have an owner. */
+/** Diffs two versions of an object at the granularity of field ownership. */
 export function compareFields(old: ApiObject, now: ApiObject, schema: StructuralSchema): FieldChanges {
   const removed = new FieldSetBuilder();
   const set = new FieldSetBuilder();
@@ -95,7 +94,7 @@ function compare(old: Json, now: Json, comparison: Comparison): void {
   for (const [element, { part, below }] of before) addAll(element, part, { schema: below, into: removed });
 }
 
-/** The part and everything in it. */
+/** Adds an element and all its descendants. */
 function addAll(
   element: PathElement,
   part: Json,
@@ -107,7 +106,7 @@ function addAll(
   }
 }
 
-/** The live value with an applied configuration laid over it. */
+/** Merges an applied configuration into the live value. */
 export function mergeFields(
   live: Json | undefined,
   applied: Json,
@@ -131,9 +130,7 @@ export function mergeFields(
   return [...items.values()];
 }
 
-/**
- * The value without the paths of `gone`. A part that still has something in it that `kept` names, stays.
- */
+/** Removes the paths in `gone`, except for those that are in `kept` or have a descendant in it. */
 export function removeFields(
   value: Json,
   schema: StructuralSchema | undefined,
@@ -146,7 +143,7 @@ export function removeFields(
     if (gone.members.has(element) && kept.child(element).isEmpty && !kept.members.has(element)) continue;
     const child = gone.child(element);
     const remaining = removeFields(part, below, { gone: child, kept: kept.child(element) });
-    // An object that only held what is gone goes with it, unless somebody wants it for itself.
+    // Drop an object that the removal left empty, unless a manager owns the object itself.
     const emptied = isJsonObject(remaining) && Object.keys(remaining).length === 0 && remaining !== part;
     if (emptied && !kept.members.has(element)) continue;
     left.push([element, remaining]);

@@ -1,19 +1,18 @@
 import { isJsonObject, type JsonObject } from "@meridian/kube";
 
 /**
- * One step into an object, as managed fields write it: `f:NAME` a field, `k:{...}` the item of a list with these keys,
- * `v:VALUE` the member of a set, `i:N` the item at a place.
+ * A path element in FieldsV1 notation: `f:NAME` for a field, `k:{...}` for a list item by its keys, `v:VALUE` for a set
+ * member, or `i:N` for a list item by index.
  */
 export type PathElement = string;
 
 /**
- * A set of paths within an object. A path may be a member without its children being any, and the other way round.
+ * A set of field paths, stored as a trie. A path's membership is independent of that of its children.
  *
- * `f:spec` → `f:ports` → `k:{"port":80}` as members of each level below:
+ * For example, this set contains the list item with port 80 and that item's `name`:
  * ```text
  * {"f:spec": {"f:ports": {"k:{\"port\":80}": {".": {}, "f:name": {}}}}}
  * ```
- * says: the item with port 80 itself, and its name.
  */
 export class FieldSet {
   static readonly empty: FieldSet = new FieldSet(new Set(), new Map());
@@ -56,7 +55,7 @@ export class FieldSet {
     );
   }
 
-  /** Without the paths of `other` and everything below them. */
+  /** Removes the paths in `other` together with their descendants. */
   differenceBelow(other: FieldSet): FieldSet {
     if (other.isEmpty) return this;
     return prunedSet(
@@ -71,7 +70,7 @@ export class FieldSet {
     return this.difference(other).isEmpty && other.difference(this).isEmpty;
   }
 
-  /** All paths, in the order of their elements. */
+  /** Yields all paths in sorted order. */
   *paths(prefix: readonly PathElement[] = []): Generator<readonly PathElement[]> {
     for (const element of [...new Set([...this.members, ...this.children.keys()])].sort()) {
       const path = [...prefix, element];
@@ -88,7 +87,6 @@ function prunedSet(
   return new FieldSet(new Set(members), new Map(children.filter(([, child]) => !child.isEmpty)));
 }
 
-/** Collects paths into a set. */
 export class FieldSetBuilder {
   readonly #members = new Set<PathElement>();
   readonly #children = new Map<PathElement, FieldSetBuilder>();
@@ -127,7 +125,7 @@ export function parseFieldsV1(fields: unknown): FieldSet | undefined {
   return new FieldSet(members, children);
 }
 
-/** Writes `fieldsV1`. */
+/** Serializes a set as `fieldsV1`. */
 export function composeFieldsV1(set: FieldSet): JsonObject {
   const fields: Record<string, JsonObject> = {};
   for (const element of [...new Set([...set.members, ...set.children.keys()])].sort()) {

@@ -1,7 +1,7 @@
 import { isJsonObject, type JsonObject, ownField } from "@meridian/kube";
 import { composeFieldsV1, FieldSet, parseFieldsV1 } from "./field-set.ts";
 
-/** What one manager owns, by one way of writing (ObjectMeta `managedFields`). */
+/** One entry of `metadata.managedFields`: the fields that a manager owns through one operation. */
 export interface ManagerEntry {
   readonly manager: string;
   readonly operation: "Apply" | "Update";
@@ -12,11 +12,11 @@ export interface ManagerEntry {
   readonly fields: FieldSet;
 }
 
-/** Most entries of updates: older ones become one. */
+/** The maximum number of `Update` entries. Older ones are merged into `ancient-changes`. */
 const updateEntriesMax = 10;
 const ancientManager = "ancient-changes";
 
-/** Reads `managedFields`; `undefined` when an entry is malformed, which then count for nothing. */
+/** Parses `managedFields`. Returns `undefined` if any entry is malformed, so that the whole list is ignored. */
 export function parseManagedFields(
   value: readonly unknown[] | undefined,
 ): readonly ManagerEntry[] | undefined {
@@ -40,7 +40,7 @@ export function parseManagedFields(
   return entries;
 }
 
-/** Writes `managedFields`: no empty entries, few entries of updates, in the order of the API. */
+/** Serializes `managedFields` in kube-apiserver's order, dropping empty entries and capping `Update` entries. */
 export function composeManagedFields(entries: readonly ManagerEntry[]): readonly JsonObject[] {
   return bounded(entries.filter(({ fields }) => !fields.isEmpty))
     .sort(
@@ -62,7 +62,7 @@ export function composeManagedFields(entries: readonly ManagerEntry[]): readonly
     }));
 }
 
-/** Whether two entries are of the same manager in the same way. Applies count over all versions of the kind. */
+/** Whether two entries have the same manager identity. The API version is ignored for `Apply` entries. */
 export function sameManager(
   a: Pick<ManagerEntry, "manager" | "operation" | "apiVersion" | "subresource">,
   b: Pick<ManagerEntry, "manager" | "operation" | "apiVersion" | "subresource">,

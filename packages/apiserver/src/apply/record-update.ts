@@ -9,7 +9,6 @@ import {
 } from "./managed-fields.ts";
 import { withObjectMeta } from "./typed-value.ts";
 
-/** Who changed what, for the managed fields of an object. */
 export interface UpdateRecord {
   /** Absent on create. */
   readonly old: ApiObject | undefined;
@@ -20,9 +19,10 @@ export interface UpdateRecord {
 }
 
 /**
- * Gives the fields that an update set to its manager, and takes those that it set or removed from all others. Pure.
+ * Updates `managedFields` for a write other than an apply. The manager takes the fields that it set, and other managers
+ * lose the fields that were set or removed. Pure.
  *
- * The object's own managed fields are the state before: those that were stored, or those that the client sent.
+ * Starts from the `managedFields` of `object`, which are either the stored ones or those that the client sent.
  */
 export function recordUpdate(resource: ServedResource, object: ApiObject, record: UpdateRecord): ApiObject {
   const schema = withObjectMeta(resource.version.schema.schema);
@@ -50,7 +50,7 @@ export function recordUpdate(resource: ServedResource, object: ApiObject, record
   return withEntries(object, [...others, { ...own, fields, time: unchanged ? ownBefore.time : record.time }]);
 }
 
-/** The object with these managers. */
+/** Returns the object with its `managedFields` replaced. */
 export function withEntries(object: ApiObject, entries: readonly ManagerEntry[]): ApiObject {
   const { managedFields: _, ...metadata } = object.metadata;
   const managedFields = composeManagedFields(entries);

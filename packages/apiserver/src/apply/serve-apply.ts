@@ -12,10 +12,10 @@ import { refOfPath, writeTargetOf } from "../verbs/update.ts";
 import type { WriteOptions } from "../verbs/write-options.ts";
 import { applyConfiguration, type Application } from "./apply-configuration.ts";
 
-/** How often an object that comes and goes between look and write is tried again. */
+/** The retry limit for when the object is created or deleted between the read and the write. */
 const attemptsMax = 5;
 
-/** Server-side apply: `PATCH` with a configuration; creates what does not exist. */
+/** Handles a server-side apply `PATCH`. Creates the object if it does not exist. */
 export async function serveApply(
   context: ApiContext,
   request: ApiRequest,
@@ -87,7 +87,7 @@ async function createApplied(
   });
 }
 
-/** The configuration as an object of the kind. @throws StatusError 400. */
+/** Validates the request body as an applied configuration. @throws StatusError 400. */
 function configurationOf(request: ApiRequest, value: unknown): ApiObject {
   const object = objectOfBody(request, value);
   const given = value as { readonly apiVersion?: unknown; readonly kind?: unknown };

@@ -9,18 +9,18 @@ import {
 } from "@meridian/kube";
 import type { PathElement } from "./field-set.ts";
 
-/** How the parts of a value are told apart when two managers write it. */
+/** The granularity at which managers own a value. */
 export type ValueKind =
-  /** One owner for the whole. */
+  /** The value is atomic and has one owner. */
   | { readonly kind: "whole" }
-  /** One owner for each field. */
+  /** Each field is owned separately. */
   | { readonly kind: "fields" }
-  /** One owner for each item, which its keys tell. */
+  /** Each list item, identified by its keys, is owned separately. */
   | { readonly kind: "keyed items"; readonly keys: readonly string[] }
-  /** One owner for each member. */
+  /** Each set member is owned separately. */
   | { readonly kind: "members" };
 
-/** Decides from the schema (KEP-555): objects by field and lists as a whole, unless it says otherwise. */
+/** Unless the schema says otherwise, objects are granular and lists are atomic (KEP-555). */
 export function valueKind(value: Json, schema: StructuralSchema | undefined): ValueKind {
   if (isJsonObject(value)) {
     return { kind: schema?.["x-kubernetes-map-type"] === "atomic" ? "whole" : "fields" };
@@ -37,7 +37,6 @@ export function valueKind(value: Json, schema: StructuralSchema | undefined): Va
   }
 }
 
-/** The schema of a field of an object. */
 export function fieldSchema(
   schema: StructuralSchema | undefined,
   field: string,
@@ -47,12 +46,12 @@ export function fieldSchema(
   return typeof additionalProperties === "object" ? additionalProperties : undefined;
 }
 
-/** Whether the schema names the field; the others are entries of a map. */
+/** Whether the field is a declared property rather than a map entry. */
 export function isNamedField(schema: StructuralSchema | undefined, field: string): boolean {
   return schema?.properties !== undefined && Object.hasOwn(schema.properties, field);
 }
 
-/** The parts of a value with the path elements that lead to them; none for a value that is owned as a whole. */
+/** Returns the children of a value with their path elements and schemas. An atomic value has none. */
 export function partsOf(
   value: Json,
   schema: StructuralSchema | undefined,
@@ -79,7 +78,7 @@ export function partsOf(
 }
 
 /**
- * Checks that a list tells its items apart.
+ * Rejects duplicate keys in list-maps and duplicate members in sets.
  *
  * @throws StatusError 400.
  */
@@ -103,7 +102,7 @@ function keyElement(item: Json, keys: readonly string[], schema: StructuralSchem
   return `k:${jsonText(Object.fromEntries(entries))}`;
 }
 
-/** `.spec.ports[port=80].name`: a path as people read it. */
+/** Formats a path for messages, such as `.spec.ports[port=80].name`. */
 export function pathText(path: readonly PathElement[]): string {
   return path.map(elementText).join("");
 }
@@ -139,7 +138,7 @@ const objectMetaSchema: StructuralSchema = {
   },
 };
 
-/** The schema of a kind with that of its metadata, which all kinds share. */
+/** Adds the common `metadata` schema to a kind's schema. */
 export function withObjectMeta(schema: StructuralSchema): StructuralSchema {
   return { ...schema, properties: { ...schema.properties, metadata: objectMetaSchema } };
 }

@@ -26,7 +26,7 @@ for (const [name, headers, status] of credentials) {
   });
 }
 
-test("version and health are open, discovery is not", async () => {
+test("version and health need no credentials, but discovery does", async () => {
   await using api = await TestApi.start();
   for (const path of ["/version", "/healthz", "/livez", "/readyz", "/readyz/ping"]) {
     assert.equal((await api.request("GET", path, as(""))).status, 200, path);
@@ -36,7 +36,7 @@ test("version and health are open, discovery is not", async () => {
   }
 });
 
-test("a client certificate names the user and the groups", async () => {
+test("a client certificate provides the user name and groups", async () => {
   await using api = await TestApi.start();
   const { body } = await api.server.handler({
     method: "POST",
@@ -77,7 +77,7 @@ const refusals: readonly (readonly [method: string, path: string, message: strin
   ["GET", "/metrics", 'forbidden: User "guest" cannot get path "/metrics"'],
 ];
 for (const [method, path, message] of refusals) {
-  test(`a refusal of ${method} ${path} says who wanted what`, async () => {
+  test(`the denial of ${method} ${path} names the user and the action`, async () => {
     await using api = await TestApi.start();
     const answer = await api.request(method, path, as("guest-token"));
     assert.equal(answer.status, 403);
@@ -86,7 +86,7 @@ for (const [method, path, message] of refusals) {
   });
 }
 
-test("an authorizer is asked for each request, a list of one name with that name", async () => {
+test("the authorizer is called for each request, with the name if a list selects one", async () => {
   const asked: unknown[] = [];
   const authorizer: Authorizer = {
     authorize(user, attributes) {
@@ -112,7 +112,7 @@ test("an authorizer is asked for each request, a list of one name with that name
   ]);
 });
 
-test("access reviews answer what the authorizer would", async () => {
+test("access reviews return the authorizer's decision", async () => {
   await using api = await TestApi.start();
   const path = "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews";
   const body = { spec: { resourceAttributes: { verb: "get", resource: "pods", namespace: "default" } } };
@@ -142,7 +142,7 @@ test("tokens and secrets are never logged", async () => {
   assert.doesNotMatch(answer.text, /wrong-token/);
 });
 
-test("who may, can stand in for another user", async () => {
+test("an authorized user can impersonate another user", async () => {
   await using api = await TestApi.start();
   const whoami = "/apis/authentication.k8s.io/v1/selfsubjectreviews";
   const headers = { "impersonate-user": "ada", "impersonate-group": "engineers, poets" };
@@ -162,7 +162,7 @@ test("who may, can stand in for another user", async () => {
   );
 });
 
-test("an apply and an update that create need the right to create", async () => {
+test("an apply or update that creates an object needs create permission", async () => {
   const authorizer: Authorizer = {
     authorize: (_, attributes) => ({
       allowed: attributes.kind === "resource" && attributes.verb !== "create",
@@ -177,7 +177,7 @@ test("an apply and an update that create need the right to create", async () => 
   assert.equal(lease.status, 403);
 });
 
-test("a token review tells whose a token is", async () => {
+test("a TokenReview returns the token's user", async () => {
   await using api = await TestApi.start();
   const path = "/apis/authentication.k8s.io/v1/tokenreviews";
   const known = await api.post(path, { spec: { token: "guest-token" } });

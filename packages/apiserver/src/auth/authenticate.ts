@@ -2,20 +2,19 @@ import { createHash, timingSafeEqual } from "node:crypto";
 import type { HttpRequest } from "@meridian/runtime";
 import type { TokenIdentity, UserInfo } from "./identity.ts";
 
-/** Finds out who sent a request; `undefined` without credentials that hold. */
+/** Returns the user of a request, or `undefined` if it has no valid credentials. */
 export type Authenticate = (request: HttpRequest) => UserInfo | undefined;
 
-/** Finds out whose a token is. */
+/** Returns the user of a bearer token, or `undefined` if the token is unknown. */
 export type IdentifyToken = (token: string) => UserInfo | undefined;
 
-/** Knows the tokens given. */
 export function tokenIdentifier(tokens: readonly TokenIdentity[]): IdentifyToken {
   const known = tokens.map(({ token, username, groups = [] }) => ({
     digest: digestOf(token),
     user: userOf(username, groups),
   }));
   return (token) => {
-    // Digests are of one length, and all of them are compared: the time taken says nothing about the tokens.
+    // Compare fixed-length digests, and always all of them, so that timing reveals nothing about the tokens.
     const digest = digestOf(token);
     let user: UserInfo | undefined;
     for (const identity of known) if (timingSafeEqual(identity.digest, digest)) user = identity.user;
@@ -23,7 +22,7 @@ export function tokenIdentifier(tokens: readonly TokenIdentity[]): IdentifyToken
   };
 }
 
-/** Accepts bearer tokens that are known, and client certificates that the HTTP server has verified. */
+/** Authenticates by a client certificate that the HTTP server has verified, or else by a bearer token. */
 export function authenticator(identify: IdentifyToken): Authenticate {
   return ({ clientCertificate, headers }) => {
     if (clientCertificate !== undefined && clientCertificate.commonName !== "") {

@@ -1,18 +1,18 @@
-/** Who is asking. */
+/** An authenticated user. */
 export interface UserInfo {
   readonly username: string;
   readonly uid?: string;
   readonly groups: readonly string[];
 }
 
-/** A bearer token and whom it stands for. */
+/** A bearer token and the user that it authenticates. */
 export interface TokenIdentity {
   readonly token: string;
   readonly username: string;
   readonly groups?: readonly string[];
 }
 
-/** What is asked for: a resource or, with `path`, something else. */
+/** The action to authorize: a request for a resource, or for a non-resource URL (`path`). */
 export type RequestAttributes =
   | {
       readonly kind: "resource";
@@ -26,13 +26,13 @@ export type RequestAttributes =
     }
   | { readonly kind: "path"; readonly verb: string; readonly path: string };
 
-/** The verdict of an authorizer; the reason is shown to the user. */
+/** The result of authorization. `reason` is included in the error that the user receives. */
 export interface AuthorizationDecision {
   readonly allowed: boolean;
   readonly reason?: string;
 }
 
-/** Decides who may do what. */
+/** Decides whether a user may perform an action. */
 export interface Authorizer {
   authorize(user: UserInfo, attributes: RequestAttributes): AuthorizationDecision;
 }

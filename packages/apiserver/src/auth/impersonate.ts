@@ -3,9 +3,9 @@ import type { HttpHeaders } from "@meridian/runtime";
 import type { Authorizer, UserInfo } from "./identity.ts";
 
 /**
- * Who a request counts as: its own user, or the one whom it asks to stand in for (`kubectl --as`), where it may.
+ * Returns the effective user of a request: the impersonated user (`kubectl --as`) if there is one, or else the sender.
  *
- * @throws StatusError 400, 403.
+ * @throws StatusError 400, or 403 if the sender may not impersonate that user or group.
  */
 export function impersonate(user: UserInfo, headers: HttpHeaders, authorizer: Authorizer): UserInfo {
   const username = headers["impersonate-user"];

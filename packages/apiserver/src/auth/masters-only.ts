@@ -1,8 +1,8 @@
 import type { Authorizer } from "./identity.ts";
 
 /**
- * Allows members of `system:masters` everything, everybody to ask who they are and what they may do, and members of
- * `meridian:history` the paths below `/meridian/` besides.
+ * The default authorizer. Members of `system:masters` may do anything. Other users may use discovery and self-reviews,
+ * and members of `meridian:history` may also use the paths under `/meridian/`.
  */
 export const mastersOnly: Authorizer = {
   authorize(user, attributes) {
@@ -23,7 +23,7 @@ export const mastersOnly: Authorizer = {
   },
 };
 
-/** Its members may read the history and who asks for what, and compact: a right of its own, not that to any object. */
+/** Grants access to the history, request count and compaction endpoints, but not to any object. */
 export const historyGroup = "meridian:history";
 
 const selfReviews = new Set(["selfsubjectaccessreviews", "selfsubjectrulesreviews", "selfsubjectreviews"]);

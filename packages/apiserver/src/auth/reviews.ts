@@ -7,7 +7,7 @@ import { respond } from "../http/respond.ts";
 import type { IdentifyToken } from "./authenticate.ts";
 import type { Authorizer, RequestAttributes, UserInfo } from "./identity.ts";
 
-/** A resource that is asked, never stored: the answer is the question with its status filled in. */
+/** A virtual resource that is never stored. Creating one returns the request with its `status` filled in. */
 export interface Review {
   readonly group: string;
   readonly version: string;
@@ -19,7 +19,6 @@ export interface Review {
 
 const authorization = { group: "authorization.k8s.io", version: "v1" };
 
-/** The reviews that are served. */
 export const reviews: readonly Review[] = [
   {
     group: "authentication.k8s.io",
@@ -67,20 +66,18 @@ export const reviews: readonly Review[] = [
   },
 ];
 
-/** The review that a path names. */
 export function reviewOf(path: Extract<ApiPath, { kind: "resource" }>): Review | undefined {
   return reviews.find(({ group, plural, version }) => {
     return group === path.group && version === path.version && plural === path.plural;
   });
 }
 
-/** Who is asked. */
 export interface Reviewers {
   readonly authorizer: Authorizer;
   readonly identify: IdentifyToken;
 }
 
-/** Answers a review. @throws StatusError 400, 405, 406. */
+/** Handles a review request. @throws StatusError 400, 405, 406. */
 export function serveReview(
   front: Reviewers,
   http: HttpRequest,
@@ -148,7 +145,7 @@ function decide(authorizer: Authorizer, user: UserInfo, spec: JsonObject): unkno
   return { allowed, ...(reason !== undefined && { reason }) };
 }
 
-/** An authorizer is a function, not a list of rules: all it can say here is whether it allows everything. */
+/** An authorizer cannot list its rules, so this reports only whether it allows everything. */
 function rulesOf(authorizer: Authorizer, user: UserInfo): unknown {
   const everything: RequestAttributes = {
     kind: "resource",

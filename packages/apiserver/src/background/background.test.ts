@@ -41,7 +41,7 @@ async function configMaps(api: TestApi): Promise<readonly string[]> {
   return namesOf((await api.get(configMapsPath)).body);
 }
 
-test("a dependent goes when its owner is gone, a chain of them too", async () => {
+test("deleting an owner deletes its dependents transitively", async () => {
   await using api = await TestApi.start();
   const owner = await api.given(secretsPath, {
     apiVersion: "v1",
@@ -56,7 +56,7 @@ test("a dependent goes when its owner is gone, a chain of them too", async () =>
   assert.deepEqual(await configMaps(api), ["free"]);
 });
 
-test("a dependent whose owner never was, or is another object of the name, goes too", async () => {
+test("a dependent is deleted if its owner never existed or has a different UID", async () => {
   await using api = await TestApi.start();
   const owner = await api.given(secretsPath, {
     apiVersion: "v1",
@@ -75,7 +75,7 @@ test("a dependent whose owner never was, or is another object of the name, goes 
   assert.deepEqual(await configMaps(api), []);
 });
 
-test("one owner that lives keeps the dependent, and the dangling reference is dropped", async () => {
+test("a dependent with one live owner is kept, and its dangling reference is removed", async () => {
   await using api = await TestApi.start();
   const kept = await api.given(secretsPath, { apiVersion: "v1", kind: "Secret", metadata: { name: "kept" } });
   const gone = await api.given(secretsPath, { apiVersion: "v1", kind: "Secret", metadata: { name: "gone" } });
@@ -86,7 +86,7 @@ test("one owner that lives keeps the dependent, and the dangling reference is dr
   assert.deepEqual(body["metadata"]?.["ownerReferences"], [reference(kept)]);
 });
 
-test("an owner of a kind that nobody serves keeps its dependents", async () => {
+test("a dependent is kept if its owner's kind is not served", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, {
     ...configMap("child"),
@@ -99,7 +99,7 @@ test("an owner of a kind that nobody serves keeps its dependents", async () => {
   assert.deepEqual(await configMaps(api), ["child"]);
 });
 
-test("an owner's kind that comes later decides then", async () => {
+test("a dependent is re-evaluated when its owner's kind becomes served", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, {
     ...configMap("child"),
@@ -115,7 +115,7 @@ test("an owner's kind that comes later decides then", async () => {
   assert.deepEqual(await configMaps(api), []);
 });
 
-test("a namespace never goes before a create that was under way", async () => {
+test("namespace deletion waits for an in-flight create", async () => {
   await using api = await TestApi.start();
   for (let round = 0; round < 20; round++) {
     const path = `/api/v1/namespaces/n${round}`;
@@ -134,7 +134,7 @@ test("a namespace never goes before a create that was under way", async () => {
   }
 });
 
-test("deleted in the foreground, an owner waits for the dependents that block it", async () => {
+test("foreground deletion waits for blocking dependents", async () => {
   await using api = await TestApi.start();
   const owner = await api.given(secretsPath, {
     apiVersion: "v1",
@@ -157,7 +157,7 @@ test("deleted in the foreground, an owner waits for the dependents that block it
   assert.equal((await api.get(`${secretsPath}/owner`)).status, 404);
 });
 
-test("orphaned dependents stay, without the reference", async () => {
+test("orphaned dependents are kept and lose the owner reference", async () => {
   await using api = await TestApi.start();
   const owner = await api.given(secretsPath, {
     apiVersion: "v1",
@@ -172,7 +172,7 @@ test("orphaned dependents stay, without the reference", async () => {
   assert.equal(body["metadata"]?.["ownerReferences"], undefined);
 });
 
-test("custom resources own and are owned", async () => {
+test("custom resources can be owners and dependents", async () => {
   await using api = await TestApi.start();
   await api.given(definitionsPath, widgetDefinition());
   await api.advance(10);
@@ -183,7 +183,7 @@ test("custom resources own and are owned", async () => {
   assert.deepEqual(await configMaps(api), []);
 });
 
-test("a circle of objects that block each other is deleted in the foreground", async () => {
+test("foreground deletion completes for an ownership cycle", async () => {
   await using api = await TestApi.start();
   const a = await api.given(configMapsPath, configMap("a"));
   const b = await api.given(configMapsPath, owned("b", [a], { blockOwnerDeletion: true }));
@@ -195,7 +195,7 @@ test("a circle of objects that block each other is deleted in the foreground", a
   assert.deepEqual(await configMaps(api), []);
 });
 
-test("without the garbage collector dependents stay", async () => {
+test("dependents are kept if the garbage collector is disabled", async () => {
   await using api = await TestApi.start({ disabledControllers: ["garbage-collection"] });
   const owner = await api.given(secretsPath, {
     apiVersion: "v1",
@@ -208,7 +208,7 @@ test("without the garbage collector dependents stay", async () => {
   assert.deepEqual(await configMaps(api), ["child"]);
 });
 
-test("every cluster has its namespaces, and they cannot be deleted", async () => {
+test("the default namespaces exist and cannot be deleted", async () => {
   await using api = await TestApi.start();
   assert.deepEqual(namesOf((await api.get("/api/v1/namespaces")).body), [
     "default",
@@ -220,7 +220,7 @@ test("every cluster has its namespaces, and they cannot be deleted", async () =>
   assert.equal(body["reason"], "Forbidden");
 });
 
-test("a namespace begins active, with its finalizer and its label", async () => {
+test("a new namespace is Active and has its finalizer and label", async () => {
   await using api = await TestApi.start();
   const body = await api.given("/api/v1/namespaces", { metadata: { name: "n" } });
   assert.deepEqual(body["spec"], { finalizers: ["kubernetes"] });
@@ -228,7 +228,7 @@ test("a namespace begins active, with its finalizer and its label", async () => 
   assert.deepEqual(body["metadata"]?.["labels"], { "kubernetes.io/metadata.name": "n" });
 });
 
-test("deleting a namespace deletes what is in it, then the namespace", async () => {
+test("deleting a namespace deletes its contents, then the namespace", async () => {
   await using api = await TestApi.start();
   await api.given(definitionsPath, widgetDefinition());
   await api.given("/api/v1/namespaces", { metadata: { name: "n" } });
@@ -256,7 +256,7 @@ test("deleting a namespace deletes what is in it, then the namespace", async () 
   assert.equal((await api.get("/api/v1/namespaces/n")).status, 404);
 });
 
-test("events go an hour after they happened last", async () => {
+test("events expire an hour after their last occurrence", async () => {
   await using api = await TestApi.start();
   const path = "/api/v1/namespaces/default/events";
   await api.given(path, {
@@ -273,7 +273,7 @@ test("events go an hour after they happened last", async () => {
   assert.deepEqual(namesOf((await api.get(path)).body), ["new"]);
 });
 
-/** A store whose next deletions fail as those of a store that has too many writes under way. */
+/** A store whose first `failures` deletes fail with `Busy`. */
 async function busyStorage(failures: number): Promise<Storage> {
   const { runtime } = new Simulation({ seed: 1 }).node({ name: "store", addresses: ["10.0.0.2"] });
   const storage = await openMemoryStorage(runtime, { persistent: false });
@@ -292,7 +292,7 @@ async function busyStorage(failures: number): Promise<Storage> {
   });
 }
 
-test("a namespace and a definition go although the store was too busy to delete at first", async () => {
+test("namespace and CRD deletion are retried when storage is busy", async () => {
   await using api = await TestApi.start({ storage: await busyStorage(3) });
   await api.given("/api/v1/namespaces", { apiVersion: "v1", kind: "Namespace", metadata: { name: "ns" } });
   await api.given("/api/v1/namespaces/ns/configmaps", configMap("a"));

@@ -5,7 +5,7 @@ import type { ApiContext } from "../verbs/api-context.ts";
 import { plainDelete } from "../verbs/delete-options.ts";
 import { deleteObject } from "../verbs/delete.ts";
 
-/** How long an event is kept after it happened last. */
+/** How long an event is retained after its last occurrence. */
 const eventTtlMs = 60 * 60 * 1_000;
 const sweepEveryMs = 60_000;
 const pageSize = 500;
@@ -18,7 +18,7 @@ export async function runEventExpiry(context: ApiContext): Promise<void> {
     try {
       await deleteOldEvents(context, clock.now() - eventTtlMs);
     } catch (error) {
-      // A store that is busy or full for a moment must not end the sweeping for good.
+      // A transient storage error must not stop future sweeps.
       if (!context.closing.aborted)
         context.runtime.log.warn("failed to delete expired events; retrying at the next sweep", {
           error,
@@ -44,7 +44,7 @@ async function deleteOldEvents(context: ApiContext, olderThan: number): Promise<
       const { resourceVersion = "" } = object.metadata;
       const options = { ...plainDelete, preconditions: { resourceVersion } };
       await deleteObject(context, events, { ref: refOf(object), options }).catch((error: unknown) => {
-        // It is gone already, or it has just happened again.
+        // The event was already deleted, or has just recurred.
         if (!isNotFound(error) && !isConflict(error)) throw error;
       });
     }

@@ -1,14 +1,14 @@
 import { type StorageEvent, StorageError, type StoredRecord } from "../storage/storage.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 
-/** A step of following a prefix: everything anew, or what changed since the last step. */
+/** A full snapshot of a prefix, or the changes since the previous step. */
 export type StoreStep =
   | { readonly kind: "state"; readonly records: readonly StoredRecord[] }
   | { readonly kind: "changes"; readonly events: readonly StorageEvent[] };
 
 /**
- * Follows everything below a prefix until the server closes: the state once, then its changes without gap or
- * duplicate. A reader who is too slow resumes; one whose history is gone gets the state again.
+ * Lists and then watches a prefix until the server closes, without gaps or duplicates. Resumes the watch if the
+ * consumer falls behind, and relists if the history has been compacted.
  */
 export async function* followStore(context: ApiContext, prefix: string): AsyncGenerator<StoreStep> {
   const { storage } = context.objects;

@@ -10,15 +10,15 @@ import { followStore, type StoreStep } from "./follow-store.ts";
 import { ignoringMissing } from "./ignoring-missing.ts";
 import { type GraphNode, nodeOf, ObjectGraph } from "./object-graph.ts";
 
-/** How long a failed look at an object is put off. */
+/** The delay before retrying an object after an error. */
 const retryMs = 1_000;
 
 /**
- * Deletes objects whose owners are all gone, and sees to deletions that wait for dependents. Runs until the server
+ * Deletes objects whose owners are all gone, and completes foreground and orphan deletions. Runs until the server
  * closes.
  *
- * The graph follows the store and only says what to look at; every decision reads the objects again, and every write
- * names the uid and version that it was made for.
+ * The graph mirrors the store and is only used to queue work. Before collecting an object, the collector rereads it and
+ * its owners, and makes the deletion conditional on its UID and resource version.
  */
 export async function runGarbageCollection(context: ApiContext): Promise<void> {
   const collector = new Collector(context);
@@ -28,9 +28,9 @@ export async function runGarbageCollection(context: ApiContext): Promise<void> {
 class Collector {
   readonly #context: ApiContext;
   readonly #graph = new ObjectGraph();
-  /** Keys to look at, in order of arrival. */
+  /** The work queue of storage keys, in FIFO order. */
   readonly #queue = new Set<string>();
-  /** Keys whose owners are of kinds that nobody serves: looked at again when that may have changed. */
+  /** Keys of objects whose owners could not be resolved. They are requeued when the served resources change. */
   readonly #unresolved = new Set<string>();
   readonly #bell = new Doorbell();
 
@@ -92,7 +92,8 @@ class Collector {
 
     if (node.owners.length > 0 || node.deleting === "foreground" || node.deleting === "orphaning")
       this.#add(key);
-    // An owner that begins to wait for its dependents, or a dependent that no longer holds it up.
+    // Requeue the dependents when a foreground deletion starts, and the owners when a dependent may have stopped
+    // blocking it.
     if (node.deleting === "foreground")
       for (const dependent of this.#graph.dependentsOf(node.uid)) this.#add(dependent.key);
     this.#wakeOwners(replaced);
@@ -141,7 +142,9 @@ class Collector {
     }
   }
 
-  /** Deletes a dependent that no owner keeps; drops references to owners that are gone while another keeps it. */
+  /**
+   * Deletes a dependent that has no live owner. If it still has one, only removes the references to the other owners.
+   */
   async #collect(resource: ServedResource, node: GraphNode): Promise<void> {
     const stored = await this.#context.objects.read(resource, refOf(node));
     const { metadata } = stored?.object ?? { metadata: undefined };
@@ -161,7 +164,7 @@ class Collector {
     const dependents = this.#graph.dependentsOf(node.uid);
     const waiting = states.includes("waiting");
     if (waiting && dependents.some(({ deleting }) => deleting === "foreground")) {
-      // A circle of objects that wait for each other: this one no longer makes its owner wait.
+      // Break a possible cycle of foreground deletions by no longer blocking this object's owners.
       await this.#changeOwners(node, (all) => all.map((owner) => ({ ...owner, blockOwnerDeletion: false })));
     }
     const policy: PropagationPolicy =
@@ -182,8 +185,8 @@ class Collector {
   }
 
   /**
-   * `gone`: there is no such object. `waiting`: it is being deleted and waits for its dependents. `unknown`: nobody
-   * can tell, as its kind is not served, or a cluster-wide object names an owner in a namespace.
+   * Classifies an owner reference. `solid`: the owner exists. `gone`: it does not. `waiting`: it is in foreground
+   * deletion. `unknown`: its kind is not served, or a cluster-scoped object refers to a namespaced owner.
    */
   async #stateOf(
     owner: OwnerReference,
@@ -240,7 +243,7 @@ class Collector {
       changeObject(this.#context, resource, {
         ref: refOf(node),
         target: "object",
-        // Another object of the same name is none of our business.
+        // Leave the object alone if it was recreated under the same name.
         change: (current) => (current.metadata.uid === node.uid ? change(current) : current),
       }),
     );
@@ -267,7 +270,7 @@ function blocks(dependent: GraphNode, ownerUid: string): boolean {
   );
 }
 
-/** Finalizers that an object has already say how its own dependents are to be treated. */
+/** Derives the propagation policy from an object's existing finalizers. */
 function policyOf(finalizers: readonly string[]): PropagationPolicy {
   if (finalizers.includes(orphanFinalizer)) return "Orphan";
   return finalizers.includes(foregroundFinalizer) ? "Foreground" : "Background";

@@ -1,6 +1,6 @@
 import { isNotFound } from "@meridian/kube";
 
-/** Waits for work on an object that somebody else may have deleted meanwhile, which is then as well. */
+/** Awaits an operation and ignores NotFound, for objects that may have been deleted concurrently. */
 export async function ignoringMissing(work: Promise<unknown>): Promise<void> {
   try {
     await work;

@@ -9,12 +9,12 @@ import { ignoringMissing } from "./ignoring-missing.ts";
 
 /** The namespace controller's own finalizer, in `spec.finalizers`. */
 const namespaceFinalizer = "kubernetes";
-/** How often a namespace is looked at again whose content waits for finalizers of its own. */
+/** The polling interval while a namespace's contents are waiting for their finalizers. */
 const retryMs = 250;
-/** How long a failed attempt is put off. */
+/** The delay before retrying after an error. */
 const failureRetryMs = 1_000;
 
-/** Empties namespaces that are being deleted, then lets them go. Runs until the server closes. */
+/** Deletes the contents of terminating namespaces, then finalizes them. Runs until the server closes. */
 export async function runNamespaceDeletion(context: ApiContext): Promise<void> {
   const namespaces = context.registry.served({ group: "", version: "v1", plural: "namespaces" });
   if (namespaces === undefined) return;
@@ -35,7 +35,9 @@ export async function runNamespaceDeletion(context: ApiContext): Promise<void> {
   await Promise.all(emptying.values());
 }
 
-/** Never rejects. A store that is busy or full for a moment must not leave a namespace in its deletion for good. */
+/**
+ * Retries until done and never rejects, so that a transient storage error cannot leave a namespace stuck terminating.
+ */
 async function untilEmptied(context: ApiContext, namespaces: ServedResource, name: string): Promise<void> {
   const { closing, runtime } = context;
   while (!closing.aborted) {
@@ -49,7 +51,9 @@ async function untilEmptied(context: ApiContext, namespaces: ServedResource, nam
   }
 }
 
-/** What is left is deleted again and again: content may wait for finalizers, and a late create may have slipped in. */
+/**
+ * Repeats until the namespace is empty, because objects may be waiting for finalizers or may have been created late.
+ */
 async function emptyNamespace(context: ApiContext, namespaces: ServedResource, name: string): Promise<void> {
   let barrier = false;
   for (;;) {
@@ -63,8 +67,8 @@ async function emptyNamespace(context: ApiContext, namespaces: ServedResource, n
         change: (current) => withConditions(current, left, context.runtime.clock.now()),
       }),
     );
-    // A create that saw the namespace before it was marked may still have been under way to the disk. The write of the
-    // conditions came after it, so the next look sees it.
+    // A create that was admitted before the namespace began terminating may not have been durable yet. The status write
+    // above was queued after it, so one more iteration is sure to see it.
     if (left.length === 0 && barrier) break;
     barrier = true;
     if (left.length > 0) await context.runtime.clock.sleep(retryMs, context.closing);
@@ -82,7 +86,7 @@ async function emptyNamespace(context: ApiContext, namespaces: ServedResource, n
   );
 }
 
-/** Deletes everything in a namespace, pods before anything else. Returns what is still there afterwards. */
+/** Deletes all objects in a namespace, pods first. Returns the objects that remain. */
 async function deleteContent(context: ApiContext, namespace: string): Promise<readonly StoredObject[]> {
   const resources = namespacedResources(context);
   const pods = resources.filter(({ definition }) => definition.group === "" && definition.plural === "pods");
@@ -112,7 +116,7 @@ async function deleteAll(
   return left;
 }
 
-/** One resource for each folder of the store: two groups may serve the same objects. */
+/** Returns one resource per storage folder, because two API groups can serve the same objects. */
 function namespacedResources(context: ApiContext): readonly ServedResource[] {
   const byFolder = new Map<string, ServedResource>();
   for (const definition of context.registry.all()) {

@@ -2,20 +2,20 @@ import type { OwnerReference } from "@meridian/kube";
 import type { ApiObject } from "../resource/definition.ts";
 import { foregroundFinalizer, orphanFinalizer } from "../verbs/delete.ts";
 
-/** What the garbage collector remembers of an object. */
+/** The garbage collector's view of an object. */
 export interface GraphNode {
   readonly key: string;
   readonly uid: string;
-  /** `group/plural` folder of its kind in the store. */
+  /** The storage folder of its resource, as `group/plural`. */
   readonly folder: string;
   readonly name: string;
   readonly namespace: string | undefined;
   readonly owners: readonly OwnerReference[];
-  /** How it is being deleted, if the garbage collector has a part in that. */
+  /** Whether it is being deleted, and whether the garbage collector must handle its dependents first. */
   readonly deleting: "no" | "plainly" | "foreground" | "orphaning";
 }
 
-/** Who owns whom. Owners are known by uid, so one may be named here that does not exist. */
+/** The ownership graph. Owners are referenced by UID and need not exist. */
 export class ObjectGraph {
   readonly #byKey = new Map<string, GraphNode>();
   readonly #byUid = new Map<string, GraphNode>();
@@ -37,7 +37,7 @@ export class ObjectGraph {
     return this.#byKey.values();
   }
 
-  /** The objects that name `uid` among their owners. */
+  /** Returns the objects that have an owner reference to `uid`. */
   dependentsOf(uid: string): readonly GraphNode[] {
     return [...(this.#dependents.get(uid) ?? [])].flatMap((key) => this.#byKey.get(key) ?? []);
   }

@@ -3,7 +3,7 @@ import { permanentNamespaces } from "../resource/builtin/namespace.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
 import { createObject } from "../verbs/create.ts";
 
-/** Makes the namespaces that every cluster has, unless they are there. */
+/** Creates the default namespaces if they do not exist. */
 export async function createPermanentNamespaces(context: ApiContext): Promise<void> {
   const namespaces = context.registry.served({ group: "", version: "v1", plural: "namespaces" });
   if (namespaces === undefined) return;

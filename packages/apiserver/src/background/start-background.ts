@@ -5,7 +5,7 @@ import { runEventExpiry } from "./event-expiry.ts";
 import { runGarbageCollection } from "./garbage-collection.ts";
 import { runNamespaceDeletion } from "./namespace-deletion.ts";
 
-/** The controllers that the server runs by itself over its store. */
+/** The name of a controller that runs inside the API server. */
 export type BackgroundController = "garbage-collection" | "namespaces" | "event-expiry";
 
 const controllers: Readonly<Record<BackgroundController, (context: ApiContext) => Promise<void>>> = {
@@ -14,7 +14,7 @@ const controllers: Readonly<Record<BackgroundController, (context: ApiContext) =
   "event-expiry": runEventExpiry,
 };
 
-/** Starts what runs beside the requests: it ends with `context.closing`. */
+/** Starts the background controllers. They stop when `context.closing` aborts. */
 export function startBackground(
   context: ApiContext,
   options: { readonly disabled: readonly BackgroundController[] },

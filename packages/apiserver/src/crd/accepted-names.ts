@@ -1,18 +1,18 @@
 import type { CustomResourceDefinition, CustomResourceNames } from "@meridian/kube";
 
-/** Names that are taken in a group: resource names share one space, kinds another. */
+/** The names in use in an API group. Resource names and kinds are checked separately. */
 export interface TakenNames {
   readonly resources: ReadonlySet<string>;
   readonly kinds: ReadonlySet<string>;
 }
 
-/** Which names a definition gets, and the last that it does not get, which is the one that kube-apiserver names. */
+/** The accepted names of a CRD and its last conflict, which is the one that kube-apiserver reports. */
 export interface NamesVerdict {
   readonly accepted: CustomResourceNames;
   readonly conflict?: { readonly reason: string; readonly message: string };
 }
 
-/** Decides names: what others hold stays theirs until their definition is gone. Pure. */
+/** Decides which of a CRD's names are accepted. A name that another CRD holds is a conflict. Pure. */
 export function decideNames(crd: CustomResourceDefinition, taken: TakenNames): NamesVerdict {
   const { names } = crd.spec;
   const singular = names.singular ?? names.kind.toLowerCase();
@@ -51,7 +51,7 @@ export function decideNames(crd: CustomResourceDefinition, taken: TakenNames): N
   };
 }
 
-/** The names that a definition holds now. */
+/** Returns the names in a CRD's `status.acceptedNames`. */
 export function heldNames(crd: CustomResourceDefinition): {
   readonly resources: readonly string[];
   readonly kinds: readonly string[];

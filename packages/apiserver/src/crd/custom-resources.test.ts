@@ -37,7 +37,7 @@ function conditionOf(
   return conditions.find((condition) => condition.type === type);
 }
 
-test("a definition is established at once, with its names and its stored version", async () => {
+test("a CRD is established immediately, with accepted names and a stored version", async () => {
   await using api = await apiWithWidgets();
   const { body } = await api.get(definitionPath);
   assert.equal(conditionOf(body, "NamesAccepted")?.reason, "NoConflicts");
@@ -64,7 +64,7 @@ test("objects are pruned, defaulted and validated", async () => {
   assert.match(String(typed.body["message"]), /spec.size in body must be of type integer: "string"/);
 });
 
-test("list items of custom kinds carry kind and version, and a body without them is refused", async () => {
+test("custom resources have kind and apiVersion in lists, and require them in request bodies", async () => {
   await using api = await apiWithWidgets();
   await api.given(widgetsPath, widget("w"));
   const { body } = await api.get(widgetsPath);
@@ -72,7 +72,7 @@ test("list items of custom kinds carry kind and version, and a body without them
   assert.equal((await api.post(widgetsPath, { metadata: { name: "x" } })).status, 400);
 });
 
-test("a default that comes later shows on objects that were stored before", async () => {
+test("a default added later applies to objects that are already stored", async () => {
   await using api = await apiWithWidgets();
   await api.given(widgetsPath, widget("w", { size: 1 }));
   const { body } = await api.get(definitionPath);
@@ -89,7 +89,7 @@ test("a default that comes later shows on objects that were stored before", asyn
   assert.deepEqual((await api.get(`${widgetsPath}/x`)).body["spec"], { color: "green", size: 7 });
 });
 
-test("versions serve the same objects, pruned by their own schema; deprecated ones warn", async () => {
+test("all versions serve the same objects, pruned by their own schema, and deprecated versions warn", async () => {
   const v1 = (widgetDefinition() as { readonly spec: { readonly versions: readonly object[] } }).spec
     .versions[0];
   const old = {
@@ -122,7 +122,7 @@ test("versions serve the same objects, pruned by their own schema; deprecated on
   assert.equal(group.body["preferredVersion"]?.["version"], "v1");
 });
 
-test("rules in CEL are checked, transition rules on updates", async () => {
+test("CEL rules are enforced, including transition rules on update", async () => {
   const schema = {
     openAPIV3Schema: {
       type: "object",
@@ -150,7 +150,7 @@ test("rules in CEL are checked, transition rules on updates", async () => {
   assert.equal((await api.merge(`${widgetsPath}/w`, { spec: { size: 6 } })).status, 200);
 });
 
-test("fields that are declared selectable select", async () => {
+test("selectableFields work in field selectors", async () => {
   await using api = await apiWithWidgets({ selectableFields: [{ jsonPath: ".spec.color" }] });
   await api.given(widgetsPath, widget("r"));
   await api.given(widgetsPath, widget("g", { color: "green" }));
@@ -162,7 +162,7 @@ test("fields that are declared selectable select", async () => {
   watch.stop();
 });
 
-test("the scale of a custom kind stands where its definition says", async () => {
+test("the scale subresource uses the paths in the CRD", async () => {
   const scale = { specReplicasPath: ".spec.size", statusReplicasPath: ".status.size" };
   await using api = await apiWithWidgets({ subresources: { status: {}, scale } });
   await api.given(widgetsPath, widget("w", { size: 2 }));
@@ -171,7 +171,7 @@ test("the scale of a custom kind stands where its definition says", async () => 
   assert.equal((await api.get(`${widgetsPath}/w`)).body["spec"]?.["size"], 5);
 });
 
-test("deleting a definition deletes its objects, and creates are refused meanwhile", async () => {
+test("deleting a CRD deletes its objects and rejects new ones", async () => {
   await using api = await apiWithWidgets();
   await api.given(widgetsPath, {
     ...widget("held"),
@@ -193,7 +193,7 @@ test("deleting a definition deletes its objects, and creates are refused meanwhi
   assert.deepEqual(namesOf((await api.get(widgetsPath)).body), []);
 });
 
-test("a name that another definition holds is a conflict until that one is gone", async () => {
+test("a name held by another CRD conflicts until that CRD is deleted", async () => {
   await using api = await apiWithWidgets();
   const gadget = {
     ...(widgetDefinition() as object),
@@ -248,7 +248,7 @@ const refusals: readonly (readonly [name: string, definition: unknown, message: 
   ],
 ];
 for (const [name, definition, message] of refusals) {
-  test(`a definition is refused for ${name}`, async () => {
+  test(`a CRD is rejected for ${name}`, async () => {
     await using api = await TestApi.start();
     const answer = await api.post(definitionsPath, definition);
     assert.equal(answer.status, 422, answer.text);
@@ -257,13 +257,13 @@ for (const [name, definition, message] of refusals) {
   });
 }
 
-test("wrong scope in the path names nothing", async () => {
+test("a path with the wrong scope is not found", async () => {
   await using api = await apiWithWidgets({}, { scope: "Cluster" });
   assert.equal((await api.get(widgetsPath)).status, 404);
   assert.equal((await api.get("/apis/example.com/v1/widgets")).status, 200);
 });
 
-test("another server over the same store serves the definitions that it finds", async () => {
+test("a new server on the same storage serves the stored CRDs", async () => {
   await using api = await apiWithWidgets();
   await api.given(widgetsPath, widget("w"));
   await using second = createApiServer(api.runtime, {
@@ -284,7 +284,7 @@ test("another server over the same store serves the definitions that it finds", 
   await api.simulation.complete(closing);
 });
 
-test("a finalizer without a domain is warned of once, when it is new", async () => {
+test("adding a finalizer without a domain warns once", async () => {
   await using api = await apiWithWidgets();
   const held = {
     ...widget("w", { size: 1 }),
@@ -300,7 +300,7 @@ test("a finalizer without a domain is warned of once, when it is new", async () 
   assert.equal(later.headers["warning"], undefined);
 });
 
-test("of several names that are taken the last is told", async () => {
+test("the last of several name conflicts is reported", async () => {
   await using api = await apiWithWidgets();
   await api.given(definitionsPath, {
     ...(widgetDefinition({}, { names: { plural: "gadgets", kind: "Widget" } }) as object),

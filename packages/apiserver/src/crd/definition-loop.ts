@@ -18,12 +18,12 @@ import { plainDelete } from "../verbs/delete-options.ts";
 import { decideNames, heldNames, type TakenNames } from "./accepted-names.ts";
 import { definitionOfCrd } from "./definition-of-crd.ts";
 
-/** How often the instances of a definition that is being deleted are looked at again. */
+/** The polling interval while the custom resources of a terminating CRD are being deleted. */
 const retryMs = 250;
-/** How long a failed attempt to delete them is put off. */
+/** The delay before retrying their deletion after an error. */
 const failureRetryMs = 1_000;
 
-/** Serves stored definitions, and says in their status what became of them. */
+/** Starts the CRD controller, which registers stored CRDs for serving, updates their status and finalizes them. */
 export function startDefinitions(context: ApiContext): {
   readonly ready: Promise<void>;
   readonly stopped: Promise<void>;
@@ -52,9 +52,9 @@ export function startDefinitions(context: ApiContext): {
 class DefinitionLoop {
   readonly #context: ApiContext;
   readonly #crds: ServedResource;
-  /** Stored definitions by name. */
+  /** Stored CRDs by name. */
   readonly #known = new Map<string, ApiObject>();
-  /** What each was served as, and made from: a status change alone changes nothing that is served. */
+  /** The inputs that each CRD was last registered with, so that a status change does not register it again. */
   readonly #served = new Map<string, { readonly spec: unknown; readonly terminating: boolean }>();
   readonly #emptying = new Map<string, Promise<void>>();
 
@@ -66,7 +66,7 @@ class DefinitionLoop {
   async run(loaded: () => void): Promise<void> {
     for await (const step of followStore(this.#context, collectionPrefix(this.#crds.definition))) {
       this.#apply(step);
-      // Names that one definition gave up may be what another waits for, so all are looked at.
+      // Reconcile all CRDs, because a name that one has released may resolve another's conflict.
       for (const name of [...this.#known.keys()]) await this.#settle(name);
       loaded();
     }
@@ -93,7 +93,7 @@ class DefinitionLoop {
     }
   }
 
-  /** A definition that was deleted and made again is another one: nothing of the first may go on. */
+  /** If the CRD was deleted and recreated, discards all state of the old one first. */
   #remember(name: string, object: ApiObject): void {
     const before = this.#known.get(name);
     if (before !== undefined && before.metadata.uid !== object.metadata.uid) this.#forget(name);
@@ -139,7 +139,7 @@ class DefinitionLoop {
       this.#context.registry.set(definitionOfCrd(crd, { terminating }));
       this.#served.set(name, { spec: crd.spec, terminating });
     } catch (error) {
-      // Creates and updates refuse such schemas; one that an older server let through must not stop the others.
+      // Validation rejects such schemas, but one stored by an older server must not block the other CRDs.
       this.#context.runtime.log.warn("failed to serve CRD", { definition: name, error });
     }
   }
@@ -170,7 +170,7 @@ class DefinitionLoop {
         change: (current) =>
           asObject({ ...current, status: { ...(current["status"] as object | undefined), ...status } }),
       });
-      // What was written counts at once, so that the next definition sees the names as taken.
+      // Update the cache immediately, so that the next CRD sees these names as taken.
       this.#known.set(name, written);
     } catch (error) {
       if (!isNotFound(error)) {
@@ -188,7 +188,7 @@ class DefinitionLoop {
     this.#emptying.set(name, task);
   }
 
-  /** Never rejects. A store that is busy or full for a moment must not leave a definition in its deletion for good. */
+  /** Retries until done and never rejects, so that a transient storage error cannot leave a CRD stuck terminating. */
   async #untilEmptied(name: string, crd: CustomResourceDefinition): Promise<void> {
     const { closing, runtime } = this.#context;
     while (!closing.aborted) {
@@ -261,7 +261,7 @@ class DefinitionLoop {
 
 type NewCondition = Omit<Condition, "lastTransitionTime">;
 
-/** The server wrote them, so they are whole. */
+/** The cast is safe because the server writes every field of these conditions. */
 function conditionsNow(crd: CustomResourceDefinition): readonly Condition[] {
   return (crd.status?.conditions ?? []) as readonly Condition[];
 }
@@ -279,7 +279,7 @@ function conditionsOf(
     conflict === undefined
       ? { type: "NamesAccepted", status: "True", reason: "NoConflicts", message: "no conflicts found" }
       : { type: "NamesAccepted", status: "False", reason: conflict.reason, message: conflict.message };
-  // Once served it stays served: names that were granted are kept.
+  // An established CRD stays established and keeps the names that were already accepted.
   const established: NewCondition =
     conflict === undefined || found.established
       ? {

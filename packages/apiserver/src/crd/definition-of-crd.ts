@@ -9,7 +9,7 @@ import type { PrinterColumn } from "../resource/printer-column.ts";
 
 type CustomVersion = CustomResourceDefinition["spec"]["versions"][number];
 
-/** Turns a stored definition into what the server serves: from there on, custom kinds are kinds like all others. */
+/** Converts a CRD to a resource definition, which the handlers serve in the same way as a built-in kind. */
 export function definitionOfCrd(
   crd: CustomResourceDefinition,
   options: { readonly terminating: boolean },
@@ -88,7 +88,7 @@ function columnOf(column: NonNullable<CustomVersion["additionalPrinterColumns"]>
   };
 }
 
-/** What clients of a deprecated version are told: the author's words, or where to go instead. */
+/** Returns the warning for a deprecated version: the CRD's own text, or a default that names a newer version. */
 function deprecationOf(crd: CustomResourceDefinition, version: CustomVersion): string {
   if (version.deprecationWarning !== undefined && version.deprecationWarning !== null)
     return version.deprecationWarning;

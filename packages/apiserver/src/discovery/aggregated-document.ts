@@ -1,6 +1,6 @@
 import type { GroupEntry, ResourceEntry } from "./resource-entries.ts";
 
-/** Everything at once: `/api` and `/apis` for clients that ask for it (apidiscovery.k8s.io APIGroupDiscoveryList). */
+/** Builds the aggregated discovery document for `/api` or `/apis` (apidiscovery.k8s.io APIGroupDiscoveryList). */
 export function aggregatedDiscovery(groups: readonly GroupEntry[], version: "v2" | "v2beta1"): unknown {
   return {
     kind: "APIGroupDiscoveryList",

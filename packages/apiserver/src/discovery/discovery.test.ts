@@ -13,7 +13,7 @@ interface Group {
 }
 const groupsOf = (body: unknown): readonly Group[] => (body as { readonly items: readonly Group[] }).items;
 
-test("the legacy documents name groups, preferred versions and resources", async () => {
+test("legacy discovery lists groups, preferred versions and resources", async () => {
   await using api = await TestApi.start();
   const core = await api.get("/api");
   assert.deepEqual(core.body["versions"], ["v1"]);
@@ -61,7 +61,7 @@ test("the legacy documents name groups, preferred versions and resources", async
   );
 });
 
-test("the aggregated form is given to who asks for it, in any order of parameters", async () => {
+test("aggregated discovery is served on request, regardless of parameter order", async () => {
   await using api = await TestApi.start();
   for (const accept of [
     aggregated,
@@ -98,7 +98,7 @@ test("an unchanged aggregated document is not sent again", async () => {
   assert.notEqual(third.headers["etag"], etag);
 });
 
-test("a new kind shows up at once, and goes with its definition", async () => {
+test("a custom kind appears in discovery immediately and disappears with its CRD", async () => {
   await using api = await TestApi.start();
   assert.equal((await api.get("/apis/example.com")).status, 404);
   await api.given(definitionsPath, widgetDefinition());
@@ -155,7 +155,7 @@ for (const path of unknownPaths) {
   });
 }
 
-test("the version is a semantic one with integer parts", async () => {
+test("the server version is a semantic version with integer parts", async () => {
   await using api = await TestApi.start();
   const { body } = await api.get("/version");
   assert.match(String(body["major"]), /^\d+$/);
@@ -163,7 +163,7 @@ test("the version is a semantic one with integer parts", async () => {
   assert.match(String(body["gitVersion"]), /^v\d+\.\d+\.\d+(?:[+-].*)?$/);
 });
 
-test("health tells its checks on demand", async () => {
+test("health endpoints list their checks on request", async () => {
   await using api = await TestApi.start();
   assert.equal((await api.get("/livez")).text, "ok");
   assert.equal(

@@ -33,7 +33,7 @@ export function apiResourceList(groupVersion: string, resources: readonly Resour
   return { kind: "APIResourceList", apiVersion: "v1", groupVersion, resources: resources.flatMap(linesOf) };
 }
 
-/** Subresources are lines of their own; the group and version stand there only where they are others. */
+/** Subresources are separate entries, with a group and version only if their group differs from the parent's. */
 function linesOf(entry: ResourceEntry): readonly unknown[] {
   const { categories, kind, namespaced, plural, shortNames, singular, subresources, verbs } = entry;
   return [

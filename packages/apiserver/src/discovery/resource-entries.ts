@@ -2,7 +2,7 @@ import { reviews } from "../auth/reviews.ts";
 import type { ServedResource, Verb } from "../resource/definition.ts";
 import type { ApiGroup, ResourceRegistry } from "../resource/registry.ts";
 
-/** One line of discovery: a resource, or a subresource of one. */
+/** A resource in discovery. */
 export interface ResourceEntry {
   readonly plural: string;
   readonly singular: string;
@@ -14,20 +14,20 @@ export interface ResourceEntry {
   readonly subresources: readonly SubresourceEntry[];
 }
 
-/** A subresource in discovery; its kind may be of another group, as `Scale` is. */
+/** A subresource in discovery. Its kind may belong to another group, as `Scale` does. */
 export interface SubresourceEntry {
   readonly name: string;
   readonly kind: ResourceEntry["kind"];
   readonly verbs: readonly Verb[];
 }
 
-/** A group with its versions, as discovery shows it; the first version is the preferred one. */
+/** An API group in discovery. The first version is the preferred one. */
 export interface GroupEntry {
   readonly name: string;
   readonly versions: readonly { readonly name: string; readonly resources: readonly ResourceEntry[] }[];
 }
 
-/** Everything that is served, in the order of discovery: core, built-in groups, custom groups. */
+/** Returns all served groups in discovery order: core, built-in, custom. */
 export function groupEntries(registry: ResourceRegistry): readonly GroupEntry[] {
   const served = registry.groups();
   return [

@@ -9,7 +9,7 @@ import { aggregatedDiscovery } from "./aggregated-document.ts";
 import { apiGroup, apiGroupList, apiResourceList, apiVersions } from "./legacy-documents.ts";
 import { type GroupEntry, groupEntries } from "./resource-entries.ts";
 
-/** Answers `/`, `/api`, `/apis` and what is below them; `undefined` for any other path, and for what is not served. */
+/** Serves `/` and the discovery documents under `/api` and `/apis`. Returns `undefined` for any other path. */
 export function serveDiscovery(
   context: ApiContext,
   http: HttpRequest,
@@ -63,7 +63,7 @@ function resourcesOf(
   return groups.find(({ name }) => name === group)?.versions.find(({ name }) => name === version)?.resources;
 }
 
-/** `/api` and `/apis` come in two forms under one path; the first that the client names and this server has, wins. */
+/** Serves legacy or aggregated discovery, whichever comes first in the `Accept` header. */
 function respondRoot(
   http: HttpRequest,
   documents: { readonly groups: readonly GroupEntry[]; readonly legacy: unknown },

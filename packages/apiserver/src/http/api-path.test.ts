@@ -23,12 +23,12 @@ const paths: readonly (readonly [path: string, parsed: unknown])[] = [
   ["/apis/g/v1/things/system%3Ax", { group: "g", version: "v1", plural: "things", name: "system:x" }],
 ];
 for (const [path, parsed] of paths) {
-  test(`${path} names a resource`, () => {
+  test(`${path} parses as a resource path`, () => {
     assert.deepEqual(parseApiPath(path), { kind: "resource", watchPrefix: false, ...(parsed as object) });
   });
 }
 
-test("the older form of watches is known", () => {
+test("legacy watch paths are recognized", () => {
   assert.deepEqual(parseApiPath("/api/v1/watch/namespaces/n/pods/p"), {
     kind: "resource",
     watchPrefix: true,
@@ -52,7 +52,7 @@ const nothing = [
   "/api/v1/namespaces/n/pods/p/log/more",
 ];
 for (const path of nothing) {
-  test(`${path} names nothing`, () => {
+  test(`${path} is invalid`, () => {
     assert.equal(parseApiPath(path), undefined);
   });
 }

@@ -1,4 +1,4 @@
-/** What a request's path names: an object or a collection, a discovery document, or something that is no resource. */
+/** A parsed request path: an object or collection, or a non-resource URL such as discovery. */
 export type ApiPath =
   | {
       readonly kind: "resource";
@@ -14,12 +14,12 @@ export type ApiPath =
   | { readonly kind: "other"; readonly segments: readonly string[] };
 
 /**
- * Parses a path (without its query).
+ * Parses a path without its query string.
  *
- * `/apis/apps/v1/namespaces/x/deployments/y/scale` names the subresource `scale` of Deployment `y` in `x`;
- * `/api/v1/namespaces/x/status` names the subresource `status` of Namespace `x`.
+ * `/apis/apps/v1/namespaces/x/deployments/y/scale` is the `scale` subresource of Deployment `y` in namespace `x`.
+ * `/api/v1/namespaces/x/status` is the `status` subresource of Namespace `x`.
  *
- * Returns `undefined` for a path that can name nothing: bad escapes, or segments that could leave their collection.
+ * Returns `undefined` if the path is invalid, for example if it has a bad escape or attempts path traversal.
  */
 export function parseApiPath(path: string): ApiPath | undefined {
   const segments: string[] = [];
@@ -40,7 +40,7 @@ export function parseApiPath(path: string): ApiPath | undefined {
   return { kind: "other", segments };
 }
 
-/** Segments are what a storage key is made of, so nothing that could change the key's shape passes. */
+/** Segments become parts of storage keys, so reject any that could change a key's structure. */
 function decodeSegment(raw: string): string | undefined {
   let segment;
   try {

@@ -5,7 +5,7 @@ import type { ApiPath } from "./api-path.ts";
 import type { AcceptedForm } from "./negotiation.ts";
 import type { Warnings } from "./warnings.ts";
 
-/** A request for a resource that is served, by a user who may make it. */
+/** An authorized request for a served resource. */
 export interface ApiRequest {
   readonly http: HttpRequest;
   readonly query: URLSearchParams;
@@ -13,8 +13,8 @@ export interface ApiRequest {
   readonly resource: ServedResource;
   readonly user: UserInfo;
   readonly form: AcceptedForm;
-  /** What the answer will warn of. */
+  /** The warnings to send with the response. */
   readonly warnings: Warnings;
-  /** Checks that the user may do something else to the same object as well: an apply may create it. @throws StatusError 403. */
+  /** Authorizes another verb on the same object, such as `create` for an apply. @throws StatusError 403. */
   readonly requireVerb: (verb: string) => void;
 }

@@ -2,7 +2,7 @@ import type { RequestAttributes } from "../auth/identity.ts";
 import type { ApiPath } from "./api-path.ts";
 import { isTrue } from "./query-flag.ts";
 
-/** The verb of a request for a resource; `undefined` for a method that the API does not have. */
+/** Returns the API verb of a resource request, or `undefined` if the HTTP method is not supported. */
 export function verbOf(
   method: string,
   path: Extract<ApiPath, { kind: "resource" }>,
@@ -28,7 +28,7 @@ export function verbOf(
   }
 }
 
-/** What an authorizer is asked about a request for a resource. */
+/** Returns the authorization attributes of a resource request. */
 export function attributesOf(
   path: Extract<ApiPath, { kind: "resource" }>,
   verb: string,
@@ -48,7 +48,7 @@ export function attributesOf(
   };
 }
 
-/** A collection narrowed to one name is authorised with that name. */
+/** A collection request with a `metadata.name` field selector is authorized for that name. */
 function nameSelected(query: URLSearchParams): string | undefined {
   return /(?:^|,)metadata\.name==?([^,\\]+)(?:,|$)/.exec(query.get("fieldSelector") ?? "")?.[1];
 }

@@ -6,16 +6,18 @@ import { decodeProtobufObject, UnknownMessageError } from "../protobuf/decode-ob
 import { WireError } from "../protobuf/wire-reader.ts";
 import { parseMediaType } from "./media-type.ts";
 
-/** Largest request body. */
 const bodyBytesMax = 3 * 1024 * 1024;
 
-/** What the HTTP server should read of a body: more than the largest one, so that a larger one is refused by a Status. */
+/**
+ * The body size limit to configure on the HTTP server. It exceeds the API's own limit, so that an oversized body is
+ * rejected with a `Status` rather than a plain HTTP error.
+ */
 export const requestBodyBytesMax: number = 2 * bodyBytesMax;
 
 const bodyTypes = ["application/json", "application/yaml"];
 
 /**
- * Decodes the body of a write: JSON, YAML where the content type says so, or the protobuf form of built-in kinds.
+ * Decodes a request body according to its content type: JSON, YAML or, for built-in kinds, protobuf.
  *
  * @throws StatusError 400, 413, 415.
  */
@@ -29,7 +31,7 @@ export function decodeBody(request: HttpRequest): DecodedJson {
   throw unsupportedMediaType(bodyTypes);
 }
 
-/** Typed Go clients send built-in kinds like this, and cannot fall back to JSON by themselves. */
+/** Typed Go clients send built-in kinds as protobuf and do not fall back to JSON. */
 function decodeProtobuf(request: HttpRequest): DecodedJson {
   checkSize(request);
   try {
@@ -67,7 +69,7 @@ export function decodeJsonText(text: string): DecodedJson {
   }
 }
 
-/** Decodes YAML into what its JSON form would decode to. @throws StatusError 400. */
+/** Decodes YAML to the same value as the equivalent JSON. @throws StatusError 400. */
 export function decodeYamlText(text: string): DecodedJson {
   const first = /\S/.exec(text)?.[0];
   if (first === "{" || first === "[") {
@@ -78,7 +80,7 @@ export function decodeYamlText(text: string): DecodedJson {
     }
   }
   try {
-    // Decoding the JSON form applies the same limits as for a JSON body.
+    // Round-trip through JSON to apply the same limits as for a JSON body.
     return decodeJsonText(encodeJson(yamlToJson(readYaml(text, { keepDuplicateKeys: true }))));
   } catch (error) {
     if (error instanceof YamlError) throw badRequest(`error decoding YAML: ${error.message}`);

@@ -25,14 +25,13 @@ import { fieldManagerOf } from "../verbs/write-options.ts";
 import { negotiate } from "./negotiation.ts";
 import { Warnings } from "./warnings.ts";
 
-/** What stands behind the door, and who may pass it. */
 export interface Front {
   readonly context: ApiContext;
   readonly authorizer: Authorizer;
   readonly identify: IdentifyToken;
 }
 
-/** Finds who answers a request of a known user; `undefined` for a path that nobody owns. */
+/** Authorizes and routes an authenticated request. Returns `undefined` if no handler serves the path. */
 export async function dispatch(
   front: Front,
   http: HttpRequest,
@@ -109,7 +108,7 @@ async function dispatchResource(
 
 const writing = new Set(["create", "update", "patch", "delete", "deletecollection"]);
 
-/** The context of a request that writes: the ledger learns whose the new revisions are. */
+/** Returns a context that records the request's user and field manager in the ledger for each write. */
 function noteWriter(
   context: ApiContext,
   request: { readonly http: HttpRequest; readonly query: URLSearchParams; readonly user: UserInfo },
@@ -173,7 +172,7 @@ async function answerVerb(context: ApiContext, request: ApiRequest, verb: string
   }
 }
 
-/** Objects live where their kind says: anything else names nothing. Lists and watches may span all namespaces. */
+/** Checks that the path matches the resource's scope. Only lists and watches may span all namespaces. */
 function checkScope(resource: ServedResource, path: ApiRequest["path"], verb: string): void {
   const { namespaced } = resource.definition;
   if (!namespaced && path.namespace !== undefined) throw unknownPath();
@@ -182,7 +181,7 @@ function checkScope(resource: ServedResource, path: ApiRequest["path"], verb: st
   if (verb !== "list" && verb !== "watch") throw methodNotAllowed(groupResourceOf(resource.definition), verb);
 }
 
-/** `/api/v1/watch/pods/x` is a watch of the collection, with a selector for the name. */
+/** Rewrites a legacy `/api/v1/watch/pods/x` as a watch of the collection with a field selector for the name. */
 function withoutWatchPrefix(path: ApiRequest["path"], query: URLSearchParams): ApiRequest["path"] {
   const { name, ...collection } = path;
   if (name !== undefined) query.set("fieldSelector", `metadata.name=${name.replace(/[\\,=]/g, "\\$&")}`);

@@ -15,7 +15,7 @@ export const serverVersion = {
   platform: "any/any",
 } as const;
 
-/** Answers what needs no credentials: version and health. `undefined` for any other path. */
+/** Serves the version and health endpoints, which need no credentials. Returns `undefined` for any other path. */
 export async function servePublicPath(
   request: HttpRequest,
   server: { readonly ready: Promise<void> },
@@ -43,7 +43,7 @@ async function checks(server: { readonly ready: Promise<void> }): Promise<readon
     () => true,
     () => false,
   );
-  // A settled promise needs a turn to say so: what stands for "not yet" takes one turn more, or it would always win.
+  // `settled` needs one microtask to resolve even if `ready` already has, so the pending marker must take longer.
   const state = await Promise.race([settled, Promise.resolve().then(() => Promise.resolve(pending))]);
   return [
     { name: "ping", passed: true },

@@ -22,7 +22,7 @@ export function parseMediaType(text: string): MediaType {
   };
 }
 
-/** Parses an `Accept` value in order of preference: by `q`, then as written. Absent or empty means anything. */
+/** Parses an `Accept` header, sorted by `q` and then by position. A missing or empty header accepts any type. */
 export function parseAccept(text: string | undefined): readonly MediaType[] {
   const entries = (text ?? "")
     .split(",")

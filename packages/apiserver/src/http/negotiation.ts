@@ -1,16 +1,16 @@
 import { notAcceptable } from "@meridian/kube";
 import { parseAccept } from "./media-type.ts";
 
-/** The shape in which a client wants objects and lists (API concepts, "Alternate representations"). */
+/** The requested representation of objects and lists (API concepts, "Alternate representations"). */
 export type Representation = "object" | "table" | "partial";
 
-/** How to answer: the syntax and the shape. */
+/** The result of content negotiation. */
 export interface AcceptedForm {
   readonly syntax: "json" | "yaml";
   readonly representation: Representation;
   /** Version of `meta.k8s.io` for tables and partial objects. */
   readonly metaVersion: "v1" | "v1beta1";
-  /** The `Content-Type` of the answer. */
+  /** The `Content-Type` of the response. */
   readonly contentType: string;
 }
 
@@ -23,8 +23,8 @@ export const plainJson: AcceptedForm = {
 };
 
 /**
- * Picks the first form of the `Accept` header that this server has. Binary forms are passed over: a client that also
- * accepts JSON, or anything, gets JSON.
+ * Picks the first supported type in the `Accept` header. Binary types are skipped, so a client that also accepts JSON
+ * or any type receives JSON.
  *
  * @throws StatusError 406 NotAcceptable.
  */

@@ -1,4 +1,4 @@
-/** Reads a yes or no of a query: whatever a parameter says means yes, save `false` and `0`; no parameter means no. */
+/** Parses a boolean query parameter. It is true if present with any value other than `false` or `0`. */
 export function isTrue(text: string | null): boolean {
   return text !== null && text !== "0" && text.toLowerCase() !== "false";
 }

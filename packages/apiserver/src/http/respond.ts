@@ -7,7 +7,7 @@ import type { Warnings } from "./warnings.ts";
 
 const encoder = new TextEncoder();
 
-/** Answers a value in the form that was negotiated. */
+/** Builds a response in the negotiated format. */
 export function respond(
   status: number,
   value: unknown,
@@ -21,7 +21,7 @@ export function respond(
   });
 }
 
-/** Answers a text as it is. Nothing here may be cached: the next request may be another user's. */
+/** Builds a response from a string. It is marked uncacheable, because responses depend on the user. */
 export function respondText(
   status: number,
   text: string,
@@ -39,7 +39,7 @@ export function respondText(
   };
 }
 
-/** Answers a failure. `Retry-After` repeats what the Status says, since clients read the header. */
+/** Builds an error response. `retryAfterSeconds` is copied to `Retry-After`, because clients read the header. */
 export function respondStatus(status: Status, warnings?: Warnings): HttpResponse {
   const response = respond(status.code, status, { ...(warnings && { warnings }) });
   const retryAfter = status.details?.retryAfterSeconds ?? 0;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Warnings } from "./warnings.ts";
 
-test("warnings are quoted, each sent once, and safe in a header", () => {
+test("warnings are quoted, deduplicated and safe for a header", () => {
   const warnings = new Warnings();
   assert.equal(warnings.header(), undefined);
   warnings.add('say "no" to \\');
@@ -11,7 +11,7 @@ test("warnings are quoted, each sent once, and safe in a header", () => {
   assert.equal(warnings.header(), '299 - "say \\"no\\" to \\\\", 299 - "line break ?"');
 });
 
-test("warnings beyond the limit are cut", () => {
+test("warnings beyond the limit are truncated", () => {
   const warnings = new Warnings();
   for (let index = 0; index < 40; index++) warnings.add(`${index} ${"x".repeat(500)}`);
   const header = warnings.header() ?? "";

@@ -6,7 +6,7 @@ export class Warnings {
     this.#texts.add(text);
   }
 
-  /** The header's value; `undefined` when there is nothing to warn of. */
+  /** Returns the header value, or `undefined` if there are no warnings. */
   header(): string | undefined {
     if (this.#texts.size === 0) return undefined;
     const texts = [...this.#texts].map((text) => Array.from(text.replace(/\p{Cc}/gu, " ")));
@@ -20,7 +20,7 @@ export class Warnings {
       if (left < 0) break;
       values.push(`299 - "${kept.join("").replace(/[\\"]/g, "\\$&")}"`);
     }
-    // Header values are octets: text beyond Latin-1 would be refused by HTTP libraries.
+    // HTTP libraries reject header values beyond Latin-1, so send only printable ASCII.
     return values.join(", ").replace(/[^\u0020-\u007e]/g, "?");
   }
 }

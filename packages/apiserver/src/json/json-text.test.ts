@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { decodeJson, decodeTrustedJson, encodeJson, JsonTextError } from "./json-text.ts";
 
-test("decoding agrees with the platform on everything that both accept", () => {
+test("decoding matches JSON.parse on all input that both accept", () => {
   fc.assert(
     fc.property(fc.jsonValue({ noUnicodeString: false }), (value) => {
       const text = JSON.stringify(value);
@@ -13,7 +13,7 @@ test("decoding agrees with the platform on everything that both accept", () => {
   );
 });
 
-test("any text decodes or throws its own error", () => {
+test("any input decodes or throws JsonTextError", () => {
   const fragments = fc.constantFrom(
     "{",
     "}",
@@ -49,7 +49,7 @@ test("any text decodes or throws its own error", () => {
   );
 });
 
-test("texts are never mistaken for marked integers", () => {
+test("strings are never mistaken for marked integers", () => {
   const tricky = fc
     .array(fc.constantFrom("\u0001", "int:", "text:", "5", '"', "\\"), { maxLength: 6 })
     .map((parts) => parts.join(""));
@@ -61,7 +61,7 @@ test("texts are never mistaken for marked integers", () => {
   );
 });
 
-test("64-bit integers come back as they went", () => {
+test("64-bit integers round-trip", () => {
   for (const integer of ["9007199254740993", "-9223372036854775808", "9223372036854775807"]) {
     const text = `{"a":[${integer}]}`;
     assert.equal(encodeJson(decodeJson(text).value), text);
@@ -82,12 +82,12 @@ const refused: readonly (readonly [string, string])[] = [
   ["text after the value", "{} {}"],
 ];
 for (const [name, text] of refused) {
-  test(`${name} is refused`, () => {
+  test(`${name} is rejected`, () => {
     assert.throws(() => decodeJson(text), JsonTextError);
   });
 }
 
-test("duplicates are named by their path, and the last one counts", () => {
+test("duplicate fields are reported by path, and the last value wins", () => {
   const { duplicates, value } = decodeJson('{"a":{"b":1,"b":2},"c":[{"d":1,"d":1}]}');
   assert.deepEqual(duplicates, ["a.b", "c[0].d"]);
   assert.deepEqual(value, { a: { b: 2 }, c: [{ d: 1 }] });

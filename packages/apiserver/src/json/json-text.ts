@@ -1,9 +1,9 @@
-/** A text that is no JSON, or JSON beyond the limits of the API. */
+/** The input is not valid JSON or exceeds the API's limits. */
 export class JsonTextError extends Error {
   override readonly name = "JsonTextError";
 }
 
-/** A decoded request body, and what strict decoding has to say about it. */
+/** A decoded request body, with the duplicate fields needed for strict field validation. */
 export interface DecodedJson {
   /** Integers beyond 2^53 are `bigint`, so that 64-bit values survive. */
   readonly value: unknown;
@@ -11,11 +11,11 @@ export interface DecodedJson {
   readonly duplicates: readonly string[];
 }
 
-/** Nesting beyond this is refused: recursive code elsewhere relies on it. */
+/** The maximum nesting depth. Recursive code elsewhere relies on this limit. */
 const depthMax = 250;
 
 /**
- * Decodes JSON from outside: strict, within a depth limit, without keys that JavaScript treats specially.
+ * Decodes untrusted JSON. Enforces the depth limit and rejects `__proto__` keys.
  *
  * @throws JsonTextError
  */
@@ -38,18 +38,18 @@ export function encodeJson(value: unknown): string {
   }
 }
 
-/** Decodes JSON that this server encoded: fast, and without the checks that it has passed once. */
+/** Decodes JSON that this server encoded. Skips the checks for speed, unless the text may contain a 64-bit integer. */
 export function decodeTrustedJson(text: string): unknown {
   return longDigits.test(text) ? decodeJson(text).value : JSON.parse(text);
 }
 
-/** Big integers leave as marked texts; texts that look marked get a mark of their own, so that none is mistaken. */
+/** Encodes a `bigint` as a marked string. Strings that start with the marker are escaped to avoid ambiguity. */
 function mark(_key: string, field: unknown): unknown {
   if (typeof field === "bigint") return `\u0001int:${field}`;
   return typeof field === "string" && field.startsWith("\u0001") ? `\u0001text:${field}` : field;
 }
 
-/** An opening quote is the only one that no backslash precedes and a mark follows. */
+/** Matches a marker at the start of a string: after an unescaped quote. */
 const marked = /(?<!\\)"\\u0001(?:int:(-?\d+)"|text:)/g;
 const longDigits = /\d{16}/;
 

@@ -13,7 +13,7 @@ import { resourceVersionOf } from "./resource-version.ts";
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** Encodes an object as it rests in the store: in the stored version, without its resourceVersion. */
+/** Encodes an object for storage: in the storage version and without its `resourceVersion`. */
 export function encodeStored(definition: ResourceDefinition, object: ApiObject): Uint8Array {
   const { resourceVersion: _, ...metadata } = object.metadata;
   const stored: Record<string, unknown> = {};
@@ -23,15 +23,15 @@ export function encodeStored(definition: ResourceDefinition, object: ApiObject):
   return encoder.encode(encodeJson({ ...stored, apiVersion: definition.stored.apiVersion, metadata }));
 }
 
-/** Octets of stored objects whose decoded form is kept. The form in memory takes several times as much. */
+/** The cache limit, measured in encoded bytes. The decoded objects take several times as much memory. */
 const decodedBytesMax = 32 * 1024 * 1024;
 
 /**
- * Decodes stored objects into the version that a request names. Watchers and lists that see the same record get the
- * same object: it is decoded once per version, and kept until others were used more recently.
+ * Decodes stored objects into the requested API version through an LRU cache, so that watches and lists share one
+ * decoded object per record and version.
  */
 export class ObjectCodec {
-  /** By the octets' identity, the least recently used first. */
+  /** Keyed by the identity of the encoded value, least recently used first. */
   readonly #decoded = new Map<Uint8Array, Map<ServedResource["version"], ApiObject>>();
   #bytes = 0;
 

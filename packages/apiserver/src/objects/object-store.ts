@@ -10,36 +10,36 @@ import type {
 import { encodeStored, ObjectCodec } from "./object-codec.ts";
 import { resourceVersionOf } from "./resource-version.ts";
 
-/** Where an object lives within its resource. */
+/** Identifies an object within its resource. */
 export interface ObjectRef {
   readonly namespace?: string;
   readonly name: string;
 }
 
-/** An object with the record it was read from: a write names the record's revision. */
+/** An object with its storage record, whose revision is needed for conditional writes. */
 export interface StoredObject {
   readonly object: ApiObject;
   readonly record: StoredRecord;
 }
 
-/** One change of an object, as seen in one version of its kind. */
+/** A change to an object, decoded in one API version. */
 export interface ObjectChange {
-  /** Absent when the change is the object's deletion. */
+  /** `undefined` if the object was deleted. */
   readonly current: ApiObject | undefined;
-  /** The object before, carrying its old resourceVersion. */
+  /** The previous state, with its old `resourceVersion`. */
   readonly previous: ApiObject | undefined;
   readonly revision: Revision;
 }
 
-/** Hears of a write that was made. */
+/** Called with the revision of each successful write. */
 export type NoteWrite = (revision: Revision) => void;
 
 const ignoreWrite: NoteWrite = () => {};
 
-/** The root of all keys of the API. */
+/** The prefix of all storage keys. */
 export const rootKey = "/registry/";
 
-/** Objects over the store of bytes: keys, coding, and writes by expected revision. */
+/** Stores API objects in the key-value storage: builds keys, encodes and decodes values, and writes conditionally. */
 export class ObjectStore {
   readonly storage: Storage;
   readonly #codec: ObjectCodec;
@@ -51,7 +51,7 @@ export class ObjectStore {
     this.#noteWrite = parts?.note ?? ignoreWrite;
   }
 
-  /** The same objects; `note` hears the revision of each write that is made through the store returned. */
+  /** Returns a view of this store that calls `onWrite` after each write made through it. */
   noting(note: NoteWrite): ObjectStore {
     return new ObjectStore(this.storage, { codec: this.#codec, note });
   }
@@ -65,7 +65,7 @@ export class ObjectStore {
     return record === undefined ? undefined : { object: this.decode(resource, record), record };
   }
 
-  /** Returns the object as stored, or `undefined` when one of that name exists. */
+  /** Returns the stored object, or `undefined` if the name is taken. */
   async create(resource: ServedResource, object: ApiObject): Promise<ApiObject | undefined> {
     const key = objectKeyOf(resource.definition, refOf(object));
     const written = await this.storage.create(key, encodeStored(resource.definition, object));
@@ -74,7 +74,7 @@ export class ObjectStore {
     return withRevision(object, written.revision);
   }
 
-  /** Returns the object as stored, or `undefined` when the object is no longer at `expected`. */
+  /** Returns the stored object, or `undefined` if its revision is no longer `expected`. */
   async update(
     resource: ServedResource,
     object: ApiObject,
@@ -87,7 +87,7 @@ export class ObjectStore {
     return withRevision(object, written.revision);
   }
 
-  /** Removes the object; false when it is no longer at the stored object's revision. */
+  /** Deletes the object. Returns false if it has changed since it was read. */
   async remove(resource: ServedResource, stored: StoredObject): Promise<boolean> {
     const key = objectKeyOf(resource.definition, refOf(stored.object));
     const written = await this.storage.delete(key, stored.record.modRevision);
@@ -127,24 +127,21 @@ export class ObjectStore {
   }
 }
 
-/** The key prefix of a collection: a whole resource, or its part in one namespace. */
+/** Returns the key prefix of a resource, optionally limited to one namespace. */
 export function collectionPrefix(definition: ResourceDefinition, namespace?: string): string {
   const base = `${rootKey}${definition.stored.folder}/`;
   return namespace === undefined ? base : `${base}${namespace}/`;
 }
 
-/** The key under which an object is stored. */
 export function objectKeyOf(definition: ResourceDefinition, ref: ObjectRef): string {
   return `${collectionPrefix(definition, definition.namespaced ? (ref.namespace ?? "") : undefined)}${ref.name}`;
 }
 
-/** Where an object lives, as its metadata says. */
 export function refOf(object: ApiObject): ObjectRef {
   const { name = "", namespace } = object.metadata;
   return namespace === undefined ? { name } : { name, namespace };
 }
 
-/** The object with the revision that a write gave it. */
 function withRevision(object: ApiObject, revision: Revision): ApiObject {
   return { ...object, metadata: { ...object.metadata, resourceVersion: resourceVersionOf(revision) } };
 }

@@ -1,11 +1,10 @@
 import type { Revision } from "../storage/storage.ts";
 
-/** The text of a revision on the wire. */
 export function resourceVersionOf(revision: Revision): string {
   return String(revision);
 }
 
-/** Reads a `resourceVersion` from outside; `undefined` if it can be none. `"0"` parses: it means "any". */
+/** Parses a client's `resourceVersion`, or returns `undefined` if it is invalid. `"0"`, which means "any", is valid. */
 export function parseResourceVersion(text: string): Revision | undefined {
   if (!/^(0|[1-9]\d{0,15})$/.test(text)) return undefined;
   const value = Number(text);

@@ -9,13 +9,13 @@ import {
 } from "@meridian/kube";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
 
-/** Which objects of a collection a request is about. */
+/** The label and field selectors of a request. */
 export interface Selection {
   readonly labels: LabelSelector;
   readonly fields: FieldSelector;
-  /** Nothing is filtered out. */
+  /** Whether the selectors match every object. */
   readonly everything: boolean;
-  /** The one name that can match, if the selector fixes it. */
+  /** The name that the field selector requires, if any. */
   readonly name?: string;
 }
 
@@ -36,7 +36,6 @@ export function parseSelection(resource: ServedResource, query: URLSearchParams)
   };
 }
 
-/** Whether a request for a part of the collection means this object. */
 export function matchesSelection(resource: ServedResource, object: ApiObject, selection: Selection): boolean {
   if (selection.everything) return true;
   return (

@@ -11,13 +11,13 @@ import {
   sharedSchemas,
 } from "./schema-document.ts";
 
-/** A document as it is sent, and its hash: clients keep it for as long as the hash stands. */
+/** A serialized document and its hash, which clients use as a cache key. */
 export interface OpenApiDocument {
   readonly text: string;
   readonly hash: string;
 }
 
-/** The OpenAPI documents of what a registry serves, built when first asked for and again after each change. */
+/** The OpenAPI documents for a registry. They are built lazily and invalidated when the registry changes. */
 export class OpenApiDocuments {
   readonly #registry: ResourceRegistry;
   #generation = -1;
@@ -97,7 +97,7 @@ function schemasOf(resources: readonly ServedResource[]): OpenApiNode {
   };
 }
 
-/** Definitions only, as far as Swagger 2.0 can say them: enough for clients that read nothing newer. */
+/** Contains only the definitions, reduced to what Swagger 2.0 can express. That is enough for older clients. */
 function v2Document(resources: readonly ServedResource[]): OpenApiNode {
   return {
     swagger: "2.0",

@@ -9,7 +9,7 @@ interface Document {
   readonly components: { readonly schemas: Readonly<Record<string, Readonly<Record<string, unknown>>>> };
 }
 
-test("the index names each group version with its hash, and hashed documents never change", async () => {
+test("the index lists each group version with its hash, and hashed documents are immutable", async () => {
   await using api = await TestApi.start();
   const { body } = await api.get("/openapi/v3");
   const url = String(body["paths"]?.["apis/apps/v1"]?.["serverRelativeURL"]);
@@ -28,7 +28,7 @@ test("the index names each group version with its hash, and hashed documents nev
   );
 });
 
-test("every reference of every document leads to a schema of it", async () => {
+test("every $ref resolves within its document", async () => {
   await using api = await TestApi.start();
   await api.given(definitionsPath, widgetDefinition());
   await api.advance(10);
@@ -43,7 +43,7 @@ test("every reference of every document leads to a schema of it", async () => {
   }
 });
 
-test("kubectl finds what it looks for: kinds, validation parameters and merge keys", async () => {
+test("the documents have the kinds, validation parameters and merge keys that kubectl needs", async () => {
   await using api = await TestApi.start();
   const core = JSON.parse((await api.get("/openapi/v3/api/v1")).text) as Document;
   const service = core.components.schemas["io.k8s.api.core.v1.Service"];
@@ -72,7 +72,7 @@ test("a custom kind's schema is published under its own name, with its descripti
   assert.ok("com.example.v1.WidgetList" in document.components.schemas);
 });
 
-test("the older document is whole in JSON only", async () => {
+test("the full OpenAPI v2 document is served only as JSON", async () => {
   await using api = await TestApi.start();
   const { body, status } = await api.get("/openapi/v2", { accept: "application/json" });
   assert.equal(status, 200);
@@ -80,7 +80,7 @@ test("the older document is whole in JSON only", async () => {
   assert.equal((await api.get("/openapi/v2", { accept: "application/yaml" })).status, 406);
 });
 
-test("a document under its hash may be kept for a year", async () => {
+test("a document requested by hash is cacheable for a year", async () => {
   await using api = await TestApi.start();
   const index = await api.get("/openapi/v3");
   const url = String(index.body["paths"]?.["api/v1"]?.["serverRelativeURL"]);
@@ -93,10 +93,10 @@ for (const accept of [
   "application/com.github.proto-openapi.spec.v2@v1.0+protobuf",
   "application/com.github.proto-openapi.spec.v2.v1.0+protobuf",
 ])
-  test(`a client that reads only ${accept} gets a document without definitions`, async () => {
+  test(`a client that accepts only ${accept} gets a document without definitions`, async () => {
     await using api = await TestApi.start();
     const { status, text } = await api.get("/openapi/v2", { accept });
-    // Field 1 the version, 2 title and version of the API, 8 no paths.
+    // Field 1 is the Swagger version, 2 is the API's title and version, and 8 is the empty paths.
     assert.deepEqual(
       [status, text],
       [200, "\u000a\u00032.0\u0012\u0015\u000a\u000aKubernetes\u0012\u0007v1.33.0\u0042\u0000"],

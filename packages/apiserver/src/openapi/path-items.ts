@@ -1,7 +1,7 @@
 import type { ServedResource } from "../resource/definition.ts";
 import { listSchemaName, metaPrefix, type OpenApiNode, schemaName, schemaRef } from "./schema-document.ts";
 
-/** The paths of one resource with their operations. Clients read from them which parameters a kind takes. */
+/** Returns the OpenAPI paths and operations of a resource. Clients use them to discover the supported parameters. */
 export function pathItems(resource: ServedResource): Readonly<Record<string, OpenApiNode>> {
   const { definition, version } = resource;
   const root = definition.group === "" ? `/api/${version.name}` : `/apis/${definition.group}/${version.name}`;
@@ -82,7 +82,7 @@ interface Operation {
   readonly name: string;
   readonly body?: OpenApiNode;
   readonly bodyTypes?: readonly string[];
-  /** Name of the answer's schema; that of the kind by default. */
+  /** The name of the response schema. Defaults to the kind's schema. */
   readonly answer?: string;
   readonly parameters?: readonly OpenApiNode[];
 }

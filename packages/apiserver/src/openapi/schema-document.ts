@@ -1,30 +1,29 @@
 import type { StructuralSchema } from "@meridian/kube";
 import type { ServedResource } from "../resource/definition.ts";
 
-/** A part of an OpenAPI document. */
 export type OpenApiNode = { readonly [field: string]: unknown };
 
-/** Name of a kind's schema: the group reversed, version, kind: `io.k8gb.v1beta1.Gslb`. */
+/** Returns the schema name of a kind: reversed group, version and kind, such as `io.k8gb.v1beta1.Gslb`. */
 export function schemaName({ definition, version }: ServedResource): string {
   const { custom, group, kind } = definition;
   if (custom) return `${group.split(".").reverse().join(".")}.${version.name}.${kind}`;
   return `io.k8s.api.${group === "" ? "core" : (group.split(".")[0] ?? "")}.${version.name}.${kind}`;
 }
 
-/** The name of the schema of a resource's lists. */
 export function listSchemaName(resource: ServedResource): string {
   return schemaName(resource).replace(/[^.]+$/, resource.definition.listKind);
 }
 
-/** What the names of the schemas of `meta/v1` begin with, as in kube-apiserver's documents. */
+/** The prefix of `meta/v1` schema names, as in kube-apiserver. */
 export const metaPrefix = "io.k8s.apimachinery.pkg.apis.meta.v1";
 
-/** A reference to another schema of the same document. */
 export function schemaRef(name: string): OpenApiNode {
   return { $ref: `#/components/schemas/${name}` };
 }
 
-/** The published schema of a kind: what it was defined with, its metadata spelled out, and which kind it is. */
+/**
+ * Returns the published schema of a kind: its own schema plus the standard metadata and its group, version and kind.
+ */
 export function kindSchema(resource: ServedResource): OpenApiNode {
   const { definition, version } = resource;
   const { properties = {}, ...root } = version.schema.schema;
@@ -46,7 +45,6 @@ export function kindSchema(resource: ServedResource): OpenApiNode {
   };
 }
 
-/** The schema of a list of a resource's objects. */
 export function listSchema(resource: ServedResource): OpenApiNode {
   const { definition, version } = resource;
   return {

@@ -8,7 +8,7 @@ import { type OpenApiDocument, OpenApiDocuments } from "./documents.ts";
 
 const documentsOf = new WeakMap<ResourceRegistry, OpenApiDocuments>();
 
-/** Answers `/openapi/v2`, `/openapi/v3` and the documents below it; `undefined` for any other path. */
+/** Serves `/openapi/v2` and the documents under `/openapi/v3`. Returns `undefined` for any other path. */
 export function serveOpenApi(
   context: ApiContext,
   http: HttpRequest,
@@ -58,7 +58,7 @@ function urlOf(path: string, document: OpenApiDocument): string {
   return `/openapi/v3/${path}?hash=${document.hash}`;
 }
 
-/** The protobuf form of these documents does not exist here, and clients that want it can do without. */
+/** These documents are not served as protobuf. Clients that prefer it can fall back to JSON. */
 function checkJsonAccepted(http: HttpRequest): void {
   if (!isJsonAccepted(http)) throw notAcceptable(["application/json"]);
 }
@@ -75,14 +75,17 @@ function accepts(http: HttpRequest, isMeant: (type: string) => boolean): boolean
 
 const swaggerProtobuf = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf";
 
-/** Clients write `@` for the last dot but one, which is no character of a media type: in an answer they refuse it. */
+/**
+ * Clients request this type with `@` in place of the dot before `v1.0`. That is not a valid media type, and they reject
+ * it in a response.
+ */
 function isSwaggerProtobuf(type: string): boolean {
   return type.replace("@", ".") === swaggerProtobuf;
 }
 
 /**
- * What kubectl asks for where the v3 documents do not know a kind. A document of no definitions lets it go on, to say that
- * there is no such kind; refused, it says that it cannot validate.
+ * Returns a protobuf Swagger document without definitions. kubectl requests it for kinds that are missing from OpenAPI
+ * v3. Given an empty document it reports the unknown kind; given an error it reports that it cannot validate.
  */
 function bareSwagger(): HttpResponse {
   const field = (number: number, octets: Uint8Array): Uint8Array =>

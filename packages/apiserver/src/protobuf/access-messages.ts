@@ -1,4 +1,4 @@
-/** Kinds of rbac, authorization and authentication. */
+/** Messages of the rbac, authorization and authentication groups. */
 export const accessMessages: string = `
 AggregationRule: 1 clusterRoleSelectors []LabelSelector
 ClusterRole: 1 metadata ObjectMeta, 2 rules []PolicyRule, 3 aggregationRule AggregationRule

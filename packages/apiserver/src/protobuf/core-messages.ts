@@ -1,4 +1,4 @@
-/** Core kinds (v1), save what stands inside a pod. */
+/** Messages of the core group (v1), except those nested in a pod. */
 export const coreMessages: string = `
 ClientIPConfig: 1 timeoutSeconds i?
 ConfigMap: 1 metadata ObjectMeta, 2 data {}s, 3 binaryData {}y, 4 immutable b?

@@ -6,7 +6,7 @@ import { configMapsPath, TestApi } from "../test-api.ts";
 import { decodeProtobufObject, UnknownMessageError } from "./decode-object.ts";
 import { WireError } from "./wire-reader.ts";
 
-/** Writes messages by hand, so that the decoder is checked against the wire format and not against itself. */
+/** Encodes messages by hand, so that the decoder is tested against the wire format independently. */
 const varint = (value: bigint): number[] => {
   const octets: number[] = [];
   for (let left = BigInt.asUintN(64, value); ; left >>= 7n) {
@@ -35,7 +35,7 @@ const envelope = (apiVersion: string, kind: string, raw: readonly number[]): Uin
     ...octets(2, raw),
   ]);
 
-test("a config map comes out as its JSON", () => {
+test("a ConfigMap decodes to its JSON form", () => {
   const metadata = [
     ...text(1, "a"),
     ...text(3, "default"),
@@ -56,7 +56,7 @@ test("a config map comes out as its JSON", () => {
   });
 });
 
-test("zero counts where the field may be absent, and not where it is always written", () => {
+test("zero values are kept for pointer fields and dropped for other fields", () => {
   const spec = [...integer(1, 0n), ...integer(5, 0n), ...octets(4, [])];
   assert.deepEqual(decodeProtobufObject(envelope("apps/v1", "Deployment", [...octets(2, spec)])), {
     apiVersion: "apps/v1",
@@ -65,7 +65,7 @@ test("zero counts where the field may be absent, and not where it is always writ
   });
 });
 
-test("times, ports, embedded fields and negative numbers have their own forms", () => {
+test("timestamps, ports, inline fields and negative numbers are decoded", () => {
   const lease = octets(2, [
     ...text(1, "me"),
     ...integer(2, 15n),
@@ -100,7 +100,7 @@ test("times, ports, embedded fields and negative numbers have their own forms", 
   });
 });
 
-test("unknown fields are passed over, unknown kinds are told", () => {
+test("unknown fields are skipped and unknown kinds are reported", () => {
   const body = envelope("v1", "ConfigMap", [
     ...octets(1, text(1, "a")),
     ...integer(99, 5n),
@@ -119,7 +119,7 @@ test("unknown fields are passed over, unknown kinds are told", () => {
   assert.throws(() => decodeProtobufObject(envelope("example.com/v1", "Widget", [])), UnknownMessageError);
 });
 
-test("a definition's schema comes out as its JSON, whichever form its parts have", () => {
+test("a CRD schema decodes to its JSON form, including union fields", () => {
   const named = (name: string, schema: readonly number[]): number[] =>
     octets(29, [...text(1, name), ...octets(2, schema)]);
   const closed = octets(30, integer(1, 0n));
@@ -170,7 +170,7 @@ test("a definition's schema comes out as its JSON, whichever form its parts have
   });
 });
 
-test("any octets decode or throw an error of the decoder", () => {
+test("any input decodes or throws a decoder error", () => {
   const message = fc.uint8Array({ maxLength: 64 });
   fc.assert(
     fc.property(
@@ -193,7 +193,7 @@ test("any octets decode or throw an error of the decoder", () => {
   );
 });
 
-test("a client that sends protobuf creates objects as one that sends JSON", async () => {
+test("creating an object from protobuf is equivalent to JSON", async () => {
   await using api = await TestApi.start();
   const body = envelope("v1", "ConfigMap", [
     ...octets(1, text(1, "a")),

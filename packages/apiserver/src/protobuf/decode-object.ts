@@ -3,17 +3,17 @@ import { decodeJson } from "../json/json-text.ts";
 import { type MessageField, messageOfKind, messageSchema } from "./message-schema.ts";
 import { readFields, WireError, type WireValue } from "./wire-reader.ts";
 
-/** What the envelope of the API's protobuf form begins with. */
+/** The magic number that starts the Kubernetes protobuf envelope. */
 const magic = [0x6b, 0x38, 0x73, 0x00];
 const depthMax = 100;
 
-/** Raised for a kind whose fields are not known here; the client may send JSON instead. */
+/** Thrown for a kind that has no protobuf schema here. The client can send JSON instead. */
 export class UnknownMessageError extends Error {
   override readonly name = "UnknownMessageError";
 }
 
 /**
- * Decodes an object of a built-in kind from the API's protobuf form into what its JSON form would decode to.
+ * Decodes a protobuf object of a built-in kind to the same value as the equivalent JSON.
  *
  * @throws WireError, UnknownMessageError, JsonTextError
  */
@@ -28,7 +28,7 @@ export function decodeProtobufObject(body: Uint8Array): unknown {
   return { ...(apiVersion !== "" && { apiVersion }), ...(kind !== "" && { kind }), ...message };
 }
 
-/** `runtime.Unknown`: what the object is, and the object. */
+/** Reads the `runtime.Unknown` envelope: the type metadata and the encoded object. */
 function readEnvelope(octets: Uint8Array): {
   readonly apiVersion: string;
   readonly kind: string;
@@ -87,7 +87,7 @@ function addField(
     }
     case "one": {
       const value = decodeValue(field.type, read);
-      // Fields that are no pointers in the original are always written, and zero then means absent.
+      // Go always encodes non-pointer fields, so their zero value means unset.
       if (value === undefined || (!field.zeroCounts && isZero(value))) return;
       result[name] = value;
     }
@@ -147,14 +147,14 @@ function decodeValue(
   }
 }
 
-/** Messages that stand for one of several things: the first of these fields that is set. */
+/** Union messages, which decode to the first of these fields that is set. */
 const choicesOf = new Map<string, readonly string[]>([
   ["SchemaOrSchemas", ["schema", "schemas"]],
   ["SchemaOrFlag", ["schema", "flag"]],
   ["SchemaOrNames", ["schema", "names"]],
 ]);
 
-/** Seconds and nanoseconds; an empty message is the zero time: none. */
+/** Decodes seconds and nanoseconds. An empty message is the zero time, which means unset. */
 function decodeTime(octets: Uint8Array, format: (ms: number) => string): string | undefined {
   let seconds: bigint | undefined;
   let nanos = 0n;

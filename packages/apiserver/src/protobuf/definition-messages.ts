@@ -1,4 +1,4 @@
-/** Custom resource definitions. A schema stands beside what may stand there instead of one. */
+/** Messages of CRDs. The `SchemaOr...` messages are unions of a schema and an alternative. */
 export const definitionMessages: string = `
 CustomResourceColumnDefinition: 1 name s, 2 type s, 3 format s, 4 description s, 5 priority i, 6 jsonPath
   s

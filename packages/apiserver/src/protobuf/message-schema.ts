@@ -9,16 +9,15 @@ import { podMessages } from "./pod-messages.ts";
 import { volumeMessages } from "./volume-messages.ts";
 import { workloadMessages } from "./workload-messages.ts";
 
-/** One field of a message. */
 export interface MessageField {
   /** Name in JSON. */
   readonly name: string;
-  /** A scalar (`s` text, `b` truth, `i` integer, `d` number, `y` octets), or a message. */
+  /** A scalar type (`s` string, `b` boolean, `i` integer, `d` double, `y` bytes) or a message name. */
   readonly type: string;
   readonly shape: "one" | "list" | "map";
-  /** The message's fields stand in JSON beside those of the message around it. */
+  /** Whether the message's fields are inlined into its parent in JSON. */
   readonly inline: boolean;
-  /** A zero value says something: it is a pointer in the original, and written only where set. */
+  /** Whether a zero value is significant. Such fields are pointers in Go and are encoded only when set. */
   readonly zeroCounts: boolean;
 }
 
@@ -40,19 +39,18 @@ const sources = [
 
 let messages: ReadonlyMap<string, MessageSchema> | undefined;
 
-/** The schema of a message by its name; `undefined` for one that is not known here. */
 export function messageSchema(name: string): MessageSchema | undefined {
   messages ??= new Map(sources.flatMap((source) => [...parseMessages(source)]));
   return messages.get(name);
 }
 
-/** Name of the message of a kind. Kinds of the same name in two groups have different messages. */
+/** Returns the message name of a kind. `Event` exists in two groups, with different messages. */
 export function messageOfKind(kind: { readonly group: string; readonly kind: string }): string {
   return kind.group === "events.k8s.io" && kind.kind === "Event" ? "NewEvent" : kind.kind;
 }
 
 /**
- * Parses the tables. Each message begins at the start of a line:
+ * Parses the message tables. A message starts at the beginning of a line, and continuation lines are indented:
  *
  * ```text
  * Name: 1 field s, 2 other []Message, 3 labels {}s, 4 count i?,

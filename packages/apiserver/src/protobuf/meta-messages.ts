@@ -1,4 +1,4 @@
-/** Metadata of objects, and how to delete them. */
+/** Messages of meta/v1, such as ObjectMeta and DeleteOptions. */
 export const metaMessages: string = `
 Condition: 1 type s, 2 status s, 3 observedGeneration i, 4 lastTransitionTime Time, 5 reason s, 6 message s
 DeleteOptions: 1 gracePeriodSeconds i?, 2 preconditions Preconditions, 3 orphanDependents b?, 4

@@ -1,4 +1,4 @@
-/** Kinds of networking, discovery, coordination, events and autoscaling. */
+/** Messages of the networking, discovery, coordination, events and autoscaling groups. */
 export const networkMessages: string = `
 Endpoint: 1 addresses []s, 2 conditions EndpointConditions, 3 hostname s?, 4 targetRef ObjectReference, 5
   deprecatedTopology {}s, 6 nodeName s?, 7 zone s?, 8 hints EndpointHints

@@ -1,4 +1,3 @@
-/** Nodes. */
 export const nodeMessages: string = `
 AttachedVolume: 1 name s, 2 devicePath s
 ConfigMapNodeConfigSource: 1 namespace s, 2 name s, 3 uid s, 4 resourceVersion s, 5 kubeletConfigKey s

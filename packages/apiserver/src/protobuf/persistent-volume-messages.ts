@@ -1,4 +1,3 @@
-/** Persistent volumes. */
 export const persistentVolumeMessages: string = `
 AzureFilePersistentVolumeSource: 1 secretName s, 2 shareName s, 3 readOnly b, 4 secretNamespace s?
 CSIPersistentVolumeSource: 1 driver s, 2 volumeHandle s, 3 readOnly b, 4 fsType s, 5 volumeAttributes {}s,

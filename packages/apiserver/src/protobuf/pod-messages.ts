@@ -1,4 +1,4 @@
-/** What pods run. */
+/** Messages nested in a pod. */
 export const podMessages: string = `
 Affinity: 1 nodeAffinity NodeAffinity, 2 podAffinity PodAffinity, 3 podAntiAffinity PodAntiAffinity
 AppArmorProfile: 1 type s, 2 localhostProfile s?

@@ -1,4 +1,4 @@
-/** Volumes of pods. */
+/** Messages of pod volumes. */
 export const volumeMessages: string = `
 AWSElasticBlockStoreVolumeSource: 1 volumeID s, 2 fsType s, 3 partition i, 4 readOnly b
 AzureDiskVolumeSource: 1 diskName s, 2 diskURI s, 3 cachingMode s?, 4 fsType s?, 5 readOnly b?, 6 kind s?

@@ -1,9 +1,9 @@
-/** A body that is no protobuf, or protobuf beyond the limits. */
+/** The body is not valid protobuf or exceeds a limit. */
 export class WireError extends Error {
   override readonly name = "WireError";
 }
 
-/** The value of a field as it stands on the wire. */
+/** The undecoded value of a field, by wire type. */
 export type WireValue =
   | { readonly kind: "varint"; readonly value: bigint }
   | { readonly kind: "fixed64"; readonly octets: Uint8Array }

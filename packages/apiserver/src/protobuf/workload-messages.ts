@@ -1,4 +1,4 @@
-/** Kinds of apps/v1 and batch/v1. */
+/** Messages of apps/v1 and batch/v1. */
 export const workloadMessages: string = `
 ControllerRevision: 1 metadata ObjectMeta, 2 data Raw, 3 revision i
 CronJob: 1 metadata ObjectMeta, 2 spec CronJobSpec, 3 status CronJobStatus

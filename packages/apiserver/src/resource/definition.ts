@@ -1,20 +1,20 @@
 import type { CompiledSchema, JsonObject, KubeObject, StatusCause } from "@meridian/kube";
 import type { PrinterColumn } from "./printer-column.ts";
 
-/** Any object of the API as the server handles it. Objects are shared between requests: nobody changes one in place. */
+/** An API object of any kind. Objects are shared between requests and must not be mutated. */
 export type ApiObject = KubeObject & { readonly [field: string]: unknown };
 
-/** An object as plain JSON, for functions that know nothing of kinds. */
+/** Casts an object to plain JSON. */
 export function asJson(object: ApiObject): JsonObject {
   return object as unknown as JsonObject;
 }
 
-/** The reverse of `asJson`, for results that still are objects of the API. */
+/** The inverse of `asJson`. Unchecked. */
 export function asObject(value: unknown): ApiObject {
   return value as ApiObject;
 }
 
-/** A built-in kind or a custom one: everything the one handler of all resources needs to know about it. */
+/** Describes a built-in or custom resource to the generic request handlers. */
 export interface ResourceDefinition {
   /** API group; empty for the core group. */
   readonly group: string;
@@ -25,13 +25,12 @@ export interface ResourceDefinition {
   readonly shortNames: readonly string[];
   readonly categories: readonly string[];
   readonly namespaced: boolean;
-  /** Custom resources differ from built-in ones in wire habits: no strategic merge, kinds in list items. */
+  /** Custom resources do not support strategic merge patch, and their list items include `apiVersion` and `kind`. */
   readonly custom: boolean;
   /** In order of preference. */
   readonly versions: readonly ResourceVersion[];
-  /** How objects rest in the store. */
   readonly stored: StoredForm;
-  /** Set while the definition itself is being deleted: no new objects then. */
+  /** Set while the CRD is being deleted. New objects are then rejected. */
   readonly terminating?: boolean;
   readonly rules: ResourceRules;
 }
@@ -45,61 +44,61 @@ export interface ResourceVersion {
   readonly hasStatus: boolean;
   readonly scale?: ScalePaths;
   readonly columns: readonly PrinterColumn[];
-  /** Field selectors beyond `metadata.name` and `metadata.namespace`: label → path. */
+  /** Selectable fields other than `metadata.name` and `metadata.namespace`, as a map from label to path. */
   readonly selectableFields: ReadonlyMap<string, readonly string[]>;
-  /** Sent as a warning with each answer. */
+  /** Sent as a warning with each response. */
   readonly deprecationWarning?: string;
 }
 
-/** Where in the objects `/scale` reads and writes; dotted paths without a leading dot. */
+/** The field paths that the `scale` subresource reads and writes. */
 export interface ScalePaths {
   readonly specReplicas: readonly string[];
   readonly statusReplicas: readonly string[];
   readonly labelSelector?: readonly string[];
 }
 
-/** How objects of a kind rest in the store. */
+/** How the objects of a resource are stored. */
 export interface StoredForm {
-  /** Folder below the root of all keys, such as `core/pods`. */
+  /** The key prefix below the root, such as `core/pods`. */
   readonly folder: string;
   readonly apiVersion: string;
-  /** Top-level fields that have another name in the store: name on the wire → stored name. */
+  /** Top-level fields that are stored under another name, as a map from API name to stored name. */
   readonly renamedFields?: ReadonlyMap<string, string>;
 }
 
 export type NameRule = "subdomain" | "label" | "label-1035" | "path-segment";
 
-/** Habits in which kinds differ, as data. */
+/** Per-resource behavior, similar to a REST strategy in kube-apiserver. */
 export interface ResourceRules {
   readonly nameRule: NameRule;
-  /** Whether `metadata.generation` counts the changes of the specification. */
+  /** Whether `metadata.generation` increases when the spec changes. */
   readonly tracksGeneration: boolean;
-  /** Whether an update may leave out the resourceVersion that it saw. */
+  /** Whether an update may omit `resourceVersion`. */
   readonly allowsUnconditionalUpdate: boolean;
   /** Whether an update of a missing object creates it. */
   readonly allowsCreateOnUpdate: boolean;
-  /** Whether a deletion answers the object that was deleted, not a Status. */
+  /** Whether a delete responds with the deleted object rather than a `Status`. */
   readonly returnsDeleted: boolean;
-  /** Whether status writes also take labels and annotations. */
+  /** Whether a status update can also change labels and annotations. */
   readonly statusTakesMetadata: boolean;
-  /** Paths of MicroTime fields: stored with six digits after the point. */
+  /** Paths of MicroTime fields, which are stored with six decimal places. */
   readonly microTimes: readonly (readonly string[])[];
   readonly verbs: readonly Verb[];
-  /** Completes an object on its way in: fields that the server owns. `old` is absent on create. */
+  /** Sets server-owned fields on create and update. `old` is undefined on create. */
   readonly complete?: (object: ApiObject, old: ApiObject | undefined) => ApiObject;
-  /** Puts back what an update of the object may not change, and does not fail for. */
+  /** Restores the fields that an update may not change, without failing the update. */
   readonly keepOnUpdate?: (object: ApiObject, old: ApiObject) => ApiObject;
-  /** Fields of keyed lists in which a key may repeat: typed servers check only some of them. */
+  /** Matches the paths of list-map items that may have duplicate keys, because kube-apiserver allows them too. */
   readonly mayRepeat?: RegExp;
-  /** Rules that no schema can express. */
+  /** Validation that the schema cannot express. */
   readonly validate?: (object: ApiObject, old: ApiObject | undefined) => readonly StatusCause[];
-  /** What changes in the object when its deletion begins. */
+  /** Updates the object when its deletion begins. */
   readonly beginDeletion?: (object: ApiObject) => ApiObject;
-  /** Whether the object must stay although its finalizers are empty. */
+  /** Whether deletion is blocked even though `metadata.finalizers` is empty. */
   readonly holdsDeletion?: (object: ApiObject) => boolean;
-  /** Seconds that a deletion grants the object, given what the client asked for. 0 for kinds without. */
+  /** Returns the deletion grace period, given the one that the client requested. If unset, the grace period is 0. */
   readonly gracePeriodSeconds?: (object: ApiObject, asked: number | undefined) => number;
-  /** Why this object may not be deleted at all. */
+  /** Returns the reason why an object can never be deleted, if there is one. */
   readonly refuseDeletion?: (name: string) => string | undefined;
 }
 
@@ -116,19 +115,17 @@ export const allVerbs: readonly Verb[] = [
   "watch",
 ];
 
-/** A resource in the version that a request names. */
+/** A resource in one API version. */
 export interface ServedResource {
   readonly definition: ResourceDefinition;
   readonly version: ResourceVersion;
 }
 
-/** `apiVersion` of objects that are served as `resource`. */
 export function servedApiVersion(resource: ServedResource): string {
   const { group } = resource.definition;
   return group === "" ? resource.version.name : `${group}/${resource.version.name}`;
 }
 
-/** The group and plural that errors name. */
 export function groupResourceOf(definition: ResourceDefinition): {
   readonly group: string;
   readonly plural: string;

@@ -6,8 +6,8 @@ export interface PrinterColumn {
   readonly type: "integer" | "number" | "string" | "boolean" | "date";
   readonly format?: string;
   readonly description?: string;
-  /** 0 is always shown; above only with `-o wide`. */
+  /** Columns with a priority above 0 are shown only with `-o wide`. */
   readonly priority?: number;
-  /** What stands in the column: a JSON path, or a function where a path cannot say it. */
+  /** A JSONPath or a function that gives the cell's value. */
   readonly cell: string | ((object: ApiObject, now: number) => string | number | boolean | null);
 }

@@ -2,8 +2,8 @@ import { compareKubeVersions } from "@meridian/kube";
 import type { ResourceDefinition, ServedResource } from "./definition.ts";
 
 /**
- * The resources that are served now. Definitions come and go; each change replaces the definition as a whole, so
- * whoever holds one sees a consistent kind, and compares by identity to learn that it was replaced.
+ * The currently served resources. Definitions are immutable and are replaced as a whole, so a holder always sees a
+ * consistent one and can detect a replacement by comparing references.
  */
 export class ResourceRegistry {
   readonly #byKey = new Map<string, ResourceDefinition>();
@@ -14,7 +14,7 @@ export class ResourceRegistry {
     for (const definition of definitions) this.#byKey.set(registryKey(definition), definition);
   }
 
-  /** Rises with each change: caches that derive from all definitions compare it. */
+  /** Increases with each change, so that derived caches can detect that they are stale. */
   get generation(): number {
     return this.#generation;
   }
@@ -32,7 +32,7 @@ export class ResourceRegistry {
     return this.#byKey.get(registryKey(of));
   }
 
-  /** The resource in a version that is served. */
+  /** Looks up a resource in a served version. */
   served(of: {
     readonly group: string;
     readonly version: string;
@@ -43,7 +43,7 @@ export class ResourceRegistry {
     return definition !== undefined && version !== undefined ? { definition, version } : undefined;
   }
 
-  /** The resource of a kind, in the version named or else in any: owner references outlive versions. */
+  /** Looks up a resource by kind. Falls back to any served version, because owner references can outlive a version. */
   ofKind(of: {
     readonly group: string;
     readonly version: string;
@@ -58,7 +58,7 @@ export class ResourceRegistry {
     return undefined;
   }
 
-  /** The resource whose objects rest in a folder of the store, in its preferred version. */
+  /** Looks up a resource by storage folder, in its preferred version. */
   ofFolder(folder: string): ServedResource | undefined {
     for (const definition of this.#byKey.values()) {
       const version = definition.versions[0];
@@ -71,7 +71,10 @@ export class ResourceRegistry {
     return [...this.#byKey.values()];
   }
 
-  /** Groups with what they serve: built-in groups first, then by name; versions and plurals in their order. */
+  /**
+   * Returns the served groups: built-in groups first, then custom groups by name. Versions are sorted by priority and
+   * resources by plural name.
+   */
   groups(): readonly ApiGroup[] {
     const groups = new Map<string, Map<string, ServedResource[]>>();
     for (const definition of this.#byKey.values()) {
@@ -110,7 +113,6 @@ export class ResourceRegistry {
   }
 }
 
-/** A group as discovery shows it. */
 export interface ApiGroup {
   readonly name: string;
   readonly custom: boolean;

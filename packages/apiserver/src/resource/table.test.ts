@@ -197,7 +197,7 @@ test("a custom kind without columns shows its age", async () => {
   assert.deepEqual(shown.rows[0]?.cells, ["w", "2m5s"]);
 });
 
-test("rows carry as much of the object as is asked for", async () => {
+test("includeObject controls how much of the object each row has", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, configMap("a"));
   const kind = async (include: string): Promise<string | undefined> =>
@@ -208,7 +208,7 @@ test("rows carry as much of the object as is asked for", async () => {
   assert.equal((await api.get(`${configMapsPath}?includeObject=All`, table)).status, 400);
 });
 
-test("metadata alone can be asked for", async () => {
+test("PartialObjectMetadata can be requested", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, configMap("a", { k: "v" }));
   const list = await api.get(configMapsPath, {
@@ -230,7 +230,7 @@ const accepts: readonly (readonly [accept: string, status: number, contentType: 
   ["application/json;as=Table;v=v2;g=meta.k8s.io", 406, /^application\/json$/],
 ];
 for (const [accept, status, contentType] of accepts) {
-  test(`who accepts "${accept}" gets ${status}`, async () => {
+  test(`Accept "${accept}" gets ${status}`, async () => {
     await using api = await TestApi.start();
     const answer = await api.get(configMapsPath, { accept });
     assert.equal(answer.status, status);

@@ -3,7 +3,7 @@ import { type ApiObject, asJson, type ServedResource } from "./definition.ts";
 import { partialObject } from "./partial-object.ts";
 import type { PrinterColumn } from "./printer-column.ts";
 
-/** What a row says of its object besides the cells. */
+/** How much of its object each table row includes. */
 export type IncludeObject = "None" | "Metadata" | "Object";
 
 export interface TableOptions {
@@ -11,9 +11,9 @@ export interface TableOptions {
   readonly includeObject: IncludeObject;
   /** Milliseconds since the epoch, for ages. */
   readonly now: number;
-  /** Metadata of the list that the table stands for. */
+  /** The list metadata of the table. */
   readonly metadata: Readonly<Record<string, unknown>>;
-  /** False in later events of a watch: the columns were sent with the first. */
+  /** False after the first event of a watch, which has already sent the column definitions. */
   readonly withColumns: boolean;
 }
 
@@ -36,7 +36,9 @@ export function tableOf(
   };
 }
 
-/** The columns of a resource: built-in kinds name all of theirs, custom ones those after the name, or none: their age. */
+/**
+ * Built-in kinds define all their columns. Custom kinds get Name plus their own columns, or Name and Age by default.
+ */
 function tableColumns(resource: ServedResource): readonly PrinterColumn[] {
   const { columns } = resource.version;
   if (!resource.definition.custom) return columns;
@@ -52,7 +54,7 @@ export const nameColumn: PrinterColumn = {
   cell: ".metadata.name",
 };
 
-/** The last column of most tables: how old the object is. */
+/** The last column of most tables. */
 export const ageColumn: PrinterColumn = {
   name: "Age",
   type: "date",

@@ -3,7 +3,7 @@ import { openLmdbStorage } from "./lmdb/open-lmdb-storage.ts";
 import { openMemoryStorage } from "./memory/open-memory-storage.ts";
 import type { Revision, Storage } from "./storage.ts";
 
-/** What one line says. */
+/** One line of the writer's output. */
 export type Acknowledgement =
   | { readonly opened: Revision; readonly pid: number }
   | { readonly revision: Revision; readonly key: string; readonly value: string | undefined }
@@ -17,8 +17,8 @@ export interface WritingOptions {
 }
 
 /**
- * The body of a process that a test kills or traces: it opens a store, writes, and prints one JSON line for each write
- * after it was acknowledged. In mode `hold` it only keeps the store open, for `count` milliseconds.
+ * The main function of a child process that a test kills or traces. It opens a store, writes, and prints one JSON line
+ * per acknowledged write. In `hold` mode it only keeps the store open for `count` milliseconds.
  */
 export async function writeAndSay(runtime: Runtime, options: WritingOptions): Promise<void> {
   const { backend, path, mode, count } = options;
@@ -45,7 +45,7 @@ export async function writeAndSay(runtime: Runtime, options: WritingOptions): Pr
   await store[Symbol.asyncDispose]();
 }
 
-/** The options, from the arguments of the process: backend, path, mode, count. */
+/** Parses the process arguments: backend, path, mode, count. */
 export function writingOptions(words: readonly string[]): WritingOptions {
   const [backend, path = "", mode, count] = words;
   return {
@@ -56,7 +56,7 @@ export function writingOptions(words: readonly string[]): WritingOptions {
   };
 }
 
-/** Resolves when the line has left the process, so that a killed one has at most one unsaid line per writer. */
+/** Resolves once the line is flushed, so a killed process has at most one unreported write per writer. */
 function say(line: Acknowledgement): Promise<void> {
   return new Promise((resolve) => process.stdout.write(`${JSON.stringify(line)}\n`, () => resolve()));
 }
@@ -68,7 +68,7 @@ async function create(store: Storage, number: number): Promise<void> {
   if (result.outcome === "written") await say({ revision: result.revision, key, value });
 }
 
-/** One of several writers with keys of its own: creates, changes, deletes, and compacts now and then. */
+/** One of several concurrent writers. It creates, updates and deletes its own keys; writer 0 also compacts. */
 async function writeForever(store: Storage, writer: number): Promise<void> {
   for (let round = 0; ; round++) {
     const key = `writer-${writer}/${round % 10}`;

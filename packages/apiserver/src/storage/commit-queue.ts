@@ -3,11 +3,11 @@ import type { RecordTree } from "./record-tree.ts";
 import { StorageError } from "./storage.ts";
 import type { Revision, StorageEvent } from "./storage.ts";
 
-/** Most bytes of values in one group; the rest goes into the next. */
+/** The maximum size of the values in one commit group. */
 const groupBytesMax = 8 * 1_024 * 1_024;
 const groupEventsMax = 4_096;
 
-/** Most bytes of values that wait for the disk. */
+/** The maximum size of the values that are queued for the disk. */
 export const queuedBytesMax: number = 64 * 1_024 * 1_024;
 
 interface Settle {
@@ -18,17 +18,16 @@ interface Settle {
 interface OpenGroup {
   readonly events: StorageEvent[];
   readonly waiters: Settle[];
-  /** The state after the events; `undefined` while there is none. */
+  /** The state after the events, or `undefined` if the group has none. */
   tree: RecordTree | undefined;
   compacted: Revision | undefined;
   bytes: number;
 }
 
-/** What the queue tells its store. */
 export interface CommitListener {
-  /** A group is durable; `tree` is the state after its events. Called in order, before its waiters hear of it. */
+  /** Called for each durable group, in order and before its writers resume. `tree` is the state after its events. */
   readonly onDurable: (group: CommitGroup, tree: RecordTree | undefined) => void;
-  /** A group and all that were queued behind it will not become durable, or nobody knows. */
+  /** Called when a commit fails. Its outcome may be unknown, and all groups queued behind it are dropped. */
   readonly onFailure: (error: StorageError) => void;
 }
 
@@ -57,12 +56,12 @@ export class CommitQueue {
     this.#listener = listener;
   }
 
-  /** Bytes of values that are not durable yet. */
+  /** The size of the values that are not durable yet. */
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
 
-  /** Queues one event, after which the state is `tree`; resolves when it is durable and visible. */
+  /** Queues an event. `tree` is the state after it. Resolves when the event is durable and visible. */
   write(event: StorageEvent, tree: RecordTree): Promise<void> {
     const bytes = bytesOf(event);
     let group = this.#groups.at(-1);
@@ -77,7 +76,7 @@ export class CommitQueue {
     return this.#join(group);
   }
 
-  /** Queues a compaction, as a group of its own where need be. */
+  /** Adds a compaction to the last queued group, or to a new group if none is queued. */
   compact(revision: Revision): Promise<void> {
     let group = this.#groups.at(-1);
     if (group === undefined) {
@@ -94,7 +93,7 @@ export class CommitQueue {
     return last === undefined ? Promise.resolve() : this.#join(last);
   }
 
-  /** Resolves when nothing is queued any more, whatever became of it. */
+  /** Resolves when the queue is empty, whether or not the commits succeeded. */
   async drained(): Promise<void> {
     while (this.#committing !== undefined || this.#groups.length > 0) {
       await new Promise<void>((resolve) => this.#idle.push(resolve));
@@ -133,7 +132,7 @@ export class CommitQueue {
     this.#committing = undefined;
     this.#queuedBytes -= group.bytes;
     this.#listener.onDurable(group, group.tree);
-    // The disk gets its next work before anybody digests this result.
+    // Start the next commit before resuming the writers, to keep the disk busy.
     this.#commitNext();
     for (const waiter of group.waiters) waiter.resolve();
   }

@@ -16,9 +16,9 @@ import type { Revision, StorageEvent } from "./storage.ts";
 export class History {
   #compacted: number;
   #events: StorageEvent[] = [];
-  /** When each event came in, by the caller's clock. */
+  /** When each event was appended, by the caller's clock. */
   #times: number[] = [];
-  /** Entries before it are forgotten and wait for the next tidying of the arrays. */
+  /** The index of the oldest retained event. Earlier slots are compacted and are removed lazily. */
   #head = 0;
   #sizeBytes = 0;
 
@@ -30,7 +30,7 @@ export class History {
     return this.#compacted as Revision;
   }
 
-  /** The newest revision; the compacted one where there is no event. */
+  /** The latest revision. Equals `compacted` if there are no events. */
   get newest(): Revision {
     return (this.#compacted + this.length) as Revision;
   }
@@ -39,7 +39,7 @@ export class History {
     return this.#events.length - this.#head;
   }
 
-  /** Bytes of the values that only the history keeps, and a flat cost per event. */
+  /** The size of the superseded values that only the history retains, plus a fixed overhead per event. */
   get sizeBytes(): number {
     return this.#sizeBytes;
   }
@@ -61,17 +61,16 @@ export class History {
     return event;
   }
 
-  /** All events, in a new array. */
   all(): readonly StorageEvent[] {
     return this.#events.slice(this.#head);
   }
 
-  /** When the event of a revision in (compacted, newest] came in. */
+  /** Returns when the event of a revision in (compacted, newest] was appended. */
   timeAt(revision: number): number {
     return this.#times[this.#head + revision - this.#compacted - 1]!;
   }
 
-  /** @throws StorageError `Compacted`, `FutureRevision` where the state at `revision` cannot be told. */
+  /** @throws StorageError `Compacted` or `FutureRevision` if `revision` is outside the history. */
   checkReadable(revision: Revision): void {
     if (revision < this.#compacted) {
       throw new StorageError(
@@ -88,26 +87,26 @@ export class History {
     }
   }
 
-  /** Forgets the events up to and including `revision`, which must be within the history. */
+  /** Discards the events up to and including `revision`, which must be within the history. */
   compact(revision: Revision): void {
     while (this.#compacted < revision) {
       this.#sizeBytes -= costOf(this.#events[this.#head]!);
       this.#head += 1;
       this.#compacted += 1;
     }
-    // Moving the rest costs its length, so it waits until as much is forgotten: constant per event over time.
+    // Copy the arrays only when over half of the slots are dead, for amortized constant cost per event.
     if (this.#head > 1_024 && this.#head * 2 > this.#events.length) {
       this.#events = this.#events.slice(this.#head);
       this.#times = this.#times.slice(this.#head);
       this.#head = 0;
     } else {
-      // The values go at once, the slots later.
+      // Release the values now. The slots are removed later.
       for (let i = this.#head - 1; i >= 0 && this.#events[i] !== forgotten; i--) this.#events[i] = forgotten;
     }
   }
 }
 
-/** Octets that keeping one event takes beside values: the event, its record, and its share of the tree's old nodes. */
+/** The estimated overhead per event, excluding values: the event, its record and its share of old tree nodes. */
 const eventCostBytes = 256;
 
 function costOf(event: StorageEvent): number {

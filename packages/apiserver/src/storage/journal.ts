@@ -1,42 +1,42 @@
 import type { RecordTree } from "./record-tree.ts";
 import type { Revision, StorageEvent } from "./storage.ts";
 
-/** What becomes durable in one step: all of it or nothing. */
+/** A batch of writes that is committed atomically. */
 export interface CommitGroup {
-  /** In revision order, without a gap after the group before. */
+  /** In revision order, contiguous with the previous group. */
   readonly events: readonly StorageEvent[];
-  /** The history up to here is forgotten. Never beyond the newest revision before this group. */
+  /** The revision to compact to, if any. At most the latest revision before this group. */
   readonly compacted: Revision | undefined;
 }
 
-/** The store as a journal found it at opening. */
+/** The state that a journal recovered when it was opened. */
 export interface RecoveredState {
   readonly compacted: Revision;
   /** The events after `compacted`, in revision order without a gap. */
   readonly events: readonly StorageEvent[];
-  /** The state after the last of them. */
+  /** The state after the last event. */
   readonly tree: RecordTree;
 }
 
 /**
- * Where the store keeps what must survive: the seam between the revisioned store and a disk.
+ * The persistence interface between the revisioned store and the disk.
  *
- * The store calls `commit` for one group at a time and keeps the whole state and its history in memory, so a journal
- * is written always and read only when it is opened.
+ * The store commits one group at a time. It keeps the full state and history in memory, so a journal is read only when
+ * it is opened.
  */
 export interface Journal extends AsyncDisposable {
   /**
-   * Resolves once the group is durable. A rejection with StorageError `Full` promises that nothing of it was kept;
-   * any other rejection leaves that open, and the store writes no more.
+   * Resolves once the group is durable. If it rejects with StorageError `Full`, nothing was persisted. After any other
+   * error the outcome is unknown, and the store becomes read-only.
    */
   commit(group: CommitGroup): Promise<void>;
-  /** Octets of keys and values that can be written before the journal is full. */
+  /** The remaining capacity for keys and values, in bytes. */
   roomBytes(): number;
-  /** Told after each group became visible, with the state; for snapshots. Must not throw. */
+  /** Called after each group becomes visible, so that the journal can take a snapshot. Must not throw. */
   committed(state: CommittedState): void;
 }
 
-/** The newest durable state, as the store hands it to its journal. Both functions answer for the moment of the call. */
+/** The latest durable state. The two functions read the live store, so call them during `committed`. */
 export interface CommittedState {
   readonly compacted: Revision;
   readonly revision: Revision;
@@ -46,7 +46,7 @@ export interface CommittedState {
   readonly events: () => readonly StorageEvent[];
 }
 
-/** Keeps nothing: for a store whose data ends with the process. */
+/** A journal that persists nothing, for an in-memory store. */
 export const forgetfulJournal: Journal = {
   commit: () => Promise.resolve(),
   roomBytes: () => Number.POSITIVE_INFINITY,

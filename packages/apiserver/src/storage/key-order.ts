@@ -1,13 +1,15 @@
 import { StorageError } from "./storage.ts";
 
-/** Longest key in UTF-8 octets. The longest of Kubernetes (group, resource, namespace, name) is under 700. */
+/**
+ * The maximum key length in UTF-8. The longest Kubernetes key (group, resource, namespace, name) is under 700 bytes.
+ */
 const keyBytesMax = 1_024;
 
 /**
- * Compares two keys by their UTF-8 bytes: negative, 0 or positive.
+ * Compares two keys in UTF-8 byte order.
  *
- * JavaScript compares UTF-16 units. The two orders differ only where a surrogate (U+D800 to U+DFFF, one half of a
- * character above U+FFFF) meets a unit from U+E000 on; there the surrogate is the larger character.
+ * JavaScript compares UTF-16 code units. The two orders differ only when a surrogate (U+D800 to U+DFFF) is compared
+ * with a unit from U+E000 up. The surrogate is part of a character above U+FFFF, so it must sort last.
  */
 export function compareKeys(a: string, b: string): number {
   const shorter = a.length < b.length ? a.length : b.length;
@@ -21,17 +23,19 @@ export function compareKeys(a: string, b: string): number {
   return a.length - b.length;
 }
 
-/** Moves the surrogates above the rest of the units from U+D800 on. */
+/** Remaps code units from U+D800 up so that surrogates sort last. */
 function weight(unit: number): number {
   return unit >= 0xe000 ? unit - 0x800 : unit + 0x2000;
 }
 
 const loneSurrogate = /\p{Surrogate}/u;
 
-/** @throws StorageError `InvalidKey` for a key that cannot be told apart from others once it is written as UTF-8. */
+/**
+ * @throws StorageError `InvalidKey` if the key is empty, too long, or has a lone surrogate, which UTF-8 cannot encode.
+ */
 export function checkKey(key: string): void {
   if (key.length === 0) throw new StorageError("InvalidKey", "invalid key: must not be empty");
-  // A unit takes at most three octets, so that most keys need no count.
+  // A code unit takes at most three bytes, so most keys need no exact count.
   if (key.length * 3 > keyBytesMax && Buffer.byteLength(key) > keyBytesMax) {
     throw new StorageError(
       "InvalidKey",

@@ -13,7 +13,7 @@ import { openLmdbStorage } from "./lmdb/open-lmdb-storage.ts";
 import { openMemoryStorage } from "./memory/open-memory-storage.ts";
 import type { Storage, StorageEvent } from "./storage.ts";
 
-/** How often a writer is killed. The whole proof sets it to hundreds. */
+/** The number of times to kill the writer. Longer test runs raise it through the environment. */
 const kills = Number(process.env["MERIDIAN_STORAGE_KILLS"] ?? 10);
 
 if (process.argv[2] === "write") {
@@ -27,7 +27,7 @@ if (process.argv[2] === "write") {
 function describeCrashes(): void {
   for (const backend of ["lmdb", "log"] as const) {
     describe(`${backend} and kill -9`, () => {
-      test(`after each of ${kills} kills everything acknowledged is there, under its revision`, async () => {
+      test(`every acknowledged write survives ${kills} kills with its revision`, async () => {
         const path = await mkdtemp(join(tmpdir(), "meridian-crash-"));
         try {
           const known = new Map<number, string>();
@@ -70,8 +70,8 @@ function describeCrashes(): void {
 }
 
 function describeLock(): void {
-  describe("the lock of an lmdb folder", () => {
-    test("a second process is told who has the folder; a killed owner's lock is taken over", async () => {
+  describe("LMDB directory lock", () => {
+    test("a second process gets an error naming the owner, and a killed owner's lock is taken over", async () => {
       const path = await mkdtemp(join(tmpdir(), "meridian-lock-"));
       try {
         const child = spawn(
@@ -107,7 +107,7 @@ function describeLock(): void {
   });
 }
 
-/** Lets a writer run until it has said so many lines, kills it, and returns all that it said. */
+/** Runs a writer until it has printed `afterLines` lines, kills it, and returns all its output. */
 async function writeAndDie(
   backend: string,
   options: { path: string; afterLines: number },
@@ -118,7 +118,7 @@ async function writeAndDie(
   const exited = new Promise((resolve) => child.once("exit", resolve));
   const said: Acknowledgement[] = [];
   for await (const line of createInterface({ input: child.stdout })) {
-    // The last line may be cut off in the middle.
+    // The last line may be incomplete.
     if (!line.endsWith("}")) continue;
     said.push(JSON.parse(line) as Acknowledgement);
     if (said.length === options.afterLines) child.kill("SIGKILL");

@@ -16,7 +16,7 @@ if (process.argv[2] === "write") {
   describeDurability();
 }
 
-/** Why strace cannot be used here, or `undefined`. In CI that is a failure, not a reason to skip. */
+/** Returns the reason why strace is unusable, or `undefined`. In CI that fails the test rather than skips it. */
 function straceProblem(): string | undefined {
   const trial = spawnSync("strace", ["-f", "-o", "/dev/null", "true"], { encoding: "utf8" });
   if (trial.error !== undefined) return `strace cannot be run: ${trial.error.message}`;
@@ -33,8 +33,8 @@ function tracedTest(name: string, body: () => void): void {
 }
 
 /**
- * That an acknowledged write is on the disk, as the kernel's calls show it: killing a process proves nothing about
- * syncs, since the kernel keeps what was written.
+ * Uses a system call trace to check that acknowledged writes were synced. Killing a process cannot show that, because
+ * unsynced writes survive in the page cache.
  */
 function describeDurability(): void {
   for (const backend of ["lmdb", "log"] as const) {
@@ -46,7 +46,7 @@ function describeDurability(): void {
         assert.ok(steps.filter((step) => step === "sync").length >= 40, "at least one sync per write");
         let durable = false;
         for (const step of steps) {
-          // LMDB syncs its pages, then writes the page that makes them count through a descriptor that syncs by itself.
+          // LMDB syncs its data pages, then writes the meta page through an O_DSYNC descriptor.
           if (step === "sync") durable = backend === "log";
           if (step === "synced write") durable = true;
           if (step !== "acknowledged") continue;
@@ -69,7 +69,7 @@ function describeDurability(): void {
 
 type Step = "opened" | "sync" | "synced write" | "acknowledged";
 
-/** Runs the writer under strace and returns what matters of its calls, in the order of their completion. */
+/** Runs the writer under strace and returns the relevant system calls in order of completion. */
 function traceWriter(backend: string, options: { mode: string; count: number }): Step[] {
   const folder = mkdtempSync(join(tmpdir(), "meridian-durability-"));
   try {
@@ -100,7 +100,7 @@ function traceWriter(backend: string, options: { mode: string; count: number }):
 
 function stepsOf(trace: string): Step[] {
   const steps: Step[] = [];
-  /** What each thread began and has not finished: a call that is interrupted by others stands on two lines. */
+  /** The unfinished call of each thread. strace splits an interrupted call over two lines. */
   const begun = new Map<string, string>();
   const syncedDescriptors = new Set<string>();
   const said = new Set<string>();
@@ -120,7 +120,7 @@ function stepsOf(trace: string): Step[] {
     const write = /^pwrite64\((\d+),.*\)\s+= \d+/.exec(call);
     if (write !== null && syncedDescriptors.has(write[1]!)) steps.push("synced write");
     if (/^write\(1, .*\\"opened\\"/.test(call)) steps.push("opened");
-    // One call may carry several lines, and a line is said once however often a full pipe had it tried again.
+    // One write may contain several lines. Count each line once, even if a full pipe caused retries.
     if (!/^writev?\(1, .*\s= \d+$/.test(call)) continue;
     for (const [, revision = ""] of call.matchAll(/\\"revision\\":(\d+)/g)) {
       if (said.has(revision)) continue;

@@ -2,10 +2,10 @@ import type { History } from "./history.ts";
 import type { RecordTree } from "./record-tree.ts";
 import type { Revision } from "./storage.ts";
 
-/** A state is kept every so many revisions, so that no read undoes more events than this. */
+/** The interval between checkpoints, which limits the number of events that a read has to undo. */
 const checkpointRevisions = 4_096;
 
-/** Most states kept beside the checkpoints: the lists whose pages are open, roughly. */
+/** The size of the LRU cache of states, roughly the number of concurrent paginated lists. */
 const readStatesMax = 64;
 
 /**
@@ -21,7 +21,7 @@ const readStatesMax = 64;
  */
 export class PastStates {
   readonly #history: History;
-  /** Insertion order is order of use. */
+  /** In LRU order. */
   readonly #read = new Map<number, RecordTree>();
   readonly #checkpoints = new Map<number, RecordTree>();
 
@@ -29,14 +29,14 @@ export class PastStates {
     this.#history = history;
   }
 
-  /** Tells of each new state, after its events were appended to the history. */
+  /** Called with each new state, after its events have been appended to the history. */
   advance(from: Revision, to: Revision, tree: RecordTree): void {
     if (Math.floor(from / checkpointRevisions) !== Math.floor(to / checkpointRevisions)) {
       this.#checkpoints.set(to, tree);
     }
   }
 
-  /** Keeps a state that the next page will ask for. */
+  /** Caches a state for the next page of a list. */
   keep(revision: Revision, tree: RecordTree): void {
     this.#read.delete(revision);
     this.#read.set(revision, tree);
@@ -46,7 +46,7 @@ export class PastStates {
     }
   }
 
-  /** The state at a revision that the history can tell; `newest` is the state at its end. */
+  /** Returns the state at a revision within the history. `newest` is the latest state. */
   at(revision: Revision, newest: RecordTree): RecordTree {
     const kept = this.#read.get(revision);
     if (kept !== undefined) {
@@ -72,7 +72,7 @@ export class PastStates {
     return tree;
   }
 
-  /** Drops the states that can no longer be asked for. */
+  /** Drops the states older than the compacted revision. */
   compact(compacted: Revision): void {
     for (const states of [this.#read, this.#checkpoints]) {
       for (const revision of states.keys()) if (revision < compacted) states.delete(revision);

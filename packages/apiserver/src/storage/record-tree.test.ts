@@ -14,7 +14,7 @@ const operation = fc.record({
 });
 
 describe("record tree", () => {
-  test("it agrees with a sorted array, and older trees stay as they were", () => {
+  test("matches a sorted array and leaves older trees unchanged", () => {
     fc.assert(
       fc.property(fc.array(operation, { maxLength: 1_500 }), (operations) => {
         let tree = RecordTree.empty;
@@ -38,7 +38,7 @@ describe("record tree", () => {
     );
   });
 
-  test("a tree of many sorted records has them all, and takes changes", () => {
+  test("a tree built from many sorted records contains them all and can be updated", () => {
     const records = Array.from({ length: 20_000 }, (_, i) =>
       record(`k/${String(i).padStart(6, "0")}`, i + 1),
     );
@@ -54,14 +54,14 @@ describe("record tree", () => {
     assert.deepEqual(RecordTree.fromSorted([]).slice(0, 10), []);
   });
 
-  test("removing what is absent returns the same tree", () => {
+  test("removing an absent key returns the same tree", () => {
     const tree = RecordTree.empty.with(record("a", 1));
     assert.equal(tree.without("b"), tree);
   });
 });
 
 describe("key order", () => {
-  test("it is the order of the UTF-8 bytes", () => {
+  test("matches UTF-8 byte order", () => {
     const text = fc.string({ unit: "binary", maxLength: 6 });
     fc.assert(
       fc.property(text, text, (a, b) => {

@@ -1,7 +1,7 @@
 import { compareKeys } from "./key-order.ts";
 import type { StoredRecord } from "./storage.ts";
 
-/** Most entries of a node. Small enough that copying a path is cheap, large enough that a million keys are four deep. */
+/** The maximum number of entries per node. Copying a path stays cheap, and a million keys need only four levels. */
 const nodeEntriesMax = 48;
 
 interface Leaf {
@@ -14,7 +14,7 @@ interface Branch {
   readonly children: readonly Node[];
   /** The smallest key under each child. */
   readonly firstKeys: readonly string[];
-  /** Records under this node. */
+  /** The number of records in this subtree. */
   readonly size: number;
 }
 
@@ -44,7 +44,7 @@ export class RecordTree {
     this.#root = root;
   }
 
-  /** Builds a tree from records in strictly rising key order. */
+  /** Builds a tree from records in strictly ascending key order. */
   static fromSorted(records: readonly StoredRecord[]): RecordTree {
     const fill = Math.ceil(nodeEntriesMax * 0.75);
     let level: Node[] = [];
@@ -71,20 +71,22 @@ export class RecordTree {
     return found !== undefined && found.key === key ? found : undefined;
   }
 
-  /** The tree with `record` in the place of what stood at its key. */
+  /** Returns a tree with `record` added or replaced. */
   with(record: StoredRecord): RecordTree {
     const parts = put(this.#root, record);
     return new RecordTree(parts.length === 1 ? parts[0]! : branch(parts));
   }
 
-  /** The tree without `key`; the same tree if it has no such key. */
+  /** Returns a tree without `key`, or the same tree if the key is absent. */
   without(key: string): RecordTree {
     const root = remove(this.#root, key);
     if (root === this.#root) return this;
     return new RecordTree(collapsed(root ?? emptyLeaf));
   }
 
-  /** How many keys `isBelow` holds for. It must hold for a head of the key order and for nothing behind it. */
+  /**
+   * Counts the keys that satisfy `isBelow`, which must be true for a prefix of the sorted keys and false for the rest.
+   */
   countBelow(isBelow: (key: string) => boolean): number {
     let node = this.#root;
     let count = 0;
@@ -125,7 +127,7 @@ function branch(children: readonly Node[]): Branch {
   return { kind: "branch", children, firstKeys: children.map(firstKey), size };
 }
 
-/** The branch with another node in the place of one child: what most changes do, so it recounts nothing. */
+/** Replaces one child. This is the common case, so it adjusts the size instead of recounting. */
 function withChild(node: Branch, at: number, child: Node): Branch {
   const children = node.children.slice();
   children[at] = child;
@@ -140,7 +142,7 @@ function withChild(node: Branch, at: number, child: Node): Branch {
   };
 }
 
-/** How many of the sorted `keys` the predicate holds for. */
+/** Counts the leading `keys` that satisfy the predicate, by binary search. */
 function partition(keys: readonly string[], isBelow: (key: string) => boolean): number {
   let low = 0;
   let high = keys.length;
@@ -152,7 +154,7 @@ function partition(keys: readonly string[], isBelow: (key: string) => boolean): 
   return low;
 }
 
-/** The child that has the key or would get it. */
+/** Returns the index of the child whose range contains the key. */
 function childFor(node: Branch, key: string): number {
   let low = 1;
   let high = node.firstKeys.length;
@@ -175,7 +177,7 @@ function lowerBound(records: readonly StoredRecord[], key: string): number {
   return low;
 }
 
-/** One node, or two where it had to be split. */
+/** Returns the updated node, or two nodes if it had to be split. */
 function put(node: Node, record: StoredRecord): Node[] {
   if (node.kind === "leaf") {
     const at = lowerBound(node.records, record.key);
@@ -199,12 +201,12 @@ function put(node: Node, record: StoredRecord): Node[] {
   return [branch(children.slice(0, cut)), branch(children.slice(cut))];
 }
 
-/** Splits in the middle, but keeps nodes full when keys come in rising order. */
+/** Splits in the middle, except on an append, so that ascending inserts leave full nodes. */
 function cutAt(length: number, insertedAt: number): number {
   return insertedAt === length - 1 ? length - 1 : length >>> 1;
 }
 
-/** The node without the key: the same node where it is absent, `undefined` where nothing is left. */
+/** Returns the updated node, the same node if the key is absent, or `undefined` if the node is now empty. */
 function remove(node: Node, key: string): Node | undefined {
   if (node.kind === "leaf") {
     const at = lowerBound(node.records, key);
@@ -220,7 +222,7 @@ function remove(node: Node, key: string): Node | undefined {
   return node.children.length === 1 ? undefined : branch(node.children.toSpliced(at, 1));
 }
 
-/** Takes away roots with a single child, so that the depth shrinks with the content. */
+/** Removes single-child roots, so that the tree's depth shrinks as keys are deleted. */
 function collapsed(root: Node): Node {
   let node = root;
   while (node.kind === "branch" && node.children.length === 1) node = node.children[0]!;

@@ -1,15 +1,17 @@
 import type { History } from "./history.ts";
 import type { Revision } from "./storage.ts";
 
-/** How much history a store keeps by itself. What a rule forgets is answered 410 by the API. */
+/** Controls automatic compaction of the history. API requests for a compacted revision fail with 410. */
 export interface RetentionPolicy {
-  /** Kept however old they are, so that watchers of a quiet store resume without a new list. */
+  /**
+   * The number of revisions to keep regardless of age, so that watches on an idle store can resume without relisting.
+   */
   readonly revisionsMin: number;
-  /** Never kept more. */
+  /** The maximum number of revisions to keep. */
   readonly revisionsMax: number;
-  /** Never more bytes of superseded values, also where that leaves fewer than `revisionsMin`. */
+  /** The maximum size of superseded values to keep. Takes precedence over `revisionsMin`. */
   readonly bytesMax: number;
-  /** Older events beyond `revisionsMin` are forgotten. A client resumes from bookmarks well within it. */
+  /** The maximum age of revisions beyond `revisionsMin`. Watch bookmarks keep clients well within it. */
   readonly ageMs: number;
 }
 
@@ -20,13 +22,14 @@ export const defaultRetention: RetentionPolicy = {
   ageMs: 10 * 60_000,
 };
 
-/** Most revisions forgotten in one step, so that no single compaction holds up the writes. */
+/** The maximum number of revisions per compaction, so that one compaction does not stall writes. */
 const stepRevisionsMax = 4_096;
 
 /**
- * The revision to compact to now, or `undefined`. Pure.
+ * Returns the revision to compact to, or `undefined` if no compaction is due. Pure.
  *
- * The hard limits have an eighth of slack: a compaction is a write of its own and should carry many revisions.
+ * When a hard limit is exceeded, this compacts to 7/8 of it. A compaction is itself a write, so it should cover many
+ * revisions.
  */
 export function chooseCompaction(
   history: History,
@@ -43,7 +46,7 @@ export function chooseCompaction(
     target = Math.max(target, newest - Math.floor(history.length * share));
   }
 
-  // Ages fall with the revision, so the search can halve.
+  // Binary search for the newest expired revision.
   let low: number = compacted;
   let high = Math.max(newest - policy.revisionsMin, low);
   while (low < high) {

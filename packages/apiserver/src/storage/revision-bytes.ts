@@ -1,6 +1,6 @@
 import type { Revision } from "./storage.ts";
 
-/** Octets of a revision on a disk: big-endian, so that byte order is revision order. */
+/** The size of an encoded revision. It is big-endian, so byte order matches revision order. */
 export const revisionBytes = 8;
 
 export function writeRevision(target: Buffer, revision: number, offset: number): void {

@@ -20,10 +20,10 @@ import type {
 } from "./storage.ts";
 import { WatchHub } from "./watch-hub.ts";
 
-/** Largest value: what etcd takes in one request, and then some. */
+/** The maximum size of a value, comfortably above etcd's request size limit. */
 const valueBytesMax: number = 4 * 1_024 * 1_024;
 
-/** How often waiting watchers hear how far they are complete. */
+/** The interval between progress notifications to idle watchers. */
 const progressEveryMs = 5_000;
 
 export interface RevisionStoreOptions {
@@ -33,11 +33,11 @@ export interface RevisionStoreOptions {
 }
 
 /**
- * The revisioned store, whatever keeps its data: two immutable trees, a history and the watchers.
+ * Implements `Storage` on top of any journal, with two immutable trees, a history and the watchers.
  *
- * `pending` is the state after all writes that were taken, `visible` the state after those that are durable. Writes are
- * decided on `pending`, so that many share a sync; readers and watchers know `visible` only. A lost race is told when
- * the write that won is durable, so nobody acts on what a crash may take back.
+ * `pending` is the state after all accepted writes, and `visible` is the state after the durable ones. Writes are
+ * checked against `pending`, so that many can share one sync. Readers and watchers see only `visible`. A conflict is
+ * reported only once the winning write is durable, so that callers never act on state that a crash could undo.
  */
 export class RevisionStore implements Storage {
   readonly #runtime: Runtime;
@@ -179,7 +179,7 @@ export class RevisionStore implements Storage {
     return { outcome: "conflict", current };
   }
 
-  /** Makes a durable group visible: to readers first, then to watchers; the writers hear of it last. */
+  /** Makes a durable group visible to readers, then to watchers. The writers resume afterwards. */
   #publish(group: CommitGroup, tree: RecordTree = this.#visible): void {
     const before = this.#history.newest;
     const now = this.#runtime.clock.monotonicMs();
@@ -213,7 +213,7 @@ export class RevisionStore implements Storage {
   }
 
   #fail(error: StorageError): void {
-    // What was taken but is not durable never happened, as far as anybody was told.
+    // Roll back the writes that were accepted but are not durable. None of them was acknowledged.
     this.#pending = this.#visible;
     this.#pendingRevision = this.#history.newest;
     if (error.code === "Full") {

@@ -1,6 +1,6 @@
 import type { Clock } from "@meridian/runtime";
 
-/** A clock that a test moves by hand, for stores whose disk is real. */
+/** A manually advanced clock, for tests of stores that use a real disk. */
 export class SteppedClock implements Clock {
   #now = 0;
   #timers: { readonly at: number; readonly callback: () => void }[] = [];
@@ -25,7 +25,7 @@ export class SteppedClock implements Clock {
     return new Promise((resolve) => this.after(ms, resolve));
   }
 
-  /** Fires what is due, in order. Between two timers the event loop turns, so that real I/O goes on. */
+  /** Fires the due timers in order, yielding to the event loop after each so that real I/O can proceed. */
   async advance(ms: number): Promise<void> {
     const end = this.#now + ms;
     for (;;) {

@@ -8,13 +8,13 @@ import { StorageError } from "./storage.ts";
 import type { Revision, Storage, StorageEvent } from "./storage.ts";
 
 /**
- * The write-ahead log under random writers, compactions and crashes, against a naive model: one array of everything
- * that was acknowledged or seen, by revision.
+ * Tests the write-ahead log under random writes, compactions and crashes. The model is a map from revision to every
+ * write that was acknowledged or observed.
  */
 const seeds = Number(process.env["MERIDIAN_STORAGE_SEEDS"] ?? 60);
 
 describe("memory storage under crashes", () => {
-  test(`nothing acknowledged or seen is lost or changed (${seeds} seeds)`, async () => {
+  test(`no acknowledged or observed write is lost or changed (${seeds} seeds)`, async () => {
     for (let seed = 1; seed <= seeds; seed++) {
       try {
         await runSeed(seed);
@@ -24,7 +24,7 @@ describe("memory storage under crashes", () => {
     }
   });
 
-  test("a full disk refuses writes until there is space, and loses nothing", async () => {
+  test("a full disk rejects writes until there is space, without data loss", async () => {
     const simulation = new Simulation({ seed: 1 });
     const node = simulation.node({ name: "store", addresses: ["192.0.2.1"] });
     const disk = new FillingDisk(node.runtime.disk);
@@ -50,7 +50,7 @@ describe("memory storage under crashes", () => {
     assert.equal(await simulation.complete(stateOf(reopened)), "a/1=76 a/4=76");
   });
 
-  test("a failing disk stops the writes and keeps what was acknowledged", async () => {
+  test("a disk failure stops writes and preserves the acknowledged ones", async () => {
     const simulation = new Simulation({ seed: 1 });
     const node = simulation.node({ name: "store", addresses: ["192.0.2.1"] });
     const store = await simulation.complete(open(node, 1_000_000));
@@ -71,7 +71,7 @@ describe("memory storage under crashes", () => {
   });
 });
 
-/** A disk that may be full: half of an append is then written, and its log fails for good. */
+/** A disk that can be made full. An append then writes half of its data, and that log handle fails permanently. */
 class FillingDisk implements Disk {
   readonly #disk: Disk;
   full = false;
@@ -126,7 +126,7 @@ class FillingDisk implements Disk {
   }
 }
 
-/** What is known to have happened, by revision. */
+/** The writes known to have happened, by revision. */
 type Truth = Map<number, string>;
 
 async function runSeed(seed: number): Promise<void> {
@@ -151,7 +151,7 @@ async function runSeed(seed: number): Promise<void> {
     for (let i = 0; i < events.length; i++)
       assert.equal(events[i]!.revision, store.compactedRevision() + 1 + i);
     assert.equal(await simulation.complete(stateOf(store)), modelState(truth, store.revision()));
-    // What was under way at the crash and did not survive may come again under another content.
+    // The revision of an in-flight write that was lost in the crash may be reused with different content.
     for (const revision of truth.keys()) if (revision > store.revision()) truth.delete(revision);
 
     const stop = new AbortController();
@@ -173,7 +173,7 @@ async function runSeed(seed: number): Promise<void> {
         acknowledged = Math.max(acknowledged, event.revision);
       },
     });
-    // A rejection that a crash leaves unread is no failure of the test; a wrong answer is.
+    // A crash may leave a rejection unobserved, which is fine. A wrong result fails the test.
     const all = Promise.all([...workers, watching]);
     let failure: unknown;
     all.catch((error: unknown) => (failure = error));

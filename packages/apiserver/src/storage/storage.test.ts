@@ -41,7 +41,7 @@ function simulated(name: string, options: { persistent: boolean; open: Open }): 
   };
 }
 
-/** Runs a backend on the real disk, with a clock that the test moves. */
+/** Runs a backend on the real disk, with a manually advanced clock. */
 function real(
   name: string,
   open: (

@@ -1,20 +1,20 @@
 /**
- * A revision of the whole store. Revisions rise by at least one with each write, are never reused, also not after a
- * crash, and start above 0. Only this folder computes with them: elsewhere a revision is opaque text.
+ * A store-wide revision. Revisions are positive, increase with each write and are never reused, even after a crash. API
+ * clients see them as opaque `resourceVersion` strings.
  */
 export type Revision = number & { readonly __brand: "Revision" };
 
-/** One key as it stands at some revision. Values are bytes encoded once; nobody changes them in place. */
+/** A key and its value at some revision. The value is shared and must not be mutated. */
 export interface StoredRecord {
   readonly key: string;
   readonly value: Uint8Array;
   /** Revision of the last write to this key. */
   readonly modRevision: Revision;
-  /** Revision at which this key came into being. */
+  /** Revision at which this key was created. */
   readonly createRevision: Revision;
 }
 
-/** One write in the history. `previous` is what a selector needs to tell "left" and "entered" from "changed". */
+/** One write in the history. Filtered watches use `previous` to detect objects that start or stop matching. */
 export type StorageEvent =
   | {
       readonly type: "put";
@@ -29,20 +29,20 @@ export type StorageEvent =
       readonly previous: StoredRecord;
     };
 
-/** A step of a watch: the events after the last step, in revision order. */
+/** The events since the previous batch of a watch, in revision order. */
 export interface WatchBatch {
   readonly events: readonly StorageEvent[];
-  /** The watch is complete up to here, for its prefix: a bookmark may name this revision. */
+  /** All events for the prefix up to this revision have been delivered, so it can be used as a bookmark. */
   readonly progress: Revision;
 }
 
 export interface ListOptions {
   readonly prefix: string;
-  /** Most records to return; no limit when absent. */
+  /** The maximum number of records to return. Unlimited by default. */
   readonly limit?: number;
   /** Return only keys after this one, in byte order. */
   readonly after?: string;
-  /** Read the state as of this revision; the newest when absent. */
+  /** The revision to read at. Defaults to the latest. */
   readonly revision?: Revision;
 }
 
@@ -50,14 +50,14 @@ export interface ListResult {
   readonly records: readonly StoredRecord[];
   /** The revision that was read. */
   readonly revision: Revision;
-  /** How many more keys with the prefix stand behind the last one returned. */
+  /** The number of keys with the prefix after the last one returned. */
   readonly remaining: number;
 }
 
-/** What became of a write. Losing a race is an expected outcome, not an exception. */
+/** The outcome of a write. Conflicts are expected, so they are returned rather than thrown. */
 export type WriteResult =
   | { readonly outcome: "written"; readonly revision: Revision }
-  /** `create` on a key that exists, or a write that names another revision than the key's; with what stands there. */
+  /** The key already exists (on create) or is not at the expected revision. `current` is its record, if any. */
   | { readonly outcome: "conflict"; readonly current: StoredRecord | undefined };
 
 /**
@@ -86,8 +86,8 @@ export interface Storage extends AsyncDisposable {
   /** The newest revision that readers see. */
   revision(): Revision;
   /**
-   * The events up to and including this revision have been forgotten: a list at an older revision and a watch from an
-   * older one fail. In a new store it is `revision()`.
+   * The revision up to which events have been compacted. Lists and watches at an older revision fail. In a new store it
+   * equals `revision()`.
    */
   compactedRevision(): Revision;
 
@@ -95,8 +95,8 @@ export interface Storage extends AsyncDisposable {
   /** @throws StorageError `Compacted`, `FutureRevision`, `Closed`. */
   list(options: ListOptions): Promise<ListResult>;
   /**
-   * Writes only if there is no such key. The store keeps `value` itself: the caller must not change it afterwards.
-   * @throws StorageError `Closed`, `Full`, `Broken`, `Busy`, `TooLarge`, `InvalidKey`; so do `update` and `delete`.
+   * Creates a key if it does not exist. `value` is not copied, so the caller must not modify it afterwards.
+   * @throws StorageError `Closed`, `Full`, `Broken`, `Busy`, `TooLarge` or `InvalidKey`, as do `update` and `delete`.
    */
   create(key: string, value: Uint8Array): Promise<WriteResult>;
   /** Writes only if the key's `modRevision` is `expected`. */
@@ -104,15 +104,15 @@ export interface Storage extends AsyncDisposable {
   /** Deletes only if the key's `modRevision` is `expected`. */
   delete(key: string, expected: Revision): Promise<WriteResult>;
   /**
-   * Follows the writes with a revision above `after`, without gap or duplicate. It ends without error when the signal
-   * aborts, when the store closes, and when the reader falls so far behind that its bounded buffer overflows: the
-   * reader then watches again from its last revision. A revision in the future is waited for.
+   * Watches the writes with a revision above `after`, without gaps or duplicates. The watch ends without an error if
+   * the signal aborts, the store closes, or the consumer is so slow that its buffer overflows. After an overflow, watch
+   * again from the last revision received. If `after` is in the future, the watch waits for it.
    *
-   * The watch is registered by the call, not by the first read. Its first batch comes at once (empty where there is
-   * nothing to catch up with, but only once `after` is reached); later an empty batch tells progress of a quiet prefix
-   * every few seconds, as long as the store moves. One reader at a time.
-   * @throws StorageError at the call: `Compacted` when the history after `after` is gone, `Closed`. From `next`:
-   * `Compacted` when the history is compacted away before a reader that is still catching up has come to it.
+   * The watch starts when this method is called, not on the first read. Unless `after` is in the future, the first
+   * batch is available immediately and may be empty. While only other prefixes are written, an empty batch reports
+   * progress every few seconds. Concurrent `next` calls are not supported.
+   * @throws StorageError `Compacted` or `Closed`. `next` rejects with `Compacted` if a compaction overtakes a consumer
+   * that is still catching up.
    */
   watch(options: {
     readonly prefix: string;
@@ -120,9 +120,9 @@ export interface Storage extends AsyncDisposable {
     readonly signal: AbortSignal;
   }): AsyncIterable<WatchBatch>;
   /**
-   * Forgets the events up to and including `revision`. Lists at an older revision (pages that are still open) and
-   * watches from an older one then fail; the state at `revision` itself stays readable, as in etcd. A revision that
-   * is compacted already is fine. Durable when it resolves.
+   * Discards the events up to and including `revision`. Lists at older revisions, including paginated lists in
+   * progress, and watches from older revisions then fail. As in etcd, the state at `revision` itself stays readable.
+   * Does nothing if `revision` is already compacted. Resolves when the compaction is durable.
    * @throws StorageError `FutureRevision`.
    */
   compact(revision: Revision): Promise<void>;
@@ -153,7 +153,7 @@ export type StorageErrorCode =
   /** The data directory cannot be created, read or written. Give the user access, or use another directory. */
   | "NoAccess";
 
-/** A failure of the store that its caller cannot go on from. */
+/** A storage failure. `code` identifies the cause. */
 export class StorageError extends Error {
   override readonly name = "StorageError";
   readonly code: StorageErrorCode;

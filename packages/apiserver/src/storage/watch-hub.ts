@@ -3,10 +3,10 @@ import type { Revision, StorageEvent, WatchBatch } from "./storage.ts";
 import { compactedUnderWatch, keyOf, Watcher } from "./watcher.ts";
 import type { WatchSource } from "./watcher.ts";
 
-/** The watchers of one prefix, who all get the same events. */
+/** The watchers of one prefix, which all receive the same events. */
 interface PrefixGroup {
   readonly watchers: Set<Watcher>;
-  /** Events of the publication under way that belong here. */
+  /** Collects the group's events during `publish`. */
   events: StorageEvent[];
 }
 
@@ -45,7 +45,7 @@ export class WatchHub implements WatchSource {
     return watcher;
   }
 
-  /** Hands over events that are in the history already. */
+  /** Delivers events that have already been appended to the history. */
   publish(events: readonly StorageEvent[]): void {
     const touched = new Set<PrefixGroup>();
     for (const event of events) {
@@ -65,7 +65,7 @@ export class WatchHub implements WatchSource {
     }
   }
 
-  /** Tells waiting watchers how far they are complete. Called every few seconds; costs nothing while nothing moves. */
+  /** Sends a progress notification to idle watchers. Called every few seconds; does nothing if there were no writes. */
   tellProgress(): void {
     const { newest } = this.history;
     if (newest === this.#progressTold) return;

@@ -2,23 +2,23 @@ import type { History } from "./history.ts";
 import { StorageError } from "./storage.ts";
 import type { Revision, StorageEvent, WatchBatch } from "./storage.ts";
 
-/** A slower watcher is ended, never buffered without end; its client watches again from its last revision. */
+/** A watcher that falls further behind is closed. Its client then watches again from its last revision. */
 export const bufferedEventsMax = 4_096;
 
-/** Most events of one batch while catching up, and most revisions looked at for it. */
+/** Limits on the events returned and the revisions scanned per batch while catching up. */
 const catchUpEventsMax = 512;
 const catchUpRevisionsMax = 8_192;
 
 type State =
-  /** Reads the history up to the present. Nothing is buffered: the history is the buffer. */
+  /** Reading from the history. No events are buffered in this state. */
   | { readonly at: "catching up"; readonly delivered: Revision }
-  /** Waits for a revision that does not exist yet. */
+  /** Waiting for a future revision. */
   | { readonly at: "ahead"; readonly after: Revision }
-  /** The hub hands over what happens. */
+  /** Receiving live events from the hub. */
   | { readonly at: "following" }
   | { readonly at: "ended" };
 
-/** What a watcher needs of the hub that it hangs on. */
+/** The part of the hub that a watcher uses. */
 export interface WatchSource {
   readonly history: History;
   /** Called once, when the watcher ends for any reason. */
@@ -34,7 +34,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
   #state: State;
   #chunks: (readonly StorageEvent[])[] = [];
   #buffered = 0;
-  /** Told to the reader. Rises only. */
+  /** The last progress revision reported to the consumer. Never decreases. */
   #progress: Revision;
   #waiting: ((result: IteratorResult<WatchBatch, undefined>) => void) | undefined;
 
@@ -86,7 +86,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
     return Promise.resolve({ done: true, value: undefined });
   }
 
-  /** Hands over events of the prefix, all of one publication, in revision order. */
+  /** Delivers the matching events of one commit group, in revision order. */
   push(events: readonly StorageEvent[], newest: Revision): void {
     const state = this.#state;
     if (state.at === "ahead") {
@@ -99,10 +99,10 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
     } else if (state.at === "following") {
       this.#accept(events, newest);
     }
-    // While catching up the history has them.
+    // A watcher that is catching up will read these events from the history.
   }
 
-  /** Tells a waiting reader that nothing of its prefix happened up to `newest`. */
+  /** Notifies a waiting consumer that its prefix has no events up to `newest`. */
   pushProgress(newest: Revision): void {
     if (this.#state.at === "ahead" && newest > this.#state.after) this.#state = { at: "following" };
     if (this.#state.at === "following" && this.#waiting !== undefined && newest > this.#progress) {
@@ -110,7 +110,9 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
     }
   }
 
-  /** Ends the watch without an error. What is buffered is dropped: the reader knows its last revision. */
+  /**
+   * Ends the watch without an error. Buffered events are dropped, since the consumer can resume from its last revision.
+   */
   end(): void {
     if (this.#state.at === "ended") return;
     this.#state = { at: "ended" };
@@ -148,7 +150,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
     const events = this.#chunks.length === 1 ? this.#chunks[0]! : this.#chunks.flat();
     this.#chunks = [];
     this.#buffered = 0;
-    // Every publication up to the newest revision has been offered to this buffer, and the buffer leaves whole.
+    // The buffer held every undelivered event up to the latest revision and has been drained completely.
     this.#progress = this.#source.history.newest;
     return { events, progress: this.#progress };
   }
@@ -168,19 +170,18 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
       if (keyOf(event).startsWith(this.prefix)) events.push(event);
     }
     this.#progress = revision as Revision;
-    // No await between reading the newest revision and following: nothing can slip in between.
+    // There is no await between reading the latest revision and switching state, so no event can be missed.
     this.#state =
       revision === history.newest ? { at: "following" } : { at: "catching up", delivered: this.#progress };
     return Promise.resolve({ done: false, value: { events, progress: this.#progress } });
   }
 }
 
-/** The key that an event is about. */
 export function keyOf(event: StorageEvent): string {
   return event.type === "put" ? event.record.key : event.key;
 }
 
-/** The error of a watch whose history is gone. */
+/** Returns the error for a watch whose revision has been compacted. */
 export function compactedUnderWatch(after: Revision, compacted: Revision): StorageError {
   return new StorageError(
     "Compacted",

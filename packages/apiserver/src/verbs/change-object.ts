@@ -23,24 +23,26 @@ export interface ChangeStep {
   readonly ref: ObjectRef;
   readonly target: WriteTarget;
   /**
-   * What the client wants the object to be, given what it is. The metadata's resourceVersion and uid are what the
-   * client saw; a result that names others fails. Called again after a lost race. May throw.
+   * Computes the desired object from the current one. A `resourceVersion` or `uid` in the result is a precondition.
+   * Called again after a write conflict. May throw.
    */
   readonly change: (current: ApiObject) => ApiObject;
-  /** Whether the result of `change` must name a resourceVersion where the kind demands one: true for PUT. */
+  /**
+   * Whether the result must have a `resourceVersion`, unless the resource allows unconditional updates. True for PUT.
+   */
   readonly needsVersion?: boolean;
   readonly dryRun?: boolean;
-  /** Who the managed fields are recorded for; left as they are when absent. */
+  /** The manager to record in `managedFields`. If unset, they are not updated. */
   readonly fieldManager?: string;
-  /** Where to put what the client should know of besides. */
   readonly warnings?: Warnings;
 }
 
 /**
- * Reads, changes and writes an object, and again when another writer was faster and the client named no version.
- * A change that changes nothing is not written. Emptying the finalizers of an object that is being deleted removes it.
+ * Updates an object by read-modify-write, like `GuaranteedUpdate` in kube-apiserver. Retries on a write conflict unless
+ * the client specified a `resourceVersion`. Skips no-op updates. Removing the last finalizer of a terminating object
+ * deletes it.
  *
- * @returns the object as it now is, or as it was wanted when that removed it.
+ * @returns the updated object, even if the update deleted it.
  * @throws StatusError 404, 409, 422.
  */
 export async function changeObject(
@@ -87,10 +89,10 @@ export async function changeObject(
   throw serverTimeout(groupResource, "update");
 }
 
-/** Each lost race means that another writer succeeded, so this many in a row is an overload. */
+/** Each conflict means that another writer succeeded, so this many in a row indicates overload. */
 export const attemptsMax = 1_000;
 
-/** True for an object that is being deleted and that nothing holds any more. */
+/** True if the object is being deleted and no finalizer or grace period remains. */
 export function isReadyToGo(resource: ServedResource, object: ApiObject): boolean {
   const { deletionTimestamp, deletionGracePeriodSeconds = 0, finalizers = [] } = object.metadata;
   return (
@@ -101,7 +103,7 @@ export function isReadyToGo(resource: ServedResource, object: ApiObject): boolea
   );
 }
 
-/** A write names what it saw: the version, and the uid of the object. */
+/** Checks the `uid` and `resourceVersion` preconditions of an update. */
 function checkSeen(
   resource: ServedResource,
   wanted: ApiObject,
@@ -127,7 +129,7 @@ function checkSeen(
   if (resourceVersion !== old.metadata.resourceVersion) throw conflict(groupResourceOf(definition), name);
 }
 
-/** What the write may change comes from the wanted object, everything else from the old one. */
+/** Takes the fields that the write may change from `wanted`, and the rest from `old`. */
 function combine(
   resource: ServedResource,
   wanted: ApiObject,
@@ -179,7 +181,7 @@ function keepServerFields(wanted: ObjectMeta, old: ObjectMeta): ObjectMeta {
   return kept;
 }
 
-/** +1 when anything outside metadata and status changes (API conventions, "Metadata"). */
+/** Increments the generation if anything outside metadata and status changed (API conventions, "Metadata"). */
 function withGeneration(resource: ServedResource, object: ApiObject, old: ApiObject): ApiObject {
   if (!resource.definition.rules.tracksGeneration || deepEqual(specified(object), specified(old)))
     return object;
@@ -191,7 +193,7 @@ function specified(object: ApiObject): unknown {
   return rest;
 }
 
-/** Times of managed fields alone are no change. */
+/** Compares objects, ignoring the timestamps in `managedFields`. */
 function sameObject(a: ApiObject, b: ApiObject): boolean {
   return deepEqual(withoutTimes(a), withoutTimes(b));
 }

@@ -3,20 +3,20 @@ import type { Revision } from "../storage/storage.ts";
 
 /** Where the next page of a list begins. */
 export interface ContinuePoint {
-  /** The state that the pages are read from; absent to go on with the newest. */
+  /** The revision that all pages are read at, or `undefined` to continue at the latest. */
   readonly revision: Revision | undefined;
   /** Key of the last item sent, relative to the collection's prefix. */
   readonly after: string;
 }
 
-/** Clients hand tokens back unread; they are safe in a URL. */
+/** Encodes an opaque, URL-safe continue token. */
 export function formatContinue(point: ContinuePoint): string {
   const token = { v: "meta.k8s.io/v1", rv: point.revision ?? -1, start: `${point.after}\0` };
   return Buffer.from(JSON.stringify(token)).toString("base64url");
 }
 
 /**
- * Reads a token. Whoever sends it may have made it up, so it must not lead out of the collection.
+ * Parses a continue token. Tokens can be forged, so the start key must not escape the collection.
  *
  * @throws StatusError 400.
  */

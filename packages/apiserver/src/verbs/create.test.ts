@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { configMap, configMapsPath, definitionsPath, TestApi, widgetDefinition } from "../test-api.ts";
 
-test("a created object carries what the server owns", async () => {
+test("a created object has the server-owned fields", async () => {
   await using api = await TestApi.start();
   const { body, status } = await api.post(configMapsPath, {
     ...configMap("a", { k: "v" }),
@@ -130,7 +130,7 @@ const refusals: readonly {
 ];
 
 for (const { body, message, name, path, reason, status } of refusals) {
-  test(`a create is refused for ${name}`, async () => {
+  test(`a create is rejected for ${name}`, async () => {
     await using api = await TestApi.start();
     const answer = await api.post(path ?? configMapsPath, body);
     assert.equal(answer.status, status, answer.text);
@@ -141,7 +141,7 @@ for (const { body, message, name, path, reason, status } of refusals) {
   });
 }
 
-test("an existing name answers AlreadyExists, and says so when the object is on its way out", async () => {
+test("an existing name fails with AlreadyExists, and the message notes a pending deletion", async () => {
   await using api = await TestApi.start();
   const body = { ...configMap("a"), metadata: { name: "a", finalizers: ["example.com/hold"] } };
   await api.given(configMapsPath, body);
@@ -155,14 +155,14 @@ test("an existing name answers AlreadyExists, and says so when the object is on 
   assert.match(String(deleting.body["message"]), /^object is being deleted: /);
 });
 
-test("generateName makes a name and stays in the object", async () => {
+test("generateName generates a name and is kept in the object", async () => {
   await using api = await TestApi.start();
   const { body } = await api.post(configMapsPath, { metadata: { generateName: "web-" } });
   assert.match(String(body["metadata"]?.["name"]), /^web-[bcdfghjklmnpqrstvwxz2456789]{5}$/);
   assert.equal(body["metadata"]?.["generateName"], "web-");
 });
 
-test("dryRun does everything but write", async () => {
+test("dryRun processes the request without persisting it", async () => {
   await using api = await TestApi.start();
   const dry = await api.post(`${configMapsPath}?dryRun=All`, configMap("a"));
   assert.equal(dry.status, 201);
@@ -172,7 +172,7 @@ test("dryRun does everything but write", async () => {
   assert.equal(wrong.status, 422);
 });
 
-test("unknown and duplicate fields are refused, warned of, or ignored", async () => {
+test("fieldValidation rejects, warns about or ignores unknown and duplicate fields", async () => {
   await using api = await TestApi.start();
   const body =
     '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a"},"data":{"x":"1"},"data":{"x":"2"},"foo":1}';
@@ -207,14 +207,14 @@ test("bodies may be YAML", async () => {
   assert.equal(other.status, 415);
 });
 
-test("a body beyond the limit is refused", async () => {
+test("a body over the size limit is rejected", async () => {
   await using api = await TestApi.start();
   const answer = await api.post(configMapsPath, " ".repeat(3 * 1024 * 1024 + 1));
   assert.equal(answer.status, 413);
   assert.equal(answer.body["reason"], "RequestEntityTooLarge");
 });
 
-test("a secret's texts are moved into its data, and its values never appear in errors", async () => {
+test("a Secret's stringData is moved into data, and its values never appear in errors", async () => {
   await using api = await TestApi.start();
   const path = "/api/v1/namespaces/default/secrets";
   const { body } = await api.post(path, { metadata: { name: "s" }, stringData: { pw: "hunter2" } });
@@ -226,7 +226,7 @@ test("a secret's texts are moved into its data, and its values never appear in e
   assert.doesNotMatch(bad.text, /hunter2/);
 });
 
-test("a lease's times rest with six digits, however many came", async () => {
+test("a Lease's timestamps are normalized to six decimal places", async () => {
   await using api = await TestApi.start();
   const path = "/apis/coordination.k8s.io/v1/namespaces/default/leases";
   const times = {
@@ -241,7 +241,7 @@ test("a lease's times rest with six digits, however many came", async () => {
   }
 });
 
-test("a definition whose columns are no list cannot even be decoded", async () => {
+test("a CRD whose columns are not a list fails to decode", async () => {
   await using api = await TestApi.start();
   const answer = await api.post(
     definitionsPath,
@@ -250,7 +250,7 @@ test("a definition whose columns are no list cannot even be decoded", async () =
   assert.equal(answer.status, 400, answer.text);
 });
 
-test("a pod may offer one port under two protocols, and set a variable twice", async () => {
+test("a pod may list a port for two protocols and set an environment variable twice", async () => {
   await using api = await TestApi.start();
   const ports = [
     { containerPort: 53, protocol: "UDP" },

@@ -46,17 +46,16 @@ export async function serveCreate(context: ApiContext, request: ApiRequest): Pro
 }
 
 export interface CreateStep {
-  /** With the namespace it shall live in; server-owned metadata is replaced. */
+  /** The object, with its namespace set. Server-owned metadata is overwritten. */
   readonly object: ApiObject;
   readonly dryRun?: boolean;
-  /** Who the managed fields are recorded for; nobody when absent. */
+  /** The manager to record in `managedFields`. If unset, none is recorded. */
   readonly fieldManager?: string;
-  /** Where to put what the client should know of besides. */
   readonly warnings?: Warnings;
 }
 
 /**
- * Creates an object. With `generateName` it looks for a free name, at most eight times.
+ * Creates an object. With `generateName`, tries up to eight names.
  *
  * @throws StatusError 400, 403, 404 (namespace), 405, 409, 422.
  */
@@ -146,7 +145,7 @@ function newObject(
   return tracked;
 }
 
-/** New content needs a namespace that exists and stays (API concepts, "Namespaces"). */
+/** Checks that the namespace exists and is not terminating (API concepts, "Namespaces"). */
 async function checkNamespace(
   context: ApiContext,
   resource: ServedResource,

@@ -13,8 +13,8 @@ import { type ApiObject, asObject, type ServedResource, servedApiVersion } from 
 import type { WriteOptions } from "./write-options.ts";
 
 /**
- * Turns a decoded body into an object of the resource: right kind and version, sound metadata, in the namespace of
- * the path.
+ * Converts a decoded body to an object of the resource. Checks its kind, version and metadata, and matches its name and
+ * namespace against the path.
  *
  * @throws StatusError 400.
  */
@@ -41,7 +41,7 @@ export function objectOfBody(request: ApiRequest, value: unknown): ApiObject {
   return asObject({ ...object, metadata });
 }
 
-/** The value with the kind and version of the resource, which it must have or may leave out. @throws StatusError 400. */
+/** Checks `kind` and `apiVersion` against the resource. Built-in kinds may omit them. @throws StatusError 400. */
 export function objectOfKind(resource: ServedResource, value: unknown): JsonObject {
   const { kind, custom } = resource.definition;
   const apiVersion = servedApiVersion(resource);
@@ -67,7 +67,7 @@ export function objectOfKind(resource: ServedResource, value: unknown): JsonObje
 }
 
 /**
- * Reports fields that are unknown to the schema or given twice, as the request's `fieldValidation` wants it.
+ * Reports unknown and duplicate fields according to the request's `fieldValidation`.
  *
  * @throws StatusError 400 with `Strict`.
  */
@@ -80,7 +80,7 @@ export function checkFields(request: ApiRequest, decoded: DecodedJson, options: 
   for (const problem of problems) request.warnings.add(problem);
 }
 
-/** One text for each unknown or duplicate field. */
+/** Returns one message per unknown or duplicate field. */
 export function fieldProblems(resource: ServedResource, decoded: DecodedJson): readonly string[] {
   return [
     ...decoded.duplicates.map((path) => `duplicate field "${path}"`),
@@ -94,7 +94,7 @@ export function strictErrorText(problems: readonly string[]): string {
   return `strict decoding error: ${problems.join(", ")}`;
 }
 
-/** Built-in kinds are decoded by type on a real server, and clients know its wording. */
+/** kube-apiserver decodes built-in kinds into Go types, and clients expect the wording of those errors. */
 export function decodeErrorPrefix(resource: ServedResource): string {
   const { kind, custom } = resource.definition;
   return custom ? "" : `${kind} in version "${resource.version.name}" cannot be handled as a ${kind}: `;
@@ -122,9 +122,9 @@ const metadataFields = new Map<string, MetadataField>([
 ]);
 
 /**
- * The metadata fields that exist, each of its type; `null` and empty collections count as absent.
+ * Returns the known metadata fields after checking their types. `null` and empty collections count as absent.
  *
- * @throws StatusError 400 for a field of another type.
+ * @throws StatusError 400 if a field has the wrong type.
  */
 function soundMetadata(value: unknown): { -readonly [Field in keyof ObjectMeta]: ObjectMeta[Field] } {
   if (value === undefined || value === null) return {};
@@ -144,7 +144,7 @@ function soundMetadata(value: unknown): { -readonly [Field in keyof ObjectMeta]:
   return metadata;
 }
 
-/** Clients that keep times as such send them back with digits after the point, or in another zone. */
+/** Normalizes timestamps, because clients that parse them may send back fractional seconds or another time zone. */
 function withWholeSeconds(content: unknown, type: MetadataField): unknown {
   if (type === "time") return wholeSeconds(content);
   if (type !== "managed fields") return content;

@@ -10,7 +10,7 @@ import { parseDeleteOptions } from "./delete-options.ts";
 import { parseListQuery } from "./list-options.ts";
 import { listPage, respondPage } from "./list.ts";
 
-/** `DELETE` of a collection: each selected object by itself, so it is not atomic. Answers what was deleted. */
+/** `DELETE` of a collection. Deletes the matching objects one by one, not atomically, and responds with their list. */
 export async function serveDeleteCollection(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {
   const { resource } = request;
   const options = parseDeleteOptions(request);
@@ -24,7 +24,7 @@ export async function serveDeleteCollection(context: ApiContext, request: ApiReq
       await deleteObject(context, resource, { ref: refOf(object), options });
       deleted.push(object);
     } catch (error) {
-      // What vanished in between is what was asked for.
+      // An object that was deleted concurrently is not an error.
       if (!isNotFound(error)) throw error;
     }
   }

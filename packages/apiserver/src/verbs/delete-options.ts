@@ -13,21 +13,21 @@ import { isTrue } from "../http/query-flag.ts";
 
 export type PropagationPolicy = "Foreground" | "Background" | "Orphan";
 
-/** How to delete (meta.k8s.io DeleteOptions). */
+/** Parsed meta.k8s.io DeleteOptions. */
 export interface DeleteOptions {
   readonly dryRun: boolean;
   readonly gracePeriodSeconds?: number;
   readonly propagationPolicy?: PropagationPolicy;
-  /** The client asked by `orphanDependents=false`, and expects 202 while the object still goes. */
+  /** Whether to respond with 202 while deletion is pending, as clients that send `orphanDependents=false` expect. */
   readonly acceptedWhileGoing?: boolean;
   readonly preconditions: { readonly uid?: string; readonly resourceVersion?: string };
 }
 
-/** Deletes at once, if nothing holds the object. */
+/** The default delete options. */
 export const plainDelete: DeleteOptions = { dryRun: false, preconditions: {} };
 
 /**
- * Reads the options from the body, or from the query when there is none.
+ * Reads the options from the body, or from the query string if the body is empty.
  *
  * @throws StatusError 400, 415, 422.
  */

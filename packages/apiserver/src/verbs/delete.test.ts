@@ -4,7 +4,7 @@ import { configMap, configMapsPath, namesOf, TestApi } from "../test-api.ts";
 
 const path = `${configMapsPath}/a`;
 
-test("a deletion answers Success with the uid that kubectl waits for", async () => {
+test("a delete returns Success with the UID that kubectl waits for", async () => {
   await using api = await TestApi.start();
   const { uid } = (await api.given(configMapsPath, configMap("a")))["metadata"]!;
   const { body, status } = await api.delete(path, { propagationPolicy: "Background" });
@@ -14,7 +14,7 @@ test("a deletion answers Success with the uid that kubectl waits for", async () 
   assert.equal((await api.delete(path)).status, 404);
 });
 
-test("some kinds answer the deleted object", async () => {
+test("some kinds return the deleted object", async () => {
   await using api = await TestApi.start();
   const services = "/api/v1/namespaces/default/services";
   await api.given(services, { metadata: { name: "s" }, spec: {} });
@@ -22,7 +22,7 @@ test("some kinds answer the deleted object", async () => {
   assert.equal(body["kind"], "Service");
 });
 
-test("a finalizer keeps the object, marked; deleting it again changes nothing", async () => {
+test("a finalizer keeps the object terminating, and deleting it again changes nothing", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, {
     ...configMap("a"),
@@ -57,7 +57,7 @@ const wrongOptions: readonly (readonly [string, unknown, number])[] = [
   ["a body of another kind", { kind: "ConfigMap" }, 400],
 ];
 for (const [name, options, status] of wrongOptions) {
-  test(`a deletion is refused for ${name}`, async () => {
+  test(`a delete is rejected for ${name}`, async () => {
     await using api = await TestApi.start();
     await api.given(configMapsPath, configMap("a"));
     const answer = await api.delete(path, options);
@@ -66,7 +66,7 @@ for (const [name, options, status] of wrongOptions) {
   });
 }
 
-test("options may stand in the query, and a dry run deletes nothing", async () => {
+test("options can be passed in the query, and a dry run deletes nothing", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, configMap("a"));
   assert.equal((await api.delete(`${path}?dryRun=All`)).status, 200);
@@ -75,7 +75,7 @@ test("options may stand in the query, and a dry run deletes nothing", async () =
   assert.deepEqual(foreground.body["metadata"]?.["finalizers"], ["foregroundDeletion"]);
 });
 
-test("a pod that runs gets its grace period, one that runs nowhere goes at once", async () => {
+test("a scheduled pod gets its grace period, and an unscheduled pod is deleted immediately", async () => {
   await using api = await TestApi.start();
   const pods = "/api/v1/namespaces/default/pods";
   await api.given(pods, { metadata: { name: "idle" }, spec: {} });
@@ -92,7 +92,7 @@ test("a pod that runs gets its grace period, one that runs nowhere goes at once"
   assert.equal((await api.get(`${pods}/busy`)).status, 404);
 });
 
-test("a collection is deleted by selector, and what was deleted is answered", async () => {
+test("deletecollection honors selectors and returns the deleted objects", async () => {
   await using api = await TestApi.start();
   for (const name of ["a", "b", "c"]) {
     await api.given(configMapsPath, {
@@ -108,7 +108,7 @@ test("a collection is deleted by selector, and what was deleted is answered", as
   assert.equal((await api.delete("/api/v1/configmaps")).status, 405);
 });
 
-test("options of a wrong type are refused, also as integers beyond 2^53", async () => {
+test("options of the wrong type are rejected, including integers beyond 2^53", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, configMap("a"));
   for (const body of ['{"kind":9007199254740993}', '{"gracePeriodSeconds":9007199254740993}']) {
@@ -116,7 +116,7 @@ test("options of a wrong type are refused, also as integers beyond 2^53", async 
   }
 });
 
-test("who asks by orphanDependents hears 202 while the object still goes", async () => {
+test("a delete with orphanDependents returns 202 while deletion is pending", async () => {
   await using api = await TestApi.start();
   const held = { ...configMap("a"), metadata: { name: "a", finalizers: ["example.com/hold"] } };
   await api.given(configMapsPath, held);

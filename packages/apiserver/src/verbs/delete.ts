@@ -31,7 +31,7 @@ export async function serveDelete(context: ApiContext, request: ApiRequest): Pro
   return respond(200, deletedStatus(resource, object), { warnings: request.warnings });
 }
 
-/** kubectl waits for the object of this uid to go away. */
+/** Includes the UID, which kubectl uses to wait for the deletion. */
 function deletedStatus(resource: ServedResource, object: ApiObject): Status {
   const { group, plural } = resource.definition;
   const { name = "", uid } = object.metadata;
@@ -49,10 +49,10 @@ export interface DeleteStep {
 }
 
 /**
- * Deletes an object: at once when nothing holds it, else by marking it and leaving the rest to its finalizers.
- * Deleting what is being deleted already changes nothing, save that a shorter grace period counts.
+ * Deletes an object immediately if it has no finalizers or grace period, and otherwise sets `deletionTimestamp`.
+ * Deleting a terminating object again can only shorten its grace period.
  *
- * @returns the object, and whether it is gone.
+ * @returns the object, and whether it was removed.
  * @throws StatusError 403, 404, 409.
  */
 export async function deleteObject(
@@ -82,7 +82,7 @@ export async function deleteObject(
       const written = await objects.update(resource, marked, stored.record.modRevision);
       if (written !== undefined) return { object: written, gone };
     }
-    // Another writer was faster, and with a resourceVersion among the preconditions the next round says so.
+    // Retry after a write conflict. A `resourceVersion` precondition will fail on the next attempt.
   }
   throw serverTimeout(groupResource, "delete");
 }
@@ -100,7 +100,7 @@ function checkPreconditions(resource: ServedResource, object: ApiObject, options
     throw conflict(groupResourceOf(resource.definition), metadata.name ?? "", problem);
 }
 
-/** The object with everything that a deletion sets. Returns the same object when it is marked already. Pure. */
+/** Sets the deletion metadata. Returns the same object if it is already terminating and nothing changes. Pure. */
 function markDeleted(
   resource: ServedResource,
   object: ApiObject,
@@ -149,7 +149,7 @@ function graceOf(options: DeleteOptions): number | undefined {
   return gracePeriodSeconds !== undefined && gracePeriodSeconds < 0 ? 1 : gracePeriodSeconds;
 }
 
-/** How dependents are treated is kept as a finalizer until the garbage collector has seen to it. */
+/** Records the propagation policy as a finalizer, which the garbage collector removes after handling the dependents. */
 function finalizersFor(finalizers: readonly string[], options: DeleteOptions): readonly string[] {
   const others = finalizers.filter(
     (finalizer) => finalizer !== foregroundFinalizer && finalizer !== orphanFinalizer,

@@ -3,7 +3,7 @@ import type { ApiObject, ServedResource } from "../resource/definition.ts";
 
 const standardFinalizers: readonly string[] = ["orphan", "foregroundDeletion"];
 
-/** Warns of new finalizers of custom resources that name no domain: another writer may use the same word. */
+/** Warns about new finalizers on custom resources that lack a domain prefix and so may collide with other writers. */
 export function warnOfFinalizers(
   resource: ServedResource,
   change: { readonly object: ApiObject; readonly old: ApiObject | undefined },

@@ -8,7 +8,7 @@ import { reach } from "./list.ts";
 import { respondObject } from "./respond-object.ts";
 import { refOfPath } from "./update.ts";
 
-/** `GET` of an object. There is no cache to be behind, so it is always the newest. */
+/** `GET` of an object. There is no watch cache, so it always returns the latest version. */
 export async function serveGet(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {
   const resourceVersion = request.query.get("resourceVersion") ?? "";
   if (resourceVersion !== "") {

@@ -10,7 +10,7 @@ import { isTrue } from "../http/query-flag.ts";
 import { parseResourceVersion } from "../objects/resource-version.ts";
 import type { Revision } from "../storage/storage.ts";
 
-/** How fresh a list must be, and whether it may be another state than the newest. */
+/** The resource version semantics of a list. */
 export type ListVersion =
   | { readonly kind: "newest" }
   | { readonly kind: "not older"; readonly than: Revision }
@@ -18,14 +18,14 @@ export type ListVersion =
 
 export interface ListQuery {
   readonly version: ListVersion;
-  /** Absent: no limit. */
+  /** Unlimited if unset. */
   readonly limit?: number;
   readonly continueToken?: string;
 }
 
 /** Where a watch starts. */
 export type WatchStart =
-  /** The state as ADDED events first; with the end of it marked when bookmarks are wanted. */
+  /** Sends the current objects as ADDED events first. If `marked` and bookmarks are enabled, a bookmark ends them. */
   | { readonly kind: "state"; readonly notOlderThan: Revision | undefined; readonly marked: boolean }
   | { readonly kind: "now" }
   | { readonly kind: "after"; readonly revision: Revision };
@@ -33,7 +33,7 @@ export type WatchStart =
 export interface WatchQuery {
   readonly start: WatchStart;
   readonly bookmarks: boolean;
-  /** Absent: the server chooses. */
+  /** If unset, the server chooses a timeout. */
   readonly timeoutSeconds?: number;
 }
 
@@ -57,8 +57,8 @@ export function parseListQuery(query: URLSearchParams): ListQuery {
   if (continueToken !== "" && revision !== undefined && revision > 0) {
     throw badRequest("specifying resource version is not allowed when using continue");
   }
-  // As in kube-apiserver: whoever takes any version gets all of it at once. An informer of client-go asks so, and would take
-  // the pages as slowly as its own limit on requests lets it, 2,500 objects a second.
+  // As in kube-apiserver, `limit` is ignored with resourceVersion=0. client-go informers list that way, and with
+  // pagination their client-side rate limit would cap them at 2,500 objects per second.
   const takesAny = revision !== undefined && !(revision > 0) && continueToken === "";
   const limit = takesAny ? undefined : asked;
   return {
@@ -109,7 +109,7 @@ export function parseWatchQuery(query: URLSearchParams): WatchQuery {
   };
 }
 
-/** A legacy watch without a version is one that wants the state first, so both get the end of it marked. */
+/** A legacy watch without a resource version also sends initial events, so it gets the closing bookmark too. */
 function watchStart(revision: Revision, initial: string | null): WatchStart {
   if (initial !== null && isTrue(initial)) {
     return { kind: "state", notOlderThan: revision > 0 ? revision : undefined, marked: true };
@@ -141,7 +141,7 @@ function matchProblems(given: {
   return causes;
 }
 
-/** With a limit and no match, a version means exactly that one: the rule from before there was a match. */
+/** Legacy behavior: with `limit` and no `resourceVersionMatch`, the resource version is matched exactly. */
 function listVersion(
   revision: Revision | undefined,
   options: { readonly match: string; readonly limited: boolean },

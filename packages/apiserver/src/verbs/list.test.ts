@@ -8,7 +8,7 @@ async function apiWith(names: readonly string[]): Promise<TestApi> {
   return api;
 }
 
-test("a list of nothing has a version, and an array", async () => {
+test("an empty list has a resourceVersion and an items array", async () => {
   await using api = await TestApi.start();
   const { body } = await api.get(configMapsPath);
   assert.equal(body["kind"], "ConfigMapList");
@@ -16,13 +16,13 @@ test("a list of nothing has a version, and an array", async () => {
   assert.match(String(body["metadata"]?.["resourceVersion"]), /^[1-9]\d*$/);
 });
 
-test("items of built-in lists leave out kind and version", async () => {
+test("items of built-in lists omit kind and apiVersion", async () => {
   await using api = await apiWith(["a"]);
   const { body } = await api.get(configMapsPath);
   assert.equal(body["items"]?.[0]?.["kind"], undefined);
 });
 
-test("a namespace's list never holds what is in a namespace with a longer name", async () => {
+test("a list excludes namespaces whose names extend the requested one", async () => {
   await using api = await apiWith(["a"]);
   await api.given("/api/v1/namespaces", { metadata: { name: "defaults" } });
   await api.given("/api/v1/namespaces/defaults/configmaps", configMap("b"));
@@ -30,7 +30,7 @@ test("a namespace's list never holds what is in a namespace with a longer name",
   assert.deepEqual(namesOf((await api.get("/api/v1/configmaps")).body), ["a", "b"]);
 });
 
-test("pages show one state, in key order, and count what is left", async () => {
+test("pages are consistent, in key order, and report the remaining count", async () => {
   await using api = await apiWith(["a", "b", "c", "d", "e"]);
   const first = await api.get(`${configMapsPath}?limit=2`);
   assert.deepEqual(namesOf(first.body), ["a", "b"]);
@@ -48,7 +48,7 @@ test("pages show one state, in key order, and count what is left", async () => {
   assert.equal(last.body["metadata"]?.["remainingItemCount"], undefined);
 });
 
-test("pages with a selector are cut by what matches", async () => {
+test("limit counts only the objects that match the selector", async () => {
   await using api = await TestApi.start();
   for (let index = 0; index < 30; index++) {
     const name = `m${String(index).padStart(2, "0")}`;
@@ -62,7 +62,7 @@ test("pages with a selector are cut by what matches", async () => {
   assert.equal(first.body["metadata"]?.["remainingItemCount"], undefined);
 });
 
-test("an expired token offers one that goes on at the newest state", async () => {
+test("an expired continue token yields a new one that resumes at the latest version", async () => {
   await using api = await apiWith(["a", "b", "c"]);
   const first = await api.get(`${configMapsPath}?limit=1`);
   await api.given(configMapsPath, configMap("bb"));
@@ -88,7 +88,7 @@ const badTokens: readonly (readonly [string, string])[] = [
   ["is of another form", tokenOf({ v: "v2", rv: 5, start: "a" })],
 ];
 for (const [name, token] of badTokens) {
-  test(`a continue token is refused that ${name}`, async () => {
+  test(`a continue token that ${name} is rejected`, async () => {
     await using api = await apiWith(["a"]);
     const { body, status } = await api.get(`${configMapsPath}?limit=1&continue=${token}`);
     assert.equal(status, 400);
@@ -128,7 +128,7 @@ for (const query of badRequests) {
   });
 }
 
-test("a version of the past is shown exactly, a compacted one is Expired", async () => {
+test("a past resourceVersion is served exactly, and a compacted one fails with Expired", async () => {
   await using api = await apiWith(["a"]);
   const then = String((await api.get(configMapsPath)).body["metadata"]?.["resourceVersion"]);
   await api.given(configMapsPath, configMap("b"));
@@ -144,7 +144,7 @@ test("a version of the past is shown exactly, a compacted one is Expired", async
   assert.equal(gone.status, 410);
 });
 
-test("a version of the future is waited for, then refused as too large", async () => {
+test("a future resourceVersion is waited for, then rejected as too large", async () => {
   await using api = await apiWith(["a"]);
   const future = Number(api.storage.revision()) + 1;
   const reached = api.get(`${configMapsPath}?resourceVersion=${future}`);
@@ -160,7 +160,7 @@ test("a version of the future is waited for, then refused as too large", async (
   assert.equal(headers["retry-after"], "1");
 });
 
-test("fields select by name, namespace and what the kind declares", async () => {
+test("field selectors match the name, the namespace and the kind's selectable fields", async () => {
   await using api = await apiWith(["a", "b"]);
   assert.deepEqual(namesOf((await api.get(`${configMapsPath}?fieldSelector=metadata.name%3Db`)).body), ["b"]);
   assert.deepEqual(
@@ -173,20 +173,20 @@ test("fields select by name, namespace and what the kind declares", async () => 
   assert.deepEqual(namesOf((await api.get(`${pods}?fieldSelector=status.phase%3DRunning`)).body), []);
 });
 
-test("a list that takes any version is not cut into pages", async () => {
+test("a list with resourceVersion=0 is not paginated", async () => {
   await using api = await apiWith(["a", "b", "c"]);
   const { body } = await api.get(`${configMapsPath}?limit=2&resourceVersion=0`);
   assert.deepEqual(namesOf(body), ["a", "b", "c"]);
   assert.equal(body["metadata"]?.["continue"], undefined);
 });
 
-test("limits below 1 mean none", async () => {
+test("a limit below 1 means no limit", async () => {
   await using api = await apiWith(["a", "b"]);
   assert.deepEqual(namesOf((await api.get(`${configMapsPath}?limit=-5`)).body), ["a", "b"]);
   assert.deepEqual(namesOf((await api.get(`${configMapsPath}?limit=0`)).body), ["a", "b"]);
 });
 
-test("the same events are listed under both of their groups", async () => {
+test("the same events are listed in both API groups", async () => {
   await using api = await TestApi.start();
   const events = {
     core: "/api/v1/namespaces/default/events",

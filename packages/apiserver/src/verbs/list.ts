@@ -26,7 +26,6 @@ export async function serveList(context: ApiContext, request: ApiRequest): Promi
   return respondPage(context, request, page);
 }
 
-/** One page of a list. */
 export interface ListPage {
   readonly objects: readonly ApiObject[];
   readonly metadata: {
@@ -43,9 +42,9 @@ export interface ListRequest {
 }
 
 /**
- * Reads one page: the matching objects in key order, all from one state of the store.
+ * Reads one page of matching objects in key order, all at the same revision.
  *
- * @throws StatusError 400, 410 (with a token to go on at the newest state), 504.
+ * @throws StatusError 400, 410 (with a token to continue at the latest revision), 504.
  */
 export async function listPage(
   context: ApiContext,
@@ -88,7 +87,10 @@ interface PageRead {
   readonly limit: number | undefined;
 }
 
-/** Pages are cut by matching objects: with a selector the scan goes on, in steps that double. */
+/**
+ * `limit` counts matching objects, so with a selector the scan continues, in batches of doubling size, until the page
+ * is full.
+ */
 async function readPage(context: ApiContext, resource: ServedResource, read: PageRead): Promise<ListPage> {
   const { collection, limit, selection } = read;
   const objects: ApiObject[] = [];
@@ -145,7 +147,7 @@ function pageOf(
   };
 }
 
-/** A selector that fixes the name needs one key only. */
+/** If the selector specifies a name, narrows the scan to that object's key. */
 function narrowedPrefix(resource: ServedResource, list: ListRequest): string | undefined {
   const { name } = list.selection;
   if (name === undefined || (resource.definition.namespaced && list.namespace === undefined))
@@ -157,7 +159,7 @@ function narrowedPrefix(resource: ServedResource, list: ListRequest): string | u
   });
 }
 
-/** Which state to read; `undefined` for the newest. */
+/** Returns the revision to read at, or `undefined` for the latest. */
 async function revisionFor(context: ApiContext, query: ListQuery): Promise<Revision | undefined> {
   switch (query.version.kind) {
     case "newest":
@@ -171,7 +173,7 @@ async function revisionFor(context: ApiContext, query: ListQuery): Promise<Revis
 }
 
 /**
- * Waits a moment for the store to reach a revision: the client may have heard of it elsewhere.
+ * Waits briefly for the store to reach a revision that the client may have seen elsewhere.
  *
  * @throws StatusError 503, 504.
  */
@@ -195,13 +197,13 @@ function tooLarge(context: ApiContext, revision: Revision): Error {
   );
 }
 
-/** Items of built-in lists leave out what the list says already. */
+/** Items in lists of built-in kinds omit `apiVersion` and `kind`. */
 function withoutKind(object: ApiObject): unknown {
   const { apiVersion: _apiVersion, kind: _kind, ...item } = object;
   return item;
 }
 
-/** Answers a page as a list, a list of metadata, or a table. */
+/** Responds with a page as a list, a PartialObjectMetadataList or a Table. */
 export function respondPage(context: ApiContext, request: ApiRequest, page: ListPage): HttpResponse {
   const { form, warnings } = request;
   return respond(200, representPage(context, request, page), { form, warnings });

@@ -1,6 +1,6 @@
 /**
- * The answers that go on for as long as the server runs. There may be thousands, so that each is a member of one set
- * instead of a listener of one signal.
+ * Ends open watch streams when the server closes. There can be thousands, so they are kept in a set rather than as
+ * listeners on the abort signal.
  */
 export class OpenStreams {
   readonly #ends = new Set<() => void>();
@@ -9,7 +9,7 @@ export class OpenStreams {
     closing.addEventListener("abort", () => this.#endAll(), { once: true });
   }
 
-  /** Calls `end` once when the server closes, unless the returned function was called before. */
+  /** Calls `end` when the server closes. The returned function unregisters it. */
   onClose(end: () => void): () => void {
     this.#ends.add(end);
     return () => this.#ends.delete(end);

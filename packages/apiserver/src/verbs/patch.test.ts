@@ -79,12 +79,12 @@ for (const { contentType, data, name, patch, status } of cases) {
   });
 }
 
-test("a patch of a missing object answers NotFound", async () => {
+test("a patch of a missing object returns NotFound", async () => {
   await using api = await TestApi.start();
   assert.equal((await api.merge(path, {})).status, 404);
 });
 
-test("custom resources take no strategic patch, and the answer says which they take", async () => {
+test("custom resources reject strategic merge patches, and the error lists the supported types", async () => {
   await using api = await TestApi.start();
   await api.given(definitionsPath, widgetDefinition());
   await api.advance(10);
@@ -95,7 +95,7 @@ test("custom resources take no strategic patch, and the answer says which they t
   assert.doesNotMatch(String(answer.body["message"]), /strategic/);
 });
 
-test("unknown fields of a patch are invalid where validation is strict", async () => {
+test("strict validation rejects unknown fields in a patch", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, configMap("a"));
   const answer = await api.request("PATCH", `${path}?fieldValidation=Strict`, {
@@ -107,7 +107,7 @@ test("unknown fields of a patch are invalid where validation is strict", async (
   assert.equal(answer.body["details"]?.["causes"]?.[0]?.["field"], "patch");
 });
 
-test("patches that race each other all take effect", async () => {
+test("concurrent patches all take effect", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, configMap("a"));
   const writers = Array.from({ length: 20 }, (_, index) => api.merge(path, { data: { [`k${index}`]: "v" } }));
@@ -134,7 +134,7 @@ test("a strategic patch merges ports by their number", async () => {
   assert.deepEqual(body["spec"]?.["ports"], [{ name: "b", port: 81, protocol: "TCP" }]);
 });
 
-test("the scale of a workload is read and written by itself", async () => {
+test("a workload is scaled through its scale subresource", async () => {
   await using api = await TestApi.start();
   const deployments = "/apis/apps/v1/namespaces/default/deployments";
   await api.given(deployments, {
@@ -159,7 +159,7 @@ for (const [name, body] of [
   ["mappings nested without end", '{"a":'.repeat(100_000)],
   ["sequences nested without end", "- ".repeat(100_000)],
 ] as const) {
-  test(`YAML with ${name} is refused and harms nobody else`, async () => {
+  test(`YAML with ${name} is rejected without affecting other requests`, async () => {
     await using api = await TestApi.start();
     const answer = await api.request("PATCH", `${path}?fieldManager=me`, {
       body,
@@ -169,7 +169,7 @@ for (const [name, body] of [
   });
 }
 
-test("a strategic patch merges finalizers and owners, the lists of every kind", async () => {
+test("a strategic patch merges finalizers and owner references for every kind", async () => {
   await using api = await TestApi.start();
   const owner = (name: string) => ({ apiVersion: "example.com/v1", kind: "Tree", name, uid: `uid-${name}` });
   await api.given(configMapsPath, {

@@ -35,7 +35,7 @@ const patchTypes = new Map<string, PatchType>([
   ["application/apply-patch+yaml", "apply"],
 ]);
 
-/** `PATCH` of an object or its status, in each of the four forms. */
+/** `PATCH` of an object or its status, with any of the four patch types. */
 export async function servePatch(context: ApiContext, request: ApiRequest): Promise<HttpResponse> {
   const type = patchTypeOf(request);
   if (type === "apply") return serveApply(context, request, parseWriteOptions(request, "apply"));
@@ -54,7 +54,7 @@ export async function servePatch(context: ApiContext, request: ApiRequest): Prom
   return respondObject(context, request, { status: 200, object: patched });
 }
 
-/** @throws StatusError 415 naming the forms that the kind takes. */
+/** @throws StatusError 415, listing the patch types that the resource supports. */
 function patchTypeOf(request: ApiRequest): PatchType {
   const type = patchTypes.get(parseMediaType(request.http.headers["content-type"] ?? "").type);
   const { custom } = request.resource.definition;
@@ -66,7 +66,7 @@ function patchTypeOf(request: ApiRequest): PatchType {
   return type;
 }
 
-/** Applies the request's patch to something that is no object of a kind: a Scale. */
+/** Applies the request's patch to a `Scale`, which is not a stored object. */
 export function applyPatchBody(request: ApiRequest, target: JsonObject): Json {
   const type = patchTypes.get(parseMediaType(request.http.headers["content-type"] ?? "").type);
   const patch = decodeJsonText(bodyText(request.http)).value as Json;
@@ -114,7 +114,7 @@ const metadataPatchSchema: PatchSchema = {
   },
 };
 
-/** Unknown fields of a patched object are the patch's; duplicates can only stand in the patch itself. */
+/** Applies `fieldValidation`: finds unknown fields in the patched object and duplicate fields in the patch. */
 function checkPatchedFields(request: ApiRequest, step: PatchStep, result: JsonObject): void {
   if (step.options.fieldValidation === "Ignore") return;
   const { definition } = request.resource;

@@ -7,7 +7,7 @@ import { partialObject } from "../resource/partial-object.ts";
 import { type IncludeObject, tableOf } from "../resource/table.ts";
 import type { ApiContext } from "./api-context.ts";
 
-/** Answers one object in the representation that was negotiated. */
+/** Responds with one object in the negotiated representation. */
 export function respondObject(
   context: ApiContext,
   request: ApiRequest,

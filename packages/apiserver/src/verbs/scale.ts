@@ -20,7 +20,7 @@ import { applyPatchBody } from "./patch.ts";
 import { refOfPath } from "./update.ts";
 import { parseWriteOptions } from "./write-options.ts";
 
-/** The subresource `scale`: the number of replicas, in the same form for each kind that has one (autoscaling/v1 Scale). */
+/** Serves the `scale` subresource, which exposes any scalable kind's replica count as an autoscaling/v1 Scale. */
 export async function serveScale(
   context: ApiContext,
   request: ApiRequest,
@@ -75,7 +75,7 @@ function scaleOf(object: ApiObject, paths: ScalePaths): JsonObject {
   };
 }
 
-/** A label selector stands as text in custom resources, and as a structure in built-in ones. */
+/** The selector is a string in custom resources and a LabelSelector in built-in ones. */
 function selectorText(selector: Json): string {
   if (typeof selector === "string") return selector;
   return isJsonObject(selector) ? formatLabelSelector(labelSelectorFromSpec(selector)) : "";

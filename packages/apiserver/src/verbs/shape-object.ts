@@ -23,7 +23,7 @@ import {
 } from "../resource/definition.ts";
 import { decodeErrorPrefix } from "./decode-object.ts";
 
-/** Prunes, defaults and completes an object as it comes in. `old` is absent on create. Pure. */
+/** Prunes and defaults an incoming object, and sets its server-owned fields. `old` is undefined on create. Pure. */
 export function shapeObject(
   resource: ServedResource,
   object: ApiObject,
@@ -37,7 +37,7 @@ export function shapeObject(
   return rules.complete?.(shaped, old) ?? shaped;
 }
 
-/** For built-in kinds `null` says the same as leaving the field out: typed clients send it for empty lists. */
+/** For built-in kinds, `null` means unset. Typed clients send it for empty lists. */
 function withoutNulls(value: Json): Json {
   if (Array.isArray(value)) return value.map(withoutNulls);
   if (!isJsonObject(value)) return value;
@@ -49,10 +49,10 @@ function withoutNulls(value: Json): Json {
 }
 
 /**
- * Checks an object against the rules of metadata, of its schema and of its kind.
+ * Validates an object's metadata, its schema and the rules of its kind.
  *
- * @throws StatusError 422 with one cause for each broken rule; 400 for a built-in kind whose `wholeBody` has a field of
- *   another type, since typed servers cannot even decode that.
+ * @throws StatusError 422 with one cause per error. With `wholeBody`, a type mismatch in a built-in kind is a 400
+ * instead, because kube-apiserver would fail to decode it.
  */
 export function validateObject(
   resource: ServedResource,
@@ -100,7 +100,7 @@ const nameValidators: Readonly<Record<NameRule, (name: string) => string[]>> = {
   "path-segment": validatePathSegmentName,
 };
 
-/** Clients send times with 0 to 9 digits after the point; MicroTime rests with six. */
+/** Clients send 0 to 9 decimal places, and MicroTime is stored with six. */
 function withMicroTime(object: ApiObject, path: readonly string[]): ApiObject {
   return asObject(
     mapAt(object, path, (value) => {
@@ -110,7 +110,7 @@ function withMicroTime(object: ApiObject, path: readonly string[]): ApiObject {
   );
 }
 
-/** Keeps the digits as text: milliseconds in a double would lose the last microseconds. */
+/** Copies the digits as a string, because milliseconds in a double can lose microsecond precision. */
 function microTimeText(text: string, time: number): string {
   const fraction = /\.(\d+)/.exec(text)?.[1] ?? "";
   return formatMicroTime(Math.floor(time / 1000) * 1000).replace(

@@ -18,7 +18,7 @@ async function apiWithWidget(): Promise<TestApi> {
   return api;
 }
 
-test("an update that names a stale resourceVersion conflicts, and one that names none overwrites", async () => {
+test("an update with a stale resourceVersion conflicts, and one without it is unconditional", async () => {
   await using api = await TestApi.start();
   const created = await api.given(configMapsPath, configMap("a", { k: "1" }));
   const { resourceVersion } = created["metadata"]!;
@@ -37,7 +37,7 @@ test("an update that names a stale resourceVersion conflicts, and one that names
   assert.notEqual(blind.body["metadata"]?.["resourceVersion"], resourceVersion);
 });
 
-test("custom resources and leases must name the resourceVersion that they saw", async () => {
+test("updates of custom resources and leases require a resourceVersion", async () => {
   await using api = await apiWithWidget();
   const answer = await api.put(`${widgetsPath}/w`, widget("w", { size: 2 }));
   assert.equal(answer.status, 422);
@@ -47,7 +47,7 @@ test("custom resources and leases must name the resourceVersion that they saw", 
   );
 });
 
-test("an update that changes nothing is not written", async () => {
+test("a no-op update is not written", async () => {
   await using api = await TestApi.start();
   const created = await api.given(configMapsPath, configMap("a", { k: "1" }));
   const watch = await api.watch(
@@ -60,7 +60,7 @@ test("an update that changes nothing is not written", async () => {
   watch.stop();
 });
 
-test("a uid is a precondition, and metadata that the server owns is kept", async () => {
+test("the UID is a precondition, and server-owned metadata is preserved", async () => {
   await using api = await TestApi.start();
   const created = await api.given(configMapsPath, configMap("a"));
   const other = await api.put(`${configMapsPath}/a`, {
@@ -78,7 +78,7 @@ test("a uid is a precondition, and metadata that the server owns is kept", async
   assert.equal(renamed.status, 400);
 });
 
-test("generation counts changes of the specification, not of metadata or status", async () => {
+test("generation increases on spec changes, not on metadata or status changes", async () => {
   await using api = await apiWithWidget();
   const generation = async (): Promise<unknown> =>
     (await api.get(`${widgetsPath}/w`)).body["metadata"]?.["generation"];
@@ -91,7 +91,7 @@ test("generation counts changes of the specification, not of metadata or status"
   assert.equal(await generation(), 2);
 });
 
-test("the main path ignores the status, and the status path everything else", async () => {
+test("the main resource ignores status, and the status subresource ignores everything else", async () => {
   await using api = await apiWithWidget();
   const main = await api.merge(`${widgetsPath}/w`, { spec: { size: 3 }, status: { ready: true } });
   assert.equal(main.body["status"], undefined);
@@ -105,7 +105,7 @@ test("the main path ignores the status, and the status path everything else", as
   assert.equal(status.body["metadata"]?.["labels"], undefined);
 });
 
-test("a missing object answers NotFound, and kinds that elect leaders create it", async () => {
+test("updating a missing object returns NotFound, but creates it for leader election kinds", async () => {
   await using api = await TestApi.start();
   const missing = await api.put(`${configMapsPath}/a`, configMap("a"));
   assert.equal(missing.status, 404);
@@ -117,7 +117,7 @@ test("a missing object answers NotFound, and kinds that elect leaders create it"
   assert.equal(lease.status, 201);
 });
 
-test("finalizers may go but not come while an object is being deleted; the last one takes it along", async () => {
+test("finalizers of a terminating object can only be removed, and removing the last one deletes it", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, {
     ...configMap("a"),
@@ -134,7 +134,7 @@ test("finalizers may go but not come while an object is being deleted; the last 
   assert.equal((await api.get(`${configMapsPath}/a`)).status, 404);
 });
 
-test("integers beyond 2^53 survive", async () => {
+test("integers beyond 2^53 are preserved", async () => {
   await using api = await apiWithWidget();
   const body = '{"spec":{"big":9007199254740993}}';
   const answer = await api.request("PATCH", `${widgetsPath}/w`, {
@@ -146,7 +146,7 @@ test("integers beyond 2^53 survive", async () => {
   assert.match((await api.get(`${widgetsPath}/w`)).text, /"big":9007199254740993\b/);
 });
 
-test("a namespace that is put without its finalizers keeps them, and its content goes with it", async () => {
+test("a namespace updated without its finalizers keeps them, and its contents are still deleted", async () => {
   await using api = await TestApi.start();
   await api.given("/api/v1/namespaces", { metadata: { name: "n" } });
   await api.given("/api/v1/namespaces/n/configmaps", configMap("a"));
@@ -164,7 +164,7 @@ const sentTimes = (stored: string): readonly string[] => [
   stored.replace("Z", ".987654Z"),
   stored.replace("T00", "T02").replace("Z", "+02:00"),
 ];
-test("a time counts, not how a client writes it", async () => {
+test("timestamps are compared by value, not by format", async () => {
   await using api = await TestApi.start();
   const created = await api.given(configMapsPath, configMap("a"));
   for (const creationTimestamp of sentTimes(String(created["metadata"]?.["creationTimestamp"]))) {

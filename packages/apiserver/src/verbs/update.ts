@@ -44,13 +44,11 @@ export async function serveUpdate(context: ApiContext, request: ApiRequest): Pro
   return respondObject(context, request, { status: 200, object: updated });
 }
 
-/** The object that the path names. */
 export function refOfPath(request: ApiRequest): { readonly name: string; readonly namespace?: string } {
   const { name = "", namespace } = request.path;
   return namespace === undefined ? { name } : { name, namespace };
 }
 
-/** Which part of the object the path names. */
 export function writeTargetOf(request: ApiRequest): WriteTarget {
   const { subresource } = request.path;
   return subresource === "status" || subresource === "finalize" ? subresource : "object";

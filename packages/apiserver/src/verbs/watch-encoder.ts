@@ -12,10 +12,10 @@ import { includeObjectOf } from "./respond-object.ts";
 
 type EventType = "ADDED" | "MODIFIED" | "DELETED" | "BOOKMARK";
 
-/** JSON of objects that went out in an event: watchers of one version share it, for as long as the object lives. */
+/** Caches the JSON of objects sent in events, so that watches of the same API version share one encoding. */
 const objectTexts = new WeakMap<ApiObject, string>();
 
-/** Turns changes into the lines of a watch, in the representation that the client asked for. */
+/** Encodes watch events as JSON lines, in the negotiated representation. */
 export class WatchEncoder {
   readonly #request: ApiRequest;
   readonly #selection: Selection;
@@ -31,23 +31,27 @@ export class WatchEncoder {
     this.#includeObject = includeObjectOf(request.query);
   }
 
-  /** The line of an object that exists when the watch starts; empty if it is not selected. */
+  /** Encodes an initial ADDED event. Returns the empty string if the object does not match the selectors. */
   initial(object: ApiObject): string {
     return this.#matches(object) ? this.#line("ADDED", object) : "";
   }
 
-  /** The line of a change: entering the selection is ADDED, leaving it is DELETED. Empty when it never was in it. */
+  /**
+   * Encodes a change. An object that starts matching the selectors is ADDED, and one that stops matching is DELETED.
+   * Returns the empty string if it matched neither before nor after.
+   */
   change({ current, previous, revision }: ObjectChange): string {
     const before = previous !== undefined && this.#matches(previous);
     if (current !== undefined && this.#matches(current))
       return this.#line(before ? "MODIFIED" : "ADDED", current);
     if (!before) return "";
-    // The last state that matched, at the version of the write that ended it: who resumes there does not see it again.
+    // Send the last matching state with this write's version, so that a client resuming there does not get the event
+    // again.
     const resourceVersion = resourceVersionOf(revision);
     return this.#line("DELETED", { ...previous, metadata: { ...previous.metadata, resourceVersion } });
   }
 
-  /** Says that the stream is complete up to `revision`; `initialEnd` also that the initial state has been sent. */
+  /** Encodes a bookmark at `revision`. `initialEnd` marks the end of the initial events. */
   bookmark(revision: Revision, options: { readonly initialEnd?: boolean } = {}): string {
     const { resource } = this.#request;
     return this.#line("BOOKMARK", {

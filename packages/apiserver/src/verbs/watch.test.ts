@@ -23,7 +23,7 @@ async function versionOf(api: TestApi): Promise<string> {
   return String((await api.get(configMapsPath)).body["metadata"]?.["resourceVersion"]);
 }
 
-test("a watch from a version tells what came after it, in order, each once", async () => {
+test("a watch from a resourceVersion delivers each later event once, in order", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, configMap("before"));
   const version = await versionOf(api);
@@ -49,7 +49,7 @@ test("a watch from a version tells what came after it, in order, each once", asy
   resumed.stop();
 });
 
-test("headers leave before the first event", async () => {
+test("headers are sent before the first event", async () => {
   await using api = await TestApi.start();
   const watch = await api.watch(`${configMapsPath}?watch=true&resourceVersion=${await versionOf(api)}`);
   assert.equal(watch.response.status, 200);
@@ -59,7 +59,7 @@ test("headers leave before the first event", async () => {
   await watch.ended;
 });
 
-test("a watch without a version begins with the state", async () => {
+test("a watch without a resourceVersion starts with the current objects", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, configMap("b"));
   await api.given(configMapsPath, configMap("a"));
@@ -71,7 +71,7 @@ test("a watch without a version begins with the state", async () => {
   }
 });
 
-test("initial events end with a marked bookmark, also when there are none", async () => {
+test("initial events end with an annotated bookmark, even if there are none", async () => {
   await using api = await TestApi.start();
   const query = "watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true";
   const empty = await api.watch(`${configMapsPath}?${query}`);
@@ -100,7 +100,7 @@ test("initial events end with a marked bookmark, also when there are none", asyn
   now.stop();
 });
 
-test("entering a selector is ADDED, leaving it is DELETED with the last state inside", async () => {
+test("an object that starts matching is ADDED, and one that stops is DELETED with its last matching state", async () => {
   await using api = await TestApi.start();
   const watch = await api.watch(
     `${configMapsPath}?watch=1&resourceVersion=${await versionOf(api)}&labelSelector=on%3Dtrue`,
@@ -121,7 +121,7 @@ test("entering a selector is ADDED, leaving it is DELETED with the last state in
   watch.stop();
 });
 
-test("a watch of one name sees it come, go and come again", async () => {
+test("a watch of one name sees the object created, deleted and recreated", async () => {
   await using api = await TestApi.start();
   const watch = await api.watch(
     `${configMapsPath}?watch=1&resourceVersion=${await versionOf(api)}&fieldSelector=metadata.name%3Da`,
@@ -135,7 +135,7 @@ test("a watch of one name sees it come, go and come again", async () => {
   watch.stop();
 });
 
-test("the last finalizer's removal shows the last stored state as DELETED", async () => {
+test("removing the last finalizer sends DELETED with the last stored state", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, {
     ...configMap("a"),
@@ -150,7 +150,7 @@ test("the last finalizer's removal shows the last stored state as DELETED", asyn
   watch.stop();
 });
 
-test("a watch from before the history's beginning ends as Expired", async () => {
+test("a watch from a compacted resourceVersion ends with Expired", async () => {
   await using api = await TestApi.start();
   const version = await versionOf(api);
   await api.given(configMapsPath, configMap("a"));
@@ -164,7 +164,7 @@ test("a watch from before the history's beginning ends as Expired", async () => 
   assert.match(String(watch.events[0]?.object["message"]), /^too old resource version: /);
 });
 
-test("a watch from the future stays quiet until it is reached; one that wants the state fails", async () => {
+test("a watch from a future resourceVersion waits for it, but fails if it requests initial events", async () => {
   await using api = await TestApi.start();
   const future = Number(api.storage.revision()) + 1;
   const watch = await api.watch(`${configMapsPath}?watch=1&resourceVersion=${future}`);
@@ -182,7 +182,7 @@ test("a watch from the future stays quiet until it is reached; one that wants th
   assert.equal(state.events[0]?.object["code"], 504);
 });
 
-test("a watch ends by itself after its time", async () => {
+test("a watch ends at its timeout", async () => {
   await using api = await TestApi.start();
   const version = await versionOf(api);
   const short = await api.watch(`${configMapsPath}?watch=1&timeoutSeconds=5&resourceVersion=${version}`);
@@ -193,7 +193,7 @@ test("a watch ends by itself after its time", async () => {
   assert.deepEqual(short.events, []);
 });
 
-test("bookmarks come each minute and before the end, with the version of the whole store", async () => {
+test("bookmarks are sent every minute and before the timeout, with the store-wide resourceVersion", async () => {
   await using api = await TestApi.start();
   const version = await versionOf(api);
   const watch = await api.watch(
@@ -230,7 +230,7 @@ for (const [query, field] of invalidQueries) {
   });
 }
 
-test("tables and metadata are watched too, the columns sent once", async () => {
+test("watches support tables and partial metadata, and send column definitions once", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, configMap("a", { k: "v" }));
   const table = await api.watch(`${configMapsPath}?watch=1`, {
@@ -252,7 +252,7 @@ test("tables and metadata are watched too, the columns sent once", async () => {
   partial.stop();
 });
 
-test("a watch ends when its kind is changed or removed", async () => {
+test("a watch ends when its CRD is changed or deleted", async () => {
   await using api = await TestApi.start();
   const definition = await api.given(definitionsPath, widgetDefinition());
   await api.advance(10);
@@ -308,7 +308,7 @@ const watchFlags: readonly (readonly [text: string, isWatch: boolean])[] = [
   ["allowWatchBookmarks=true", false],
 ];
 for (const [text, isWatch] of watchFlags) {
-  test(`${text} asks for a ${isWatch ? "watch" : "list"}`, async () => {
+  test(`${text} requests a ${isWatch ? "watch" : "list"}`, async () => {
     await using api = await TestApi.start();
     const stopping = new AbortController();
     const { body } = await api.send("GET", `${configMapsPath}?${text}`, { signal: stopping.signal });
@@ -317,7 +317,7 @@ for (const [text, isWatch] of watchFlags) {
   });
 }
 
-test("hundreds of watches are told of the server's end, and leave no listeners that Node warns of", async () => {
+test("closing the server ends hundreds of watches without a MaxListeners warning", async () => {
   const warnings: string[] = [];
   const note = (warning: Error): number => warnings.push(warning.name);
   process.on("warning", note);

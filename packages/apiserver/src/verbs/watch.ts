@@ -15,10 +15,10 @@ import { WatchEncoder } from "./watch-encoder.ts";
 const encoder = new TextEncoder();
 
 /**
- * `GET` of a collection with `watch=1`: a stream of events.
+ * `GET` of a collection with `watch=1`.
  *
- * Once the parameters are sound the answer is 200 and its headers leave at once; what goes wrong after that arrives as
- * an ERROR event, as from kube-apiserver.
+ * Once the parameters are validated, the 200 response headers are sent immediately. As in kube-apiserver, later
+ * failures are sent as an ERROR event.
  */
 export function serveWatch(context: ApiContext, request: ApiRequest): HttpResponse {
   const query = parseWatchQuery(request.query);
@@ -42,7 +42,10 @@ interface Watch {
   readonly encoder: WatchEncoder;
 }
 
-/** Yields lines until the client goes, the time is up, the kind changes, the server closes or the reader is too slow. */
+/**
+ * Streams events until the client disconnects or falls behind, the watch times out, the CRD changes or the server
+ * closes.
+ */
 async function* streamWatch(
   context: ApiContext,
   request: ApiRequest,
@@ -185,7 +188,7 @@ async function* followChanges(
   }
 }
 
-/** A watch that the history no longer reaches ends as Expired: the client lists again. */
+/** A watch from a compacted revision fails with Expired, which makes the client relist. */
 function openSource(context: ApiContext, watch: Following): AsyncIterable<WatchBatch> {
   try {
     return context.objects.watch({ prefix: watch.prefix, after: watch.after, signal: watch.signal });
@@ -199,7 +202,9 @@ function translated(error: unknown, watch: Following, compacted: Revision = watc
   return tooOldResourceVersion(resourceVersionOf(watch.after), resourceVersionOf(compacted));
 }
 
-/** Bookmarks come once a minute and shortly before the server ends the watch; with its end, what was told of after that. */
+/**
+ * Bookmarks are due every minute and shortly before the timeout. The caller sends a final one for any later progress.
+ */
 function nextBookmark(now: number, endsAt: number): number {
   const last = endsAt - lastBookmarkMs;
   return now < last ? Math.min(now + bookmarkEveryMs, last) : Number.POSITIVE_INFINITY;
@@ -208,12 +213,12 @@ function nextBookmark(now: number, endsAt: number): number {
 const bookmarkEveryMs = 60_000;
 const lastBookmarkMs = 2_000;
 
-/** Spread out, so that the clients of one start do not all come back at once. */
+/** Randomized, so that clients that connected together do not all reconnect at once. */
 function defaultTimeoutSeconds(context: ApiContext): number {
   return 1_800 * (1 + context.runtime.random.float());
 }
 
-/** Joins lines into chunks, so that a large state does not cost a write for each object. */
+/** Batches lines into chunks, to avoid one write per object. */
 function* chunksOf<T>(items: readonly T[], line: (item: T) => string): Generator<Uint8Array> {
   let text = "";
   for (const item of items) {

@@ -3,17 +3,16 @@ import type { StatusCause } from "@meridian/kube";
 import type { ApiRequest } from "../http/api-request.ts";
 import { isTrue } from "../http/query-flag.ts";
 
-/** What the query of a create, update or patch asks for. */
+/** The query parameters of a create, update or patch. */
 export interface WriteOptions {
   readonly dryRun: boolean;
   readonly fieldValidation: "Ignore" | "Warn" | "Strict";
-  /** Who the managed fields belong to. */
   readonly fieldManager: string;
-  /** Apply only: take fields over from other managers. */
+  /** For apply only: whether to take ownership of conflicting fields. */
   readonly force: boolean;
 }
 
-/** @throws StatusError 422 naming each option that is wrong. */
+/** @throws StatusError 422, listing each invalid option. */
 export function parseWriteOptions(
   request: ApiRequest,
   verb: "create" | "update" | "patch" | "apply",
@@ -60,7 +59,7 @@ function isFieldValidation(text: string): text is WriteOptions["fieldValidation"
   return text === "Ignore" || text === "Warn" || text === "Strict";
 }
 
-/** Whom a write counts for: the manager that the query names, else the program that sent it. */
+/** Returns the `fieldManager` query parameter, or else the program name from `User-Agent`. */
 export function fieldManagerOf(request: Pick<ApiRequest, "http" | "query">): string {
   const named = request.query.get("fieldManager") ?? "";
   return named !== "" ? named : managerFromUserAgent(request.http.headers["user-agent"]);

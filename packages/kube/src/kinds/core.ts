@@ -9,7 +9,7 @@ export interface Namespace extends KubeObject {
   };
 }
 
-/** One aspect of a namespace's deletion. */
+/** A condition that reports the progress of a namespace's deletion. */
 export interface NamespaceCondition {
   readonly type: string;
   readonly status: "True" | "False" | "Unknown";
@@ -35,7 +35,7 @@ export interface Secret extends KubeObject {
   readonly immutable?: boolean;
 }
 
-/** A pod (v1), as far as anyone here looks into one. */
+/** A pod (v1). Only the fields that Meridian reads are typed. */
 export interface Pod extends KubeObject {
   readonly spec?: {
     readonly nodeName?: string;
@@ -51,7 +51,7 @@ export interface Pod extends KubeObject {
   };
 }
 
-/** Refers to any object (v1 ObjectReference). */
+/** A reference to an object of any kind (v1 ObjectReference). */
 export interface ObjectReference {
   readonly apiVersion?: string;
   readonly kind?: string;
@@ -62,7 +62,7 @@ export interface ObjectReference {
   readonly fieldPath?: string;
 }
 
-/** Something that happened to an object (v1). */
+/** An event (v1). */
 export interface Event extends KubeObject {
   readonly involvedObject: ObjectReference;
   readonly type?: string;

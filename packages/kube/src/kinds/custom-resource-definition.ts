@@ -1,7 +1,7 @@
 import type { KubeObject } from "../metadata.ts";
 import type { StructuralSchema } from "../schema/structural-schema.ts";
 
-/** The names of a custom kind. */
+/** The names under which a custom resource is served. */
 export interface CustomResourceNames {
   readonly plural: string;
   readonly singular?: string;
@@ -21,7 +21,7 @@ export interface PrinterColumn {
   readonly priority?: number;
 }
 
-/** One version of a custom kind. */
+/** One API version of a CRD. */
 export interface CustomResourceVersion {
   readonly name: string;
   readonly served: boolean;
@@ -41,7 +41,7 @@ export interface CustomResourceVersion {
   readonly selectableFields?: readonly { readonly jsonPath: string }[];
 }
 
-/** One condition of a definition. */
+/** A status condition of a CRD. */
 export interface CustomResourceDefinitionCondition {
   readonly type: string;
   readonly status: "True" | "False" | "Unknown";
@@ -50,7 +50,7 @@ export interface CustomResourceDefinitionCondition {
   readonly message?: string;
 }
 
-/** A definition of a custom kind (apiextensions.k8s.io/v1). */
+/** A CRD (apiextensions.k8s.io/v1). */
 export interface CustomResourceDefinition extends KubeObject {
   readonly spec: {
     readonly group: string;

@@ -2,14 +2,14 @@ import type { KubeObject } from "../metadata.ts";
 import type { ObjectReference } from "./core.ts";
 
 /**
- * Something that happened to an object (events.k8s.io/v1). The server keeps one kind of Events: what is written so is read as
- * an Event of v1 as well, with `regarding` as `involvedObject`, `note` as `message` and `reportingController` as
- * `reportingComponent`. All but `series` is fixed once it is written.
+ * An event (events.k8s.io/v1). The server stores one kind of Event, so it can also be read as a core v1 Event, with
+ * `regarding` as `involvedObject`, `note` as `message` and `reportingController` as `reportingComponent`. Only `series`
+ * may change after creation.
  */
 export interface SeriesEvent extends KubeObject {
-  /** When it was seen first; a MicroTime. */
+  /** When the event was first observed, as a MicroTime. */
   readonly eventTime: string;
-  /** Present where it happened more than once. */
+  /** Set if the event occurred more than once. */
   readonly series?: EventSeries;
   readonly type: "Normal" | "Warning";
   readonly reason: string;
@@ -21,7 +21,7 @@ export interface SeriesEvent extends KubeObject {
   readonly reportingInstance: string;
 }
 
-/** How often something happened, from 2 on, and when last (a MicroTime). */
+/** The number of occurrences of a repeated event (at least 2) and the time of the last one, as a MicroTime. */
 export interface EventSeries {
   readonly count: number;
   readonly lastObservedTime: string;

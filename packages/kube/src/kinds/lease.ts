@@ -1,6 +1,6 @@
 import type { KubeObject } from "../metadata.ts";
 
-/** A lease (coordination.k8s.io/v1): who holds a role, and until when. Times are MicroTime. */
+/** A lease (coordination.k8s.io/v1). Its timestamps are in MicroTime format. */
 export interface Lease extends KubeObject {
   readonly spec?: {
     readonly holderIdentity?: string;

@@ -10,7 +10,7 @@ export interface ServicePort {
   readonly nodePort?: number;
 }
 
-/** One address that a load balancer gave: `status.loadBalancer.ingress` of services and ingresses. */
+/** A load balancer address, from `status.loadBalancer.ingress` of a service or ingress. */
 export interface LoadBalancerIngress {
   readonly ip?: string;
   readonly hostname?: string;
@@ -37,7 +37,7 @@ export interface Service extends KubeObject {
   readonly status?: { readonly loadBalancer?: { readonly ingress?: readonly LoadBalancerIngress[] } };
 }
 
-/** One backend of an endpoint slice. Absent conditions: `ready` and `serving` count as true, `terminating` as false. */
+/** One endpoint of an EndpointSlice. If unset, `ready` and `serving` count as true and `terminating` as false. */
 export interface SliceEndpoint {
   readonly addresses: readonly string[];
   readonly conditions?: {
@@ -56,7 +56,7 @@ export interface SliceEndpoint {
   };
 }
 
-/** Some of a service's backends (discovery.k8s.io/v1); label `kubernetes.io/service-name` names the service. */
+/** An EndpointSlice (discovery.k8s.io/v1). Its `kubernetes.io/service-name` label names the service. */
 export interface EndpointSlice extends KubeObject {
   readonly addressType: "IPv4" | "IPv6" | "FQDN";
   readonly endpoints?: readonly SliceEndpoint[] | null;
@@ -70,7 +70,7 @@ export interface EndpointSlice extends KubeObject {
     | null;
 }
 
-/** Where an ingress sends a request. */
+/** The backend that an ingress routes a request to. */
 export interface IngressBackend {
   readonly service?: {
     readonly name: string;
@@ -79,7 +79,7 @@ export interface IngressBackend {
   readonly resource?: { readonly apiGroup?: string; readonly kind: string; readonly name: string };
 }
 
-/** One rule of an ingress. Without `host` it is for every host. */
+/** One rule of an ingress. A rule without `host` matches all hosts. */
 export interface IngressRule {
   readonly host?: string;
   readonly http?: {

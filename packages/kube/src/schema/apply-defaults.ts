@@ -4,9 +4,9 @@ import { fieldNode } from "./schema-node.ts";
 import type { SchemaNode } from "./schema-node.ts";
 
 /**
- * The value with its defaults. A missing field that has a default gets it, if its parent exists; the default itself is completed
- * by the defaults below it. A `null` that the schema does not allow counts as missing: it becomes the default, or goes.
- * Nothing is copied where nothing changes, and applying twice is applying once.
+ * Applies schema defaults recursively, including inside default values. A missing field is defaulted only if its parent
+ * exists. A `null` in a non-nullable field is replaced by the default, or removed if there is none. Idempotent, and
+ * returns the same reference if nothing changes.
  */
 export function applyDefaults(value: Json, node: SchemaNode): Json {
   if (isJsonArray(value)) return defaultItems(value, node);
@@ -18,7 +18,7 @@ function defaultItems(items: readonly Json[], node: SchemaNode): Json {
   if (itemNode === undefined) return items;
   let copy: Json[] | undefined;
   items.forEach((item, index) => {
-    // An item cannot go: that would move the others.
+    // A null item without a default is kept, because removing it would shift the other indexes.
     const present = item === null && isReplaceable(itemNode) ? defaultOf(itemNode) : item;
     const defaulted = applyDefaults(present ?? item, itemNode);
     if (defaulted === item) return;
@@ -57,7 +57,9 @@ function defaultFields(object: JsonObject, node: SchemaNode): JsonObject {
   return changed ? result : object;
 }
 
-/** `null` stays only where the schema allows it, or does not say what belongs here. */
+/**
+ * Whether a `null` counts as missing. It is kept if the node is nullable, or is untyped and preserves unknown fields.
+ */
 const isReplaceable = ({ schema, preservesUnknownFields, intOrString }: SchemaNode): boolean =>
   schema.nullable !== true && (schema.type !== undefined || intOrString || !preservesUnknownFields);
 

@@ -130,7 +130,7 @@ const invalid: readonly [spec: Json, expected: readonly string[]][] = [
 ];
 
 for (const [spec, expected] of invalid) {
-  test(`${JSON.stringify(spec).slice(0, 60)} breaks a rule`, () => {
+  test(`${JSON.stringify(spec).slice(0, 60)} is invalid`, () => {
     assert.deepEqual(shown(compiled.validate({ spec })), expected);
   });
 }
@@ -162,11 +162,11 @@ test("lengths count code points", () => {
   assert.equal(text.validate({ x: "\u{1f600}" }).length, 1);
 });
 
-test("a missing required field is told by its path", () => {
+test("a missing required field is reported by its path", () => {
   assert.deepEqual(shown(compiled.validate({})), ["spec: Required value"]);
 });
 
-test("junctors are checked with the texts of kube-apiserver", () => {
+test("allOf, anyOf, oneOf and not fail with kube-apiserver's messages", () => {
   const junctors = compileSchema({
     type: "object",
     properties: {
@@ -195,7 +195,7 @@ test("junctors are checked with the texts of kube-apiserver", () => {
   ]);
 });
 
-test("on an update, what did not change is not checked again", () => {
+test("unchanged values are not revalidated on update", () => {
   const old = { spec: { mode: "gone", size: 3, endpoints: [{ dnsName: "a", recordTTL: "x" }] } };
   assert.deepEqual(compiled.validate({ spec: { ...old.spec, size: 4 } }, old), []);
   const moved = { spec: { ...old.spec, endpoints: [{ dnsName: "b" }, ...old.spec.endpoints] } };
@@ -203,7 +203,7 @@ test("on an update, what did not change is not checked again", () => {
   assert.equal(compiled.validate({ spec: { ...old.spec, mode: "other" } }, old).length, 1);
 });
 
-test("only the named fields are checked for the status endpoint", () => {
+test("onlyFields restricts validation to the named fields", () => {
   const object = { spec: { size: "x" }, status: { phase: "Down" } };
   const causes = compiled.validate(object, undefined, { onlyFields: ["status"] });
   assert.deepEqual(shown(causes), ['status.phase: Unsupported value: "Down": supported values: "Up"']);
@@ -224,7 +224,7 @@ const messy: Json = {
   },
 };
 
-test("unknown fields are told by their paths", () => {
+test("unknown fields are reported by their paths", () => {
   assert.deepEqual(compiled.unknownFields(messy), [
     "metadata.typo",
     "metadata.ownerReferences[0].typo",
@@ -243,7 +243,7 @@ test("pruning drops exactly the unknown fields and copies nothing else", () => {
   assert.equal(compiled.prune(pruned), pruned);
 });
 
-test("fields named like what objects inherit are unknown like any other", () => {
+test("fields named after inherited properties are pruned like other unknown fields", () => {
   const value = JSON.parse('{"spec":{"__proto__":{"x":1},"constructor":1,"toString":2}}') as Json;
   assert.deepEqual(compiled.unknownFields(value), ["spec.__proto__", "spec.constructor", "spec.toString"]);
   assert.equal(JSON.stringify(compiled.prune(value)), '{"spec":{}}');
@@ -326,7 +326,7 @@ const objects = fc.letrec<{ value: Json }>((tie) => ({
   ),
 })).value;
 
-test("pruning and defaulting twice is doing it once, and pruning commutes with defaulting", () => {
+test("pruning and defaulting are idempotent and commute", () => {
   fc.assert(
     fc.property(objects, (value) => {
       const pruned = defaulting.prune(value);
@@ -338,11 +338,11 @@ test("pruning and defaulting twice is doing it once, and pruning commutes with d
   );
 });
 
-test("any value is checked without a crash", () => {
+test("validation does not throw on any value", () => {
   fc.assert(fc.property(fc.jsonValue(), (value) => void compiled.validate(value as Json)));
 });
 
-test("comparing a long list with the old one reads each item of the old one a few times", () => {
+test("correlating a long list with the old one takes linear time", () => {
   const names = Array.from({ length: 300 }, (_, index) => `${index}.example.com`);
   const { items, reads } = countedItems("dnsName", names);
   const longer = [...names, "more.example.com"].map((dnsName) => ({ dnsName }));

@@ -14,44 +14,47 @@ import { validateEmbedded } from "./validate-embedded.ts";
 import { validateLists } from "./validate-lists.ts";
 import { validateValue } from "./validate-value.ts";
 
-/** How a schema is read. */
+/** Options for `compileSchema`. */
 export interface CompileSchemaOptions {
   /**
-   * `resource` (default): the root is a whole object; its apiVersion, kind and metadata are always known, and
-   * metadata follows ObjectMeta. `value`: the root is plain data.
+   * With `resource` (the default), the root is an API object: `apiVersion`, `kind` and `metadata` are implicitly
+   * allowed, and `metadata` is pruned as ObjectMeta. With `value`, the root is plain data.
    */
   readonly root?: "resource" | "value";
 }
 
-/** What a value is judged against, beside the schema. */
+/** Options for `CompiledSchema.validate`. */
 export interface ValidateOptions {
-  /** Check only these fields of the root, and what is below them (the status endpoint gives `["status"]`). Rules of the root always run. */
+  /**
+   * Validates only these top-level fields; the status subresource passes `["status"]`. CEL rules are not restricted.
+   */
   readonly onlyFields?: readonly string[];
 }
 
-/** A structural schema, made ready once and used for every request. All functions are pure; none changes what it is given. */
+/** A compiled structural schema that can be reused across requests. Its functions do not modify their arguments. */
 export interface CompiledSchema {
-  /** What this was compiled from. */
+  /** The source schema. */
   readonly schema: StructuralSchema;
-  /** The value without fields that the schema does not know. Same reference if there are none. */
+  /** Removes unknown fields. Returns the same reference if there are none. */
   readonly prune: (value: Json) => Json;
-  /** Paths of the fields that `prune` would drop: `spec.foo`, `spec.endpoints[0].bar`. */
+  /** Returns the paths of the fields that `prune` would remove, such as `spec.foo` or `spec.endpoints[0].bar`. */
   readonly unknownFields: (value: Json) => string[];
-  /** The value with defaults filled in, nulls handled as the API does. Same reference if nothing changed. */
+  /** Applies defaults and handles nulls as kube-apiserver does. Returns the same reference if nothing changes. */
   readonly applyDefaults: (value: Json) => Json;
   /**
-   * Every rule that the value breaks, first those of the schema's keywords, then embedded metadata and repeated list items, then the CEL
-   * rules. With `old` (an update) transition rules run, and what did not change is not checked again. Metadata of the root is not checked
-   * here; see `validateObjectMeta`.
+   * Returns the field errors in this order: schema keywords, embedded metadata, duplicate list items, CEL rules. If
+   * `old` is given, transition rules run and unchanged values are not revalidated (validation ratcheting). Use
+   * `validateObjectMeta` for the root's metadata.
    */
   readonly validate: (value: Json, old?: Json, options?: ValidateOptions) => StatusCause[];
 }
 
 /**
- * Makes a schema ready. A CEL rule that does not compile is no error here but one of every object: a schema is checked by
- * `validateStructuralSchema` when it comes in, and a stored one must stay usable.
+ * Compiles a structural schema. A CEL rule that fails to compile does not throw, so that a stored schema remains
+ * usable; instead, `validate` reports it for every object. Check new schemas with `validateStructuralSchema` first.
  *
- * @throws RangeError for a schema that is nested too deeply, PatternError for a pattern that does not compile; `validateStructuralSchema` finds both.
+ * @throws RangeError if the schema is nested too deeply, and PatternError if a pattern is invalid.
+ * `validateStructuralSchema` detects both.
  */
 export function compileSchema(schema: StructuralSchema, options: CompileSchemaOptions = {}): CompiledSchema {
   const isResource = options.root !== "value";
@@ -121,7 +124,7 @@ function validateSome(
   });
 }
 
-/** After these, rules would run on values that are not what they were written for. */
+/** CEL rules are skipped after these errors, because rules assume that the value has the declared shape. */
 const blockingReasons = new Set([
   "FieldValueRequired",
   "FieldValueNotSupported",

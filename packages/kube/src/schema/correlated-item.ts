@@ -4,8 +4,8 @@ import type { Json } from "../json.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 
 /**
- * Finds the item of the old list that is the same item: the one with equal keys in a list of type `map`. Items of other lists
- * have no identity, so there is none. The old list is read once, for all items.
+ * Returns a function that finds an item's counterpart in the old list. Only lists of type `map` can be correlated, by
+ * their keys. The old list is indexed once.
  */
 export function correlatedItems(
   old: Json | undefined,
@@ -25,7 +25,7 @@ export function correlatedItems(
   };
 }
 
-/** The keys of a list-map's item with their values, defaults filled in; `undefined` if the item is no object. */
+/** Returns the key fields of a list-map item with defaults applied, or `undefined` if the item is not an object. */
 export function listMapKey(item: Json, list: StructuralSchema): Record<string, Json> | undefined {
   if (!isJsonObject(item)) return undefined;
   const key: Record<string, Json> = {};

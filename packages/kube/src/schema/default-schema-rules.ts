@@ -9,7 +9,7 @@ import { validateEmbedded } from "./validate-embedded.ts";
 import { validateLists } from "./validate-lists.ts";
 import { validateValue } from "./validate-value.ts";
 
-/** Every default of a schema that does not follow the schema it stands in, or has fields that would be pruned. */
+/** Checks that each default in a schema is valid against its own node and has no unknown fields. */
 export function validateDefaults(schema: StructuralSchema, path: string): StatusCause[] {
   const causes = schema.default === undefined ? [] : validateDefault(schema, `${path}.default`);
   for (const [name, child] of Object.entries(schema.properties ?? {})) {

@@ -1,4 +1,4 @@
-/** Characters of a duration: more cannot be one, and must not reach an expression. */
+/** Longer strings are rejected before they reach a regular expression. */
 const durationCharactersMax = 64;
 
 const nanosecondsOf: Readonly<Record<string, bigint>> = {
@@ -12,7 +12,7 @@ const nanosecondsOf: Readonly<Record<string, bigint>> = {
   h: 3_600_000_000_000n,
 };
 
-/** Nanoseconds of a duration as Go writes them (`1h30m`, `-1.5s`, `0`), or `undefined` for any other text. */
+/** Parses a Go duration (`1h30m`, `-1.5s`, `0`) into nanoseconds, or returns `undefined` if it is invalid. */
 export function parseGoDuration(text: string): bigint | undefined {
   if (text.length > durationCharactersMax) return undefined;
   const unsigned = text.replace(/^[+-]/, "");
@@ -31,7 +31,7 @@ export function parseGoDuration(text: string): bigint | undefined {
   return text.startsWith("-") ? -nanoseconds : nanoseconds;
 }
 
-/** True for a Go duration, and for the spelled-out form `5 minutes` that the format `duration` also takes. */
+/** True for a Go duration, or the spelled-out form (`5 minutes`) that the `duration` format also accepts. */
 export function isGoDuration(text: string): boolean {
   return (
     parseGoDuration(text) !== undefined ||

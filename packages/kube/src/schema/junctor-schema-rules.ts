@@ -4,8 +4,8 @@ import type { StatusCause } from "../status.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 
 /**
- * Every rule that the branches of `allOf`, `anyOf`, `oneOf` and `not` break. They may only hold rules on values: what a value consists of is said once,
- * outside, so that pruning and defaulting do not depend on which branch holds.
+ * Validates the branches of `allOf`, `anyOf`, `oneOf` and `not`. Branches may contain only value validations. The
+ * structure must be declared outside them, so that pruning and defaulting do not depend on which branch matches.
  */
 export function* validateJunctorSchemas(schema: StructuralSchema, path: string): Iterable<StatusCause> {
   for (const { branch, at, mayType } of branchesWithExceptions(schema, path)) {
@@ -17,7 +17,9 @@ export function* validateJunctorSchemas(schema: StructuralSchema, path: string):
 interface Branch {
   readonly branch: StructuralSchema;
   readonly at: string;
-  /** The branch is part of the idiom that writes int-or-string as `anyOf: [{type: integer}, {type: string}]`. */
+  /**
+   * Whether the branch may set `type`, as part of the int-or-string idiom `anyOf: [{type: integer}, {type: string}]`.
+   */
   readonly mayType: boolean;
 }
 
@@ -88,7 +90,7 @@ function* validateBranch(
   for (const inner of branchesWithExceptions(branch, at)) yield* validateBranch(inner.branch, inner);
 }
 
-/** What a branch speaks of must also be specified outside of it. */
+/** Every property and item that a branch mentions must also be declared outside the branch. */
 function* validateCompleteness(
   outside: StructuralSchema | undefined,
   branch: StructuralSchema,

@@ -4,15 +4,14 @@ import type { StatusCause } from "../status.ts";
 import type { SchemaNode } from "./schema-node.ts";
 import type { ValuePlace } from "./validate-value.ts";
 
-/** How the branches of a junctor are checked; passed in, since the check of a value needs junctors itself. */
 export interface JunctorPlace {
   readonly path: string;
   readonly validate: (value: Json, node: SchemaNode, place: ValuePlace) => StatusCause[];
 }
 
 /**
- * Every rule of `allOf`, `anyOf`, `oneOf` and `not` that a value breaks. Where no branch of `anyOf` or `oneOf` holds, the faults of the branch
- * that came closest follow, since they say what to change. Old values do not count inside branches.
+ * Validates a value against `allOf`, `anyOf`, `oneOf` and `not`. If no branch of `anyOf` or `oneOf` matches, the errors
+ * of the closest branch are included, because they show what to fix. Ratcheting does not apply inside branches.
  */
 export function validateJunctors(
   value: Json,

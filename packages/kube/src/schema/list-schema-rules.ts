@@ -2,7 +2,7 @@ import { forbiddenField, invalidValue, notSupported, required } from "../field-e
 import type { StatusCause } from "../status.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 
-/** Every rule that `x-kubernetes-list-type`, `-list-map-keys` and `-map-type` of a schema break. */
+/** Validates a schema's `x-kubernetes-list-type`, `x-kubernetes-list-map-keys` and `x-kubernetes-map-type`. */
 export function* validateListSchema(schema: StructuralSchema, path: string): Iterable<StatusCause> {
   const listType = schema["x-kubernetes-list-type"];
   const mapType = schema["x-kubernetes-map-type"];
@@ -84,7 +84,7 @@ function* validateMapKeys(
   }
 }
 
-/** Items of a set are compared as a whole, so nothing may merge inside them. */
+/** Set items are compared as whole values, so they must be atomic. */
 function* validateSetItems(items: StructuralSchema, path: string): Iterable<StatusCause> {
   const at = `${path}.items`;
   if (items.nullable === true) {

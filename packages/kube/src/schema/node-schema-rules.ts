@@ -3,7 +3,7 @@ import type { Json, JsonObject } from "../json.ts";
 import type { StatusCause } from "../status.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 
-/** Every rule that one node of a structural schema breaks by itself; `level` is where it stands. */
+/** Validates one node of a structural schema, without its children. */
 export function* validateNodeSchema(
   schema: StructuralSchema,
   { path, level }: { readonly path: string; readonly level: "root" | "field" | "item" },

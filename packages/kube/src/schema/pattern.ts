@@ -1,22 +1,25 @@
 import { RE2JS } from "re2js";
 
-/** A regular expression in RE2 syntax; matching takes time linear in the text, whatever the expression. */
+/** A compiled RE2 regular expression. Matching takes linear time in the length of the input. */
 export interface Pattern {
   /** True if the expression matches anywhere in the text. */
   matches(text: string): boolean;
-  /** The parts of the text that match, at most `max`. */
+  /** Returns up to `max` matching substrings. */
   findAll(text: string, max: number): string[];
 }
 
-/** A regular expression that does not compile; the message says why. */
+/** Thrown if a regular expression does not compile. */
 export class PatternError extends Error {
   override readonly name = "PatternError";
 }
 
-/** Characters of an expression. */
 const patternCharactersMax: number = 10_000;
 
-/** @throws PatternError for what RE2 does not take, such as back references and look-around. */
+/**
+ * Compiles a regular expression in RE2 syntax.
+ *
+ * @throws PatternError if it is too long or is not valid RE2, which has no backreferences or lookaround.
+ */
 export function compilePattern(pattern: string): Pattern {
   if (pattern.length > patternCharactersMax) {
     throw new PatternError(`the expression is longer than ${patternCharactersMax} characters`);

@@ -5,14 +5,13 @@ import { objectMetaSchema } from "./object-meta-schema.ts";
 import { compileNode, fieldNode } from "./schema-node.ts";
 import type { SchemaNode } from "./schema-node.ts";
 
-/** What a walk is told about: the path of each field that the schema does not know. */
+/** Called with the path of each unknown field. */
 export type UnknownFieldReport = (path: string) => void;
 
-/** Where a walk stands. */
 export interface PrunePlace {
   readonly node: SchemaNode;
   readonly path: string;
-  /** The value is a whole object of the API: apiVersion, kind and metadata are known without being in the schema. */
+  /** Whether the value is an API object, for which `apiVersion`, `kind` and `metadata` are implicitly allowed. */
   readonly isResource: boolean;
   readonly report?: UnknownFieldReport;
 }
@@ -20,8 +19,8 @@ export interface PrunePlace {
 const objectMetaNode: SchemaNode = compileNode(objectMetaSchema);
 
 /**
- * The value without the fields that the schema does not know. `x-kubernetes-preserve-unknown-fields` keeps all fields of its own
- * node; below it, the properties that the schema names are pruned again. Nothing is copied where nothing goes.
+ * Removes the fields that the schema does not declare. `x-kubernetes-preserve-unknown-fields` applies only to its own
+ * node, so declared properties below it are still pruned. Returns the same reference if nothing is removed.
  */
 export function prune(value: Json, place: PrunePlace): Json {
   if (isJsonArray(value)) return pruneItems(value, place);
@@ -65,7 +64,7 @@ function pruneFields(object: JsonObject, place: PrunePlace): JsonObject {
 const typeFields = new Set(["apiVersion", "kind"]);
 
 function placeOfField(place: PrunePlace, name: string, path: string): PrunePlace | undefined {
-  // A schema may narrow metadata, but never what metadata is.
+  // Metadata is always pruned as ObjectMeta. A schema may restrict its values but not its fields.
   if (place.isResource && name === "metadata") return placeBelow(objectMetaNode, path, place.report);
   const node = fieldNode(place.node, name);
   return node === undefined ? undefined : placeBelow(node, path, place.report);

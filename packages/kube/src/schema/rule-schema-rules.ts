@@ -8,10 +8,12 @@ import { fieldNode } from "./schema-node.ts";
 import type { SchemaNode } from "./schema-node.ts";
 import type { ValidationRule } from "./structural-schema.ts";
 
-/** CEL rules that one schema may have. */
+/** The maximum number of CEL rules in a schema. */
 const rulesMax: number = 1_000;
 
-/** Every fault of the CEL rules in a schema: missing parts, unknown reasons, bad field paths, rules that do not compile or compare what has no old value. */
+/**
+ * Validates the CEL rules of a schema: required fields, reasons, field paths, compilation, and the use of `oldSelf`.
+ */
 export function validateRuleSchemas(root: SchemaNode, path: string): StatusCause[] {
   const causes: StatusCause[] = [];
   let count = 0;
@@ -90,7 +92,7 @@ function fieldPathProblem(fieldPath: string, node: SchemaNode): string | undefin
   return undefined;
 }
 
-/** A transition rule needs an old value that is known to be the same thing: items of atomic lists and of sets are not. */
+/** Rejects transition rules on values that cannot be correlated with an old value: items of atomic lists and sets. */
 function validateTransitions(
   { node, rules, properties, additional, items }: RuleNode,
   { path, correlatable }: { readonly path: string; readonly correlatable: boolean },

@@ -3,13 +3,13 @@ import type { Pattern } from "./pattern.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 
 /**
- * One node of a schema, made ready for walking values: children in maps (a property may be called `constructor`), patterns
- * compiled. The tree has the shape of the schema.
+ * A compiled schema node. Patterns are precompiled, and properties are in a `Map` because one may be named
+ * `constructor`.
  */
 export interface SchemaNode {
   readonly schema: StructuralSchema;
   readonly properties: ReadonlyMap<string, SchemaNode>;
-  /** What other fields must follow: a schema, anything, nothing; `undefined` where the schema does not say. */
+  /** The node's `additionalProperties`: a schema, `true` ("anything"), `false` ("nothing") or unset. */
   readonly additional: SchemaNode | "anything" | "nothing" | undefined;
   readonly items: SchemaNode | undefined;
   readonly required: readonly string[];
@@ -23,7 +23,7 @@ export interface SchemaNode {
   readonly not: SchemaNode | undefined;
 }
 
-/** Depth of a schema: every walk over a value is as deep as its schema at most. */
+/** The maximum schema depth, which also limits the recursion when a value is traversed. */
 export const schemaDepthMax: number = 100;
 
 /** @throws RangeError if the schema is deeper than `schemaDepthMax`; PatternError for a pattern that does not compile. */
@@ -60,7 +60,7 @@ export function compileNode(schema: StructuralSchema, depth: number = 0): Schema
   };
 }
 
-/** The node that a field of an object follows: its property, or what holds for all others. */
+/** Returns the node for an object's field: its declared property, or else the `additionalProperties` schema. */
 export function fieldNode(node: SchemaNode, name: string): SchemaNode | undefined {
   const property = node.properties.get(name);
   if (property !== undefined) return property;

@@ -5,8 +5,8 @@ import type { StatusCause } from "../status.ts";
 import { schemaDepthMax } from "./schema-node.ts";
 
 /**
- * Every keyword of a schema whose value has the wrong type, such as `properties: []`. A schema comes from outside like any other value, and the checks after this
- * one rely on its shape. Keywords that are not known are left alone.
+ * Reports keywords whose values have the wrong JSON type, such as `properties: []`. Schemas are untrusted input, and
+ * later checks rely on their shape. Unknown keywords are ignored.
  */
 export function validateSchemaShape(schema: unknown, path: string, depth: number = 0): StatusCause[] {
   if (!isJsonObject(schema)) return [wrongType(path, schema as Json, "object")];

@@ -12,8 +12,8 @@ export interface ValidationRule {
 }
 
 /**
- * The part of JSON Schema that resources are described with: apiextensions/v1 JSONSchemaProps as far as structural
- * schemas allow it, plus the two patch extensions that built-in kinds carry.
+ * The subset of apiextensions/v1 JSONSchemaProps that structural schemas allow, plus the two strategic merge patch
+ * extensions that built-in kinds use.
  */
 export interface StructuralSchema {
   readonly title?: string;

@@ -11,7 +11,7 @@ import { validateValue } from "./validate-value.ts";
 
 const objectMetaNode: SchemaNode = compileNode(objectMetaSchema);
 
-/** Every rule that objects inside the object break (`x-kubernetes-embedded-resource`): they too have an apiVersion, a kind and metadata. */
+/** Validates the `apiVersion`, `kind` and `metadata` of embedded objects (`x-kubernetes-embedded-resource`). */
 export function validateEmbedded(value: Json, node: SchemaNode, path: string): StatusCause[] {
   if (isJsonArray(value)) {
     const itemNode = node.items;
@@ -41,7 +41,7 @@ function validateResource(object: JsonObject, path: string): StatusCause[] {
   const typeCauses = validateValue(metadata, objectMetaNode, { path: at });
   if (typeCauses.length > 0) return [...causes, ...typeCauses];
   const rules = { namespaced: false, path: at };
-  // A template often has no name, and a namespace or none: neither is a fault there.
+  // An embedded object is often a template, so its name and namespace are optional.
   const notForTemplates = new Set([`${at}.name`, `${at}.namespace`]);
   const metadataCauses = validateObjectMeta(metadata as unknown as ObjectMeta, rules).filter(
     ({ field, reason }) => !(notForTemplates.has(field ?? "") && reason !== "FieldValueInvalid"),

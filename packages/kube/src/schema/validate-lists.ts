@@ -9,7 +9,10 @@ import { fieldNode } from "./schema-node.ts";
 import type { SchemaNode } from "./schema-node.ts";
 import type { ValuePlace } from "./validate-value.ts";
 
-/** Every item that occurs twice in a list of type `set`, or whose keys occur twice in one of type `map`. Unchanged lists are left alone. */
+/**
+ * Reports duplicate items in lists of type `set` and duplicate keys in lists of type `map`. Unchanged lists are
+ * skipped.
+ */
 export function validateLists(value: Json, node: SchemaNode, place: ValuePlace): StatusCause[] {
   if (place.old !== undefined && deepEqual(value, place.old)) return [];
   if (isJsonArray(value)) {

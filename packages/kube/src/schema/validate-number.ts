@@ -2,7 +2,7 @@ import { invalidType, invalidValue } from "../field-error.ts";
 import type { StatusCause } from "../status.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 
-/** Every rule of the numeric keywords that a number breaks. */
+/** Validates a number against the schema's numeric keywords and format. */
 export function validateNumber(value: number, schema: StructuralSchema, path: string): StatusCause[] {
   const broken: string[] = [];
   const { minimum, maximum, multipleOf } = schema;

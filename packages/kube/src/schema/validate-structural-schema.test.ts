@@ -209,7 +209,7 @@ const faults: readonly [name: string, schema: unknown, expected: string][] = [
 ];
 
 for (const [name, schema, expected] of faults) {
-  test(`${name} is no structural schema`, () => {
+  test(`${name} is not a structural schema`, () => {
     const causes = validateStructuralSchema(schema as StructuralSchema, "s");
     assert.deepEqual(
       causes.map(({ field, message }) => `${field}: ${message}`),
@@ -255,14 +255,14 @@ for (const [name, schema] of sound) {
   });
 }
 
-test("a schema nested beyond the limit is refused", () => {
+test("a schema nested beyond the limit is rejected", () => {
   let schema: unknown = { type: "string" };
   for (let depth = 0; depth < 200; depth++) schema = object({ a: schema });
   const [cause] = validateStructuralSchema(schema as StructuralSchema, "s");
   assert.match(cause?.message ?? "", /must not be nested deeper than/);
 });
 
-test("any value is checked without a crash", () => {
+test("validation does not throw on any value", () => {
   const keyword = fc.constantFrom(
     "type",
     "properties",

@@ -11,21 +11,22 @@ import { validateSchemaShape } from "./schema-shape-rules.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
 
 /**
- * Every rule of structural schemas that a schema breaks (apiextensions/v1): complete types, no forbidden keywords, nothing but value rules inside
- * `allOf`, `anyOf`, `oneOf` and `not`, valid patterns, defaults that follow the schema, list types with usable keys, CEL rules that compile. `path` is put
- * before the fields of the causes: `spec.versions[0].schema.openAPIV3Schema`.
+ * Checks that a schema is structural (apiextensions/v1) and returns the field errors. Every node must have a type and
+ * no forbidden keywords; `allOf`, `anyOf`, `oneOf` and `not` may contain only value validations; and patterns,
+ * defaults, list types and CEL rules must be valid. `path` prefixes the field paths in the errors, for example
+ * `spec.versions[0].schema.openAPIV3Schema`.
  */
 export function validateStructuralSchema(schema: StructuralSchema, path: string): StatusCause[] {
   const malformed = validateSchemaShape(schema, path);
   if (malformed.length > 0) return malformed;
   const causes = [...walk(schema, { path, level: "root" })];
   if (causes.length > 0) return causes;
-  // What follows compiles the schema, so it needs one that is sound so far.
+  // The remaining checks compile the schema, which requires the checks above to have passed.
   const node = compileNode(schema);
   return [...validateDefaults(schema, path), ...validateRuleSchemas(node, path)];
 }
 
-/** Where a schema stands: the rules of the root, of fields and of items differ a little. */
+/** A node's position in the schema. The rules differ slightly for the root, fields and items. */
 export interface SchemaPlace {
   readonly path: string;
   readonly level: "root" | "field" | "item";
@@ -38,7 +39,7 @@ function* walk(schema: StructuralSchema, place: SchemaPlace): Iterable<StatusCau
   yield* validateJunctorSchemas(schema, path);
   yield* validatePatterns(schema, path);
   for (const [name, child] of Object.entries(schema.properties ?? {})) {
-    // What metadata is, is not for a schema to say; see validateNodeSchema.
+    // The root's metadata has its own rules; see validateNodeSchema.
     if (name === "metadata" && place.level === "root") continue;
     yield* walk(child, { path: `${path}.properties[${name}]`, level: "field" });
   }
@@ -65,7 +66,7 @@ function* validatePatterns(schema: StructuralSchema, path: string): Iterable<Sta
   }
 }
 
-/** The schemas inside the junctors of a schema, each with its path. */
+/** Returns the `allOf`, `anyOf`, `oneOf` and `not` branches of a schema with their paths. */
 function branchesOf(schema: StructuralSchema, path: string): [path: string, branch: StructuralSchema][] {
   const branches: [string, StructuralSchema][] = [];
   for (const junctor of ["allOf", "anyOf", "oneOf"] as const) {

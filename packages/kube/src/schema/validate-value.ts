@@ -11,17 +11,16 @@ import type { SchemaNode } from "./schema-node.ts";
 import { validateNumber } from "./validate-number.ts";
 import { followsFormat, isBase64 } from "./value-formats.ts";
 
-/** Where a value stands, and what stood there before. */
+/** The field path of a value and, on update, its old value. */
 export interface ValuePlace {
   readonly path: string;
-  /** The old value of an update. A value that did not change is not checked again, so that a stricter schema does not block old objects. */
+  /**
+   * Unchanged values are not revalidated (ratcheting), so that a stricter schema does not block updates to old objects.
+   */
   readonly old?: Json | undefined;
 }
 
-/**
- * Every rule of the schema's keywords that a value breaks, in the order of the value's fields. Texts are
- * those of kube-apiserver.
- */
+/** Validates a value against the schema's keywords. Errors are in field order and use kube-apiserver's messages. */
 export function validateValue(value: Json, node: SchemaNode, place: ValuePlace): StatusCause[] {
   if (place.old !== undefined && deepEqual(value, place.old)) return [];
   const typed = validateType(value, node, place.path);
@@ -64,7 +63,7 @@ function validateText(text: string, { schema, pattern }: SchemaNode, path: strin
   const invalid = (rule: string): void =>
     void causes.push(invalidValue(path, text, `${path} in body ${rule}`));
   const { maxLength, minLength, format } = schema;
-  // Lengths count code points; a text cannot have more of them than UTF-16 units.
+  // Lengths are in code points. A string has no more code points than UTF-16 units, so compare those first.
   if (maxLength !== undefined && text.length > maxLength && codePoints(text) > maxLength) {
     causes.push(tooLong(path, maxLength));
   }

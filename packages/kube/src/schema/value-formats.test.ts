@@ -36,10 +36,10 @@ for (const [format, valid, invalid] of cases) {
   for (const text of valid)
     test(`"${text}" is a ${format}`, () => assert.equal(followsFormat(format, text), true));
   for (const text of invalid)
-    test(`"${text}" is no ${format}`, () => assert.equal(followsFormat(format, text), false));
+    test(`"${text}" is not a ${format}`, () => assert.equal(followsFormat(format, text), false));
 }
 
-test("base64 has its padding", () => {
+test("base64 requires padding", () => {
   for (const text of ["", "YQ==", "YWI=", "YWJj"]) assert.equal(isBase64(text), true);
   for (const text of ["YQ", "Y", "Y!==", "===="]) assert.equal(isBase64(text), false);
 });

@@ -4,15 +4,15 @@ import { parseTime } from "../timestamp.ts";
 import { isGoDuration } from "./duration-text.ts";
 
 /**
- * True if a text follows a format; unknown formats take everything, so that a schema made for a newer server works.
- * Longer texts than a format can have are refused before any expression sees them.
+ * True if a string matches a format. Unknown formats accept any string, so that schemas written for newer servers work.
+ * Overlong strings are rejected before they reach a regular expression.
  */
 export function followsFormat(format: string, text: string): boolean {
   const check = formats.get(format.replaceAll("-", ""));
   return check === undefined || (text.length <= formattedCharactersMax && check(text));
 }
 
-/** Characters of a text that a format is checked on, but for those without a limit (`byte`, `password`). */
+/** The maximum length of a string with a checked format. It does not apply to `byte` or `password`. */
 const formattedCharactersMax = 8_192;
 
 const matching =
@@ -23,7 +23,7 @@ const matching =
 const uuid = (version: string): ((text: string) => boolean) =>
   matching(new RegExp(`^[0-9a-f]{8}-?[0-9a-f]{4}-?${version}[0-9a-f]{3}-?[0-9a-f]{4}-?[0-9a-f]{12}$`, "i"));
 
-/** Keys are without dashes: `date-time` and `datetime` are the same. */
+/** Format names are looked up without dashes, so `date-time` and `datetime` are equivalent. */
 const formats: ReadonlyMap<string, (text: string) => boolean> = new Map<string, (text: string) => boolean>([
   ["datetime", (text) => parseTime(text) !== undefined],
   ["date", (text) => /^\d{4}-\d\d-\d\d$/.test(text) && parseTime(`${text}T00:00:00Z`) !== undefined],
@@ -59,7 +59,7 @@ const formats: ReadonlyMap<string, (text: string) => boolean> = new Map<string, 
   ["k8slongname", (text) => validateDns1123Subdomain(text).length === 0],
 ]);
 
-/** RFC 1034 names as the API takes them: letters, digits, dashes and underscores inside labels. */
+/** An RFC 1034 host name as the API accepts it: letters and digits, with dashes and underscores inside labels. */
 function isHostname(text: string): boolean {
   if (text.length > 255 || text === "") return false;
   return text
@@ -82,7 +82,7 @@ function isIsbn13(text: string): boolean {
   return sum.reduce((a, b) => a + b, 0) % 10 === 0;
 }
 
-/** Luhn's check. */
+/** Verifies the Luhn checksum. */
 function isCreditCard(text: string): boolean {
   const digits = text.replace(/[- ]/g, "");
   if (!/^\d{12,19}$/.test(digits)) return false;
@@ -95,7 +95,7 @@ function isCreditCard(text: string): boolean {
   return sum.reduce((a, b) => a + b, 0) % 10 === 0;
 }
 
-/** True for standard base64 with its padding; of any length. */
+/** True for padded standard base64 of any length. */
 export function isBase64(text: string): boolean {
   return text.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(text.replace(/[\r\n]/g, ""));
 }

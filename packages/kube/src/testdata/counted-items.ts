@@ -1,4 +1,4 @@
-/** List items whose keys count how often they are read: tells a pass over a list from a search for each item. */
+/** Returns list items that count reads of their key, to distinguish linear from quadratic algorithms. */
 export function countedItems(
   field: string,
   keys: readonly string[],

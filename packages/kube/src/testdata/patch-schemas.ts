@@ -1,8 +1,8 @@
 import type { PatchSchema } from "../strategic-merge-patch.ts";
 
 /**
- * Which lists of a built-in kind merge under strategic merge patch, and by which key. A kind that is not listed has the merge keys that
- * all kinds share: owner references, finalizers and status conditions.
+ * Returns the strategic merge schema of a built-in kind. An unlisted kind gets only the common merge keys: owner
+ * references, finalizers and status conditions.
  */
 export function patchSchemaOf(kind: { readonly group: string; readonly kind: string }): PatchSchema {
   const own = byKind.get(`${kind.group}/${kind.kind}`);
@@ -24,7 +24,7 @@ const objectMetaPatchSchema: PatchSchema = {
   },
 };
 
-/** The merge keys of a pod's spec: with them `kubectl apply` changes one container and leaves the others alone. */
+/** The merge keys of a pod spec, which let `kubectl apply` change one container without affecting the others. */
 const podSpecPatchSchema: PatchSchema = podSpec();
 
 function byKey(key: string, items?: PatchSchema): PatchSchema {
@@ -49,7 +49,7 @@ function podSpec(): PatchSchema {
       containers: byKey("name", container),
       initContainers: byKey("name", container),
       ephemeralContainers: byKey("name", container),
-      // A volume is a union: the patch lists which member stays.
+      // A volume is a union, so the patch lists the member to retain.
       volumes: { ...byKey("name"), "x-kubernetes-patch-strategy": "merge,retainKeys" },
       imagePullSecrets: byKey("name"),
       hostAliases: byKey("ip"),

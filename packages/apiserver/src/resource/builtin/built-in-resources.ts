@@ -26,7 +26,7 @@ import {
   statefulSets,
 } from "./workloads.ts";
 
-/** All kinds that every server has. Groups appear in discovery in this order. */
+/** Returns all built-in resources. Groups appear in discovery in this order. */
 export function builtInResources(): readonly ResourceDefinition[] {
   return [
     namespaces,

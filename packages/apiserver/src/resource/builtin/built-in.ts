@@ -9,7 +9,7 @@ import {
 import { ageColumn, nameColumn } from "../table.ts";
 import type { PrinterColumn } from "../printer-column.ts";
 
-/** What the table of a built-in kind says; everything else follows the habits of most kinds. */
+/** The short form of a built-in kind's definition. Omitted fields take the defaults that most kinds use. */
 export interface BuiltIn {
   readonly group?: string;
   readonly version?: string;
@@ -21,21 +21,21 @@ export interface BuiltIn {
   /** True by default. */
   readonly namespaced?: boolean;
   readonly schema: StructuralSchema;
-  /** Between name and age. */
+  /** Columns shown between Name and Age. */
   readonly columns?: readonly PrinterColumn[];
-  /** Instead of name and age. */
+  /** Replaces all columns, including Name and Age. */
   readonly allColumns?: readonly PrinterColumn[];
   /** Columns that only `-o wide` shows, after the age. */
   readonly wideColumns?: readonly PrinterColumn[];
   readonly status?: boolean;
   readonly scale?: ResourceVersion["scale"];
-  /** Fields that selectors may use, as dotted paths, or as label and path where they differ. */
+  /** Selectable fields, each as a dotted path, or as a label and a path if the two differ. */
   readonly selectable?: readonly (string | readonly [label: string, path: string])[];
   readonly stored?: StoredForm;
   readonly rules?: Partial<ResourceRules>;
 }
 
-/** Completes a table row to a definition. */
+/** Expands the short form into a full definition. */
 export function builtIn(row: BuiltIn): ResourceDefinition {
   const { group = "", kind, version = "v1" } = row;
   const singular = row.singular ?? kind.toLowerCase();
@@ -84,7 +84,7 @@ function versionOf(row: BuiltIn, name: string): ResourceVersion {
   };
 }
 
-/** `spec.replicas` and `status.replicas`, with the selector where the kind has one. */
+/** The usual scale paths: `spec.replicas`, `status.replicas` and the label selector. */
 export const replicaScale: NonNullable<ResourceVersion["scale"]> = {
   specReplicas: ["spec", "replicas"],
   statusReplicas: ["status", "replicas"],

@@ -2,7 +2,7 @@ import { humanDuration, isJsonObject, type Json, ownField, parseTime } from "@me
 import { type ApiObject, asJson } from "../definition.ts";
 import type { PrinterColumn } from "../printer-column.ts";
 
-/** The value at a path of an object; `undefined` where there is none. */
+/** Returns the value at a path, or `undefined`. */
 export function at(object: ApiObject, ...path: readonly string[]): Json | undefined {
   let value: Json | undefined = asJson(object);
   for (const field of path) {
@@ -12,7 +12,7 @@ export function at(object: ApiObject, ...path: readonly string[]): Json | undefi
   return value;
 }
 
-/** A scalar as a text; empty for anything else. */
+/** Formats a scalar as a string. Returns the empty string for other values. */
 export function textOf(value: unknown): string {
   return typeof value === "string"
     ? value
@@ -21,18 +21,18 @@ export function textOf(value: unknown): string {
       : "";
 }
 
-/** The value at a path as a text; empty where there is none. */
+/** Returns the value at a path as a string, or the empty string. */
 export function textAt(object: ApiObject, ...path: readonly string[]): string {
   return textOf(at(object, ...path));
 }
 
-/** The number at a path of an object; 0 where there is none. */
+/** Returns the number at a path, or 0. */
 export function numberAt(object: ApiObject, ...path: readonly string[]): number {
   const value = at(object, ...path);
   return typeof value === "number" ? value : 0;
 }
 
-/** The objects of a list; none where there is no list. */
+/** Returns the objects in the list at a path, or an empty array. */
 export function objectsAt(
   object: ApiObject,
   ...path: readonly string[]
@@ -41,24 +41,24 @@ export function objectsAt(
   return Array.isArray(value) ? value.filter(isJsonObject) : [];
 }
 
-/** How many fields or items there are. */
+/** Returns the number of fields or items at a path. */
 export function sizeAt(object: ApiObject, ...path: readonly string[]): number {
   const value = at(object, ...path);
   return typeof value === "object" && value !== null ? Object.keys(value).length : 0;
 }
 
-/** A text, or what kubectl shows for an empty one. */
+/** Replaces an empty string with kubectl's `<none>`. */
 export function orNone(text: string): string {
   return text === "" ? "<none>" : text;
 }
 
-/** How long ago a time was, as kubectl prints it. */
+/** Formats the age of a timestamp as kubectl does. */
 export function since(time: string, now: number): string {
   const then = parseTime(time);
   return then === undefined ? "<unknown>" : humanDuration(Math.max(0, now - then));
 }
 
-/** `a=1,b=2`, as selectors are printed. */
+/** Formats labels as `a=1,b=2`. */
 export function labelsText(value: Json | undefined): string {
   if (!isJsonObject(value)) return "<none>";
   return orNone(
@@ -82,7 +82,7 @@ export function pathColumn(name: string, path: string, description: string): Pri
   return { name, type: "string", description, cell: path };
 }
 
-/** The column as one that only `kubectl get -o wide` shows. */
+/** Marks a column as shown only by `kubectl get -o wide`. */
 export function wide(column: PrinterColumn): PrinterColumn {
   return { ...column, priority: 1 };
 }

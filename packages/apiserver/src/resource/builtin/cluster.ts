@@ -103,7 +103,7 @@ export const persistentVolumes: ResourceDefinition = builtIn({
   rules: { returnsDeleted: true },
 });
 
-/** Resource quotas (v1). They are kept, and not enforced. */
+/** Resource quotas (v1). They are stored but not enforced. */
 export const resourceQuotas: ResourceDefinition = builtIn({
   kind: "ResourceQuota",
   shortNames: ["quota"],
@@ -118,7 +118,7 @@ export const resourceQuotas: ResourceDefinition = builtIn({
   rules: { returnsDeleted: true },
 });
 
-/** Limit ranges (v1). They are kept, and not enforced. */
+/** Limit ranges (v1). They are stored but not enforced. */
 export const limitRanges: ResourceDefinition = builtIn({
   kind: "LimitRange",
   shortNames: ["limits"],
@@ -166,7 +166,7 @@ const roleColumn = textColumn("Role", "Role or ClusterRole that the binding gran
   return `${textAt(of, "roleRef", "kind")}/${textAt(of, "roleRef", "name")}`;
 });
 
-/** The kinds of rbac.authorization.k8s.io/v1. They are kept, and not enforced. */
+/** The kinds of rbac.authorization.k8s.io/v1. They are stored but not enforced. */
 export const accessControl: readonly ResourceDefinition[] = [
   builtIn({
     ...rbac,

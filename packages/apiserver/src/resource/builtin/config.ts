@@ -96,7 +96,7 @@ function keyProblems(object: ApiObject, field: string): readonly StatusCause[] {
     );
 }
 
-/** The values stay out of the message: they may be secret. */
+/** The errors omit the values, which may be secret. */
 function base64Problems(object: ApiObject, field: string): readonly StatusCause[] {
   return entriesOf(object, field)
     .filter(
@@ -111,7 +111,7 @@ function base64Problems(object: ApiObject, field: string): readonly StatusCause[
     }));
 }
 
-/** Most octets of all values of one object together. */
+/** The maximum total size of an object's values. */
 const contentBytesMax = 1024 * 1024;
 
 function sizeProblems(path: string, sizes: readonly number[]): readonly StatusCause[] {
@@ -123,7 +123,7 @@ function textSizes(object: ApiObject, field: string): readonly number[] {
   return entriesOf(object, field).map(([, value]) => utf8Length(textOf(value)));
 }
 
-/** What the octets take that stand there in base64. */
+/** Returns the decoded sizes of base64 values. */
 function octetSizes(object: ApiObject, field: string): readonly number[] {
   return entriesOf(object, field).map(([, value]) =>
     Math.floor((textOf(value).replace(/=+$/, "").length * 3) / 4),

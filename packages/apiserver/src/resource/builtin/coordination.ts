@@ -3,7 +3,7 @@ import { builtIn } from "./built-in.ts";
 import { pathColumn } from "./cells.ts";
 import { integer, kind, object, text, time } from "./schema-nodes.ts";
 
-/** Leases (coordination.k8s.io/v1): who leads. */
+/** Leases (coordination.k8s.io/v1), used for leader election. */
 export const leases: ResourceDefinition = builtIn({
   group: "coordination.k8s.io",
   kind: "Lease",

@@ -10,7 +10,7 @@ import { builtIn } from "./built-in.ts";
 import { textColumn } from "./cells.ts";
 import { choice, conditions, flag, integer, kind, list, object, open, text } from "./schema-nodes.ts";
 
-/** Holds a definition until its objects are gone. */
+/** Blocks the deletion of a CRD until its custom resources are gone. */
 export const cleanupFinalizer = "customresourcecleanup.apiextensions.k8s.io";
 
 const names = object(
@@ -68,7 +68,7 @@ const version = object(
   ["name", "served", "storage"],
 );
 
-/** Custom resource definitions (apiextensions.k8s.io/v1): kinds that users add. */
+/** CRDs (apiextensions.k8s.io/v1). */
 export const customResourceDefinitions: ResourceDefinition = builtIn({
   group: "apiextensions.k8s.io",
   kind: "CustomResourceDefinition",
@@ -130,13 +130,13 @@ export const customResourceDefinitions: ResourceDefinition = builtIn({
   },
 });
 
-/** Nobody here calls webhooks, and objects that were never converted would be served wrong. */
+/** This server does not call webhooks, so reject webhook conversion rather than serve unconverted objects. */
 function conversionProblems(definition: CustomResourceDefinition): readonly StatusCause[] {
   const strategy = definition.spec.conversion?.strategy;
   return strategy === "Webhook" ? [notSupported("spec.conversion.strategy", strategy, ["None"])] : [];
 }
 
-/** Reads an object as a definition: its schema was checked, or will be before anyone relies on it. */
+/** Casts an object to a CRD. It must have been validated, or be validated before its fields are relied on. */
 export function asDefinition(object: ApiObject): CustomResourceDefinition {
   return object as unknown as CustomResourceDefinition;
 }
@@ -160,7 +160,7 @@ function completeDefinition(object: ApiObject, old: ApiObject | undefined): ApiO
   };
 }
 
-/** Whether there is enough of a definition to complete; the schema names what is missing otherwise. */
+/** Whether a CRD is complete enough for defaulting. If not, schema validation reports the missing fields. */
 function isWellFormed(object: ApiObject): boolean {
   const { spec } = object as { readonly spec?: { readonly names?: unknown; readonly versions?: unknown } };
   return (

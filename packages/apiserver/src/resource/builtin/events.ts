@@ -15,7 +15,7 @@ const source = object("Component that reported the event.", {
   host: text("Node on which the event was generated."),
 });
 
-/** Events (v1): what happened to objects. */
+/** Events (v1). */
 export const events: ResourceDefinition = builtIn({
   kind: "Event",
   shortNames: ["ev"],
@@ -49,7 +49,7 @@ export const events: ResourceDefinition = builtIn({
   rules: { microTimes: [["eventTime"], ["series", "lastObservedTime"]], allowsCreateOnUpdate: true },
 });
 
-/** Events (events.k8s.io/v1): the same objects under newer names of their fields. */
+/** Events (events.k8s.io/v1): the same stored objects, with some fields renamed. */
 export const eventsOfEventsGroup: ResourceDefinition = builtIn({
   group: "events.k8s.io",
   kind: "Event",
@@ -97,7 +97,7 @@ function referenceFields(field: string): readonly string[] {
   );
 }
 
-/** When an event happened last: reporters fill in different fields. */
+/** Returns the time of an event's last occurrence. Different reporters set different fields. */
 export function lastSeenOf(event: ApiObject): string {
   return (
     textAt(event, "series", "lastObservedTime") ||

@@ -3,10 +3,10 @@ import { builtIn } from "./built-in.ts";
 import { pathColumn, sizeAt } from "./cells.ts";
 import { choice, conditions, kind, list, object, text } from "./schema-nodes.ts";
 
-/** Namespaces that the server makes at its start, and that nobody may delete. */
+/** Namespaces that the server creates at startup and that cannot be deleted. */
 export const permanentNamespaces: readonly string[] = ["default", "kube-system", "kube-public"];
 
-/** Namespaces (v1): deleting one deletes what is in it. */
+/** Namespaces (v1). Deleting a namespace deletes its contents. */
 export const namespaces: ResourceDefinition = builtIn({
   kind: "Namespace",
   shortNames: ["ns"],

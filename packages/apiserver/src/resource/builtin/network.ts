@@ -242,7 +242,7 @@ export const endpointSlices: ResourceDefinition = builtIn({
   rules: { tracksGeneration: true },
 });
 
-/** The first three, and how many more there are. */
+/** Formats the first three values and the number of remaining ones. */
 function limited(values: readonly string[], none: string): string {
   if (values.length === 0) return none;
   const shown = values.slice(0, 3).join(",");
@@ -361,7 +361,7 @@ export const ingressClasses: ResourceDefinition = builtIn({
   rules: { tracksGeneration: true },
 });
 
-/** Endpoints (v1): the older form of endpoint slices. */
+/** Endpoints (v1), the predecessor of EndpointSlices. */
 export const endpoints: ResourceDefinition = builtIn({
   kind: "Endpoints",
   plural: "endpoints",

@@ -1,6 +1,6 @@
 import type { StructuralSchema } from "@meridian/kube";
 
-/** Short forms for schemas that are written by hand. Each node begins with what the field is for. */
+/** Helpers for writing the built-in schemas. Each takes the field's description as its first argument. */
 
 type Extra = Omit<StructuralSchema, "type" | "description">;
 
@@ -40,22 +40,22 @@ export function object(
   return { type: "object", description, properties, ...(required.length > 0 && { required }) };
 }
 
-/** An object of texts by any key. */
+/** A map of strings. */
 export function texts(description: string): StructuralSchema {
   return { type: "object", description, additionalProperties: { type: "string" } };
 }
 
-/** A value that one manager owns as a whole. */
+/** Marks an object as atomic for server-side apply. */
 export function whole(schema: StructuralSchema): StructuralSchema {
   return { ...schema, "x-kubernetes-map-type": "atomic" };
 }
 
-/** A list that is replaced as a whole. */
+/** An atomic list. */
 export function list(description: string, items: StructuralSchema): StructuralSchema {
   return { type: "array", description, items, "x-kubernetes-list-type": "atomic" };
 }
 
-/** A list whose entries are told apart by `keys`; patches merge by the first of them. */
+/** A list-map whose items are identified by `keys`. Strategic merge patches use the first key. */
 export function keyedList(
   description: string,
   keys: readonly [string, ...string[]],
@@ -72,7 +72,7 @@ export function keyedList(
   };
 }
 
-/** An object of any content. */
+/** An object that preserves unknown fields. */
 export function open(
   description: string,
   properties: Readonly<Record<string, StructuralSchema>> = {},
@@ -80,7 +80,7 @@ export function open(
   return { type: "object", description, properties, "x-kubernetes-preserve-unknown-fields": true };
 }
 
-/** The whole of a kind: what every object has, and `properties`. */
+/** The root schema of a kind: the standard fields plus `properties`. */
 export function kind(
   description: string,
   properties: Readonly<Record<string, StructuralSchema>>,
@@ -99,7 +99,7 @@ export function kind(
   };
 }
 
-/** A kind of which only the outline is known: everything else is kept as it comes. */
+/** The root schema of a kind that is only partly described. Unknown fields are preserved. */
 export function openKind(
   description: string,
   properties: Readonly<Record<string, StructuralSchema>> = {},

@@ -27,7 +27,10 @@ import {
   whole,
 } from "./schema-nodes.ts";
 
-/** Of pods, and of what makes pods. A port may stand for two protocols, a variable may be set again further down. */
+/**
+ * Rules for pods and pod templates. Duplicate keys are allowed, because a port can be listed for two protocols and an
+ * environment variable can be overridden by a later entry.
+ */
 const podsRules = {
   tracksGeneration: true,
   mayRepeat: /ontainers\[\d+\]\.(?:env|ports)\[\d+\]$|\.(?:imagePullSecrets|hostAliases)\[\d+\]$/,
@@ -106,7 +109,7 @@ const podTemplate = open("Template for the pods to create.", {
   spec: podSpec,
 });
 
-/** Pods (v1). Nothing here runs them: they are records that others act on. */
+/** Pods (v1). They are stored but never run. */
 export const pods: ResourceDefinition = builtIn({
   kind: "Pod",
   shortNames: ["po"],
@@ -180,7 +183,7 @@ export const pods: ResourceDefinition = builtIn({
   },
 });
 
-/** A pod that runs nowhere, or no more, has nothing to end. */
+/** A pod that is unscheduled or has finished needs no grace period. */
 function podGrace(pod: ApiObject, asked: number | undefined): number {
   const phase = textAt(pod, "status", "phase");
   if (textAt(pod, "spec", "nodeName") === "" || phase === "Succeeded" || phase === "Failed") return 0;
@@ -416,7 +419,7 @@ export const cronJobs: ResourceDefinition = builtIn({
   rules: podsRules,
 });
 
-/** Replication controllers (v1): what replica sets were before. */
+/** Replication controllers (v1), the predecessor of ReplicaSets. */
 export const replicationControllers: ResourceDefinition = builtIn({
   kind: "ReplicationController",
   shortNames: ["rc"],

@@ -1,12 +1,12 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
 
-/** LMDB's mark at the head of a meta page (MDB_MAGIC), in the byte order of the common machines. */
+/** MDB_MAGIC, which starts an LMDB meta page, in little-endian order. */
 const magic: Buffer = Buffer.from([0xde, 0xc0, 0xef, 0xbe]);
 
 /**
- * Whether an environment's file starts as LMDB writes it; an absent or empty one counts as fine. LMDB maps the file and
- * trusts it, so a foreign file must be kept from it: it would end the process, not throw.
+ * Checks that the data file is missing, empty or has LMDB's magic number. LMDB memory-maps the file without validating
+ * it, so a foreign file would crash the process rather than throw.
  */
 export function looksLikeLmdb(folder: string): boolean {
   let file: number;

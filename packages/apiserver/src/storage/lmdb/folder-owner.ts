@@ -2,19 +2,19 @@ import { readFileSync, readlinkSync } from "node:fs";
 import { hostname } from "node:os";
 
 /**
- * Who has a folder open, as written into it. A process that was killed leaves its entry behind, so the entry says
- * enough to tell whether that process still runs.
+ * The lock record of the process that has a data directory open. A killed process leaves its record behind, so the
+ * record has enough detail to determine whether that process is still running.
  */
 export interface FolderOwner {
   readonly pid: number;
   readonly host: string;
-  /** Wall time of the opening, ISO 8601. */
+  /** When the directory was opened, in ISO 8601. */
   readonly since: string;
-  /** When the process started, in the kernel's ticks: tells a reused pid. `undefined` off Linux. */
+  /** The process start time in kernel ticks, to detect PID reuse. Linux only. */
   readonly startTicks?: string;
-  /** Which run of the kernel this was; a pid means nothing in another. `undefined` off Linux. */
+  /** The kernel's boot ID, because a PID is meaningless after a reboot. Linux only. */
   readonly bootId?: string;
-  /** Which namespace the pid counts in; containers have their own. `undefined` off Linux. */
+  /** The PID namespace, which differs between containers. Linux only. */
   readonly pidNamespace?: string;
 }
 
@@ -33,8 +33,8 @@ export function thisProcess(nowMs: number): FolderOwner {
 }
 
 /**
- * Whether the owner still runs, as seen from `self`. `lockHolders` are the pids that hold an operating system lock on
- * the folder's lock file: for an owner in another pid namespace there is nothing better.
+ * Whether the owner is still running, as seen from `self`. `lockHolders` are the PIDs that hold an OS lock on LMDB's
+ * lock file, which is the only evidence available for an owner in another PID namespace.
  */
 export function ownerRuns(owner: FolderOwner, self: FolderOwner, lockHolders: ReadonlySet<number>): boolean {
   if (owner.bootId !== undefined && self.bootId !== undefined && owner.bootId !== self.bootId) return false;
@@ -49,14 +49,14 @@ function pidExists(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch (error) {
-    // EPERM: it exists and belongs to somebody else.
+    // EPERM means that the process exists but belongs to another user.
     return error instanceof Error && "code" in error && error.code === "EPERM";
   }
 }
 
 /**
- * Fields 3 and 22 of /proc/PID/stat; the second field is the command in parentheses and may hold anything. A process in
- * state Z has ended and waits for its parent to ask.
+ * Reads fields 3 and 22 of /proc/PID/stat. Field 2 is the command name in parentheses and may contain any character.
+ * State Z is a zombie, which has exited but has not been reaped.
  */
 function statOf(pid: number): { state: string; startTicks: string } | undefined {
   const stat = read(() => readFileSync(`/proc/${pid}/stat`, "utf8"));

@@ -15,7 +15,7 @@ export interface LmdbTables {
   readonly meta: Database<Buffer, Buffer>;
 }
 
-/** Revision and compacted revision of the last group, in one value. */
+/** The meta key that holds the current and compacted revisions. */
 const positionKey: Buffer = Buffer.from("position");
 
 export interface Position {
@@ -45,18 +45,18 @@ export interface LmdbJournalOptions {
 }
 
 /**
- * A journal in an LMDB environment: one transaction per group.
+ * A journal backed by LMDB, with one transaction per group.
  *
- * The environment is opened without overlapping syncs: LMDB then writes the pages, syncs them, and only then writes
- * the page that makes them count (through a descriptor opened O_DSYNC), all before the commit resolves. `flushed` is
- * awaited on top, the library's name for that promise in either mode.
+ * `overlappingSync` is off, so LMDB writes and syncs the data pages, then writes the meta page through an O_DSYNC
+ * descriptor, all before the commit resolves. The journal also awaits `flushed`, which is the library's durability
+ * promise in either mode.
  */
 export class LmdbJournal implements Journal {
   readonly #tables: LmdbTables;
   readonly #options: LmdbJournalOptions;
   #position: Position;
   #usedBytes = 0;
-  /** Upper bound of what was added since the use was measured. */
+  /** An upper bound on the bytes added since `#usedBytes` was measured. */
   #addedBytes = 0;
 
   constructor(tables: LmdbTables, options: LmdbJournalOptions) {
@@ -70,7 +70,7 @@ export class LmdbJournal implements Journal {
     const { root, state, history, meta } = this.#tables;
     const last = group.events.at(-1)?.revision ?? this.#position.revision;
     const compacted = group.compacted ?? this.#position.compacted;
-    // Promises of single writes inside a batch never settle on their own; the batch's does.
+    // Await only the batch. The promises of the individual writes in it never settle on their own.
     const done = root.batch(() => {
       for (const event of group.events) {
         if (event.type === "put") void state.put(Buffer.from(event.record.key), encodeRecord(event.record));
@@ -91,7 +91,7 @@ export class LmdbJournal implements Journal {
     }
     const isCompaction = compacted > this.#position.compacted;
     this.#position = { revision: last, compacted };
-    // Near the limit each group is measured, else one in a while.
+    // Measure more often as usage approaches the limit.
     if (isCompaction || this.#addedBytes * 16 > this.#options.sizeBytesMax - this.#usedBytes) this.#measure();
   }
 
@@ -108,7 +108,7 @@ export class LmdbJournal implements Journal {
     await root.close();
   }
 
-  /** Counts the pages in use. Free pages of the file do not count: LMDB takes them again. */
+  /** Measures the pages in use. Free pages are excluded, because LMDB reuses them. */
   #measure(): void {
     const { root, state, history } = this.#tables;
     let pages = 0;
@@ -127,7 +127,7 @@ export class LmdbJournal implements Journal {
     const cause: unknown = await rootCauseOf(failure);
     const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
     if (code !== outOfSpaceErrno && code !== mapFullCode) return cause;
-    // LMDB gave the transaction up before the page that would have made it count: nothing of it is kept.
+    // LMDB aborted the transaction before writing the meta page, so nothing was persisted.
     return new StorageError(
       "Full",
       `cannot write to ${this.#options.path}: ${code === mapFullCode ? "the LMDB map" : "the disk"} is full; ` +
@@ -148,7 +148,7 @@ interface TableStats {
 const outOfSpaceErrno = 28;
 const mapFullCode = -30_792;
 
-/** The library rejects with an error that carries a promise of the real one. */
+/** The library wraps commit failures in an error whose `commitError` promise rejects with the cause. */
 async function rootCauseOf(failure: unknown): Promise<unknown> {
   if (!(failure instanceof Error) || !("commitError" in failure)) return failure;
   try {
@@ -159,7 +159,7 @@ async function rootCauseOf(failure: unknown): Promise<unknown> {
   }
 }
 
-/** Whole pages for what an event adds: the record, the undo, and a share of branch pages. */
+/** Estimates the disk space that an event adds: its record, its undo entry and a share of the branch pages. */
 function pagesBytes(event: StorageEvent): number {
   const written = event.type === "put" ? event.record.value.byteLength : 0;
   return wholePages(written) + wholePages(event.previous?.value.byteLength ?? 0) + 512;

@@ -16,13 +16,13 @@ import { LmdbJournal, readPosition, writePosition } from "./lmdb-journal.ts";
 import type { LmdbTables, Position } from "./lmdb-journal.ts";
 import { decodeRecord, decodeUndo } from "./stored-bytes.ts";
 
-/** Where an LMDB store stands, and how much history it keeps. */
+/** Options for `openLmdbStorage`. */
 export interface LmdbStorageOptions {
-  /** The folder of the environment. It is created where it is absent. */
+  /** The data directory. It is created if it does not exist. */
   readonly path: string;
-  /** Limit of what state and history take on the disk; 2 GiB by default, as etcd's quota. At it writes get `Full`. */
+  /** The disk quota for state and history. Defaults to 2 GiB, like etcd's. Writes that exceed it fail with `Full`. */
   readonly sizeBytesMax?: number;
-  /** How much history is kept. */
+  /** Overrides parts of the default history retention. */
   readonly retention?: Partial<RetentionPolicy>;
 }
 
@@ -69,7 +69,7 @@ export async function openLmdbStorage(runtime: Runtime, options: LmdbStorageOpti
       if (owns) releaseFolder(tables);
       await tables.root.close();
     } catch {
-      // On a full disk that fails, too; the next one to open takes the folder over.
+      // Cleanup can also fail on a full disk. The next process to open the directory takes over the lock.
     }
     throw diskProblem(path, error) ?? error;
   }
@@ -79,15 +79,16 @@ function openTables(path: string, sizeBytesMax: number): LmdbTables {
   try {
     const root = open<Buffer, Buffer>({
       path,
-      // Without it a folder with a dot in its name would be taken for a file.
+      // Otherwise the library treats a path with a dot in its name as a file.
       noSubdir: false,
       encoding: "binary",
       keyEncoding: "binary",
-      // Address space, not disk. The limit itself is kept by the journal, since this library grows a full map.
+      // This reserves address space, not disk space. The journal enforces the quota, because the library grows a full
+      // map.
       mapSize: sizeBytesMax + Math.max(sizeBytesMax / 4, 64 * 1_024 * 1_024),
       maxDbs: 3,
       overlappingSync: false,
-      // The journal's batches are the transactions; the library must not add its own around them.
+      // The journal defines the transactions, so the library must not batch on its own.
       eventTurnBatching: false,
       cache: false,
     });
@@ -106,7 +107,7 @@ function openTable(root: RootDatabase<Buffer, Buffer>, name: string): Database<B
   return root.openDB<Buffer, Buffer>({ name, encoding: "binary", keyEncoding: "binary", cache: false });
 }
 
-/** Looks at the owner and replaces it in one write transaction, which LMDB makes exclusive among all processes. */
+/** Checks and replaces the lock record in one write transaction, which LMDB serializes across processes. */
 function takeFolder(tables: LmdbTables, options: { path: string; self: FolderOwner }): void {
   const { root, meta } = tables;
   const { path, self } = options;
@@ -132,14 +133,14 @@ function releaseFolder(tables: LmdbTables): void {
   tables.meta.removeSync(ownerKey);
 }
 
-/** The pids that hold a lock on the environment's lock file, by LMDB's own table of readers. */
+/** Returns the PIDs that hold a lock on the lock file, from LMDB's reader table. */
 function lockHolders(root: RootDatabase<Buffer, Buffer>): Set<number> {
   root.readerCheck();
   const lines = root.readerList().split("\n");
   return new Set(lines.map((line) => Number.parseInt(line, 10)).filter((pid) => !Number.isNaN(pid)));
 }
 
-/** Checks the format, writing it into a new environment, and tells how far the store had come. */
+/** Checks the format of an existing environment or initializes a new one, and returns its revisions. */
 function layOut(tables: LmdbTables, path: string): Position {
   const { root, meta } = tables;
   const found = meta.get(formatKey)?.toString("utf8");
@@ -160,8 +161,9 @@ function layOut(tables: LmdbTables, path: string): Position {
 }
 
 /**
- * Reads everything. The history holds previous values only, so what an event wrote is found from behind: the newest
- * write to a key is what the state has, an older one is what the next event on that key replaced.
+ * Loads the state and history. The history stores only previous values, so events are rebuilt from newest to oldest:
+ * the latest write to a key is in the state, and each earlier write is the previous value of the next event on that
+ * key.
  */
 function load(tables: LmdbTables, options: { path: string; position: Position }): RecoveredState {
   const { path, position } = options;
@@ -182,7 +184,7 @@ function load(tables: LmdbTables, options: { path: string; position: Position })
     throw corrupt(path, `the history has ${undos.length} entries, expected ${expected}`);
   }
   const newestFirst: StorageEvent[] = [];
-  /** Records as they stood after the event that is looked at, where they differ from the state's. */
+  /** The records as of the event being rebuilt, for the keys that have changed since. */
   const later = new Map<string, StoredRecord | undefined>();
   for (let i = expected - 1; i >= 0; i--) {
     const { type, key, previous } = undos[i]!;
@@ -208,7 +210,9 @@ function corrupt(path: string, what: string, cause?: unknown): StorageError {
   );
 }
 
-/** The disk took no more, which LMDB tells as an I/O error; asynchronous commits hide it in `commitError`. */
+/**
+ * Recognizes a full or failing disk, which LMDB reports as an I/O error. Asynchronous commits wrap it in `commitError`.
+ */
 function diskProblem(path: string, error: unknown): StorageError | undefined {
   if (!(error instanceof Error)) return undefined;
   const cause = "commitError" in error && error.commitError instanceof Error ? error.commitError : error;

@@ -1,7 +1,7 @@
 import { readRevision, revisionBytes, writeRevision } from "../revision-bytes.ts";
 import type { StorageEvent, StoredRecord } from "../storage.ts";
 
-/** `mod (8) create (8) value`, under the key. */
+/** Encodes a value of the state table: `mod (8) create (8) value`. */
 export function encodeRecord(record: StoredRecord): Buffer {
   const bytes = Buffer.allocUnsafe(2 * revisionBytes + record.value.byteLength);
   writeRevision(bytes, record.modRevision, 0);
@@ -10,7 +10,7 @@ export function encodeRecord(record: StoredRecord): Buffer {
   return bytes;
 }
 
-/** Copies the value: LMDB's own bytes are valid for a moment only. */
+/** Copies the value, because LMDB's buffer is only valid temporarily. */
 export function decodeRecord(key: string, bytes: Buffer): StoredRecord {
   return {
     key,
@@ -20,14 +20,14 @@ export function decodeRecord(key: string, bytes: Buffer): StoredRecord {
   };
 }
 
-/** An event as the history keeps it: what to undo. What was written stands in the state, or in a later undo. */
+/** A history entry, which records how to undo an event. The new value is in the state or in a later entry. */
 export interface Undo {
   readonly type: "put" | "delete";
   readonly key: string;
   readonly previous: StoredRecord | undefined;
 }
 
-/** `type (1) key length (2) key`, then the previous record, if there was one. Under the revision. */
+/** Encodes a value of the history table: `type (1) key length (2) key`, then the previous record if there was one. */
 export function encodeUndo(event: StorageEvent): Buffer {
   const key = event.type === "put" ? event.record.key : event.key;
   const keyBytes = Buffer.byteLength(key);

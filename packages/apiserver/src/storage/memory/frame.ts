@@ -1,23 +1,23 @@
 import { crc32 } from "node:zlib";
 
 /**
- * A frame is how bytes stand in a log or a snapshot:
+ * Logs and snapshots consist of frames:
  *
  * ```text
  * magic (4)  length of payload (4)  CRC-32 of length and payload (4)  payload
  * ```
  *
- * Numbers are big-endian. The checksum starts from the file's nonce, so that bytes which a user stored, and which look
- * like a frame, are never taken for one.
+ * Integers are big-endian. The checksum is seeded with the file's nonce, so that user data that looks like a frame is
+ * not mistaken for one.
  */
 export const frameHeaderBytes = 12;
 
-/** Far above a group (8 MiB) with one value (4 MiB) on top. */
+/** Well above the largest group: 8 MiB plus one 4 MiB value. */
 const payloadBytesMax = 64 * 1_024 * 1_024;
 
 const magic: Buffer = Buffer.from([0x89, 0x4d, 0x52, 0x46]);
 
-/** Wraps a payload of which the first `frameHeaderBytes` octets were left free; returns the same buffer. */
+/** Fills in the header, for which the first `frameHeaderBytes` bytes must be reserved. Returns the same buffer. */
 export function sealFrame(frame: Buffer, nonce: number): Buffer {
   magic.copy(frame, 0);
   frame.writeUInt32BE(frame.length - frameHeaderBytes, 4);
@@ -25,7 +25,7 @@ export function sealFrame(frame: Buffer, nonce: number): Buffer {
   return frame;
 }
 
-/** The payload of the frame at `offset`, or `undefined` where no whole, sound frame stands. */
+/** Returns the payload of the frame at `offset`, or `undefined` if there is no complete, valid frame. */
 export function readFrame(file: Buffer, offset: number, nonce: number): Buffer | undefined {
   if (offset + frameHeaderBytes > file.length) return undefined;
   if (magic.compare(file, offset, offset + 4) !== 0) return undefined;
@@ -36,7 +36,7 @@ export function readFrame(file: Buffer, offset: number, nonce: number): Buffer |
   return file.subarray(offset + frameHeaderBytes, end);
 }
 
-/** Where the first sound frame after `offset` starts, or `undefined`. */
+/** Returns the position of the first valid frame at or after `offset`, or `undefined`. */
 export function findFrame(file: Buffer, offset: number, nonce: number): number | undefined {
   for (let at = file.indexOf(magic, offset); at !== -1; at = file.indexOf(magic, at + 1)) {
     if (readFrame(file, at, nonce) !== undefined) return at;

@@ -4,15 +4,15 @@ import type { Revision, StoredRecord } from "../storage.ts";
 import { frameHeaderBytes, sealFrame } from "./frame.ts";
 
 /**
- * What one frame of a log or a snapshot says.
+ * The decoded payload of a frame.
  *
- * A log is a header and groups. A snapshot is a header, the records as they stood at the compacted revision, the events
- * since then as groups, and an end. So both are read by the same replay, which finds the previous values by itself.
+ * A log is a header followed by groups. A snapshot is a header, the records at the compacted revision, the later events
+ * as groups, and an end marker. The same replay reads both and reconstructs the previous values.
  */
 export type LogEntry =
   | {
       readonly kind: "header";
-      /** Seed of the checksums of all further frames. */
+      /** The checksum seed for all later frames in the file. */
       readonly nonce: number;
       /** The store's revision and compacted revision before the first entry. */
       readonly revision: Revision;
@@ -35,7 +35,7 @@ const formatVersion = 1;
 const kinds = { header: 1, group: 2, records: 3, end: 4 } as const;
 const changeTypes = { put: 1, delete: 2 } as const;
 
-/** The frame of a group. A group without an event has the revision before it as `first`. */
+/** Encodes a group as a frame. `first` is 0 if the group has no events. */
 export function encodeGroup(group: CommitGroup, nonce: number): Buffer {
   let size = frameHeaderBytes + 1 + 2 * revisionBytes + 4;
   for (const event of group.events) {
@@ -91,7 +91,7 @@ export function encodeEnd(revision: Revision, nonce: number): Buffer {
   return sealFrame(frame, nonce);
 }
 
-/** Reads a payload whose checksum was right. Throws RangeError where it is none of this format's nonetheless. */
+/** Decodes a payload whose checksum has been verified. Throws RangeError if it is malformed anyway. */
 export function decodeEntry(payload: Buffer): LogEntry {
   switch (payload.readUInt8(0)) {
     case kinds.header: {
@@ -174,7 +174,7 @@ function writeValue(target: Buffer, value: Uint8Array, offset: number): number {
   return offset + 4 + value.byteLength;
 }
 
-/** Copies: a value must not keep the whole file in memory. */
+/** Copies the value, so that it does not keep the whole file's buffer alive. */
 function readValue(source: Buffer, offset: number): { bytes: Uint8Array; end: number } {
   const end = offset + 4 + source.readUInt32BE(offset);
   if (end > source.length) throw new RangeError("value extends past the end of its entry");

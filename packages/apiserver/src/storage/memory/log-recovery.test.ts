@@ -4,7 +4,7 @@ import { Simulation } from "@meridian/runtime/sim";
 import type { SimNode } from "@meridian/runtime/sim";
 import { openMemoryStorage } from "./open-memory-storage.ts";
 
-/** What happens to the files of a store of three writes, and what the next opening says. */
+/** Ways to corrupt the files of a store with three writes, and the expected result of reopening it. */
 const damages: readonly {
   readonly name: string;
   readonly damage: (files: DamagedFiles) => Promise<void>;
@@ -74,7 +74,7 @@ describe("log recovery", () => {
     });
   }
 
-  test("a snapshot is checked whole", async () => {
+  test("the whole snapshot is verified", async () => {
     const simulation = new Simulation({ seed: 7 });
     const node = simulation.node({ name: "store", addresses: ["192.0.2.1"] });
     await simulation.complete(fill(node, { snapshotAfterBytes: 10 }));

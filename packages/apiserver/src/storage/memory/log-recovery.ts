@@ -8,7 +8,7 @@ import { decodeManifest, encodeManifest, logFile, manifestFile } from "./manifes
 import type { Manifest } from "./manifest.ts";
 import { Replay } from "./replay.ts";
 
-/** A log that is open for the next group. */
+/** A log that is open for appending. */
 export interface OpenLog {
   readonly number: number;
   readonly nonce: number;
@@ -21,24 +21,22 @@ export interface Recovery {
   readonly log: OpenLog;
 }
 
-/** What recovery works with. */
 export interface RecoveryContext {
   readonly disk: Disk;
   readonly folder: string;
   readonly log: Logger;
-  /** A new nonce for a new log. */
+  /** Generates the nonce for a new file. */
   readonly nonce: () => number;
 }
 
 /**
- * Reads what a store left on a disk, or lays out a new one.
+ * Recovers a store from disk, or initializes a new one.
  *
- * Expected: `manifest.json` names a snapshot (or none, for a young store) and the first log after it; logs are numbered
- * without a gap. Every frame is sound, except that the last log may end in the remains of one group whose sync a crash
- * interrupted: nobody was told of that group, so it is cut off. Anything else unsound is `Corrupt`, as are files that
- * the manifest promises and that are missing.
+ * `manifest.json` names the snapshot, if there is one yet, and the first log after it. Logs are numbered consecutively.
+ * The last log may end in a torn group whose sync was interrupted by a crash. That group was never acknowledged, so it
+ * is truncated. Any other invalid frame or missing file is reported as `Corrupt`.
  *
- * What cannot be told from a torn tail: damage to the very last group that was acknowledged.
+ * Corruption of the last acknowledged group cannot be distinguished from a torn write.
  */
 export async function recoverLog(context: RecoveryContext): Promise<Recovery> {
   const { disk, folder } = context;
@@ -60,7 +58,7 @@ export async function recoverLog(context: RecoveryContext): Promise<Recovery> {
   return { manifest, replay, log: log! };
 }
 
-/** Starts log `number` with its header, durable. */
+/** Creates a log and syncs its header. */
 export async function createLog(
   context: RecoveryContext,
   options: { number: number; revision: Revision; compacted: Revision },
@@ -73,12 +71,13 @@ export async function createLog(
   return { number: options.number, nonce, disk: log };
 }
 
-/** A new store: revision 1, as in etcd, and no history before it. */
+/** A new store starts at revision 1, as in etcd, with no history. */
 const start = { revision: 1 as Revision, compacted: 1 as Revision };
 const headerBytes = encodeHeader({ nonce: 0, ...start }).length;
 
 async function createStore(context: RecoveryContext, files: ReadonlySet<string>): Promise<Recovery> {
-  // A crash may have left the first log and no manifest. Only the header can be in it: groups come after the manifest.
+  // A crash may have left the first log without a manifest. It can hold only a header, because groups are written after
+  // the manifest.
   const first = await context.disk.read(`${context.folder}/${logFile(1)}`);
   const leftovers = [...files].filter((file) => file !== logFile(1) && isOurs(file));
   if (leftovers.length > 0 || (first !== undefined && first.byteLength > headerBytes)) {
@@ -122,8 +121,8 @@ async function readLog(
   const file = await readWhole(context.disk, path);
   const header = readHeader(file);
   if (header === undefined) {
-    // Its header is synced before anything else is; a last log without one was being made when the crash came.
-    // The manifest names a log only after that.
+    // A header is synced before any group is written and before the manifest names the log. If the last log has no
+    // header, the crash happened while it was being created.
     const isUnborn = isLast && number > options.manifest.firstLog && file.length <= headerBytes;
     if (!isUnborn) throw corrupt({ path, offset: 0 }, "header checksum mismatch");
     return createLog(context, { number, revision: replay.revision, compacted: replay.compacted });
@@ -142,13 +141,12 @@ async function readLog(
     });
     await log.truncate(end);
   }
-  // A process that was killed may have left its last group written but not synced. From now on readers see it, so it
-  // must be durable first.
+  // A killed process may have written its last group without syncing it. Sync it before it becomes visible.
   await log?.sync();
   return { number, nonce: header.nonce, disk: log! };
 }
 
-/** Applies the frames behind the header; returns where the first unsound one starts, or the size of the file. */
+/** Replays the frames after the header. Returns the offset of the first invalid frame, or the file size. */
 function replayFrames(path: string, options: { file: Buffer; nonce: number; replay: Replay }): number {
   const { file, nonce, replay } = options;
   let offset = frameHeaderBytes + (readFrame(file, 0, 0)?.length ?? 0);
@@ -187,7 +185,7 @@ async function readWhole(disk: Disk, path: string): Promise<Buffer> {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** Files of an older manifest, or of a snapshot that was not finished. */
+/** Removes files left over from an older manifest or an unfinished snapshot. */
 async function removeStale(
   context: RecoveryContext,
   options: { files: ReadonlySet<string>; manifest: Manifest; last: number },

@@ -1,15 +1,15 @@
 import { crc32 } from "node:zlib";
 
-/** Which files hold the store. The one file that is replaced in place, as a whole. */
+/** Lists the files of the store. The manifest is the only file that is replaced, which is done atomically. */
 export interface Manifest {
   readonly snapshot: Snapshot | undefined;
-  /** The logs from this number on follow the snapshot. */
+  /** The number of the first log after the snapshot. */
   readonly firstLog: number;
 }
 
 export interface Snapshot {
   readonly file: string;
-  /** Size, so that a snapshot that was cut at a frame is noticed. */
+  /** Used to detect a snapshot that was truncated at a frame boundary. */
   readonly sizeBytes: number;
 }
 
@@ -20,7 +20,7 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   return Buffer.from(`${content}\n${crc32(content).toString(16)}\n`);
 }
 
-/** `undefined` where the bytes are no manifest. */
+/** Returns `undefined` if the checksum does not match. */
 export function decodeManifest(bytes: Uint8Array): Manifest | undefined {
   const [content = "", checksum] = Buffer.from(bytes).toString("utf8").split("\n");
   if (crc32(content).toString(16) !== checksum) return undefined;

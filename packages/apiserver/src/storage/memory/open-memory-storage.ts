@@ -8,13 +8,13 @@ import type { Revision, Storage } from "../storage.ts";
 import { WriteAheadJournal } from "./write-ahead-journal.ts";
 
 export interface MemoryStorageOptions {
-  /** Keeps the data on `runtime.disk`. Otherwise it ends with the process. */
+  /** Whether to persist data on `runtime.disk`. If false, the data is lost when the process exits. */
   readonly persistent: boolean;
-  /** Folder on the disk; `storage` by default. */
+  /** The directory on the disk. Defaults to `storage`. */
   readonly folder?: string;
-  /** How much history is kept. */
+  /** Overrides parts of the default history retention. */
   readonly retention?: Partial<RetentionPolicy>;
-  /** Log bytes after which a snapshot is written, at least; 8 MiB by default. */
+  /** The minimum log size that triggers a snapshot. Defaults to 8 MiB. */
   readonly snapshotAfterBytes?: number;
 }
 
@@ -52,9 +52,9 @@ export async function openMemoryStorage(runtime: Runtime, options: MemoryStorage
 }
 
 /**
- * Where the revisions of a store without a memory start: at the clock's microseconds. A client that outlives a restart
- * then holds older revisions than the store has and is told to list again; starting at 1 it would wait silently for a
- * revision that comes hours later and miss everything before it.
+ * A non-persistent store starts at the current time in microseconds. After a restart, a client's revision is then too
+ * old, so it gets a 410 and relists. If revisions restarted at 1, its watch would silently wait for a revision that
+ * might be hours away and miss all changes until then.
  */
 function firstRevision(runtime: Runtime): Revision {
   return Math.max(1, Math.floor(runtime.clock.now() * 1_000)) as Revision;

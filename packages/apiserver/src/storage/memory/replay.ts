@@ -3,13 +3,13 @@ import { RecordTree } from "../record-tree.ts";
 import type { Revision, StorageEvent, StoredRecord } from "../storage.ts";
 import type { LogEntry } from "./log-entry.ts";
 
-/** The state that grows while the entries of snapshot and logs are read in their order. */
+/** Rebuilds the state from the entries of the snapshot and the logs, in order. */
 export class Replay {
   #compacted: number;
   #revision: number;
   #tree: RecordTree = RecordTree.empty;
   #events: StorageEvent[] = [];
-  /** Records of a snapshot until its last one is read. */
+  /** Snapshot records, buffered until all have been read. */
   #base: StoredRecord[] = [];
 
   constructor(start: { compacted: Revision; revision: Revision }) {
@@ -25,7 +25,7 @@ export class Replay {
     return this.#compacted as Revision;
   }
 
-  /** Throws RangeError where the entry cannot follow what was read before. */
+  /** Throws RangeError if the entry is inconsistent with the previous ones. */
   apply(entry: LogEntry): void {
     switch (entry.kind) {
       case "header":

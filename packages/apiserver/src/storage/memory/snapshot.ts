@@ -3,7 +3,7 @@ import type { RecordTree } from "../record-tree.ts";
 import type { Revision, StorageEvent, StoredRecord } from "../storage.ts";
 import { encodeEnd, encodeGroup, encodeHeader, encodeRecords } from "./log-entry.ts";
 
-/** Octets of values per frame: large enough to write fast, small enough to let other work through between two. */
+/** The target size of the values in a frame: large enough for throughput, small enough not to block the event loop. */
 const frameValueBytes = 512 * 1_024;
 
 export interface SnapshotContent {
@@ -12,11 +12,11 @@ export interface SnapshotContent {
   readonly compacted: Revision;
   /** The state at `compacted`. */
   readonly baseTree: RecordTree;
-  /** Everything from there to `revision`. */
+  /** The events after `compacted`, up to `revision`. */
   readonly events: readonly StorageEvent[];
 }
 
-/** Writes a snapshot, frame by frame, and makes it durable. Returns its size. */
+/** Writes and syncs a snapshot. Returns its size in bytes. */
 export async function writeSnapshot(disk: Disk, path: string, content: SnapshotContent): Promise<number> {
   await disk.remove(path);
   const file = await disk.openLog(path);

@@ -13,7 +13,7 @@ export interface WriteAheadJournalOptions {
   readonly logBytesMin: number;
 }
 
-/** A state to be snapshot, and the revision that the next log starts after. */
+/** The state captured for the next snapshot. The next log starts after its revision. */
 interface Rotation {
   readonly state: CommittedState;
   readonly baseTree: ReturnType<CommittedState["baseTree"]>;
@@ -42,7 +42,7 @@ export class WriteAheadJournal implements Journal {
   #current: OpenLog;
   /** Bytes in the logs since the last snapshot. */
   #loggedBytes: number;
-  /** Size of the log up to its last durable group. */
+  /** The size of the current log up to its last durable group. */
   #durableBytes: number;
   #rotation: Rotation | undefined;
   #snapshotting: Promise<void> | undefined;
@@ -114,8 +114,8 @@ export class WriteAheadJournal implements Journal {
   }
 
   /**
-   * Takes away what part of a group stands in the file, since the next group must follow the last whole one. A log
-   * takes no more work after a failed write, so it is opened anew.
+   * Truncates a partially written group, so that the next one follows the last complete frame. The log is reopened
+   * first, because a handle is unusable after a failed write.
    */
   async #cutUnfinishedGroup(): Promise<void> {
     const { number, nonce } = this.#current;
@@ -134,7 +134,7 @@ export class WriteAheadJournal implements Journal {
     await finished.disk.close();
     this.#snapshotting = this.#snapshot(rotation, this.#current.number)
       .catch((error: unknown) => {
-        // The logs still hold everything; the next rotation tries again, and what was written goes at the next start.
+        // The logs still have all the data. The next rotation retries, and the partial file is removed at startup.
         this.#log.warn("failed to write a snapshot; keeping the write-ahead logs", { error: String(error) });
       })
       .finally(() => (this.#snapshotting = undefined));

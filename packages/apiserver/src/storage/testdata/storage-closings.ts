@@ -3,7 +3,7 @@ import { follow } from "./watch-follower.ts";
 import { bytes, rejectsWith, written } from "./storage-fixtures.ts";
 import type { ContractTests } from "./storage-place.ts";
 
-/** What is promised when a store is closed. */
+/** Contract tests for closing a store. */
 export const closings: ContractTests = {
   "closing makes the writes under way durable, ends the watches, and refuses the rest": async (place) => {
     const store = await place.open();

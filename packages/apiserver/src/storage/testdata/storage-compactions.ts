@@ -4,7 +4,7 @@ import { follow } from "./watch-follower.ts";
 import { bytes, createMany, rejectsWith, settled, stateOf, written } from "./storage-fixtures.ts";
 import type { ContractTests } from "./storage-place.ts";
 
-/** What is promised when history goes. */
+/** Contract tests for compaction. */
 export const compactions: ContractTests = {
   "compaction ends what needs older history, and keeps the rest": async (place) => {
     const store = await place.open();

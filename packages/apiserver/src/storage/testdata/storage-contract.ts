@@ -7,7 +7,7 @@ import { watches } from "./storage-watches.ts";
 import { writes } from "./storage-writes.ts";
 import type { StorageSubject } from "./storage-place.ts";
 
-/** What every backend promises, as tests. */
+/** Runs the contract tests that every backend must pass. */
 export function describeStorage(subject: StorageSubject): void {
   describe(`storage contract: ${subject.name}`, () => {
     for (const [name, body] of Object.entries({

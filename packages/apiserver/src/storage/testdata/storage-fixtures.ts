@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import type { Revision, Storage, StorageErrorCode, WriteResult } from "../storage.ts";
 
-/** Waits until what was queued before is durable: groups go out in order. */
+/** Waits until earlier writes are durable, relying on groups being committed in order. */
 export async function settled(store: Storage): Promise<void> {
   written(await store.create(`settled/${store.revision()}`, bytes("v")));
 }
 
-/** Creates keys with numbers behind a prefix, all at once. */
+/** Concurrently creates numbered keys under a prefix. */
 export async function createMany(store: Storage, options: { prefix: string; count: number }): Promise<void> {
   const names = Array.from(
     { length: options.count },
@@ -15,18 +15,17 @@ export async function createMany(store: Storage, options: { prefix: string; coun
   await Promise.all(names.map((name) => store.create(name, bytes("v"))));
 }
 
-/** All records at a revision, or now, as text. */
+/** Formats all records at a revision, by default the latest. */
 export async function stateOf(store: Storage, revision?: Revision): Promise<string> {
   const list = await store.list({ prefix: "", ...(revision === undefined ? {} : { revision }) });
   return list.records.map((record) => `${record.key}=${text(record.value)}`).join(" ");
 }
 
-/** The keys of a list. */
 export function keys(list: { readonly records: readonly { readonly key: string }[] }): string[] {
   return list.records.map((record) => record.key);
 }
 
-/** The revision of a write that must have succeeded. */
+/** Asserts that a write succeeded and returns its revision. */
 export function written(result: WriteResult): Revision {
   assert.equal(result.outcome, "written");
   return (result as WriteResult & { outcome: "written" }).revision;
@@ -37,24 +36,23 @@ export async function rejectsWith(promise: Promise<unknown>, code: StorageErrorC
   await assert.rejects(promise, { name: "StorageError", code });
 }
 
-/** What of a record is compared. */
+/** Returns the fields of a record that tests compare. */
 export function shown(
   record: { key: string; value: Uint8Array; modRevision: number; createRevision: number } | undefined,
 ): unknown {
   return record && [record.key, text(record.value), record.modRevision, record.createRevision];
 }
 
-/** UTF-8. */
 export function bytes(value: string): Uint8Array {
   return new TextEncoder().encode(value);
 }
 
-/** One character for each octet. */
+/** Decodes one character per byte. */
 export function text(value: Uint8Array | undefined): string {
   return Buffer.from(value ?? []).toString("latin1");
 }
 
-/** Octets that differ from those of other sizes. */
+/** Returns a byte pattern that depends on the size. */
 export function patterned(size: number): Uint8Array {
   return Uint8Array.from({ length: size }, (_, i) => (i * 31 + size) & 0xff);
 }

@@ -3,7 +3,7 @@ import type { Revision } from "../storage.ts";
 import { bytes, createMany, keys, rejectsWith, stateOf, text, written } from "./storage-fixtures.ts";
 import type { ContractTests } from "./storage-place.ts";
 
-/** What is promised of lists: order, pages, and every revision as it was. */
+/** Contract tests for lists: order, pagination and reads at past revisions. */
 export const lists: ContractTests = {
   "a prefix ends where its bytes end": async (place) => {
     const store = await place.open();

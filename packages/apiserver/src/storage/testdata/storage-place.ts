@@ -6,14 +6,14 @@ export interface StorageSubject {
   readonly name: string;
   /** Whether data outlives `close` and a new `open`. */
   readonly persistent: boolean;
-  /** Runs a test with an empty place; closes what the test left open. */
+  /** Runs a test with an empty fixture, then closes any stores left open. */
   run(body: (place: StoragePlace) => Promise<void>): Promise<void>;
 }
 
-/** Where one test keeps its store. */
+/** The storage location and clock of one test. */
 export interface StoragePlace {
   open(retention?: Partial<RetentionPolicy>): Promise<Storage>;
-  /** Lets time go on by the store's clock. */
+  /** Advances the store's clock. */
   advance(ms: number): Promise<void>;
 }
 

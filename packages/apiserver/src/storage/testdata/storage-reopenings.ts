@@ -4,7 +4,7 @@ import { eventsAfter } from "./watch-follower.ts";
 import { bytes, keys, patterned, rejectsWith, stateOf, written } from "./storage-fixtures.ts";
 import type { ContractTests } from "./storage-place.ts";
 
-/** What is promised of a store that outlives its process. */
+/** Contract tests for reopening a persistent store. */
 export const reopenings: ContractTests = {
   "a reopened store has its records, its history and its revisions": async (place) => {
     let store = await place.open();

@@ -5,7 +5,7 @@ import { type Follower, follow } from "./watch-follower.ts";
 import { bytes, createMany, written } from "./storage-fixtures.ts";
 import type { ContractTests } from "./storage-place.ts";
 
-/** What is promised of watches: each event once, in order, and bounded. */
+/** Contract tests for watches: exactly-once delivery, order and bounded buffers. */
 export const watches: ContractTests = {
   "a watch delivers every write behind its revision once, with the previous record": async (place) => {
     const store = await place.open();

@@ -3,7 +3,7 @@ import type { Revision } from "../storage.ts";
 import { bytes, patterned, rejectsWith, shown, text, written } from "./storage-fixtures.ts";
 import type { ContractTests } from "./storage-place.ts";
 
-/** What is promised of writes: revisions, conflicts, order and sizes. */
+/** Contract tests for writes: revisions, conflicts, order and size limits. */
 export const writes: ContractTests = {
   "a new key gets a revision of its own, which a reader finds": async (place) => {
     const store = await place.open();

@@ -1,21 +1,20 @@
 import type { Revision, Storage, StorageEvent, WatchBatch } from "../storage.ts";
 import { text } from "./storage-fixtures.ts";
 
-/** A watch that is read all the time, and what it delivered. */
+/** Continuously consumes a watch and records what it delivers. */
 export interface Follower {
   readonly after: Revision;
   readonly batches: readonly WatchBatch[];
   readonly events: readonly StorageEvent[];
   readonly ended: Promise<void>;
   failure: unknown;
-  /** Waits for so many events, and shows them. */
+  /** Waits for `count` events and returns them formatted. */
   take(count: number): Promise<string[]>;
-  /** Waits until the watch is complete up to a revision. */
+  /** Waits until the watch's progress reaches a revision. */
   until(revision: Revision): Promise<void>;
   stop(): Promise<void>;
 }
 
-/** Reads a watch from now on. */
 export function follow(store: Storage, options: { prefix: string; after: Revision }): Follower {
   const stop = new AbortController();
   const batches: WatchBatch[] = [];
@@ -61,7 +60,7 @@ export function follow(store: Storage, options: { prefix: string; after: Revisio
   return follower;
 }
 
-/** All events behind a revision up to now, as text. */
+/** Returns all events after a revision, formatted. */
 export async function eventsAfter(store: Storage, after: Revision): Promise<string[]> {
   const watch = follow(store, { prefix: "", after });
   await watch.until(store.revision());

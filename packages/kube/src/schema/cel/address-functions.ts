@@ -18,7 +18,7 @@ class CelCidr {
   }
 }
 
-/** `ip`, `cidr` and what can be asked of them (kube-apiserver's IP and CIDR libraries). */
+/** Registers kube-apiserver's IP and CIDR libraries. */
 export function registerAddresses(env: Environment): void {
   env.registerType("net.IP", CelIp);
   env.registerType("net.CIDR", CelCidr);

@@ -11,16 +11,16 @@ import { registerQuantities } from "./quantity-functions.ts";
 import { registerTexts } from "./text-functions.ts";
 import { registerUrls } from "./url-functions.ts";
 
-/** What rules of one node are compiled in. */
+/** The CEL environments for the rules of one schema node. */
 export interface RuleEnvironment {
-  /** Takes rules as they are written. */
+  /** For rules in their original form. */
   readonly written: Environment;
-  /** Takes rules rewritten to report their cost; for rules that have passed `written`. */
+  /** For rules that were rewritten to report their cost. */
   readonly metered: Environment;
   readonly selfType: CelType;
 }
 
-/** The depth of brackets in a rule, and its nodes. */
+/** Parser limits on nesting depth and AST size. */
 const limits = { maxDepth: 200, maxAstNodes: 20_000 };
 const meteredLimits = { maxDepth: 500, maxAstNodes: 60_000 };
 

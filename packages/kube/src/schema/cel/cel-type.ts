@@ -2,7 +2,7 @@ import type { Environment } from "@marcbachmann/cel-js";
 import type { SchemaNode } from "../schema-node.ts";
 import { escapedFieldName } from "./field-escaping.ts";
 
-/** The type that a rule sees for a node of the schema; `name` is how declarations of the library write it. */
+/** The CEL type of a schema node. `name` is the type in the library's declaration syntax. */
 export type CelType = { readonly name: string; readonly dynamic: CelType } & (
   | { readonly kind: "string" | "int" | "double" | "bool" | "bytes" | "timestamp" | "duration" | "dyn" }
   | { readonly kind: "list"; readonly item: CelType }
@@ -14,14 +14,13 @@ export type CelType = { readonly name: string; readonly dynamic: CelType } & (
     }
 );
 
-/** A field of a message. */
 export interface CelField {
   readonly escaped: string;
   readonly nullable: boolean;
   readonly type: CelType;
 }
 
-/** The library tells messages of different types apart by their constructors. */
+/** The library distinguishes message types by their constructors. */
 export type MessageConstructor = new (fields: Record<string, unknown>) => object;
 
 interface DynamicType {
@@ -61,7 +60,7 @@ const scalarTypes: ReadonlyMap<string, CelType> = new Map<string, CelType>([
   ["boolean", scalar("bool", "bool")],
 ]);
 
-/** Declares the types of a node and of all below it in an environment. */
+/** Declares the CEL types of a node and its descendants. */
 export function declareCelType(env: Environment, node: SchemaNode, isResource: boolean): CelType {
   let messages = 0;
   return declare(node, isResource || node.embedsResource);
@@ -94,7 +93,7 @@ export function declareCelType(env: Environment, node: SchemaNode, isResource: b
     const fields = new Map<string, CelField>();
     for (const [name, child] of at.properties) {
       const escaped = escapedFieldName(name);
-      // `constructor` is what the library reads to know the type of a message.
+      // The library reads `constructor` to determine a message's type.
       if (escaped === undefined || escaped === "constructor") continue;
       const nullable = child.schema.nullable === true;
       fields.set(name, { escaped, nullable, type: declare(child, child.embedsResource) });

@@ -8,8 +8,9 @@ import { textCost } from "./cost-meter.ts";
 import type { CostMeter } from "./cost-meter.ts";
 
 /**
- * A JSON value as rules see it: whole numbers as `int`, objects with declared fields as messages, other objects as maps, and texts with a
- * format as timestamps, durations and bytes. A value that does not fit its type is passed as it is, and the rule fails on it.
+ * Converts a JSON value to a CEL value. Whole numbers become `int`, objects with declared properties become messages,
+ * other objects become maps, and formatted strings become timestamps, durations or bytes. A value that does not match
+ * its type is passed through, so the rule fails on it.
  */
 export function celValue(value: Json, type: CelType, meter: CostMeter): unknown {
   if (isJsonArray(value)) {
@@ -58,7 +59,7 @@ function celText(text: string, type: CelType): unknown {
   return ms === undefined ? text : new Date(ms);
 }
 
-/** A duration as the library has them, or `undefined` for a text that is none. */
+/** Parses a Go duration into the library's `Duration`, or returns `undefined` if it is invalid. */
 export function celDuration(text: string): Duration | undefined {
   const nanoseconds = parseGoDuration(text);
   if (nanoseconds === undefined) return undefined;
@@ -70,7 +71,10 @@ const base64Values: ReadonlyMap<string, number> = new Map(
   Array.from(base64Alphabet, (char, value) => [char, value]),
 );
 
-/** This package has neither `Buffer` nor `atob`. Characters outside the alphabet are skipped, as the format was checked before. */
+/**
+ * Decodes base64 by hand, because this package cannot use `Buffer` or `atob`. The format has already been validated, so
+ * characters outside the alphabet are skipped.
+ */
 function bytesOf(base64: string): Uint8Array {
   const bytes: number[] = [];
   let bits = 0;

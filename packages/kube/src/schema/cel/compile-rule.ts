@@ -3,28 +3,25 @@ import type { ValidationRule } from "../structural-schema.ts";
 import type { RuleEnvironment } from "./cel-environment.ts";
 import { asksElements, meteredText, mentions, reservedName } from "./metered-text.ts";
 
-/** Characters of a rule. */
 const ruleCharactersMax: number = 10_000;
 
-/** A rule that is ready to run. */
 export interface CompiledRule {
   readonly rule: ValidationRule;
-  /** A transition rule: it compares with the old value, and so runs only where there is one. */
+  /** Whether this is a transition rule, which by default runs only if there is an old value. */
   readonly usesOldSelf: boolean;
   readonly holds: Expression;
   readonly message: Expression | undefined;
 }
 
-/** Runs an expression for the given variables. */
 export type Expression = (variables: { readonly self: unknown; readonly oldSelf?: unknown }) => unknown;
 
-/** Where a rule is wrong, and how. */
+/** A compilation error in one field of a rule. */
 export interface RuleProblem {
   readonly field: "rule" | "messageExpression";
   readonly message: string;
 }
 
-/** Compiles a rule in the environment of its node; either it is ready, or the problems say why not. */
+/** Compiles a rule and its message expression in the environment of its schema node. */
 export function compileRule(
   rule: ValidationRule,
   env: RuleEnvironment,
@@ -56,10 +53,10 @@ function compileExpression(text: string, env: RuleEnvironment, type: "bool" | "s
     const reserved = reservedName(written.ast);
     if (reserved !== undefined)
       return { problem: `compilation failed: undeclared reference to '${reserved}'` };
-    // Checking marks the parsed tree, so the rewritten text is made from a fresh one.
+    // Type checking mutates the AST, so rewrite from a fresh parse.
     const metered: ParseResult = env.metered.parse(meteredText(env.written.parse(text).ast));
     const meteredCheck = metered.check();
-    // What the library takes in the rewritten form only is checked in that.
+    // The library rejects `has(list[0].field)`, so such rules are type-checked only in their rewritten form.
     const checked = asksElements(written.ast) ? meteredCheck : written.check();
     if (!checked.valid) return { problem: `compilation failed: ${textOf(checked.error)}` };
     if (checked.type !== type && checked.type !== "dyn") {
@@ -72,7 +69,7 @@ function compileExpression(text: string, env: RuleEnvironment, type: "bool" | "s
   }
 }
 
-/** The library's errors repeat the source under the message; `summary` is the message alone. */
+/** Returns an error's message. For library errors that is `summary`, because `message` also quotes the source. */
 export function textOf(error: unknown): string {
   if (error instanceof RangeError) return "the expression is nested too deeply";
   if (typeof error === "object" && error !== null && "summary" in error) return String(error.summary);

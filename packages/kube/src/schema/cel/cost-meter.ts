@@ -1,18 +1,18 @@
-/** Steps that one evaluation of a rule may take. */
+/** The cost limit for one evaluation of a rule. */
 const ruleCostMax: number = 1_000_000;
 
-/** Steps that all rules of one object may take together. */
+/** The cost budget for all rules of one object. */
 const objectCostMax: number = 3_000_000;
 
-/** A rule took more steps than it may, or the object's rules together did. */
+/** A rule exceeded its cost limit, or the object's cost budget ran out. */
 export class CostError extends Error {
   override readonly name = "CostError";
 }
 
 /**
- * Counts what rules cost, and stops them. Rules are rewritten so that they report here what they are about to do: the length of a list
- * before it is walked, the size of a text before it is compared. What counts is work, not time, so the same rule on the same
- * object fails everywhere or nowhere.
+ * Tracks the cost of CEL evaluation and enforces the limits. Rules are rewritten to charge for each operation before it
+ * runs: a list's length before iteration, a string's size before comparison. Cost measures work rather than time, so
+ * the outcome is deterministic.
  */
 export class CostMeter {
   #objectLeft: number = objectCostMax;
@@ -28,12 +28,12 @@ export class CostMeter {
     this.charge(1);
   }
 
-  /** @throws CostError once either bound is passed; from then on every further charge throws too. */
+  /** @throws CostError if either limit is exceeded, and on every later charge. */
   charge(steps: number): void {
     if (this.#objectLeft < 0) throw objectCostError;
     if (this.#ruleLeft < 0) throw ruleCostError;
     this.#ruleLeft -= steps;
-    // A single charge can be far beyond what is left; only what was really worked off counts for the object.
+    // One charge can far exceed the rule's limit. That work never runs, so cap what the object pays.
     this.#objectLeft -= Math.min(steps, ruleCostMax);
     if (this.#objectLeft < 0) throw objectCostError;
     if (this.#ruleLeft < 0) throw ruleCostError;
@@ -43,12 +43,12 @@ export class CostMeter {
     return this.#objectLeft < 0;
   }
 
-  /** Remembers how many values a container holds on all levels. */
+  /** Caches the total number of values nested in a container. */
   setSize(container: object, values: number): void {
     this.#sizes.set(container, values);
   }
 
-  /** Charges for reading all of a value once: a tenth of a step per character, as kube-apiserver counts. */
+  /** Charges for reading a whole value once. As in kube-apiserver, a string costs 0.1 per character. */
   chargeFor(value: unknown): void {
     if (typeof value === "string") this.charge(Math.ceil(value.length / 10));
     else if (value instanceof Uint8Array) this.charge(Math.ceil(value.length / 10));
@@ -69,11 +69,11 @@ export class CostMeter {
   }
 }
 
-/** What a text inside a container adds to the container's size. */
+/** The amount that a string adds to its container's size. */
 export function textCost(value: unknown): number {
   return typeof value === "string" ? Math.floor(value.length / 10) : 0;
 }
 
-// Made once: in a loop that runs dry an error per step, each with its stack, would cost more than the steps.
+// Preallocated: once the budget is exhausted, every remaining loop iteration throws, and capturing stacks is expensive.
 const ruleCostError = new CostError("actual cost limit exceeded");
 const objectCostError = new CostError("cost budget for the object exceeded");

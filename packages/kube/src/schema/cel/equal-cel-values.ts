@@ -1,6 +1,6 @@
 import { deepEqual } from "../../deep-equal.ts";
 
-/** Equality of converted values: messages by their fields, maps by their entries, times by their moment. */
+/** Compares CEL values structurally: messages by field, maps by entry and timestamps by instant. */
 export function equalCelValues(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;

@@ -1,6 +1,7 @@
 /**
- * The name under which a rule reaches a field. Fields whose names are no identifiers are escaped: `a.b` is `a__dot__b`, `a-b` is `a__dash__b`,
- * and a word of the language like `in` is `__in__`. `undefined` where no escape helps: rules cannot reach such a field.
+ * Escapes a property name as a CEL identifier: `a.b` becomes `a__dot__b`, `a-b` becomes `a__dash__b`, and the reserved
+ * word `in` becomes `__in__`. Returns `undefined` if the name cannot be escaped, in which case rules cannot access the
+ * field.
  */
 export function escapedFieldName(name: string): string | undefined {
   if (reservedWords.has(name)) return `__${name}__`;

@@ -4,7 +4,7 @@ import { equalCelValues } from "./equal-cel-values.ts";
 const sync = { async: false } as const;
 type Comparable = bigint | number | string | boolean | Date;
 
-/** The list functions of kube-apiserver's library, and those on sets. */
+/** Registers kube-apiserver's list and set libraries. */
 export function registerLists(env: Environment): void {
   env.registerFunction("list<A>.isSorted(): bool", (list: readonly Comparable[]) =>
     list.every((item, at) => at === 0 || !((list[at - 1] ?? item) > item)),

@@ -6,10 +6,13 @@ import type { CostMeter } from "./cost-meter.ts";
 
 const sync = { async: false } as const;
 
-/** Matches that `findAll` gives at most. */
+/** The maximum number of matches that `findAll` returns. */
 const matchesMax = 10_000;
 
-/** Registers what rewritten rules call to report their cost, and the bounded forms of functions that have no bound in the library. */
+/**
+ * Registers the cost-reporting functions that rewritten rules call, and metered versions of unbounded library
+ * functions.
+ */
 export function registerMeter(env: Environment, meter: CostMeter): void {
   const walk = (range: unknown, steps: bigint): unknown => {
     meter.charge(1 + lengthOf(range) * Number(steps));
@@ -25,7 +28,7 @@ export function registerMeter(env: Environment, meter: CostMeter): void {
 
   const patterns = new PatternCache(meter);
   const matches = (text: string, pattern: string): boolean => patterns.get(pattern, text).matches(text);
-  // The library's own `string.matches` is never called: rules are rewritten to the bounded one.
+  // The library's `string.matches` is never called, because rules are rewritten to use the metered version.
   env.registerFunction("matches(string, string): bool", matches, sync);
   env.registerFunction("meteredMatches(string, string): bool", matches, sync);
   env.registerFunction("string.meteredMatches(string): bool", matches, sync);
@@ -58,7 +61,7 @@ function requireDuration(text: string): unknown {
   return duration;
 }
 
-/** An expression is mostly a literal of the rule, so the last ones are kept compiled. */
+/** Caches compiled patterns, which are usually literals in a rule. */
 class PatternCache {
   static readonly #keptMax = 16;
   readonly #meter: CostMeter;
@@ -68,7 +71,7 @@ class PatternCache {
     this.#meter = meter;
   }
 
-  /** Charges for matching the text: RE2 takes time proportional to the lengths of both. */
+  /** Returns the compiled pattern and charges for the match. RE2's cost is the product of both lengths. */
   get(pattern: string, text: string): Pattern {
     this.#meter.charge(Math.ceil((text.length + 1) / 10) * Math.ceil((pattern.length + 1) / 4));
     const kept = this.#kept.get(pattern);

@@ -35,7 +35,7 @@ for (const [written, metered] of cases) {
   });
 }
 
-test("what is written anew means the same", () => {
+test("rewriting an expression preserves its result", () => {
   const expressions = [
     "1 - (2 - 3) == 2",
     "7 - 2 - 1 == 4",

@@ -1,30 +1,31 @@
 import type { ASTNode } from "@marcbachmann/cel-js";
 
-/** What the names that only rewritten rules may call start with. */
+/** The prefix of identifiers that are reserved for rewritten rules. */
 const meteredPrefix: string = "metered";
 
-/** Functions whose implementation in the library has no bound of its own; ours are called instead. */
+/** Unbounded library functions and their metered replacements. */
 const replaced: ReadonlyMap<string, string> = new Map([
   ["matches", "meteredMatches"],
   ["duration", "meteredDuration"],
 ]);
 
-/** Methods that walk their receiver with an expression. */
+/** Comprehension macros, which evaluate an expression for each element of the receiver. */
 const walkers = new Set(["all", "exists", "exists_one", "map", "filter"]);
-/** Forms whose arguments are no plain values. */
+/** Macros whose arguments are not ordinary values. */
 const macros = new Set(["has", "bind", "orValue", "or"]);
-/** Names before a dot that are no values: `sets.contains(a, b)`. */
+/** Receivers that are namespaces rather than values, as in `sets.contains(a, b)`. */
 const namespaces = new Set(["cel", "optional", "sets", "google"]);
 const readingOperators = new Set(["==", "!=", "in", "+", "<", "<=", ">", ">="]);
 const chainedOperators = new Set(["&&", "||"]);
 
 /**
- * Writes an expression anew so that it reports its cost: every list or map that is walked goes through `meteredWalk(range, steps)`, where `steps`
- * is the size of the expression run for each element, and every operand whose size matters through `meteredRead(value)`.
+ * Rewrites an expression so that it reports its cost. The range of each comprehension is wrapped in `meteredWalk(range,
+ * steps)`, where `steps` is the size of the per-element expression. Each operand with a size-dependent cost is wrapped
+ * in `meteredRead(value)`.
  *
- * For example `self.hosts.all(h, h != '')` becomes `meteredWalk(self.hosts, 4).all(h, (meteredRead(h) != ""))`.
+ * For example, `self.hosts.all(h, h != '')` becomes `meteredWalk(self.hosts, 4).all(h, (meteredRead(h) != ""))`.
  *
- * The library has a printer too, but it drops the brackets of `a - (b - c)`.
+ * The library's own printer is not used, because it drops the parentheses in `a - (b - c)`.
  */
 export function meteredText(node: ASTNode): string {
   switch (node.op) {
@@ -75,40 +76,40 @@ export function meteredText(node: ASTNode): string {
   }
 }
 
-/** The name that an element has while it is asked for a field. */
+/** The variable that `presenceText` binds the operand to. */
 const elementName = `${meteredPrefix}Element`;
 
-/** True if the expression asks by `has` for a field of what is no chain of names, which the library refuses. */
+/** True if the expression calls `has` on a field of a computed value, which the library rejects. */
 export function asksElements(node: ASTNode): boolean {
   const isAsking = node.op === "call" && node.args[0] === "has" && node.args[1].some(isOfElement);
   return isAsking || childrenOf(node).some(asksElements);
 }
 
-/** For `list[0].field` and `f(x).field`, and not for `self.list.field`. */
+/** True for `list[0].field` and `f(x).field`, false for `self.list.field`. */
 function isOfElement(node: ASTNode): boolean {
   if (node.op !== "." && node.op !== ".?") return false;
   const { op } = elementOf(node);
   return op !== "id";
 }
 
-/** What the fields at the end of a chain are of: `list[0]` for `list[0].a.b`. */
+/** Returns the operand at the start of a chain of field selections: `list[0]` for `list[0].a.b`. */
 function elementOf(node: ASTNode): ASTNode {
   return node.op === "." || node.op === ".?" ? elementOf(node.args[0]) : node;
 }
 
-/** `has(list[0].a.b)` becomes `cel.bind(meteredElement, list[0], has(meteredElement.a.b))`, which means the same. */
+/** Rewrites `has(list[0].a.b)` to the equivalent `cel.bind(meteredElement, list[0], has(meteredElement.a.b))`. */
 function presenceText(node: ASTNode): string {
   const fields = (at: ASTNode): string =>
     at.op === "." || at.op === ".?" ? `${fields(at.args[0])}${at.op}${at.args[1]}` : "";
   return `cel.bind(${elementName}, ${meteredText(elementOf(node))}, has(${elementName}${fields(node)}))`;
 }
 
-/** How many nodes an expression has: the steps of running it once, but for the walks in it. */
+/** Counts AST nodes, which is the cost of one evaluation excluding nested comprehensions. */
 function expressionSize(node: ASTNode): number {
   return 1 + childrenOf(node).reduce((sum, child) => sum + expressionSize(child), 0);
 }
 
-/** True if the expression names a variable. */
+/** True if the expression references the variable. */
 export function mentions(node: ASTNode, variable: string): boolean {
   return (
     (node.op === "id" && node.args === variable) ||
@@ -116,7 +117,7 @@ export function mentions(node: ASTNode, variable: string): boolean {
   );
 }
 
-/** A name in the expression that only rewritten rules may use, if there is one. */
+/** Returns the first identifier in the expression that is reserved for rewritten rules. */
 export function reservedName(node: ASTNode): string | undefined {
   const name =
     node.op === "call" || node.op === "rcall" ? node.args[0] : node.op === "id" ? node.args : undefined;
@@ -190,7 +191,7 @@ function binaryText(op: string, operands: readonly [ASTNode, ASTNode]): string {
   return `(${chainText(op, operands)})`;
 }
 
-/** A long chain of one operator stays flat: brackets would nest as deep as the chain is long. */
+/** Keeps `&&` and `||` chains flat. Parenthesizing each step would nest as deep as the chain is long. */
 function chainText(op: string, [left, right]: readonly [ASTNode, ASTNode]): string {
   const operand = readingOperators.has(op) ? readText : meteredText;
   const isChain = left.op === op && chainedOperators.has(op);
@@ -198,7 +199,7 @@ function chainText(op: string, [left, right]: readonly [ASTNode, ASTNode]): stri
   return `${leftText} ${op} ${operand(right)}`;
 }
 
-/** Literals and numbers are not worth counting. */
+/** Wraps an operand in `meteredRead`, unless it is a literal. */
 function readText(node: ASTNode): string {
   return node.op === "value" ? meteredText(node) : `meteredRead(${meteredText(node)})`;
 }

@@ -11,7 +11,7 @@ class CelQuantity {
   }
 }
 
-/** `quantity` and what can be asked of one (kube-apiserver's quantity library). */
+/** Registers kube-apiserver's quantity library. */
 export function registerQuantities(env: Environment): void {
   const on = (signature: string, handler: (a: CelQuantity, b: CelQuantity) => unknown): void => {
     env.registerFunction(`kubernetes.Quantity.${signature}`, handler, sync);

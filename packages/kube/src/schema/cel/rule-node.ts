@@ -6,7 +6,7 @@ import { compileRule } from "./compile-rule.ts";
 import type { CompiledRule, RuleProblem } from "./compile-rule.ts";
 import type { CostMeter } from "./cost-meter.ts";
 
-/** The rules of a node and of the nodes below it. Branches without rules are left out. */
+/** The compiled rules of a schema node and its descendants. Subtrees without rules are omitted. */
 export interface RuleNode {
   readonly node: SchemaNode;
   readonly rules: readonly { readonly rule: CompiledRule; readonly type: CelType }[];
@@ -15,11 +15,10 @@ export interface RuleNode {
   readonly items: RuleNode | undefined;
 }
 
-/** What compiling the rules of a schema needs to know. */
 export interface RuleCompilation {
   readonly isResource: boolean;
   readonly meter: CostMeter;
-  /** Told about every rule that does not compile; `path` is that of the schema node inside the schema. */
+  /** Called for each rule that fails to compile. `path` is the node's path within the schema. */
   readonly onProblem: (path: string, index: number, problem: RuleProblem) => void;
 }
 

@@ -1,8 +1,8 @@
 import { childPath, itemPath } from "../../field-error.ts";
 
 /**
- * The path that a rule blames: its node's, with the rule's `fieldPath` (`.a.b`, `['k']`) behind it. A field path that does not parse is
- * refused with the schema; here it counts as none.
+ * Returns the field path for a rule's error: the node's path followed by the rule's `fieldPath` (`.a.b`, `['k']`). An
+ * invalid `fieldPath` is ignored here, because schema validation rejects it.
  */
 export function rulePath(path: string, fieldPath: string | undefined): string {
   const steps = fieldPath === undefined ? undefined : parseFieldPath(fieldPath);
@@ -13,13 +13,12 @@ export function rulePath(path: string, fieldPath: string | undefined): string {
   );
 }
 
-/** One step of a `fieldPath`. */
 export interface FieldPathStep {
   readonly name: string;
   readonly quoted: boolean;
 }
 
-/** The steps of a `fieldPath`, or `undefined` if it does not parse. Indexes are not allowed. */
+/** Parses a `fieldPath`, or returns `undefined` if it is invalid. Array indexes are not allowed. */
 export function parseFieldPath(fieldPath: string): readonly FieldPathStep[] | undefined {
   const steps: FieldPathStep[] = [];
   const step = /\.(?<name>[^.[\]'\s]+)|\['(?<quoted>(?:\\[^]|[^'\\])*)'\]/y;

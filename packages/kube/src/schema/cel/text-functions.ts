@@ -2,7 +2,7 @@ import type { Environment } from "@marcbachmann/cel-js";
 
 const sync = { async: false } as const;
 
-/** Characters that one call may produce; `replace` and `join` can multiply what they get. */
+/** The maximum length of a result of `replace`, which can be many times longer than its input. */
 const resultCharactersMax = 3 * 1024 * 1024;
 
 /** The string functions that the library lacks (CEL extension `strings`, version 2). */

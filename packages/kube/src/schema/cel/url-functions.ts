@@ -23,7 +23,7 @@ class CelUrl {
   }
 }
 
-/** `url`, `isURL` and what can be asked of a URL (kube-apiserver's URL library). */
+/** Registers kube-apiserver's URL library. */
 export function registerUrls(env: Environment): void {
   env.registerType("kubernetes.URL", CelUrl);
   env.registerFunction("isURL(string): bool", (text: string) => parseUrl(text) !== undefined, sync);

@@ -78,7 +78,7 @@ function check(
   return causes.map(({ field, message }) => `${field}: ${message}`);
 }
 
-/** Rules as real definitions have them. */
+/** Rules of the kind that real CRDs use. */
 const holding: readonly string[] = [
   "self.replicas <= self.max",
   "self.replicas >= 0 && self.replicas < 100",
@@ -139,7 +139,7 @@ test("a failed rule shows the type of objects and the value of scalars", () => {
   ]);
 });
 
-test("a message expression speaks of the value, and a failing one gives way to the message", () => {
+test("messageExpression can use the value, and falls back to message if it fails", () => {
   const rule = { rule: "self.replicas > self.max", message: "fallback" };
   assert.deepEqual(check({ ...rule, messageExpression: "string(self.replicas) + ' is too few'" }), [
     "spec: Invalid value: 3 is too few",
@@ -149,7 +149,7 @@ test("a message expression speaks of the value, and a failing one gives way to t
   ]);
 });
 
-test("reason and field path are those of the rule", () => {
+test("the error uses the rule's reason and fieldPath", () => {
   const rule = { rule: "false", message: "no", fieldPath: ".sub.a" };
   assert.deepEqual(check({ ...rule, reason: "FieldValueForbidden" }), ["spec.sub.a: Forbidden: no"]);
   assert.deepEqual(check({ ...rule, reason: "FieldValueRequired" }), ["spec.sub.a: Required value: no"]);
@@ -174,7 +174,7 @@ test("with optionalOldSelf a transition rule runs on creation too", () => {
   assert.deepEqual(check(rule, { spec: { replicas: 2 }, old: { replicas: 1 } }), []);
 });
 
-test("a broken rule of an unchanged value is forgiven", () => {
+test("a failing rule is ratcheted if the value is unchanged", () => {
   assert.deepEqual(check("self.replicas > 5", { spec: { replicas: 3 }, old: { replicas: 3 } }), []);
   assert.equal(check("self.replicas > 5", { spec: { replicas: 4 }, old: { replicas: 3 } }).length, 1);
 });
@@ -210,20 +210,20 @@ test("items of a list map are compared with the old item of the same key", () =>
   );
 });
 
-test("an error while a rule runs is told with the rule", () => {
+test("an evaluation error is reported with its rule", () => {
   assert.deepEqual(check("self.maybe == 'x'"), [
     "spec: Invalid value: \"object\": No such key: maybe evaluating rule: self.maybe == 'x'",
   ]);
 });
 
-test("rules are skipped, and it is said, when the schema is broken already", () => {
+test("rules are skipped, with a notice, if schema validation has already failed", () => {
   assert.deepEqual(check("false", { spec: { replicas: "x" } }), [
     'spec.replicas: Invalid value: "string": spec.replicas in body must be of type integer: "string"',
     "<nil>: Invalid value: null: some validation rules were not checked because the object was invalid; correct the existing errors to complete validation",
   ]);
 });
 
-test("the root sees the object's type and name", () => {
+test("rules at the root can read the object's type and name", () => {
   const schema: StructuralSchema = {
     type: "object",
     properties: {},
@@ -237,7 +237,7 @@ test("the root sees the object's type and name", () => {
   assert.equal(validate({ apiVersion: "v1", kind: "X", metadata: { name: "abcdef" } }).length, 1);
 });
 
-/** Each of these would run for minutes or fill the memory if nothing stopped it. */
+/** Without cost limits, each of these would run for minutes or exhaust memory. */
 const expensive: readonly string[] = [
   "self.l.all(a, self.l.all(b, self.l.all(c, self.l.all(d, a + b + c + d >= 0))))",
   "self.l.exists(a, self.l.exists(b, self.l.exists(c, a + b + c < 0)))",
@@ -259,7 +259,7 @@ const expensive: readonly string[] = [
 ];
 
 for (const rule of expensive) {
-  test(`is stopped: ${rule.slice(0, 70)}`, () => {
+  test(`the cost limit stops ${rule.slice(0, 70)}`, () => {
     const schema: StructuralSchema = {
       type: "object",
       properties: {
@@ -280,7 +280,7 @@ for (const rule of expensive) {
   });
 }
 
-test("names of the meter cannot be called by a rule", () => {
+test("rules cannot call the metering functions", () => {
   for (const rule of ["meteredRead(self.l) == self.l", "self.meteredSize == 1"]) {
     const schema: StructuralSchema = {
       type: "object",
@@ -291,7 +291,7 @@ test("names of the meter cannot be called by a rule", () => {
   }
 });
 
-test("a small list is walked in a triple loop without complaint", () => {
+test("a triple loop over a small list stays within the cost limit", () => {
   const rule = "self.tags.all(a, self.tags.all(b, self.tags.all(c, a + b + c != '')))";
   assert.deepEqual(check(rule, { spec: { tags: Array.from({ length: 30 }, (_, i) => `t${i}`) } }), []);
 });

@@ -16,8 +16,8 @@ import { rulePath } from "./rule-path.ts";
 import type { RuleNode } from "./rule-node.ts";
 
 /**
- * Every CEL rule that a value breaks: those of the node first, then those below it. `null` is not checked. On an update, a broken rule of an unchanged
- * value is forgiven unless it is a transition rule. Rules stop for the whole object when its cost budget is spent.
+ * Evaluates the CEL rules of a node, then those of its descendants. Null values are skipped. On update, only transition
+ * rules run on unchanged values (validation ratcheting). Evaluation stops when the object's cost budget is exhausted.
  */
 export function validateRules(
   value: Json,
@@ -120,7 +120,9 @@ function failureText(
   return `${textOf(error)} evaluating rule: ${ruleText}`;
 }
 
-/** A message that fails, or comes out empty or with line breaks, is as if it were not there. */
+/**
+ * Evaluates `messageExpression`. Returns `undefined` if it fails, or if the result is empty, multi-line or too long.
+ */
 function evaluateMessage(compiled: CompiledRule, run: RuleRun): string | undefined {
   if (compiled.message === undefined) return undefined;
   try {
@@ -135,7 +137,7 @@ function evaluateMessage(compiled: CompiledRule, run: RuleRun): string | undefin
 
 const messageCharactersMax = 5 * 1024;
 
-/** Objects and lists are shown by their type only: they can be large, and the field path says where they are. */
+/** Errors show only the type of an object or array, because the value can be large. */
 function shownValue(value: Json): Json {
   if (isJsonArray(value)) return "array";
   return isJsonObject(value) ? "object" : value;
