@@ -9,7 +9,7 @@ import {
   widget,
   widgetDefinition,
   widgetsPath,
-} from "./test-api.ts";
+} from "./testdata/test-api.ts";
 
 test("null is ignored in built-in kinds and is defaulted in custom ones", async () => {
   await using api = await TestApi.start();

@@ -9,7 +9,7 @@ import { nodeRuntime } from "@meridian/runtime/node";
 import { createApiServer } from "./api-server.ts";
 import { requestBodyBytesMax } from "./http/body.ts";
 import { openMemoryStorage } from "./storage/index.ts";
-import { widgetDefinition } from "./test-api.ts";
+import { widgetDefinition } from "./testdata/test-api.ts";
 
 const isPresent = spawnSync("kubectl", ["version", "--client"]).status === 0;
 const skip =

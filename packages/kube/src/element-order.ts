@@ -1,4 +1,4 @@
-import { canonicalText } from "./canonical-text.ts";
+import { canonicalText } from "./canonical-json.ts";
 import { isJsonObject, ownField } from "./json.ts";
 import type { Json } from "./json.ts";
 

@@ -1,7 +1,7 @@
 import { deepEqual } from "./deep-equal.ts";
 import { isJsonArray, isJsonObject, ownField } from "./json.ts";
 import type { Json } from "./json.ts";
-import type { FilterOperand, FilterOperator, JsonPathStep } from "./json-path-text.ts";
+import type { FilterOperand, FilterOperator, JsonPathStep } from "./json-path-parser.ts";
 import { badRequest } from "./status-errors.ts";
 
 /** The maximum number of values visited per evaluation, so that a broad filter cannot stall the server. */

@@ -1,5 +1,5 @@
 import { evaluateSteps } from "./json-path-evaluation.ts";
-import { parseJsonPath } from "./json-path-text.ts";
+import { parseJsonPath } from "./json-path-parser.ts";
 import type { Json } from "./json.ts";
 
 /** A compiled JSONPath. Returns the values that it selects from an object. */

@@ -1,6 +1,6 @@
 import { forbiddenField, invalidValue, notSupported, required } from "./field-error.ts";
 import { validateLabelValue, validateQualifiedName } from "./names.ts";
-import { parseLabelRequirements } from "./label-selector-text.ts";
+import { parseLabelRequirements } from "./label-selector-parser.ts";
 import type { StatusCause } from "./status.ts";
 import { badRequest, causesText } from "./status-errors.ts";
 

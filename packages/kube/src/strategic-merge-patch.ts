@@ -1,4 +1,4 @@
-import { canonicalText } from "./canonical-text.ts";
+import { canonicalText } from "./canonical-json.ts";
 import { isJsonArray, isJsonObject, jsonText, ownField, setField } from "./json.ts";
 import type { Json, JsonObject } from "./json.ts";
 import { elementKey, orderElements } from "./element-order.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configMap, configMapsPath, TestApi, type TestRequest } from "../test-api.ts";
+import { configMap, configMapsPath, TestApi, type TestRequest } from "../testdata/test-api.ts";
 
 const tokens = [
   { token: "admin-token", username: "admin", groups: ["system:masters"] },

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { configMapsPath, TestApi, type TestAnswer, type TestJson } from "../test-api.ts";
+import { configMapsPath, TestApi, type TestAnswer, type TestJson } from "../testdata/test-api.ts";
 import { composeFieldsV1, FieldSet, parseFieldsV1 } from "./field-set.ts";
 
 const path = `${configMapsPath}/a`;

@@ -4,7 +4,7 @@ import type { ApiRequest } from "../http/api-request.ts";
 import { bodyText, decodeYamlText } from "../http/body.ts";
 import { type ApiObject, groupResourceOf } from "../resource/definition.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
-import { changeObject } from "../verbs/change-object.ts";
+import { changeObject } from "../verbs/update-object.ts";
 import { createObject } from "../verbs/create.ts";
 import { checkFields, objectOfBody } from "../verbs/decode-object.ts";
 import { respondObject } from "../verbs/respond-object.ts";

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configMap, configMapsPath, TestApi, type TestRequest } from "../test-api.ts";
+import { configMap, configMapsPath, TestApi, type TestRequest } from "../testdata/test-api.ts";
 import type { Authorizer } from "./identity.ts";
 
 const as = (token: string): TestRequest => ({ headers: { authorization: `Bearer ${token}` } });

@@ -12,7 +12,7 @@ import {
   widget,
   widgetDefinition,
   widgetsPath,
-} from "../test-api.ts";
+} from "../testdata/test-api.ts";
 
 const secretsPath = "/api/v1/namespaces/default/secrets";
 

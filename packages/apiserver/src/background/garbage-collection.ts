@@ -2,12 +2,12 @@ import { isConflict, parseApiVersion, type OwnerReference } from "@meridian/kube
 import { type ObjectRef, rootKey } from "../objects/object-store.ts";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
-import { changeObject } from "../verbs/change-object.ts";
+import { changeObject } from "../verbs/update-object.ts";
 import { deleteObject, foregroundFinalizer, orphanFinalizer } from "../verbs/delete.ts";
 import type { PropagationPolicy } from "../verbs/delete-options.ts";
 import { Doorbell } from "../verbs/doorbell.ts";
-import { followStore, type StoreStep } from "./follow-store.ts";
-import { ignoringMissing } from "./ignoring-missing.ts";
+import { followStore, type StoreStep } from "./list-and-watch.ts";
+import { ignoringMissing } from "./ignore-not-found.ts";
 import { type GraphNode, nodeOf, ObjectGraph } from "./object-graph.ts";
 
 /** The delay before retrying an object after an error. */

@@ -2,10 +2,10 @@ import { setCondition, type Condition } from "@meridian/kube";
 import { collectionPrefix, refOf, type StoredObject } from "../objects/object-store.ts";
 import { type ApiObject, asObject, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
-import { changeObject } from "../verbs/change-object.ts";
+import { changeObject } from "../verbs/update-object.ts";
 import { deleteObject } from "../verbs/delete.ts";
-import { followStore } from "./follow-store.ts";
-import { ignoringMissing } from "./ignoring-missing.ts";
+import { followStore } from "./list-and-watch.ts";
+import { ignoringMissing } from "./ignore-not-found.ts";
 
 /** The namespace controller's own finalizer, in `spec.finalizers`. */
 const namespaceFinalizer = "kubernetes";

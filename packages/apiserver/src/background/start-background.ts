@@ -1,5 +1,5 @@
 import type { ApiContext } from "../verbs/api-context.ts";
-import { startDefinitions } from "../crd/definition-loop.ts";
+import { startDefinitions } from "../crd/crd-controller.ts";
 import { createPermanentNamespaces } from "./permanent-namespaces.ts";
 import { runEventExpiry } from "./event-expiry.ts";
 import { runGarbageCollection } from "./garbage-collection.ts";

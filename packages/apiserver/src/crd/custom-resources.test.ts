@@ -9,7 +9,7 @@ import {
   widget,
   widgetDefinition,
   widgetsPath,
-} from "../test-api.ts";
+} from "../testdata/test-api.ts";
 
 const definitionPath = `${definitionsPath}/widgets.example.com`;
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { definitionsPath, TestApi, widgetDefinition } from "../test-api.ts";
+import { definitionsPath, TestApi, widgetDefinition } from "../testdata/test-api.ts";
 
 interface Document {
   readonly paths: Readonly<

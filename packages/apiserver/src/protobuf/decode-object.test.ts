@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { JsonTextError } from "../json/json-text.ts";
-import { configMapsPath, TestApi } from "../test-api.ts";
+import { configMapsPath, TestApi } from "../testdata/test-api.ts";
 import { decodeProtobufObject, UnknownMessageError } from "./decode-object.ts";
 import { WireError } from "./wire-reader.ts";
 

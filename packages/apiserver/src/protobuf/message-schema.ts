@@ -1,6 +1,6 @@
 import { accessMessages } from "./access-messages.ts";
 import { coreMessages } from "./core-messages.ts";
-import { definitionMessages } from "./definition-messages.ts";
+import { definitionMessages } from "./crd-messages.ts";
 import { metaMessages } from "./meta-messages.ts";
 import { networkMessages } from "./network-messages.ts";
 import { nodeMessages } from "./node-messages.ts";

@@ -7,7 +7,7 @@ import { describe, test } from "node:test";
 import type { TestContext } from "node:test";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { writeAndSay, writingOptions } from "./acknowledging-writer.ts";
+import { writeAndSay, writingOptions } from "./testdata/acknowledging-writer.ts";
 
 if (process.argv[2] === "write") {
   const options = writingOptions(process.argv.slice(3));

@@ -8,7 +8,7 @@ import { Simulation } from "@meridian/runtime/sim";
 import { openLmdbStorage } from "./lmdb/open-lmdb-storage.ts";
 import { openMemoryStorage } from "./memory/open-memory-storage.ts";
 import type { RetentionPolicy } from "./retention.ts";
-import { SteppedClock } from "./stepped-clock.ts";
+import { SteppedClock } from "./testdata/stepped-clock.ts";
 import { describeStorage } from "./testdata/storage-contract.ts";
 import type { StoragePlace, StorageSubject } from "./testdata/storage-place.ts";
 import type { Storage } from "./storage.ts";

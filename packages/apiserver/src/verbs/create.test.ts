@@ -1,6 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configMap, configMapsPath, definitionsPath, TestApi, widgetDefinition } from "../test-api.ts";
+import {
+  configMap,
+  configMapsPath,
+  definitionsPath,
+  TestApi,
+  widgetDefinition,
+} from "../testdata/test-api.ts";
 
 test("a created object has the server-owned fields", async () => {
   await using api = await TestApi.start();

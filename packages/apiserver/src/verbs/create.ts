@@ -22,7 +22,7 @@ import type { ApiContext } from "./api-context.ts";
 import { checkFields, objectOfBody } from "./decode-object.ts";
 import { warnOfFinalizers } from "./finalizer-warnings.ts";
 import { respondObject } from "./respond-object.ts";
-import { shapeObject, validateObject } from "./shape-object.ts";
+import { shapeObject, validateObject } from "./prepare-object.ts";
 import { parseWriteOptions } from "./write-options.ts";
 
 /** `POST` on a collection. */

@@ -14,7 +14,7 @@ import { respond } from "../http/respond.ts";
 import type { ObjectRef } from "../objects/object-store.ts";
 import { type ApiObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
-import { attemptsMax, isReadyToGo } from "./change-object.ts";
+import { attemptsMax, isReadyToGo } from "./update-object.ts";
 import { type DeleteOptions, parseDeleteOptions } from "./delete-options.ts";
 import { respondObject } from "./respond-object.ts";
 import { refOfPath } from "./update.ts";

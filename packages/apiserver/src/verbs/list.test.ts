@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { configMap, configMapsPath, namesOf, TestApi } from "../test-api.ts";
+import { configMap, configMapsPath, namesOf, TestApi } from "../testdata/test-api.ts";
 
 async function apiWith(names: readonly string[]): Promise<TestApi> {
   const api = await TestApi.start();

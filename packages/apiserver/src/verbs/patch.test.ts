@@ -8,7 +8,7 @@ import {
   widget,
   widgetDefinition,
   widgetsPath,
-} from "../test-api.ts";
+} from "../testdata/test-api.ts";
 
 const path = `${configMapsPath}/a`;
 const merge = "application/merge-patch+json";

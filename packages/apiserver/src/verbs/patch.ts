@@ -20,7 +20,7 @@ import { parseMediaType } from "../http/media-type.ts";
 import type { DecodedJson } from "../json/json-text.ts";
 import { type ApiObject, asJson, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
-import { changeObject } from "./change-object.ts";
+import { changeObject } from "./update-object.ts";
 import { fieldProblems, objectOfBody, strictErrorText } from "./decode-object.ts";
 import { respondObject } from "./respond-object.ts";
 import { refOfPath, writeTargetOf } from "./update.ts";

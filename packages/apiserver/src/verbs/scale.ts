@@ -14,7 +14,7 @@ import { decodeBody } from "../http/body.ts";
 import { respond } from "../http/respond.ts";
 import { type ApiObject, asJson, groupResourceOf, type ScalePaths } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
-import { changeObject } from "./change-object.ts";
+import { changeObject } from "./update-object.ts";
 import { serveGet } from "./get.ts";
 import { applyPatchBody } from "./patch.ts";
 import { refOfPath } from "./update.ts";

@@ -8,7 +8,7 @@ import {
   widget,
   widgetDefinition,
   widgetsPath,
-} from "../test-api.ts";
+} from "../testdata/test-api.ts";
 
 async function apiWithWidget(): Promise<TestApi> {
   const api = await TestApi.start();

@@ -8,7 +8,7 @@ import {
   widget,
   widgetDefinition,
   widgetsPath,
-} from "../test-api.ts";
+} from "../testdata/test-api.ts";
 
 const labelled = (name: string, on: boolean): Readonly<Record<string, unknown>> => ({
   ...configMap(name),

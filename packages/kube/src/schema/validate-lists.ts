@@ -3,7 +3,7 @@ import { isJsonArray, isJsonObject, ownField } from "../json.ts";
 import type { Json } from "../json.ts";
 import type { StatusCause } from "../status.ts";
 import { deepEqual } from "../deep-equal.ts";
-import { canonicalText } from "../canonical-text.ts";
+import { canonicalText } from "../canonical-json.ts";
 import { correlatedItems, listMapKey } from "./correlated-item.ts";
 import { fieldNode } from "./schema-node.ts";
 import type { SchemaNode } from "./schema-node.ts";

@@ -1,4 +1,4 @@
-import { canonicalText } from "../canonical-text.ts";
+import { canonicalText } from "../canonical-json.ts";
 import { deepEqual } from "../deep-equal.ts";
 import { invalidType, invalidValue, notSupported, required, tooLong, tooMany } from "../field-error.ts";
 import { isJsonArray, isJsonObject, jsonText, jsonTypeOf, ownField } from "../json.ts";

@@ -1,7 +1,7 @@
 import { isCidr, isIpv4, isIpv6 } from "../ip-address.ts";
 import { validateDns1123Label, validateDns1123Subdomain } from "../names.ts";
 import { parseTime } from "../timestamp.ts";
-import { isGoDuration } from "./duration-text.ts";
+import { isGoDuration } from "./go-duration.ts";
 
 /**
  * True if a string matches a format. Unknown formats accept any string, so that schemas written for newer servers work.

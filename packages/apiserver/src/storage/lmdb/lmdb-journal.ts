@@ -3,7 +3,7 @@ import type { CommitGroup, Journal } from "../journal.ts";
 import { readRevision, revisionBytes, writeRevision } from "../revision-bytes.ts";
 import { StorageError } from "../storage.ts";
 import type { Revision, StorageEvent } from "../storage.ts";
-import { encodeRecord, encodeUndo, revisionKey } from "./stored-bytes.ts";
+import { encodeRecord, encodeUndo, revisionKey } from "./encoding.ts";
 
 /** The databases of one environment. */
 export interface LmdbTables {

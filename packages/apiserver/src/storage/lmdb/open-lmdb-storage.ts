@@ -10,11 +10,11 @@ import { RevisionStore } from "../revision-store.ts";
 import { StorageError } from "../storage.ts";
 import type { Revision, Storage, StorageEvent, StoredRecord } from "../storage.ts";
 import { looksLikeLmdb } from "./data-file.ts";
-import { ownerRuns, thisProcess } from "./folder-owner.ts";
-import type { FolderOwner } from "./folder-owner.ts";
+import { ownerRuns, thisProcess } from "./lock-owner.ts";
+import type { FolderOwner } from "./lock-owner.ts";
 import { LmdbJournal, readPosition, writePosition } from "./lmdb-journal.ts";
 import type { LmdbTables, Position } from "./lmdb-journal.ts";
-import { decodeRecord, decodeUndo } from "./stored-bytes.ts";
+import { decodeRecord, decodeUndo } from "./encoding.ts";
 
 /** Options for `openLmdbStorage`. */
 export interface LmdbStorageOptions {
@@ -35,7 +35,7 @@ const ownerKey: Buffer = Buffer.from("owner");
  * acknowledged when its LMDB commit has been synced.
  *
  * The environment has three tables: `state` (key to record), `history` (revision to previous record) and `meta` (format,
- * current and compacted revision, owner). `stored-bytes.ts` gives the encodings. LMDB has no checksums, so a corrupt page is
+ * current and compacted revision, owner). `encoding.ts` gives the encodings. LMDB has no checksums, so a corrupt page is
  * detected only if it is inconsistent with the rest.
  *
  * Only one process can have the directory open. The lock of a process that was killed is taken over.

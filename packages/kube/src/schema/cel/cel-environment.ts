@@ -8,7 +8,7 @@ import { equalCelValues } from "./equal-cel-values.ts";
 import { registerLists } from "./list-functions.ts";
 import { registerMeter } from "./meter-functions.ts";
 import { registerQuantities } from "./quantity-functions.ts";
-import { registerTexts } from "./text-functions.ts";
+import { registerTexts } from "./string-functions.ts";
 import { registerUrls } from "./url-functions.ts";
 
 /** The CEL environments for the rules of one schema node. */

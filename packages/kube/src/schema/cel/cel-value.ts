@@ -2,7 +2,7 @@ import { Duration } from "@marcbachmann/cel-js/evaluator";
 import { isJsonArray, isJsonObject } from "../../json.ts";
 import type { Json, JsonObject } from "../../json.ts";
 import { parseTime } from "../../timestamp.ts";
-import { parseGoDuration } from "../duration-text.ts";
+import { parseGoDuration } from "../go-duration.ts";
 import type { CelType } from "./cel-type.ts";
 import { textCost } from "./cost-meter.ts";
 import type { CostMeter } from "./cost-meter.ts";

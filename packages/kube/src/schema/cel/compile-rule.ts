@@ -1,7 +1,7 @@
 import type { ASTNode, ParseResult } from "@marcbachmann/cel-js";
 import type { ValidationRule } from "../structural-schema.ts";
 import type { RuleEnvironment } from "./cel-environment.ts";
-import { asksElements, meteredText, mentions, reservedName } from "./metered-text.ts";
+import { asksElements, meteredText, mentions, reservedName } from "./metered-expression.ts";
 
 const ruleCharactersMax: number = 10_000;
 

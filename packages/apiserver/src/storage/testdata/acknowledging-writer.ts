@@ -1,7 +1,7 @@
 import type { Runtime } from "@meridian/runtime";
-import { openLmdbStorage } from "./lmdb/open-lmdb-storage.ts";
-import { openMemoryStorage } from "./memory/open-memory-storage.ts";
-import type { Revision, Storage } from "./storage.ts";
+import { openLmdbStorage } from "../lmdb/open-lmdb-storage.ts";
+import { openMemoryStorage } from "../memory/open-memory-storage.ts";
+import type { Revision, Storage } from "../storage.ts";
 
 /** One line of the writer's output. */
 export type Acknowledgement =

@@ -14,7 +14,7 @@ import type { ObjectRef } from "../objects/object-store.ts";
 import { type ApiObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
 import { warnOfFinalizers } from "./finalizer-warnings.ts";
-import { shapeObject, validateObject } from "./shape-object.ts";
+import { shapeObject, validateObject } from "./prepare-object.ts";
 
 /** Which part of an object a write may change. */
 export type WriteTarget = "object" | "status" | "finalize";

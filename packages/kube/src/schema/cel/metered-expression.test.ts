@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Environment } from "@marcbachmann/cel-js";
-import { meteredText } from "./metered-text.ts";
+import { meteredText } from "./metered-expression.ts";
 
 const env = new Environment({ unlistedVariablesAreDyn: true, enableOptionalTypes: true });
 

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import type { HttpResponse, Runtime } from "@meridian/runtime";
 import { Simulation } from "@meridian/runtime/sim";
-import { type ApiServer, type ApiServerOptions, createApiServer } from "./api-server.ts";
-import { openMemoryStorage } from "./storage/index.ts";
-import type { Storage } from "./storage/storage.ts";
+import { type ApiServer, type ApiServerOptions, createApiServer } from "../api-server.ts";
+import { openMemoryStorage } from "../storage/index.ts";
+import type { Storage } from "../storage/storage.ts";
 
 /** A response with its body read and parsed. */
 export interface TestAnswer {

@@ -6,13 +6,13 @@ import {
   type Condition,
   type CustomResourceDefinition,
 } from "@meridian/kube";
-import { followStore, type StoreStep } from "../background/follow-store.ts";
-import { ignoringMissing } from "../background/ignoring-missing.ts";
+import { followStore, type StoreStep } from "../background/list-and-watch.ts";
+import { ignoringMissing } from "../background/ignore-not-found.ts";
 import { collectionPrefix, refOf } from "../objects/object-store.ts";
 import { asDefinition, cleanupFinalizer } from "../resource/builtin/custom-resource-definitions.ts";
 import { type ApiObject, asObject, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
-import { changeObject } from "../verbs/change-object.ts";
+import { changeObject } from "../verbs/update-object.ts";
 import { deleteObject } from "../verbs/delete.ts";
 import { plainDelete } from "../verbs/delete-options.ts";
 import { decideNames, heldNames, type TakenNames } from "./accepted-names.ts";
