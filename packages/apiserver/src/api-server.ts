@@ -15,7 +15,7 @@ import { authenticator, type Authenticate, tokenIdentifier } from "./auth/authen
 import type { Authorizer, TokenIdentity } from "./auth/identity.ts";
 import { mastersOnly } from "./auth/masters-only.ts";
 import { startBackground, type BackgroundController } from "./background/start-background.ts";
-import { dispatch, type Front } from "./http/dispatch.ts";
+import { dispatch, type Frontend } from "./http/dispatch.ts";
 import { servePublicPath } from "./http/health.ts";
 import { respondStatus, respondText } from "./http/respond.ts";
 import { ObjectStore } from "./objects/object-store.ts";
@@ -72,7 +72,7 @@ export function createApiServer(runtime: Runtime, options: ApiServerOptions): Ap
   ready.catch(() => {});
   const identify = tokenIdentifier(options.tokens);
   const server: Server = {
-    front: { context, authorizer: options.authorizer ?? mastersOnly, identify },
+    frontend: { context, authorizer: options.authorizer ?? mastersOnly, identify },
     authenticate: authenticator(identify),
     ready,
   };
@@ -87,17 +87,17 @@ export function createApiServer(runtime: Runtime, options: ApiServerOptions): Ap
 }
 
 interface Server {
-  readonly front: Front;
+  readonly frontend: Frontend;
   readonly authenticate: Authenticate;
   readonly ready: Promise<void>;
 }
 
 /** Handles one request and converts any error to a `Status`. Unexpected errors are logged only here. */
 async function serve(server: Server, request: HttpRequest): Promise<HttpResponse> {
-  const { runtime } = server.front.context;
+  const { runtime } = server.frontend.context;
   let response: HttpResponse;
   try {
-    response = await answer(server, request);
+    response = await handle(server, request);
   } catch (error) {
     const failure = statusErrorOf(error);
     if (failure === undefined) {
@@ -112,16 +112,16 @@ async function serve(server: Server, request: HttpRequest): Promise<HttpResponse
   return { ...response, headers: { ...response.headers, "audit-id": runtime.random.uuid() } };
 }
 
-async function answer(server: Server, request: HttpRequest): Promise<HttpResponse> {
-  const { context } = server.front;
+async function handle(server: Server, request: HttpRequest): Promise<HttpResponse> {
+  const { context } = server.frontend;
   if (context.closing.aborted) throw serviceUnavailable("the server is shutting down");
-  const publicAnswer = await servePublicPath(request, server);
-  if (publicAnswer !== undefined) return publicAnswer;
+  const publicResponse = await servePublicPath(request, server);
+  if (publicResponse !== undefined) return publicResponse;
 
   const user = server.authenticate(request);
   if (user === undefined) throw unauthorized();
   await server.ready;
-  const response = await dispatch(server.front, request, user);
+  const response = await dispatch(server.frontend, request, user);
   return response ?? respondText(404, "404 page not found\n", { contentType: "text/plain; charset=utf-8" });
 }
 

@@ -52,8 +52,8 @@ test("names of inherited JavaScript properties are treated as ordinary names", a
 
 test("a body that is not valid UTF-8 is rejected", async () => {
   await using api = await TestApi.start();
-  const answer = await api.request("POST", configMapsPath, { body: Uint8Array.of(0x7b, 0xff, 0x7d) });
-  assert.equal(answer.status, 400);
+  const response = await api.request("POST", configMapsPath, { body: Uint8Array.of(0x7b, 0xff, 0x7d) });
+  assert.equal(response.status, 400);
 });
 
 test("a YAML body with unbounded expansion is rejected", async () => {
@@ -62,11 +62,11 @@ test("a YAML body with unbounded expansion is rejected", async () => {
     { length: 30 },
     (_, index) => `a${index}: &a${index} [${index === 0 ? "x" : `*a${index - 1}, *a${index - 1}`}]`,
   );
-  const answer = await api.request("POST", configMapsPath, {
+  const response = await api.request("POST", configMapsPath, {
     body: levels.join("\n"),
     contentType: "application/yaml",
   });
-  assert.equal(answer.status, 400);
+  assert.equal(response.status, 400);
 });
 
 test("an open watch does not prevent reusing a deleted namespace's name", async () => {

@@ -94,7 +94,7 @@ class Kubectl implements AsyncDisposable {
   }
 
   /** Runs a command that must fail and returns its stderr. */
-  async complaint(command: string, ...more: readonly string[]): Promise<string> {
+  async failure(command: string, ...more: readonly string[]): Promise<string> {
     const { code, stderr, stdout } = await this.run([...command.split(" "), ...more]);
     assert.notEqual(code, 0, `kubectl ${command}: ${stdout}`);
     return stderr;
@@ -228,7 +228,7 @@ describe("kubectl", { skip }, () => {
     await kubectl.out("run p -n demo --image=x");
     assert.equal(await kubectl.out("get cm cm -n demo -o jsonpath={.data.a}"), "b");
     assert.equal(await kubectl.out("get deploy d -n demo -o jsonpath={.spec.replicas}"), "0");
-    assert.match(await kubectl.complaint("create configmap cm -n demo"), /AlreadyExists|already exists/);
+    assert.match(await kubectl.failure("create configmap cm -n demo"), /AlreadyExists|already exists/);
   });
 
   test("patches, edits, labels, annotates, scales and restarts", async () => {
@@ -276,11 +276,11 @@ describe("kubectl", { skip }, () => {
     assert.match(await kubectl.out("explain widget.spec.color"), /red[\s,]+green/);
     const bad = { ...widget, spec: { size: 0, other: 1 } };
     assert.match(
-      await kubectl.complaint("apply -f", kubectl.file("bad.json", bad)),
+      await kubectl.failure("apply -f", kubectl.file("bad.json", bad)),
       /unknown field "spec.other"/,
     );
     assert.match(
-      await kubectl.complaint("apply --validate=false -f", kubectl.file("bad.json", bad)),
+      await kubectl.failure("apply --validate=false -f", kubectl.file("bad.json", bad)),
       /spec.size in body should be greater than or equal to 1/,
     );
   });
@@ -295,7 +295,7 @@ describe("kubectl", { skip }, () => {
     await kubectl.out("apply --server-side -f", file);
     await kubectl.out("patch cm ssa -n demo -p", '{"data":{"a":"2"}}');
     assert.match(
-      await kubectl.complaint("apply --server-side -f", file),
+      await kubectl.failure("apply --server-side -f", file),
       /conflict with "kubectl-patch" using v1/,
     );
     await kubectl.out("apply --server-side --force-conflicts -f", file);
@@ -336,9 +336,9 @@ describe("kubectl", { skip }, () => {
     assert.match(await kubectl.out("delete cm cm -n demo"), /deleted/);
     assert.match(await kubectl.out("delete deploy,ing --all -n demo"), /deleted/);
     await kubectl.out("delete crd widgets.example.com");
-    assert.match(await kubectl.complaint("get widgets -A"), /doesn't have a resource type|could not find/);
+    assert.match(await kubectl.failure("get widgets -A"), /doesn't have a resource type|could not find/);
     await kubectl.out("delete ns demo");
-    assert.match(await kubectl.complaint("get ns demo"), /NotFound/);
-    assert.match(await kubectl.complaint("delete ns default"), /Forbidden/);
+    assert.match(await kubectl.failure("get ns demo"), /NotFound/);
+    assert.match(await kubectl.failure("delete ns default"), /Forbidden/);
   });
 });

@@ -76,7 +76,7 @@ const faults: readonly [name: string, definition: CustomResourceDefinition, expe
     /^spec.versions\[0\].schema.openAPIV3Schema: Required value: schemas are required$/,
   ],
   [
-    "no structural schema",
+    "a non-structural schema",
     withVersion({ schema: { openAPIV3Schema: {} } }),
     /^spec.versions\[0\].schema.openAPIV3Schema.type: Required value/,
   ],

@@ -98,8 +98,8 @@ function validateApproval({ metadata, spec }: CustomResourceDefinition): StatusC
 
 function validateGroup(group: string | undefined): StatusCause[] {
   if (group === undefined || group === "") return [required("spec.group")];
-  const broken = validateDns1123Subdomain(group);
-  if (broken.length > 0) return [invalidValue("spec.group", group, broken.join(","))];
+  const errors = validateDns1123Subdomain(group);
+  if (errors.length > 0) return [invalidValue("spec.group", group, errors.join(","))];
   return group.includes(".")
     ? []
     : [invalidValue("spec.group", group, "should be a domain with at least one dot")];
@@ -127,8 +127,8 @@ function validateVersionList(versions: readonly CustomResourceVersion[]): Status
 
 function validateVersion(version: CustomResourceVersion, path: string): StatusCause[] {
   const causes: StatusCause[] = [];
-  const broken = validateDns1035Label(version.name ?? "");
-  if (broken.length > 0) causes.push(invalidValue(`${path}.name`, version.name ?? "", broken.join(",")));
+  const errors = validateDns1035Label(version.name ?? "");
+  if (errors.length > 0) causes.push(invalidValue(`${path}.name`, version.name ?? "", errors.join(",")));
   if (version.deprecationWarning !== undefined && version.deprecated !== true) {
     const detail = "can only be set for deprecated versions";
     causes.push(invalidValue(`${path}.deprecationWarning`, version.deprecationWarning, detail));

@@ -7,13 +7,13 @@ import type { StatusCause } from "./status.ts";
 export function validateCustomResourceNames(names: CustomResourceNames, path: string): StatusCause[] {
   const causes: StatusCause[] = [];
   const label = (field: string, text: string): void => {
-    const broken = validateDns1035Label(text);
-    if (broken.length > 0) causes.push(invalidValue(`${path}.${field}`, text, broken.join(",")));
+    const errors = validateDns1035Label(text);
+    if (errors.length > 0) causes.push(invalidValue(`${path}.${field}`, text, errors.join(",")));
   };
   const kind = (field: string, text: string): void => {
-    const broken = validateDns1035Label(text.toLowerCase());
-    if (broken.length === 0) return;
-    const detail = `may have mixed case, but should otherwise match: ${broken.join(",")}`;
+    const errors = validateDns1035Label(text.toLowerCase());
+    if (errors.length === 0) return;
+    const detail = `may have mixed case, but should otherwise match: ${errors.join(",")}`;
     causes.push(invalidValue(`${path}.${field}`, text, detail));
   };
   const checks = { plural: label, singular: label, kind, listKind: kind } as const;

@@ -1,4 +1,4 @@
-import { canonicalText } from "./canonical-json.ts";
+import { canonicalJson } from "./canonical-json.ts";
 import { isJsonObject, ownField } from "./json.ts";
 import type { Json } from "./json.ts";
 
@@ -18,11 +18,11 @@ export interface ElementOrder {
  * the result is `[x, b, a, y]`.
  */
 export function orderElements(merged: readonly Json[], { order, old, mergeKey }: ElementOrder): Json[] {
-  const wantedPlaces = firstPlaces(order, mergeKey);
-  const oldPlaces = firstPlaces(old, mergeKey);
+  const wantedIndexes = firstIndexes(order, mergeKey);
+  const oldIndexes = firstIndexes(old, mergeKey);
   const placed = merged.map((item) => {
     const key = elementKey(item, mergeKey);
-    return { item, wanted: wantedPlaces.get(key) ?? -1, old: oldPlaces.get(key) ?? -1 };
+    return { item, wanted: wantedIndexes.get(key) ?? -1, old: oldIndexes.get(key) ?? -1 };
   });
   const known = placed.filter(({ wanted }) => wanted >= 0).toSorted((a, b) => a.wanted - b.wanted);
   const serverOnly = placed.filter(({ wanted }) => wanted < 0).toSorted((a, b) => a.old - b.old);
@@ -44,14 +44,14 @@ export function orderElements(merged: readonly Json[], { order, old, mergeKey }:
 /** Returns the identity of a list item as a string: its merge key, or the item itself if the list has none. */
 export function elementKey(item: Json, mergeKey: string | undefined): string {
   const key = mergeKey !== undefined && isJsonObject(item) ? ownField(item, mergeKey) : item;
-  return key === undefined ? "" : canonicalText(key);
+  return key === undefined ? "" : canonicalJson(key);
 }
 
-function firstPlaces(items: readonly Json[], mergeKey: string | undefined): Map<string, number> {
-  const places = new Map<string, number>();
+function firstIndexes(items: readonly Json[], mergeKey: string | undefined): Map<string, number> {
+  const indexes = new Map<string, number>();
   items.forEach((item, at) => {
     const key = elementKey(item, mergeKey);
-    if (!places.has(key)) places.set(key, at);
+    if (!indexes.has(key)) indexes.set(key, at);
   });
-  return places;
+  return indexes;
 }

@@ -110,7 +110,8 @@ export {
   parseLabelSelector,
   validateLabelSelectorSpec,
 } from "./label-selector.ts";
-export type { LabelRequirement, LabelSelector, LabelSelectorSpec } from "./label-selector.ts";
+export type { LabelRequirement } from "./label-selector-parser.ts";
+export type { LabelSelector, LabelSelectorSpec } from "./label-selector.ts";
 export { formatFieldSelector, matchesFields, parseFieldSelector } from "./field-selector.ts";
 export type { FieldRequirement, FieldSelector } from "./field-selector.ts";
 

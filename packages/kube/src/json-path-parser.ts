@@ -8,7 +8,12 @@ export type JsonPathStep =
   | { readonly kind: "everything" }
   | { readonly kind: "descendants" }
   | { readonly kind: "indexes"; readonly indexes: readonly number[] }
-  | { readonly kind: "slice"; readonly from?: number; readonly to?: number; readonly step: number }
+  | {
+      readonly kind: "slice";
+      readonly from?: number | undefined;
+      readonly to?: number | undefined;
+      readonly step: number;
+    }
   | {
       readonly kind: "filter";
       readonly left: FilterOperand;
@@ -34,7 +39,7 @@ export function parseJsonPath(path: string): readonly JsonPathStep[] {
   // Accept `spec.host` without the leading dot, which is common.
   const first = reader.skip(/[A-Za-z_][^.[\]]*/y);
   const steps = reader.steps();
-  if (!reader.atEnd()) throw reader.fault("unexpected text");
+  if (!reader.atEnd()) throw reader.syntaxError("unexpected text");
   return first === undefined ? steps : [{ kind: "fields", names: [unescapeName(first)] }, ...steps];
 }
 
@@ -58,7 +63,7 @@ class PathReader {
     return match;
   }
 
-  fault(what: string): Error {
+  syntaxError(what: string): Error {
     return badRequest(`JSON path ${JSON.stringify(this.#text)}: ${what} at character ${this.#at + 1}`);
   }
 
@@ -84,7 +89,7 @@ class PathReader {
     if (name !== undefined) return { kind: "fields", names: [unescapeName(name)] };
     // `.` alone is the object itself; `.[0]` is allowed.
     if (this.atEnd() || /\[/y.test(this.#text[this.#at] ?? "")) return undefined;
-    throw this.fault("expected a field name");
+    throw this.syntaxError("expected a field name");
   }
 
   #inBrackets(): JsonPathStep {
@@ -101,14 +106,14 @@ class PathReader {
     }
     const slice = this.skip(/\s*(?:-?\d{1,9})?\s*:\s*(?:-?\d{1,9})?\s*(?::\s*(?:\d{1,9})?\s*)?\]/y);
     if (slice !== undefined) return sliceStep(slice.slice(0, -1));
-    throw this.fault("expected an index, a slice, a quoted name, * or a filter");
+    throw this.syntaxError("expected an index, a slice, a quoted name, * or a filter");
   }
 
   #filter(): JsonPathStep {
     const left = this.#operand();
     const operator = this.skip(/\s*(?:==|!=|<=|>=|<|>)\s*/y)?.trim() as FilterOperator | undefined;
     const right = operator === undefined ? undefined : this.#operand();
-    if (this.skip(/\s*\)\s*\]/y) === undefined) throw this.fault("expected )] to close the filter");
+    if (this.skip(/\s*\)\s*\]/y) === undefined) throw this.syntaxError("expected )] to close the filter");
     if (operator === undefined || right === undefined) return { kind: "filter", left };
     return { kind: "filter", left, operator, right };
   }
@@ -122,7 +127,7 @@ class PathReader {
     if (number !== undefined) return { kind: "literal", value: Number(number) };
     const word = this.skip(/true|false|null/y);
     if (word !== undefined) return { kind: "literal", value: JSON.parse(word) as Json };
-    throw this.fault("expected a filter operand");
+    throw this.syntaxError("expected a filter operand");
   }
 }
 
@@ -137,8 +142,8 @@ function sliceStep(text: string): JsonPathStep {
   const [from = "", to = "", step = ""] = text.split(":").map((part) => part.trim());
   return {
     kind: "slice",
-    ...(from === "" ? {} : { from: Number(from) }),
-    ...(to === "" ? {} : { to: Number(to) }),
+    from: from === "" ? undefined : Number(from),
+    to: to === "" ? undefined : Number(to),
     step: Math.max(1, step === "" ? 1 : Number(step)),
   };
 }

@@ -1,5 +1,11 @@
-import type { LabelRequirement } from "./label-selector.ts";
 import { badRequest } from "./status-errors.ts";
+
+/** One term of a label selector. An object must match all terms. */
+export interface LabelRequirement {
+  readonly key: string;
+  readonly operator: "=" | "!=" | "in" | "notin" | "exists" | "!" | ">" | "<";
+  readonly values: readonly string[];
+}
 
 /**
  * Parses the grammar of label selectors (apimachinery, `labels.Parse`):

@@ -7,7 +7,7 @@ import {
   matchesLabels,
   parseLabelSelector,
 } from "./label-selector.ts";
-import type { LabelRequirement } from "./label-selector.ts";
+import type { LabelRequirement } from "./label-selector-parser.ts";
 
 const matching: readonly [selector: string, labels: Record<string, string>, matches: boolean][] = [
   ["", {}, true],

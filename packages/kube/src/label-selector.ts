@@ -1,15 +1,8 @@
 import { forbiddenField, invalidValue, notSupported, required } from "./field-error.ts";
 import { validateLabelValue, validateQualifiedName } from "./names.ts";
-import { parseLabelRequirements } from "./label-selector-parser.ts";
+import { type LabelRequirement, parseLabelRequirements } from "./label-selector-parser.ts";
 import type { StatusCause } from "./status.ts";
 import { badRequest, causesText } from "./status-errors.ts";
-
-/** One term of a label selector. An object must match all terms. */
-export interface LabelRequirement {
-  readonly key: string;
-  readonly operator: "=" | "!=" | "in" | "notin" | "exists" | "!" | ">" | "<";
-  readonly values: readonly string[];
-}
 
 /** A parsed label selector. A selector without requirements matches everything. */
 export interface LabelSelector {

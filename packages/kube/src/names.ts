@@ -5,30 +5,30 @@
 
 /** Validates an RFC 1123 DNS label, as used for namespaces and port names. Returns the error messages. */
 export function validateDns1123Label(text: string): string[] {
-  const broken = tooLongRule(text, dnsLabelBytesMax);
-  if (dns1123Label.test(text)) return broken;
-  return [...broken, dns1123Subdomain.test(text) ? "must not contain dots" : dns1123LabelRule];
+  const errors = tooLongRule(text, dnsLabelBytesMax);
+  if (dns1123Label.test(text)) return errors;
+  return [...errors, dns1123Subdomain.test(text) ? "must not contain dots" : dns1123LabelRule];
 }
 
 /** Validates an RFC 1123 DNS subdomain, as used for most object names. Returns the error messages. */
 export function validateDns1123Subdomain(text: string): string[] {
-  const broken = tooLongRule(text, dnsSubdomainBytesMax);
-  return dns1123Subdomain.test(text) ? broken : [...broken, dns1123SubdomainRule];
+  const errors = tooLongRule(text, dnsSubdomainBytesMax);
+  return dns1123Subdomain.test(text) ? errors : [...errors, dns1123SubdomainRule];
 }
 
 /**
  * Validates an RFC 1035 DNS label, which starts with a letter, as used for service names. Returns the error messages.
  */
 export function validateDns1035Label(text: string): string[] {
-  const broken = tooLongRule(text, dnsLabelBytesMax);
-  return dns1035Label.test(text) ? broken : [...broken, dns1035LabelRule];
+  const errors = tooLongRule(text, dnsLabelBytesMax);
+  return dns1035Label.test(text) ? errors : [...errors, dns1035LabelRule];
 }
 
 /** Validates a wildcard host: `*.` followed by a DNS subdomain (RFC 1034 §4.3.3). Returns the error messages. */
 export function validateWildcardDns1123Subdomain(text: string): string[] {
-  const broken = tooLongRule(text, dnsSubdomainBytesMax);
+  const errors = tooLongRule(text, dnsSubdomainBytesMax);
   const valid = text.startsWith("*.") && dns1123Subdomain.test(text.slice(2));
-  return valid ? broken : [...broken, wildcardRule];
+  return valid ? errors : [...errors, wildcardRule];
 }
 
 /**
@@ -38,23 +38,23 @@ export function validateWildcardDns1123Subdomain(text: string): string[] {
 export function validateQualifiedName(text: string): string[] {
   const parts = text.split("/");
   if (parts.length > 2) return [qualifiedNameRule];
-  const broken: string[] = [];
+  const errors: string[] = [];
   const name = parts.at(-1) ?? "";
   const prefix = parts.length === 2 ? parts[0] : undefined;
-  if (prefix === "") broken.push("prefix part must be non-empty");
+  if (prefix === "") errors.push("prefix part must be non-empty");
   else if (prefix !== undefined) {
-    broken.push(...validateDns1123Subdomain(prefix).map((rule) => `prefix part ${rule}`));
+    errors.push(...validateDns1123Subdomain(prefix).map((rule) => `prefix part ${rule}`));
   }
-  if (name === "") broken.push("name part must be non-empty");
-  else broken.push(...tooLongRule(name, dnsLabelBytesMax).map((rule) => `name part ${rule}`));
-  if (!qualifiedNamePart.test(name)) broken.push(`name part ${qualifiedNamePartRule}`);
-  return broken;
+  if (name === "") errors.push("name part must be non-empty");
+  else errors.push(...tooLongRule(name, dnsLabelBytesMax).map((rule) => `name part ${rule}`));
+  if (!qualifiedNamePart.test(name)) errors.push(`name part ${qualifiedNamePartRule}`);
+  return errors;
 }
 
 /** Validates a label value, which may be empty and has at most 63 bytes. Returns the error messages. */
 export function validateLabelValue(text: string): string[] {
-  const broken = tooLongRule(text, dnsLabelBytesMax);
-  return text === "" || qualifiedNamePart.test(text) ? broken : [...broken, labelValueRule];
+  const errors = tooLongRule(text, dnsLabelBytesMax);
+  return text === "" || qualifiedNamePart.test(text) ? errors : [...errors, labelValueRule];
 }
 
 /**
@@ -62,8 +62,8 @@ export function validateLabelValue(text: string): string[] {
  * the error messages.
  */
 export function validateFinalizerName(text: string): string[] {
-  const broken = validateQualifiedName(text);
-  if (broken.length > 0 || text.includes("/") || standardFinalizers.has(text)) return broken;
+  const errors = validateQualifiedName(text);
+  if (errors.length > 0 || text.includes("/") || standardFinalizers.has(text)) return errors;
   return ["name is neither a standard finalizer name nor is it fully qualified"];
 }
 
@@ -75,11 +75,11 @@ export function validatePathSegmentName(text: string): string[] {
 
 /** Validates a ConfigMap or Secret key. Returns the error messages. */
 export function validateConfigMapKey(text: string): string[] {
-  const broken = tooLongRule(text, dnsSubdomainBytesMax);
-  if (!/^[-._a-zA-Z0-9]+$/.test(text)) broken.push(configMapKeyRule);
-  if (text === "." || text === "..") broken.push(`must not be '${text}'`);
-  else if (text.startsWith("..")) broken.push("must not start with '..'");
-  return broken;
+  const errors = tooLongRule(text, dnsSubdomainBytesMax);
+  if (!/^[-._a-zA-Z0-9]+$/.test(text)) errors.push(configMapKeyRule);
+  if (text === "." || text === "..") errors.push(`must not be '${text}'`);
+  else if (text.startsWith("..")) errors.push("must not start with '..'");
+  return errors;
 }
 
 /**

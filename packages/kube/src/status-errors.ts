@@ -124,12 +124,17 @@ export type AccessAttempt =
       readonly user: string;
       readonly verb: string;
       readonly resource: GroupResource;
-      readonly subresource?: string;
-      readonly name?: string;
-      readonly namespace?: string;
-      readonly reason?: string;
+      readonly subresource?: string | undefined;
+      readonly name?: string | undefined;
+      readonly namespace?: string | undefined;
+      readonly reason?: string | undefined;
     }
-  | { readonly user: string; readonly verb: string; readonly path: string; readonly reason?: string };
+  | {
+      readonly user: string;
+      readonly verb: string;
+      readonly path: string;
+      readonly reason?: string | undefined;
+    };
 
 /** 403: the authorizer denied the request. */
 export function accessDenied(attempt: AccessAttempt): StatusError {
@@ -170,10 +175,7 @@ export function namespaceTerminating(resource: GroupResource, name: string, name
  * version.
  */
 export function expired(message: string, options: { readonly continueToken?: string } = {}): StatusError {
-  return failure(410, "Expired", {
-    message,
-    ...(options.continueToken === undefined ? {} : { continueToken: options.continueToken }),
-  });
+  return failure(410, "Expired", { message, continueToken: options.continueToken });
 }
 
 /** 410: a watch starts at a resource version older than the oldest one retained. */
@@ -241,7 +243,7 @@ export function internalError(message: string, options?: ErrorOptions): StatusEr
   return failure(500, "InternalError", {
     message: `Internal error occurred: ${message}`,
     details: { causes: [{ message }] },
-    ...(options === undefined ? {} : { options }),
+    options,
   });
 }
 
@@ -263,7 +265,7 @@ export function timeout(message: string, options: { readonly retryAfterSeconds?:
   const { retryAfterSeconds } = options;
   return failure(504, "Timeout", {
     message: `Timeout: ${message}`,
-    ...(retryAfterSeconds === undefined ? {} : { details: { retryAfterSeconds } }),
+    details: retryAfterSeconds === undefined ? undefined : { retryAfterSeconds },
   });
 }
 
@@ -296,9 +298,9 @@ export function causesText(causes: readonly StatusCause[]): string {
 
 interface FailureParts {
   readonly message: string;
-  readonly details?: StatusDetails;
-  readonly continueToken?: string;
-  readonly options?: ErrorOptions;
+  readonly details?: StatusDetails | undefined;
+  readonly continueToken?: string | undefined;
+  readonly options?: ErrorOptions | undefined;
 }
 
 function failure(code: number, reason: StatusReason, parts: FailureParts): StatusError {

@@ -23,7 +23,7 @@ const cases: readonly { name: string; target: Json; patch: Json; result: Json }[
     result: containers({ name: "a", image: "v1" }, { name: "b", image: "v2" }, { name: "c", image: "v1" }),
   },
   {
-    name: "an item with $patch: delete goes",
+    name: "an item with $patch: delete is removed",
     target: containers({ name: "a" }, { name: "b" }),
     patch: containers({ name: "a", $patch: "delete" }),
     result: containers({ name: "b" }),
@@ -71,7 +71,7 @@ const cases: readonly { name: string; target: Json; patch: Json; result: Json }[
     }),
   },
   {
-    name: "$setElementOrder orders, and what only the server knows keeps its place before its successor",
+    name: "$setElementOrder sets the order, and server-only items stay before their successors",
     target: containers({ name: "a" }, { name: "x" }, { name: "b" }, { name: "y" }),
     patch: inPod({
       "$setElementOrder/containers": [{ name: "b" }, { name: "a" }],
@@ -124,7 +124,7 @@ const cases: readonly { name: string; target: Json; patch: Json; result: Json }[
     },
   },
   {
-    name: "directives vanish where there was nothing to merge with",
+    name: "directives are stripped if there is nothing to merge with",
     target: {},
     patch: containers({ name: "a" }, { name: "b", $patch: "delete" }),
     result: containers({ name: "a" }),

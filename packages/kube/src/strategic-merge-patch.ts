@@ -1,4 +1,4 @@
-import { canonicalText } from "./canonical-json.ts";
+import { canonicalJson } from "./canonical-json.ts";
 import { isJsonArray, isJsonObject, jsonText, ownField, setField } from "./json.ts";
 import type { Json, JsonObject } from "./json.ts";
 import { elementKey, orderElements } from "./element-order.ts";
@@ -111,11 +111,11 @@ function mergeList(old: readonly Json[], change: readonly Json[], field: FieldPa
 }
 
 function mergeScalars(old: readonly Json[], change: readonly Json[], removed: readonly Json[]): Json[] {
-  const removedTexts = new Set(removed.map(canonicalText));
-  const kept = old.filter((item) => !removedTexts.has(canonicalText(item)));
-  const present = new Set(kept.map(canonicalText));
+  const removedTexts = new Set(removed.map(canonicalJson));
+  const kept = old.filter((item) => !removedTexts.has(canonicalJson(item)));
+  const present = new Set(kept.map(canonicalJson));
   const added = change.filter((item) => {
-    const text = canonicalText(item);
+    const text = canonicalJson(item);
     return !present.has(text) && present.add(text);
   });
   return [...kept, ...added];
@@ -135,40 +135,40 @@ function mergeItems(
     return changes.filter((item) => !Object.hasOwn(item, "$patch")).map(withoutDirectives);
   }
   const result: (Json | undefined)[] = [...old];
-  const places = placesByKey(old, mergeKey);
+  const indexes = indexesByKey(old, mergeKey);
   for (const item of changes) {
     const key = ownField(item, mergeKey);
     if (key === undefined) {
       throw badRequest(`map: ${jsonText(item)} does not contain declared merge key: ${mergeKey}`);
     }
-    const text = canonicalText(key);
+    const text = canonicalJson(key);
     if (ownField(item, "$patch") === "delete") {
-      for (const at of places.get(text) ?? []) result[at] = undefined;
-      places.delete(text);
+      for (const at of indexes.get(text) ?? []) result[at] = undefined;
+      indexes.delete(text);
       continue;
     }
-    const at = places.get(text)?.[0];
+    const at = indexes.get(text)?.[0];
     const current = at === undefined ? undefined : result[at];
     const base = current !== undefined && isJsonObject(current) ? current : {};
     const merged = mergeObject(base, item, field.schema?.items);
-    if (at === undefined) places.set(text, [result.push(merged) - 1]);
+    if (at === undefined) indexes.set(text, [result.push(merged) - 1]);
     else result[at] = merged;
   }
   return result.filter((item) => item !== undefined);
 }
 
 /** Maps each merge key to the indexes of its items. */
-function placesByKey(items: readonly Json[], mergeKey: string): Map<string, number[]> {
-  const places = new Map<string, number[]>();
+function indexesByKey(items: readonly Json[], mergeKey: string): Map<string, number[]> {
+  const indexes = new Map<string, number[]>();
   items.forEach((item, at) => {
     const key = isJsonObject(item) ? ownField(item, mergeKey) : undefined;
     if (key === undefined) return;
-    const text = canonicalText(key);
-    const known = places.get(text);
-    if (known === undefined) places.set(text, [at]);
+    const text = canonicalJson(key);
+    const known = indexes.get(text);
+    if (known === undefined) indexes.set(text, [at]);
     else known.push(at);
   });
-  return places;
+  return indexes;
 }
 
 /** Drops the fields that `$retainKeys` does not list. Clients use it to clear the other members of a union. */

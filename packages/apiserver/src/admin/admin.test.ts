@@ -77,8 +77,8 @@ test("compaction truncates the history, and an older watch fails with Expired", 
     const { metadata } = await api.given(configMapsPath, configMap(name));
     versions.push(String(metadata?.["resourceVersion"]));
   }
-  const answer = await api.post("/meridian/compact", { keep: 2 });
-  assert.deepEqual(answer.body, { compactedResourceVersion: versions[1] });
+  const response = await api.post("/meridian/compact", { keep: 2 });
+  assert.deepEqual(response.body, { compactedResourceVersion: versions[1] });
   const { body } = await api.get("/meridian/history");
   assert.equal(body["compactedResourceVersion"], versions[1]);
   assert.equal((body["changes"] as unknown as readonly unknown[]).length, 2);
@@ -88,7 +88,7 @@ test("compaction truncates the history, and an older watch fails with Expired", 
   assert.equal(tooOld.events[0]?.object["reason"], "Expired");
   const fits = await api.watch(`${configMapsPath}?watch=1&resourceVersion=${versions[1]}`);
   await fits.settle();
-  assert.deepEqual(fits.story, ["ADDED c", "ADDED d"]);
+  assert.deepEqual(fits.summaries, ["ADDED c", "ADDED d"]);
   fits.stop();
 
   const whole = await api.request("POST", "/meridian/compact");
@@ -110,9 +110,9 @@ const malformed: readonly (readonly [body: string, message: RegExp])[] = [
 for (const [body, message] of malformed) {
   test(`a compaction request with the body ${body} is rejected`, async () => {
     await using api = await TestApi.start({ tokens });
-    const answer = await api.request("POST", "/meridian/compact", { body });
-    assert.equal(answer.status, 400);
-    assert.match(String(answer.body["message"]), message);
+    const response = await api.request("POST", "/meridian/compact", { body });
+    assert.equal(response.status, 400);
+    assert.match(String(response.body["message"]), message);
   });
 }
 
@@ -128,7 +128,7 @@ test("requests and open watches are counted by user, verb and resource", async (
   await api.get(configMapsPath);
   await api.get(configMapsPath);
   await api.get(`${configMapsPath}/none`);
-  await api.request("GET", configMapsPath, as("guest-token")); // not let in
+  await api.request("GET", configMapsPath, as("guest-token")); // Denied, so not counted.
   const watch = await api.watch(`${configMapsPath}?watch=1`);
   await api.given(configMapsPath, configMap("a"));
   await watch.settle();

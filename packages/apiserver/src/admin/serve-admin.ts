@@ -130,9 +130,9 @@ function compactionTarget(text: string, newest: Revision): Revision {
   }
   if (!isJsonObject(body)) throw badRequest("the request body must be a JSON object");
   const { keep, resourceVersion, ...unknown } = body;
-  const strange = Object.keys(unknown)[0];
-  if (strange !== undefined)
-    throw badRequest(`unknown field "${strange}": supported fields are keep and resourceVersion`);
+  const unknownField = Object.keys(unknown)[0];
+  if (unknownField !== undefined)
+    throw badRequest(`unknown field "${unknownField}": supported fields are keep and resourceVersion`);
   if (keep !== undefined && resourceVersion !== undefined)
     throw badRequest("keep and resourceVersion are mutually exclusive");
   if (resourceVersion !== undefined) {

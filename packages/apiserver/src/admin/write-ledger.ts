@@ -15,7 +15,7 @@ const entriesMax = 1_000;
 export class WriteLedger {
   readonly #writers = new Map<Revision, Writer>();
 
-  note(revision: Revision, writer: Writer): void {
+  record(revision: Revision, writer: Writer): void {
     this.#writers.set(revision, writer);
     if (this.#writers.size <= entriesMax) return;
     for (const oldest of this.#writers.keys()) {

@@ -14,7 +14,7 @@ import { withEntries } from "./record-update.ts";
 import { checkDistinct, pathText, withObjectMeta } from "./typed-value.ts";
 
 /** The inputs of one server-side apply. */
-export interface Application {
+export interface ApplyRequest {
   /** The applied configuration: only the fields that the manager wants to own. */
   readonly configuration: ApiObject;
   readonly manager: string;
@@ -38,7 +38,7 @@ const untrackedManager = "before-first-apply";
 export function applyConfiguration(
   resource: ServedResource,
   live: ApiObject,
-  application: Application,
+  application: ApplyRequest,
 ): ApiObject {
   const schema = withObjectMeta(resource.version.schema.schema);
   const configuration = writablePart(resource, application.configuration, application.subresource);
@@ -87,7 +87,7 @@ function writablePart(resource: ServedResource, configuration: ApiObject, subres
 /** Returns the live object's managers. If it has none, its fields are attributed to `before-first-apply`. */
 function trackedEntries(
   live: ApiObject,
-  application: Application & { readonly schema: StructuralSchema },
+  application: ApplyRequest & { readonly schema: StructuralSchema },
 ): readonly ManagerEntry[] {
   const entries = parseManagedFields(live.metadata.managedFields) ?? [];
   if (entries.length > 0 || live.metadata.uid === undefined) return entries;
@@ -107,7 +107,7 @@ function trackedEntries(
 function withLastApplied(
   result: ApiObject,
   live: ApiObject,
-  { configuration, manager }: Application,
+  { configuration, manager }: ApplyRequest,
 ): ApiObject {
   if (manager !== "kubectl" || live.metadata.annotations?.[lastAppliedAnnotation] === undefined)
     return result;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { configMapsPath, TestApi, type TestAnswer, type TestJson } from "../testdata/test-api.ts";
+import { configMapsPath, TestApi, type TestResponse, type TestJson } from "../testdata/test-api.ts";
 import { composeFieldsV1, FieldSet, parseFieldsV1 } from "./field-set.ts";
 
 const path = `${configMapsPath}/a`;
@@ -26,7 +26,7 @@ function managersOf(body: TestJson): Readonly<Record<string, unknown>> {
 }
 
 /** Applies as the given field manager. More query parameters may be appended to its name. */
-const as = (api: TestApi, manager: string, body: unknown): Promise<TestAnswer> =>
+const as = (api: TestApi, manager: string, body: unknown): Promise<TestResponse> =>
   api.apply(`${path}?fieldManager=${manager}`, body);
 
 test("apply creates the object and owns the applied fields", async () => {
@@ -163,14 +163,14 @@ const refusals: readonly (readonly [
     400,
     /unknown field "foo"/,
   ],
-  ["that is no YAML", "?fieldManager=x", "a: [", 400, /YAML/],
+  ["that is not YAML", "?fieldManager=x", "a: [", 400, /YAML/],
 ];
 for (const [name, query, body, status, message] of refusals) {
   test(`an apply ${name} is rejected`, async () => {
     await using api = await TestApi.start();
-    const answer = await api.apply(`${path}${query}`, body);
-    assert.equal(answer.status, status, answer.text);
-    assert.match(String(answer.body["message"]), message);
+    const response = await api.apply(`${path}${query}`, body);
+    assert.equal(response.status, status, response.text);
+    assert.match(String(response.body["message"]), message);
   });
 }
 

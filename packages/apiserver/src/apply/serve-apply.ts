@@ -4,13 +4,13 @@ import type { ApiRequest } from "../http/api-request.ts";
 import { bodyText, decodeYamlText } from "../http/body.ts";
 import { type ApiObject, groupResourceOf } from "../resource/definition.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
-import { changeObject } from "../verbs/update-object.ts";
+import { updateObject } from "../verbs/update-object.ts";
 import { createObject } from "../verbs/create.ts";
 import { checkFields, objectOfBody } from "../verbs/decode-object.ts";
 import { respondObject } from "../verbs/respond-object.ts";
 import { refOfPath, writeTargetOf } from "../verbs/update.ts";
 import type { WriteOptions } from "../verbs/write-options.ts";
-import { applyConfiguration, type Application } from "./apply-configuration.ts";
+import { applyConfiguration, type ApplyRequest } from "./apply-configuration.ts";
 
 /** The retry limit for when the object is created or deleted between the read and the write. */
 const attemptsMax = 5;
@@ -26,7 +26,7 @@ export async function serveApply(
   checkFields(request, decoded, options);
   const configuration = configurationOf(request, decoded.value);
   const target = writeTargetOf(request);
-  const application: Application = {
+  const application: ApplyRequest = {
     configuration,
     manager: options.fieldManager,
     force: options.force,
@@ -37,7 +37,7 @@ export async function serveApply(
   for (let attempt = 0; ; attempt++) {
     try {
       if ((await context.objects.read(resource, refOfPath(request))) !== undefined || target !== "object") {
-        const object = await changeObject(context, resource, {
+        const object = await updateObject(context, resource, {
           ref: refOfPath(request),
           target,
           change: (current) => applyConfiguration(resource, current, application),
@@ -60,7 +60,7 @@ export async function serveApply(
 async function createApplied(
   context: ApiContext,
   request: ApiRequest,
-  { application, options }: { readonly application: Application; readonly options: WriteOptions },
+  { application, options }: { readonly application: ApplyRequest; readonly options: WriteOptions },
 ): Promise<ApiObject> {
   const { resource } = request;
   const { configuration } = application;

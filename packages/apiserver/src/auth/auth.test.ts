@@ -10,18 +10,18 @@ const credentials: readonly (readonly [name: string, headers: Record<string, str
   ["a known token under another case of the scheme", { authorization: "bearer admin-token" }, 200],
   ["no credentials", { authorization: "" }, 401],
   ["an unknown token", { authorization: "Bearer admin-tokem" }, 401],
-  ["the beginning of a token", { authorization: "Bearer admin" }, 401],
+  ["a prefix of a token", { authorization: "Bearer admin" }, 401],
   ["another scheme", { authorization: "Basic YWRtaW46YWRtaW4=" }, 401],
-  ["a user without rights", { authorization: "Bearer guest-token" }, 403],
+  ["a user without permissions", { authorization: "Bearer guest-token" }, 403],
 ];
 for (const [name, headers, status] of credentials) {
   test(`${name} gets ${status}`, async () => {
     await using api = await TestApi.start();
-    const answer = await api.request("GET", configMapsPath, { headers });
-    assert.equal(answer.status, status);
+    const response = await api.request("GET", configMapsPath, { headers });
+    assert.equal(response.status, status);
     if (status === 401) {
-      assert.equal(answer.body["reason"], "Unauthorized");
-      assert.equal(answer.body["message"], "Unauthorized");
+      assert.equal(response.body["reason"], "Unauthorized");
+      assert.equal(response.body["message"], "Unauthorized");
     }
   });
 }
@@ -79,24 +79,24 @@ const refusals: readonly (readonly [method: string, path: string, message: strin
 for (const [method, path, message] of refusals) {
   test(`the denial of ${method} ${path} names the user and the action`, async () => {
     await using api = await TestApi.start();
-    const answer = await api.request(method, path, as("guest-token"));
-    assert.equal(answer.status, 403);
-    assert.equal(answer.body["message"], message);
-    assert.equal(answer.body["reason"], "Forbidden");
+    const response = await api.request(method, path, as("guest-token"));
+    assert.equal(response.status, 403);
+    assert.equal(response.body["message"], message);
+    assert.equal(response.body["reason"], "Forbidden");
   });
 }
 
 test("the authorizer is called for each request, with the name if a list selects one", async () => {
-  const asked: unknown[] = [];
+  const requested: unknown[] = [];
   const authorizer: Authorizer = {
     authorize(user, attributes) {
-      asked.push([user.username, attributes]);
+      requested.push([user.username, attributes]);
       return { allowed: true };
     },
   };
   await using api = await TestApi.start({ authorizer });
   await api.request("GET", `${configMapsPath}?fieldSelector=metadata.name%3Da`, as("guest-token"));
-  assert.deepEqual(asked, [
+  assert.deepEqual(requested, [
     [
       "guest",
       {
@@ -138,8 +138,8 @@ test("access reviews return the authorizer's decision", async () => {
 test("tokens and secrets are never logged", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, configMap("a"));
-  const answer = await api.request("GET", configMapsPath, as("wrong-token"));
-  assert.doesNotMatch(answer.text, /wrong-token/);
+  const response = await api.request("GET", configMapsPath, as("wrong-token"));
+  assert.doesNotMatch(response.text, /wrong-token/);
 });
 
 test("an authorized user can impersonate another user", async () => {

@@ -14,9 +14,9 @@ export function impersonate(user: UserInfo, headers: HttpHeaders, authorizer: Au
     .map((group) => group.trim())
     .filter(Boolean);
   if (username === undefined || username === "") {
-    const asked = Object.keys(headers).find((name) => name.startsWith("impersonate-"));
-    if (asked === undefined) return user;
-    throw badRequest(`the ${asked} header requires an Impersonate-User header`);
+    const requested = Object.keys(headers).find((name) => name.startsWith("impersonate-"));
+    if (requested === undefined) return user;
+    throw badRequest(`the ${requested} header requires an Impersonate-User header`);
   }
   mayImpersonate(user, authorizer, { resource: "users", name: username });
   for (const name of groups) mayImpersonate(user, authorizer, { resource: "groups", name });
@@ -43,6 +43,6 @@ function mayImpersonate(
     verb,
     resource: { group: "", plural: resource },
     name,
-    ...(reason !== undefined && { reason }),
+    reason,
   });
 }

@@ -79,15 +79,15 @@ export interface Reviewers {
 
 /** Handles a review request. @throws StatusError 400, 405, 406. */
 export function serveReview(
-  front: Reviewers,
+  frontend: Reviewers,
   http: HttpRequest,
-  asked: {
+  requested: {
     readonly review: Review;
     readonly user: UserInfo;
     readonly path: Extract<ApiPath, { kind: "resource" }>;
   },
 ): HttpResponse {
-  const { path, review, user } = asked;
+  const { path, review, user } = requested;
   const { group, kind, plural, version } = review;
   if (http.method !== "POST" || path.name !== undefined) {
     throw methodNotAllowed({ group, plural }, http.method.toLowerCase());
@@ -97,7 +97,7 @@ export function serveReview(
   if (!isJsonObject(body)) throw badRequest("the body of the request must be a JSON object");
   const spec = ownField(body, "spec") ?? {};
   if (!isJsonObject(spec)) throw badRequest("spec must be an object");
-  const status = statusOf(front, { review, user, spec });
+  const status = statusOf(frontend, { review, user, spec });
   return respond(
     201,
     {
@@ -111,13 +111,13 @@ export function serveReview(
   );
 }
 
-interface Question {
+interface ReviewRequest {
   readonly review: Review;
   readonly user: UserInfo;
   readonly spec: JsonObject;
 }
 
-function statusOf({ authorizer, identify }: Reviewers, { review, spec, user }: Question): unknown {
+function statusOf({ authorizer, identify }: Reviewers, { review, spec, user }: ReviewRequest): unknown {
   switch (review.kind) {
     case "SelfSubjectReview":
       return { userInfo: shownUser(user) };

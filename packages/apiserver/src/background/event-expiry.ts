@@ -2,7 +2,7 @@ import { isConflict, isNotFound, parseTime } from "@meridian/kube";
 import { collectionPrefix, refOf } from "../objects/object-store.ts";
 import { lastSeenOf } from "../resource/builtin/events.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
-import { plainDelete } from "../verbs/delete-options.ts";
+import { defaultDeleteOptions } from "../verbs/delete-options.ts";
 import { deleteObject } from "../verbs/delete.ts";
 
 /** How long an event is retained after its last occurrence. */
@@ -33,16 +33,12 @@ async function deleteOldEvents(context: ApiContext, olderThan: number): Promise<
   const prefix = collectionPrefix(events.definition);
   let after: string | undefined;
   do {
-    const page = await context.objects.list(events, {
-      prefix,
-      limit: pageSize,
-      ...(after !== undefined && { after }),
-    });
+    const page = await context.objects.list(events, { prefix, limit: pageSize, after });
     for (const { object } of page.objects) {
       const lastSeen = parseTime(lastSeenOf(object));
       if (lastSeen === undefined || lastSeen >= olderThan) continue;
       const { resourceVersion = "" } = object.metadata;
-      const options = { ...plainDelete, preconditions: { resourceVersion } };
+      const options = { ...defaultDeleteOptions, preconditions: { resourceVersion } };
       await deleteObject(context, events, { ref: refOf(object), options }).catch((error: unknown) => {
         // The event was already deleted, or has just recurred.
         if (!isNotFound(error) && !isConflict(error)) throw error;

@@ -1,13 +1,13 @@
 import { isConflict, parseApiVersion, type OwnerReference } from "@meridian/kube";
+import { Wakeup } from "@meridian/runtime";
 import { type ObjectRef, rootKey } from "../objects/object-store.ts";
 import type { ApiObject, ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
-import { changeObject } from "../verbs/update-object.ts";
+import { updateObject } from "../verbs/update-object.ts";
 import { deleteObject, foregroundFinalizer, orphanFinalizer } from "../verbs/delete.ts";
 import type { PropagationPolicy } from "../verbs/delete-options.ts";
-import { Doorbell } from "../verbs/doorbell.ts";
-import { followStore, type StoreStep } from "./list-and-watch.ts";
-import { ignoringMissing } from "./ignore-not-found.ts";
+import { listAndWatch, type StoreStep } from "./list-and-watch.ts";
+import { ignoreNotFound } from "./ignore-not-found.ts";
 import { type GraphNode, nodeOf, ObjectGraph } from "./object-graph.ts";
 
 /** The delay before retrying an object after an error. */
@@ -32,15 +32,15 @@ class Collector {
   readonly #queue = new Set<string>();
   /** Keys of objects whose owners could not be resolved. They are requeued when the served resources change. */
   readonly #unresolved = new Set<string>();
-  readonly #bell = new Doorbell();
+  readonly #wakeup = new Wakeup();
 
   constructor(context: ApiContext) {
     this.#context = context;
   }
 
   async follow(): Promise<void> {
-    for await (const step of followStore(this.#context, rootKey)) this.#apply(step);
-    this.#bell.ring();
+    for await (const step of listAndWatch(this.#context, rootKey)) this.#apply(step);
+    this.#wakeup.wake();
   }
 
   async work(): Promise<void> {
@@ -49,16 +49,15 @@ class Collector {
       for (const key of this.#unresolved) this.#add(key);
       this.#unresolved.clear();
     });
-    closing.addEventListener("abort", () => this.#bell.ring(), { once: true });
     while (!closing.aborted) {
       const key = this.#queue.values().next().value;
       if (key === undefined) {
-        await this.#bell.wait();
+        await this.#wakeup.wait(closing);
         continue;
       }
       this.#queue.delete(key);
       try {
-        await this.#look(key);
+        await this.#reconcile(key);
       } catch (error) {
         if (closing.aborted) return;
         if (!isConflict(error))
@@ -117,10 +116,10 @@ class Collector {
 
   #add(key: string): void {
     this.#queue.add(key);
-    this.#bell.ring();
+    this.#wakeup.wake();
   }
 
-  async #look(key: string): Promise<void> {
+  async #reconcile(key: string): Promise<void> {
     const node = this.#graph.at(key);
     const resource = node && this.#resourceOf(node.folder);
     if (node === undefined || resource === undefined) return;
@@ -135,7 +134,7 @@ class Collector {
           await this.#dropOwners(dependent, new Set([node.uid]));
         await this.#removeFinalizer(resource, node, orphanFinalizer);
         return;
-      case "plainly":
+      case "background":
         return;
       case "no":
         if (node.owners.length > 0) await this.#collect(resource, node);
@@ -155,8 +154,8 @@ class Collector {
     const states = await Promise.all(owners.map((owner) => this.#stateOf(owner, node)));
     if (states.includes("unknown")) this.#unresolved.add(node.key);
     if (owners.length === 0 || states.includes("unknown")) return;
-    const gone = new Set(owners.filter((_, index) => states[index] !== "solid").map(({ uid }) => uid));
-    if (states.includes("solid")) {
+    const gone = new Set(owners.filter((_, index) => states[index] !== "live").map(({ uid }) => uid));
+    if (states.includes("live")) {
       if (gone.size > 0) await this.#dropOwners(node, gone);
       return;
     }
@@ -172,7 +171,7 @@ class Collector {
     const current = await this.#context.objects.read(resource, refOf(node));
     const { resourceVersion } = current?.object.metadata ?? {};
     if (resourceVersion === undefined) return;
-    await ignoringMissing(
+    await ignoreNotFound(
       deleteObject(this.#context, resource, {
         ref: refOf(node),
         options: {
@@ -185,13 +184,13 @@ class Collector {
   }
 
   /**
-   * Classifies an owner reference. `solid`: the owner exists. `gone`: it does not. `waiting`: it is in foreground
+   * Classifies an owner reference. `live`: the owner exists. `gone`: it does not. `waiting`: it is in foreground
    * deletion. `unknown`: its kind is not served, or a cluster-scoped object refers to a namespaced owner.
    */
   async #stateOf(
     owner: OwnerReference,
     dependent: GraphNode,
-  ): Promise<"solid" | "gone" | "waiting" | "unknown"> {
+  ): Promise<"live" | "gone" | "waiting" | "unknown"> {
     const { group, version } = parseApiVersion(owner.apiVersion);
     const resource = this.#context.registry.ofKind({ group, version, kind: owner.kind });
     if (resource === undefined) return "unknown";
@@ -206,7 +205,7 @@ class Collector {
     if (metadata === undefined || metadata.uid !== owner.uid) return "gone";
     const waits =
       metadata.deletionTimestamp !== undefined && (metadata.finalizers ?? []).includes(foregroundFinalizer);
-    return waits ? "waiting" : "solid";
+    return waits ? "waiting" : "live";
   }
 
   async #dropOwners(node: GraphNode, gone: ReadonlySet<string>): Promise<void> {
@@ -239,8 +238,8 @@ class Collector {
     node: GraphNode,
     change: (object: ApiObject) => ApiObject,
   ): Promise<void> {
-    await ignoringMissing(
-      changeObject(this.#context, resource, {
+    await ignoreNotFound(
+      updateObject(this.#context, resource, {
         ref: refOf(node),
         target: "object",
         // Leave the object alone if it was recreated under the same name.
@@ -261,7 +260,7 @@ function folderOf(key: string): string {
 }
 
 function refOf({ name, namespace }: GraphNode): ObjectRef {
-  return namespace === undefined ? { name } : { name, namespace };
+  return { name, namespace };
 }
 
 function blocks(dependent: GraphNode, ownerUid: string): boolean {

@@ -1,7 +1,7 @@
 import { isNotFound } from "@meridian/kube";
 
 /** Awaits an operation and ignores NotFound, for objects that may have been deleted concurrently. */
-export async function ignoringMissing(work: Promise<unknown>): Promise<void> {
+export async function ignoreNotFound(work: Promise<unknown>): Promise<void> {
   try {
     await work;
   } catch (error) {

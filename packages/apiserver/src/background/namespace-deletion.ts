@@ -2,10 +2,10 @@ import { setCondition, type Condition } from "@meridian/kube";
 import { collectionPrefix, refOf, type StoredObject } from "../objects/object-store.ts";
 import { type ApiObject, asObject, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
-import { changeObject } from "../verbs/update-object.ts";
+import { updateObject } from "../verbs/update-object.ts";
 import { deleteObject } from "../verbs/delete.ts";
-import { followStore } from "./list-and-watch.ts";
-import { ignoringMissing } from "./ignore-not-found.ts";
+import { listAndWatch } from "./list-and-watch.ts";
+import { ignoreNotFound } from "./ignore-not-found.ts";
 
 /** The namespace controller's own finalizer, in `spec.finalizers`. */
 const namespaceFinalizer = "kubernetes";
@@ -19,7 +19,7 @@ export async function runNamespaceDeletion(context: ApiContext): Promise<void> {
   const namespaces = context.registry.served({ group: "", version: "v1", plural: "namespaces" });
   if (namespaces === undefined) return;
   const emptying = new Map<string, Promise<void>>();
-  for await (const step of followStore(context, collectionPrefix(namespaces.definition))) {
+  for await (const step of listAndWatch(context, collectionPrefix(namespaces.definition))) {
     const records =
       step.kind === "state"
         ? step.records
@@ -28,7 +28,7 @@ export async function runNamespaceDeletion(context: ApiContext): Promise<void> {
       const { metadata } = context.objects.decode(namespaces, record);
       const { deletionTimestamp, name = "" } = metadata;
       if (deletionTimestamp === undefined || emptying.has(name)) continue;
-      const task = untilEmptied(context, namespaces, name).finally(() => emptying.delete(name));
+      const task = deleteContentsWithRetry(context, namespaces, name).finally(() => emptying.delete(name));
       emptying.set(name, task);
     }
   }
@@ -38,7 +38,11 @@ export async function runNamespaceDeletion(context: ApiContext): Promise<void> {
 /**
  * Retries until done and never rejects, so that a transient storage error cannot leave a namespace stuck terminating.
  */
-async function untilEmptied(context: ApiContext, namespaces: ServedResource, name: string): Promise<void> {
+async function deleteContentsWithRetry(
+  context: ApiContext,
+  namespaces: ServedResource,
+  name: string,
+): Promise<void> {
   const { closing, runtime } = context;
   while (!closing.aborted) {
     try {
@@ -60,8 +64,8 @@ async function emptyNamespace(context: ApiContext, namespaces: ServedResource, n
     const namespace = await context.objects.read(namespaces, { name });
     if (namespace?.object.metadata.deletionTimestamp === undefined) return;
     const left = await deleteContent(context, name);
-    await ignoringMissing(
-      changeObject(context, namespaces, {
+    await ignoreNotFound(
+      updateObject(context, namespaces, {
         ref: { name },
         target: "status",
         change: (current) => withConditions(current, left, context.runtime.clock.now()),
@@ -73,8 +77,8 @@ async function emptyNamespace(context: ApiContext, namespaces: ServedResource, n
     barrier = true;
     if (left.length > 0) await context.runtime.clock.sleep(retryMs, context.closing);
   }
-  await ignoringMissing(
-    changeObject(context, namespaces, {
+  await ignoreNotFound(
+    updateObject(context, namespaces, {
       ref: { name },
       target: "finalize",
       change: (current) => {
@@ -104,7 +108,7 @@ async function deleteAll(
   for (const resource of resources) {
     const prefix = collectionPrefix(resource.definition, namespace);
     for (const { object } of (await context.objects.list(resource, { prefix })).objects) {
-      await ignoringMissing(
+      await ignoreNotFound(
         deleteObject(context, resource, {
           ref: refOf(object),
           options: { dryRun: false, propagationPolicy: "Background", preconditions: {} },

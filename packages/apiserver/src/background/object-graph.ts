@@ -12,7 +12,7 @@ export interface GraphNode {
   readonly namespace: string | undefined;
   readonly owners: readonly OwnerReference[];
   /** Whether it is being deleted, and whether the garbage collector must handle its dependents first. */
-  readonly deleting: "no" | "plainly" | "foreground" | "orphaning";
+  readonly deleting: "no" | "background" | "foreground" | "orphaning";
 }
 
 /** The ownership graph. Owners are referenced by UID and need not exist. */
@@ -92,6 +92,6 @@ export function nodeOf(
           ? "foreground"
           : finalizers.includes(orphanFinalizer)
             ? "orphaning"
-            : "plainly",
+            : "background",
   };
 }

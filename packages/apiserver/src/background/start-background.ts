@@ -1,5 +1,5 @@
 import type { ApiContext } from "../verbs/api-context.ts";
-import { startDefinitions } from "../crd/crd-controller.ts";
+import { startCrdController } from "../crd/crd-controller.ts";
 import { createPermanentNamespaces } from "./permanent-namespaces.ts";
 import { runEventExpiry } from "./event-expiry.ts";
 import { runGarbageCollection } from "./garbage-collection.ts";
@@ -19,7 +19,7 @@ export function startBackground(
   context: ApiContext,
   options: { readonly disabled: readonly BackgroundController[] },
 ): { readonly ready: Promise<void>; readonly stopped: Promise<void> } {
-  const definitions = startDefinitions(context);
+  const definitions = startCrdController(context);
   const ready = definitions.ready.then(() => createPermanentNamespaces(context));
   const running = Object.entries(controllers)
     .filter(([name]) => !options.disabled.includes(name as BackgroundController))

@@ -7,13 +7,13 @@ export interface TakenNames {
 }
 
 /** The accepted names of a CRD and its last conflict, which is the one that kube-apiserver reports. */
-export interface NamesVerdict {
+export interface NamesDecision {
   readonly accepted: CustomResourceNames;
-  readonly conflict?: { readonly reason: string; readonly message: string };
+  readonly conflict?: { readonly reason: string; readonly message: string } | undefined;
 }
 
 /** Decides which of a CRD's names are accepted. A name that another CRD holds is a conflict. Pure. */
-export function decideNames(crd: CustomResourceDefinition, taken: TakenNames): NamesVerdict {
+export function decideNames(crd: CustomResourceDefinition, taken: TakenNames): NamesDecision {
   const { names } = crd.spec;
   const singular = names.singular ?? names.kind.toLowerCase();
   const listKind = names.listKind ?? `${names.kind}List`;
@@ -47,7 +47,7 @@ export function decideNames(crd: CustomResourceDefinition, taken: TakenNames): N
       ...optional("shortNames", allShort ? names.shortNames : before?.shortNames),
       ...optional("categories", names.categories),
     },
-    ...(conflict !== undefined && { conflict }),
+    conflict,
   };
 }
 

@@ -6,15 +6,15 @@ import {
   type Condition,
   type CustomResourceDefinition,
 } from "@meridian/kube";
-import { followStore, type StoreStep } from "../background/list-and-watch.ts";
-import { ignoringMissing } from "../background/ignore-not-found.ts";
+import { listAndWatch, type StoreStep } from "../background/list-and-watch.ts";
+import { ignoreNotFound } from "../background/ignore-not-found.ts";
 import { collectionPrefix, refOf } from "../objects/object-store.ts";
 import { asDefinition, cleanupFinalizer } from "../resource/builtin/custom-resource-definitions.ts";
 import { type ApiObject, asObject, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "../verbs/api-context.ts";
-import { changeObject } from "../verbs/update-object.ts";
+import { updateObject } from "../verbs/update-object.ts";
 import { deleteObject } from "../verbs/delete.ts";
-import { plainDelete } from "../verbs/delete-options.ts";
+import { defaultDeleteOptions } from "../verbs/delete-options.ts";
 import { decideNames, heldNames, type TakenNames } from "./accepted-names.ts";
 import { definitionOfCrd } from "./definition-of-crd.ts";
 
@@ -24,7 +24,7 @@ const retryMs = 250;
 const failureRetryMs = 1_000;
 
 /** Starts the CRD controller, which registers stored CRDs for serving, updates their status and finalizes them. */
-export function startDefinitions(context: ApiContext): {
+export function startCrdController(context: ApiContext): {
   readonly ready: Promise<void>;
   readonly stopped: Promise<void>;
 } {
@@ -34,7 +34,7 @@ export function startDefinitions(context: ApiContext): {
     plural: "customresourcedefinitions",
   });
   if (crds === undefined) return { ready: Promise.resolve(), stopped: Promise.resolve() };
-  const loop = new DefinitionLoop(context, crds);
+  const loop = new CrdController(context, crds);
   let loaded: () => void = () => {};
   let failed: (error: unknown) => void = () => {};
   const ready = new Promise<void>((resolve, reject) => {
@@ -49,14 +49,14 @@ export function startDefinitions(context: ApiContext): {
   return { ready, stopped };
 }
 
-class DefinitionLoop {
+class CrdController {
   readonly #context: ApiContext;
   readonly #crds: ServedResource;
   /** Stored CRDs by name. */
-  readonly #known = new Map<string, ApiObject>();
+  readonly #cache = new Map<string, ApiObject>();
   /** The inputs that each CRD was last registered with, so that a status change does not register it again. */
   readonly #served = new Map<string, { readonly spec: unknown; readonly terminating: boolean }>();
-  readonly #emptying = new Map<string, Promise<void>>();
+  readonly #finalizing = new Map<string, Promise<void>>();
 
   constructor(context: ApiContext, crds: ServedResource) {
     this.#context = context;
@@ -64,13 +64,13 @@ class DefinitionLoop {
   }
 
   async run(loaded: () => void): Promise<void> {
-    for await (const step of followStore(this.#context, collectionPrefix(this.#crds.definition))) {
+    for await (const step of listAndWatch(this.#context, collectionPrefix(this.#crds.definition))) {
       this.#apply(step);
       // Reconcile all CRDs, because a name that one has released may resolve another's conflict.
-      for (const name of [...this.#known.keys()]) await this.#settle(name);
+      for (const name of [...this.#cache.keys()]) await this.#reconcile(name);
       loaded();
     }
-    await Promise.all(this.#emptying.values());
+    await Promise.all(this.#finalizing.values());
   }
 
   #apply(step: StoreStep): void {
@@ -81,51 +81,51 @@ class DefinitionLoop {
           return [object.metadata.name ?? "", object];
         }),
       );
-      for (const name of [...this.#known.keys()]) if (!present.has(name)) this.#forget(name);
-      for (const [name, object] of present) this.#remember(name, object);
+      for (const name of [...this.#cache.keys()]) if (!present.has(name)) this.#cacheDelete(name);
+      for (const [name, object] of present) this.#cachePut(name, object);
       return;
     }
     for (const event of step.events) {
       const { current, previous } = this.#context.objects.change(this.#crds, event);
       const name = (current ?? previous)?.metadata.name ?? "";
-      if (current === undefined) this.#forget(name);
-      else this.#remember(name, current);
+      if (current === undefined) this.#cacheDelete(name);
+      else this.#cachePut(name, current);
     }
   }
 
   /** If the CRD was deleted and recreated, discards all state of the old one first. */
-  #remember(name: string, object: ApiObject): void {
-    const before = this.#known.get(name);
-    if (before !== undefined && before.metadata.uid !== object.metadata.uid) this.#forget(name);
-    this.#known.set(name, object);
+  #cachePut(name: string, object: ApiObject): void {
+    const before = this.#cache.get(name);
+    if (before !== undefined && before.metadata.uid !== object.metadata.uid) this.#cacheDelete(name);
+    this.#cache.set(name, object);
   }
 
-  #forget(name: string): void {
-    const object = this.#known.get(name);
-    this.#known.delete(name);
+  #cacheDelete(name: string): void {
+    const object = this.#cache.get(name);
+    this.#cache.delete(name);
     if (object === undefined || !this.#served.delete(name)) return;
     const { group, names } = asDefinition(object).spec;
     this.#context.registry.delete({ group, plural: names.plural });
   }
 
-  async #settle(name: string): Promise<void> {
-    const object = this.#known.get(name);
+  async #reconcile(name: string): Promise<void> {
+    const object = this.#cache.get(name);
     if (object === undefined) return;
     const crd = asDefinition(object);
     const terminating = object.metadata.deletionTimestamp !== undefined;
-    const verdict = decideNames(crd, this.#takenByOthers(crd));
+    const decision = decideNames(crd, this.#takenByOthers(crd));
     const established = isConditionTrue(conditionsNow(crd), "Established");
-    if (verdict.conflict === undefined || established) this.#serve(name, crd, terminating);
+    if (decision.conflict === undefined || established) this.#serve(name, crd, terminating);
 
     if (terminating) {
-      this.#empty(name, crd);
+      this.#finalize(name, crd);
       return;
     }
     const now = this.#context.runtime.clock.now();
     const status = {
       ...crd.status,
-      acceptedNames: verdict.accepted,
-      conditions: conditionsOf(crd, { verdict, established, now }),
+      acceptedNames: decision.accepted,
+      conditions: conditionsOf(crd, { decision, established, now }),
     };
     if (deepEqual(status, crd.status)) return;
     await this.#writeStatus(name, status);
@@ -152,7 +152,7 @@ class DefinitionLoop {
       for (const of of [definition.plural, definition.singular, ...definition.shortNames]) resources.add(of);
       for (const of of [definition.kind, definition.listKind]) kinds.add(of);
     }
-    for (const other of this.#known.values()) {
+    for (const other of this.#cache.values()) {
       const definition = asDefinition(other);
       if (other.metadata.name === crd.metadata.name || definition.spec.group !== crd.spec.group) continue;
       const held = heldNames(definition);
@@ -164,14 +164,14 @@ class DefinitionLoop {
 
   async #writeStatus(name: string, status: NonNullable<CustomResourceDefinition["status"]>): Promise<void> {
     try {
-      const written = await changeObject(this.#context, this.#crds, {
+      const written = await updateObject(this.#context, this.#crds, {
         ref: { name },
         target: "status",
         change: (current) =>
           asObject({ ...current, status: { ...(current["status"] as object | undefined), ...status } }),
       });
       // Update the cache immediately, so that the next CRD sees these names as taken.
-      this.#known.set(name, written);
+      this.#cache.set(name, written);
     } catch (error) {
       if (!isNotFound(error)) {
         this.#context.runtime.log.warn("failed to update CRD status", {
@@ -182,14 +182,14 @@ class DefinitionLoop {
     }
   }
 
-  #empty(name: string, crd: CustomResourceDefinition): void {
-    if (this.#emptying.has(name) || !(crd.metadata.finalizers ?? []).includes(cleanupFinalizer)) return;
-    const task = this.#untilEmptied(name, crd).finally(() => this.#emptying.delete(name));
-    this.#emptying.set(name, task);
+  #finalize(name: string, crd: CustomResourceDefinition): void {
+    if (this.#finalizing.has(name) || !(crd.metadata.finalizers ?? []).includes(cleanupFinalizer)) return;
+    const task = this.#deleteContentsWithRetry(name, crd).finally(() => this.#finalizing.delete(name));
+    this.#finalizing.set(name, task);
   }
 
   /** Retries until done and never rejects, so that a transient storage error cannot leave a CRD stuck terminating. */
-  async #untilEmptied(name: string, crd: CustomResourceDefinition): Promise<void> {
+  async #deleteContentsWithRetry(name: string, crd: CustomResourceDefinition): Promise<void> {
     const { closing, runtime } = this.#context;
     while (!closing.aborted) {
       try {
@@ -214,11 +214,11 @@ class DefinitionLoop {
       reason,
       message,
     });
-    const tell = async (condition: NewCondition): Promise<void> => {
+    const writeCondition = async (condition: NewCondition): Promise<void> => {
       const conditions = setCondition(conditionsNow(crd), condition, clock.now());
       await this.#writeStatus(name, { conditions });
     };
-    await tell(terminating("InstanceDeletionInProgress", "CustomResource deletion is in progress"));
+    await writeCondition(terminating("InstanceDeletionInProgress", "CustomResource deletion is in progress"));
     for (;;) {
       const definition = this.#context.registry.get({ group, plural: names.plural });
       const version = definition?.versions[0];
@@ -230,8 +230,8 @@ class DefinitionLoop {
       if (objects.length === 0) break;
       for (const { object } of objects) {
         if (object.metadata.deletionTimestamp !== undefined) continue;
-        await ignoringMissing(
-          deleteObject(this.#context, resource, { ref: refOf(object), options: plainDelete }),
+        await ignoreNotFound(
+          deleteObject(this.#context, resource, { ref: refOf(object), options: defaultDeleteOptions }),
         );
       }
       const { remaining, records } = await this.#context.objects.list(resource, {
@@ -241,8 +241,8 @@ class DefinitionLoop {
       if (remaining + records.length === 0) break;
       await clock.sleep(retryMs, this.#context.closing);
     }
-    await ignoringMissing(
-      changeObject(this.#context, this.#crds, {
+    await ignoreNotFound(
+      updateObject(this.#context, this.#crds, {
         ref: { name },
         target: "object",
         change: (current) => ({
@@ -269,12 +269,12 @@ function conditionsNow(crd: CustomResourceDefinition): readonly Condition[] {
 function conditionsOf(
   crd: CustomResourceDefinition,
   found: {
-    readonly verdict: ReturnType<typeof decideNames>;
+    readonly decision: ReturnType<typeof decideNames>;
     readonly established: boolean;
     readonly now: number;
   },
 ): readonly Condition[] {
-  const { conflict } = found.verdict;
+  const { conflict } = found.decision;
   const named: NewCondition =
     conflict === undefined
       ? { type: "NamesAccepted", status: "True", reason: "NoConflicts", message: "no conflicts found" }

@@ -158,7 +158,7 @@ test("selectableFields work in field selectors", async () => {
   const watch = await api.watch(`${widgetsPath}?watch=1&fieldSelector=spec.color%3Dgreen`);
   await api.merge(`${widgetsPath}/g`, { spec: { color: "red" } });
   await watch.settle();
-  assert.deepEqual(watch.story, ["ADDED g", "DELETED g"]);
+  assert.deepEqual(watch.summaries, ["ADDED g", "DELETED g"]);
   watch.stop();
 });
 
@@ -250,10 +250,10 @@ const refusals: readonly (readonly [name: string, definition: unknown, message: 
 for (const [name, definition, message] of refusals) {
   test(`a CRD is rejected for ${name}`, async () => {
     await using api = await TestApi.start();
-    const answer = await api.post(definitionsPath, definition);
-    assert.equal(answer.status, 422, answer.text);
-    assert.equal(answer.body["reason"], "Invalid");
-    assert.match(String(answer.body["message"]), message);
+    const response = await api.post(definitionsPath, definition);
+    assert.equal(response.status, 422, response.text);
+    assert.equal(response.body["reason"], "Invalid");
+    assert.match(String(response.body["message"]), message);
   });
 }
 

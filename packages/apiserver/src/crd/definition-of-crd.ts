@@ -4,8 +4,12 @@ import {
   type CustomResourceDefinition,
   type StructuralSchema,
 } from "@meridian/kube";
-import { allVerbs, type ResourceDefinition, type ResourceVersion } from "../resource/definition.ts";
-import type { PrinterColumn } from "../resource/printer-column.ts";
+import {
+  allVerbs,
+  type PrinterColumn,
+  type ResourceDefinition,
+  type ResourceVersion,
+} from "../resource/definition.ts";
 
 type CustomVersion = CustomResourceDefinition["spec"]["versions"][number];
 
@@ -31,7 +35,7 @@ export function definitionOfCrd(
       .sort((a, b) => compareKubeVersions(a.name, b.name))
       .map((version) => versionOf(crd, version)),
     stored: { folder: `${group}/${names.plural}`, apiVersion: `${group}/${storage}` },
-    ...(options.terminating && { terminating: true }),
+    terminating: options.terminating,
     rules: {
       nameRule: "subdomain",
       tracksGeneration: true,
@@ -52,13 +56,11 @@ function versionOf(crd: CustomResourceDefinition, version: CustomVersion): Resou
     served: version.served,
     schema: compileSchema(version.schema?.openAPIV3Schema ?? anything),
     hasStatus: version.subresources?.status !== undefined,
-    ...(scale !== undefined && {
-      scale: {
-        specReplicas: dottedPath(scale.specReplicasPath),
-        statusReplicas: dottedPath(scale.statusReplicasPath),
-        ...(scale.labelSelectorPath !== undefined && { labelSelector: dottedPath(scale.labelSelectorPath) }),
-      },
-    }),
+    scale: scale && {
+      specReplicas: dottedPath(scale.specReplicasPath),
+      statusReplicas: dottedPath(scale.statusReplicasPath),
+      labelSelector: scale.labelSelectorPath === undefined ? undefined : dottedPath(scale.labelSelectorPath),
+    },
     columns: (version.additionalPrinterColumns ?? []).map(columnOf),
     selectableFields: new Map(
       (version.selectableFields ?? []).map(({ jsonPath }) => [
@@ -66,7 +68,7 @@ function versionOf(crd: CustomResourceDefinition, version: CustomVersion): Resou
         dottedPath(jsonPath),
       ]),
     ),
-    ...(version.deprecated === true && { deprecationWarning: deprecationOf(crd, version) }),
+    deprecationWarning: version.deprecated === true ? deprecationOf(crd, version) : undefined,
   };
 }
 
@@ -78,14 +80,7 @@ function dottedPath(path: string): readonly string[] {
 
 function columnOf(column: NonNullable<CustomVersion["additionalPrinterColumns"]>[number]): PrinterColumn {
   const { description, format, jsonPath, name, priority, type } = column;
-  return {
-    name,
-    type: type as PrinterColumn["type"],
-    cell: jsonPath,
-    ...(description !== undefined && { description }),
-    ...(format !== undefined && { format }),
-    ...(priority !== undefined && { priority }),
-  };
+  return { name, type: type as PrinterColumn["type"], cell: jsonPath, description, format, priority };
 }
 
 /** Returns the warning for a deprecated version: the CRD's own text, or a default that names a newer version. */

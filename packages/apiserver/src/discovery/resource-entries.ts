@@ -60,7 +60,7 @@ function resourceEntry(resource: ServedResource): ResourceEntry {
     shortNames: definition.shortNames,
     categories: definition.categories,
     subresources: [
-      ...(definition.rules.holdsDeletion === undefined
+      ...(definition.rules.blocksDeletion === undefined
         ? []
         : [{ name: "finalize", kind, verbs: ["update"] as const }]),
       ...(version.scale === undefined

@@ -25,7 +25,7 @@ import { fieldManagerOf } from "../verbs/write-options.ts";
 import { negotiate } from "./negotiation.ts";
 import { Warnings } from "./warnings.ts";
 
-export interface Front {
+export interface Frontend {
   readonly context: ApiContext;
   readonly authorizer: Authorizer;
   readonly identify: IdentifyToken;
@@ -33,23 +33,23 @@ export interface Front {
 
 /** Authorizes and routes an authenticated request. Returns `undefined` if no handler serves the path. */
 export async function dispatch(
-  front: Front,
+  frontend: Frontend,
   http: HttpRequest,
   sender: UserInfo,
 ): Promise<HttpResponse | undefined> {
-  const user = impersonate(sender, http.headers, front.authorizer);
+  const user = impersonate(sender, http.headers, frontend.authorizer);
   const mark = http.target.indexOf("?");
   const pathText = mark < 0 ? http.target : http.target.slice(0, mark);
   const query = new URLSearchParams(mark < 0 ? "" : http.target.slice(mark + 1));
   const path = parseApiPath(pathText);
   if (path === undefined) return undefined;
   if (path.kind === "other")
-    return dispatchOther(front, http, { user, path: pathText, segments: path.segments, query });
-  return dispatchResource(front, http, { user, path, query });
+    return dispatchOther(frontend, http, { user, path: pathText, segments: path.segments, query });
+  return dispatchResource(frontend, http, { user, path, query });
 }
 
 async function dispatchOther(
-  front: Front,
+  frontend: Frontend,
   http: HttpRequest,
   request: {
     readonly user: UserInfo;
@@ -60,15 +60,15 @@ async function dispatchOther(
 ): Promise<HttpResponse | undefined> {
   const { path, query, segments, user } = request;
   const verb = http.method === "HEAD" ? "get" : http.method.toLowerCase();
-  const { allowed, reason } = front.authorizer.authorize(user, { kind: "path", verb, path });
-  if (!allowed)
-    throw accessDenied({ user: user.username, verb, path, ...(reason !== undefined && { reason }) });
-  const admin = serveAdmin(front.context, http, { segments, query });
+  const { allowed, reason } = frontend.authorizer.authorize(user, { kind: "path", verb, path });
+  if (!allowed) throw accessDenied({ user: user.username, verb, path, reason });
+  const admin = serveAdmin(frontend.context, http, { segments, query });
   if (admin !== undefined) return admin;
-  const answer =
-    serveDiscovery(front.context, http, segments) ?? serveOpenApi(front.context, http, { segments, query });
-  if (answer !== undefined && verb !== "get") throw methodNotAllowedHere();
-  return answer;
+  const response =
+    serveDiscovery(frontend.context, http, segments) ??
+    serveOpenApi(frontend.context, http, { segments, query });
+  if (response !== undefined && verb !== "get") throw methodNotAllowedHere();
+  return response;
 }
 
 interface ResourceRequest {
@@ -78,7 +78,7 @@ interface ResourceRequest {
 }
 
 async function dispatchResource(
-  front: Front,
+  frontend: Frontend,
   http: HttpRequest,
   request: ResourceRequest,
 ): Promise<HttpResponse | undefined> {
@@ -87,11 +87,11 @@ async function dispatchResource(
   const verb = request.path.watchPrefix ? "watch" : verbOf(http.method, path, query);
   if (verb === undefined)
     throw methodNotAllowed({ group: path.group, plural: path.plural }, http.method.toLowerCase());
-  authorize(front, { ...request, path }, verb);
+  authorize(frontend, { ...request, path }, verb);
 
   const review = reviewOf(path);
-  if (review !== undefined) return serveReview(front, http, { review, user, path });
-  const resource = front.context.registry.served(path);
+  if (review !== undefined) return serveReview(frontend, http, { review, user, path });
+  const resource = frontend.context.registry.served(path);
   if (resource === undefined) return undefined;
   checkScope(resource, path, verb);
 
@@ -99,49 +99,51 @@ async function dispatchResource(
   const warnings = new Warnings();
   const { deprecationWarning } = resource.version;
   if (deprecationWarning !== undefined) warnings.add(deprecationWarning);
-  const requireVerb = (needed: string): void => authorize(front, { ...request, path }, needed);
+  const requireVerb = (needed: string): void => authorize(frontend, { ...request, path }, needed);
   const { group, plural } = resource.definition;
-  front.context.requests.count({ user: user.username, verb, group, resource: plural });
-  const context = writing.has(verb) ? noteWriter(front.context, { http, query, user }) : front.context;
-  return answerVerb(context, { http, query, path, resource, user, form, warnings, requireVerb }, verb);
+  frontend.context.requests.count({ user: user.username, verb, group, resource: plural });
+  const context = writing.has(verb)
+    ? withWriteRecording(frontend.context, { http, query, user })
+    : frontend.context;
+  return serveVerb(context, { http, query, path, resource, user, form, warnings, requireVerb }, verb);
 }
 
 const writing = new Set(["create", "update", "patch", "delete", "deletecollection"]);
 
 /** Returns a context that records the request's user and field manager in the ledger for each write. */
-function noteWriter(
+function withWriteRecording(
   context: ApiContext,
   request: { readonly http: HttpRequest; readonly query: URLSearchParams; readonly user: UserInfo },
 ): ApiContext {
   const writer = { user: request.user.username, manager: fieldManagerOf(request) };
-  const objects = context.objects.noting((revision) => context.ledger.note(revision, writer));
+  const objects = context.objects.withWriteListener((revision) => context.ledger.record(revision, writer));
   return { ...context, objects };
 }
 
-function authorize(front: Front, request: ResourceRequest, verb: string): void {
+function authorize(frontend: Frontend, request: ResourceRequest, verb: string): void {
   const { path, query, user } = request;
   const attributes = attributesOf(path, verb, query);
-  const { allowed, reason } = front.authorizer.authorize(user, attributes);
+  const { allowed, reason } = frontend.authorizer.authorize(user, attributes);
   if (allowed || attributes.kind !== "resource") return;
   throw accessDenied({
     user: user.username,
     verb,
     resource: { group: path.group, plural: path.plural },
-    ...(path.subresource !== undefined && { subresource: path.subresource }),
-    ...(path.name !== undefined && { name: path.name }),
-    ...(path.namespace !== undefined && { namespace: path.namespace }),
-    ...(reason !== undefined && { reason }),
+    subresource: path.subresource,
+    name: path.name,
+    namespace: path.namespace,
+    reason,
   });
 }
 
-async function answerVerb(context: ApiContext, request: ApiRequest, verb: string): Promise<HttpResponse> {
+async function serveVerb(context: ApiContext, request: ApiRequest, verb: string): Promise<HttpResponse> {
   const { path, resource } = request;
   const { definition, version } = resource;
   if (path.subresource === "scale" && version.scale !== undefined) return serveScale(context, request, verb);
   if (path.subresource !== undefined) {
     const known =
       (path.subresource === "status" && version.hasStatus) ||
-      (path.subresource === "finalize" && definition.rules.holdsDeletion !== undefined);
+      (path.subresource === "finalize" && definition.rules.blocksDeletion !== undefined);
     if (!known) throw unknownPath();
     if (verb !== "get" && verb !== "update" && verb !== "patch")
       throw methodNotAllowed(groupResourceOf(definition), verb);

@@ -11,21 +11,18 @@ const encoder = new TextEncoder();
 export function respond(
   status: number,
   value: unknown,
-  options: { readonly form?: AcceptedForm; readonly warnings?: Warnings } = {},
+  options: { readonly form?: AcceptedForm; readonly warnings?: Warnings | undefined } = {},
 ): HttpResponse {
   const form = options.form ?? plainJson;
   const text = form.syntax === "yaml" ? stringify(value) : `${encodeJson(value)}\n`;
-  return respondText(status, text, {
-    contentType: form.contentType,
-    ...(options.warnings && { warnings: options.warnings }),
-  });
+  return respondText(status, text, { contentType: form.contentType, warnings: options.warnings });
 }
 
 /** Builds a response from a string. It is marked uncacheable, because responses depend on the user. */
 export function respondText(
   status: number,
   text: string,
-  options: { readonly contentType: string; readonly warnings?: Warnings },
+  options: { readonly contentType: string; readonly warnings?: Warnings | undefined },
 ): HttpResponse {
   const warning = options.warnings?.header();
   return {
@@ -41,7 +38,7 @@ export function respondText(
 
 /** Builds an error response. `retryAfterSeconds` is copied to `Retry-After`, because clients read the header. */
 export function respondStatus(status: Status, warnings?: Warnings): HttpResponse {
-  const response = respond(status.code, status, { ...(warnings && { warnings }) });
+  const response = respond(status.code, status, { warnings });
   const retryAfter = status.details?.retryAfterSeconds ?? 0;
   if (retryAfter === 0) return response;
   return { ...response, headers: { ...response.headers, "retry-after": String(retryAfter) } };

@@ -75,9 +75,9 @@ test("64-bit integers round-trip", () => {
 });
 
 const refused: readonly (readonly [string, string])[] = [
-  ["nesting without end", "[".repeat(300)],
-  ["a key that changes prototypes", '{"\\u005f_proto__":1}'],
-  ["numbers without end", "1e999"],
+  ["unbounded nesting", "[".repeat(300)],
+  ["a __proto__ key", '{"\\u005f_proto__":1}'],
+  ["an out-of-range number", "1e999"],
   ["control characters in a string", '"\n"'],
   ["text after the value", "{} {}"],
 ];

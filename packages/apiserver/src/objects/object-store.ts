@@ -1,5 +1,6 @@
 import type { ApiObject, ResourceDefinition, ServedResource } from "../resource/definition.ts";
 import type {
+  ListOptions,
   ListResult,
   Revision,
   Storage,
@@ -12,7 +13,7 @@ import { resourceVersionOf } from "./resource-version.ts";
 
 /** Identifies an object within its resource. */
 export interface ObjectRef {
-  readonly namespace?: string;
+  readonly namespace?: string | undefined;
   readonly name: string;
 }
 
@@ -32,9 +33,9 @@ export interface ObjectChange {
 }
 
 /** Called with the revision of each successful write. */
-export type NoteWrite = (revision: Revision) => void;
+export type WriteListener = (revision: Revision) => void;
 
-const ignoreWrite: NoteWrite = () => {};
+const ignoreWrite: WriteListener = () => {};
 
 /** The prefix of all storage keys. */
 export const rootKey = "/registry/";
@@ -43,17 +44,17 @@ export const rootKey = "/registry/";
 export class ObjectStore {
   readonly storage: Storage;
   readonly #codec: ObjectCodec;
-  readonly #noteWrite: NoteWrite;
+  readonly #onWrite: WriteListener;
 
-  constructor(storage: Storage, parts?: { readonly codec: ObjectCodec; readonly note: NoteWrite }) {
+  constructor(storage: Storage, parts?: { readonly codec: ObjectCodec; readonly onWrite: WriteListener }) {
     this.storage = storage;
     this.#codec = parts?.codec ?? new ObjectCodec();
-    this.#noteWrite = parts?.note ?? ignoreWrite;
+    this.#onWrite = parts?.onWrite ?? ignoreWrite;
   }
 
   /** Returns a view of this store that calls `onWrite` after each write made through it. */
-  noting(note: NoteWrite): ObjectStore {
-    return new ObjectStore(this.storage, { codec: this.#codec, note });
+  withWriteListener(onWrite: WriteListener): ObjectStore {
+    return new ObjectStore(this.storage, { codec: this.#codec, onWrite });
   }
 
   decode(resource: ServedResource, record: StoredRecord): ApiObject {
@@ -70,7 +71,7 @@ export class ObjectStore {
     const key = objectKeyOf(resource.definition, refOf(object));
     const written = await this.storage.create(key, encodeStored(resource.definition, object));
     if (written.outcome !== "written") return undefined;
-    this.#noteWrite(written.revision);
+    this.#onWrite(written.revision);
     return withRevision(object, written.revision);
   }
 
@@ -83,7 +84,7 @@ export class ObjectStore {
     const key = objectKeyOf(resource.definition, refOf(object));
     const written = await this.storage.update(key, encodeStored(resource.definition, object), expected);
     if (written.outcome !== "written") return undefined;
-    this.#noteWrite(written.revision);
+    this.#onWrite(written.revision);
     return withRevision(object, written.revision);
   }
 
@@ -92,18 +93,13 @@ export class ObjectStore {
     const key = objectKeyOf(resource.definition, refOf(stored.object));
     const written = await this.storage.delete(key, stored.record.modRevision);
     if (written.outcome !== "written") return false;
-    this.#noteWrite(written.revision);
+    this.#onWrite(written.revision);
     return true;
   }
 
   async list(
     resource: ServedResource,
-    options: {
-      readonly prefix: string;
-      readonly limit?: number;
-      readonly after?: string;
-      readonly revision?: Revision;
-    },
+    options: ListOptions,
   ): Promise<ListResult & { readonly objects: readonly StoredObject[] }> {
     const result = await this.storage.list(options);
     const objects = result.records.map((record) => ({ record, object: this.decode(resource, record) }));
@@ -139,7 +135,7 @@ export function objectKeyOf(definition: ResourceDefinition, ref: ObjectRef): str
 
 export function refOf(object: ApiObject): ObjectRef {
   const { name = "", namespace } = object.metadata;
-  return namespace === undefined ? { name } : { name, namespace };
+  return { name, namespace };
 }
 
 function withRevision(object: ApiObject, revision: Revision): ApiObject {

@@ -16,7 +16,7 @@ export interface Selection {
   /** Whether the selectors match every object. */
   readonly everything: boolean;
   /** The name that the field selector requires, if any. */
-  readonly name?: string;
+  readonly name?: string | undefined;
 }
 
 /** Reads `labelSelector` and `fieldSelector`. @throws StatusError 400. */
@@ -32,7 +32,7 @@ export function parseSelection(resource: ServedResource, query: URLSearchParams)
     fields,
     everything:
       labels.requirements.length === 0 && labels.nothing !== true && fields.requirements.length === 0,
-    ...(name !== undefined && name !== "" && { name }),
+    name: name === "" ? undefined : name,
   };
 }
 

@@ -21,7 +21,7 @@ export function serveOpenApi(
     documentsOf.set(context.registry, (documents = new OpenApiDocuments(context.registry)));
 
   if (version === "v2" && rest.length === 0) {
-    if (!isJsonAccepted(http) && accepts(http, isSwaggerProtobuf)) return bareSwagger();
+    if (!isJsonAccepted(http) && accepts(http, isSwaggerProtobuf)) return emptySwagger();
     checkJsonAccepted(http);
     return withEtag(http, documents.v2(), { vary: "Accept" });
   }
@@ -69,8 +69,8 @@ function isJsonAccepted(http: HttpRequest): boolean {
   return accepts(http, (type) => jsonTypes.has(type));
 }
 
-function accepts(http: HttpRequest, isMeant: (type: string) => boolean): boolean {
-  return parseAccept(http.headers["accept"]).some(({ type }) => isMeant(type));
+function accepts(http: HttpRequest, matches: (type: string) => boolean): boolean {
+  return parseAccept(http.headers["accept"]).some(({ type }) => matches(type));
 }
 
 const swaggerProtobuf = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf";
@@ -87,9 +87,9 @@ function isSwaggerProtobuf(type: string): boolean {
  * Returns a protobuf Swagger document without definitions. kubectl requests it for kinds that are missing from OpenAPI
  * v3. Given an empty document it reports the unknown kind; given an error it reports that it cannot validate.
  */
-function bareSwagger(): HttpResponse {
-  const field = (number: number, octets: Uint8Array): Uint8Array =>
-    Buffer.concat([Uint8Array.of((number << 3) | 2, octets.length), octets]);
+function emptySwagger(): HttpResponse {
+  const field = (number: number, bytes: Uint8Array): Uint8Array =>
+    Buffer.concat([Uint8Array.of((number << 3) | 2, bytes.length), bytes]);
   const text = (number: number, value: string): Uint8Array => field(number, new TextEncoder().encode(value));
   const info = Buffer.concat([text(1, "Kubernetes"), text(2, "v1.33.0")]);
   const body = new Uint8Array(Buffer.concat([text(1, "2.0"), field(2, info), field(8, new Uint8Array())]));

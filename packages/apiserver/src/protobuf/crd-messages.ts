@@ -1,5 +1,5 @@
 /** Messages of CRDs. The `SchemaOr...` messages are unions of a schema and an alternative. */
-export const definitionMessages: string = `
+export const crdMessages: string = `
 CustomResourceColumnDefinition: 1 name s, 2 type s, 3 format s, 4 description s, 5 priority i, 6 jsonPath
   s
 CustomResourceConversion: 1 strategy s, 2 webhook WebhookConversion

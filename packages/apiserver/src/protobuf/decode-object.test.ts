@@ -8,19 +8,19 @@ import { WireError } from "./wire-reader.ts";
 
 /** Encodes messages by hand, so that the decoder is tested against the wire format independently. */
 const varint = (value: bigint): number[] => {
-  const octets: number[] = [];
+  const bytes: number[] = [];
   for (let left = BigInt.asUintN(64, value); ; left >>= 7n) {
-    if (left < 0x80n) return [...octets, Number(left)];
-    octets.push(Number(left & 0x7fn) | 0x80);
+    if (left < 0x80n) return [...bytes, Number(left)];
+    bytes.push(Number(left & 0x7fn) | 0x80);
   }
 };
-const octets = (number: number, content: readonly number[]): number[] => [
+const bytes = (number: number, content: readonly number[]): number[] => [
   ...varint(BigInt(number << 3) | 2n),
   ...varint(BigInt(content.length)),
   ...content,
 ];
 const text = (number: number, content: string): number[] =>
-  octets(number, [...new TextEncoder().encode(content)]);
+  bytes(number, [...new TextEncoder().encode(content)]);
 const integer = (number: number, value: bigint): number[] => [
   ...varint(BigInt(number << 3)),
   ...varint(value),
@@ -31,21 +31,21 @@ const envelope = (apiVersion: string, kind: string, raw: readonly number[]): Uin
     0x38,
     0x73,
     0,
-    ...octets(1, [...text(1, apiVersion), ...text(2, kind)]),
-    ...octets(2, raw),
+    ...bytes(1, [...text(1, apiVersion), ...text(2, kind)]),
+    ...bytes(2, raw),
   ]);
 
 test("a ConfigMap decodes to its JSON form", () => {
   const metadata = [
     ...text(1, "a"),
     ...text(3, "default"),
-    ...octets(8, []),
-    ...octets(11, [...text(1, "l"), ...text(2, "x")]),
+    ...bytes(8, []),
+    ...bytes(11, [...text(1, "l"), ...text(2, "x")]),
   ];
   const body = envelope("v1", "ConfigMap", [
-    ...octets(1, metadata),
-    ...octets(2, [...text(1, "k"), ...text(2, "v")]),
-    ...octets(3, [...text(1, "b"), ...octets(2, [0, 255])]),
+    ...bytes(1, metadata),
+    ...bytes(2, [...text(1, "k"), ...text(2, "v")]),
+    ...bytes(3, [...text(1, "b"), ...bytes(2, [0, 255])]),
   ]);
   assert.deepEqual(decodeProtobufObject(body), {
     apiVersion: "v1",
@@ -57,8 +57,8 @@ test("a ConfigMap decodes to its JSON form", () => {
 });
 
 test("zero values are kept for pointer fields and dropped for other fields", () => {
-  const spec = [...integer(1, 0n), ...integer(5, 0n), ...octets(4, [])];
-  assert.deepEqual(decodeProtobufObject(envelope("apps/v1", "Deployment", [...octets(2, spec)])), {
+  const spec = [...integer(1, 0n), ...integer(5, 0n), ...bytes(4, [])];
+  assert.deepEqual(decodeProtobufObject(envelope("apps/v1", "Deployment", [...bytes(2, spec)])), {
     apiVersion: "apps/v1",
     kind: "Deployment",
     spec: { replicas: 0, strategy: {} },
@@ -66,18 +66,18 @@ test("zero values are kept for pointer fields and dropped for other fields", () 
 });
 
 test("timestamps, ports, inline fields and negative numbers are decoded", () => {
-  const lease = octets(2, [
+  const lease = bytes(2, [
     ...text(1, "me"),
     ...integer(2, 15n),
-    ...octets(3, [...integer(1, 1_767_225_600n), ...integer(2, 123_456_000n)]),
+    ...bytes(3, [...integer(1, 1_767_225_600n), ...integer(2, 123_456_000n)]),
   ]);
   assert.deepEqual(decodeProtobufObject(envelope("coordination.k8s.io/v1", "Lease", lease)), {
     apiVersion: "coordination.k8s.io/v1",
     kind: "Lease",
     spec: { holderIdentity: "me", leaseDurationSeconds: 15, acquireTime: "2026-01-01T00:00:00.123456Z" },
   });
-  const port = (target: readonly number[]): number[] => octets(1, [...integer(3, 80n), ...octets(4, target)]);
-  const service = octets(2, [
+  const port = (target: readonly number[]): number[] => bytes(1, [...integer(3, 80n), ...bytes(4, target)]);
+  const service = bytes(2, [
     ...port([...integer(1, 0n), ...integer(2, 8080n)]),
     ...port([...integer(1, 1n), ...text(3, "http")]),
   ]);
@@ -102,7 +102,7 @@ test("timestamps, ports, inline fields and negative numbers are decoded", () => 
 
 test("unknown fields are skipped and unknown kinds are reported", () => {
   const body = envelope("v1", "ConfigMap", [
-    ...octets(1, text(1, "a")),
+    ...bytes(1, text(1, "a")),
     ...integer(99, 5n),
     0x85 + 0,
     0x06,
@@ -121,26 +121,26 @@ test("unknown fields are skipped and unknown kinds are reported", () => {
 
 test("a CRD schema decodes to its JSON form, including union fields", () => {
   const named = (name: string, schema: readonly number[]): number[] =>
-    octets(29, [...text(1, name), ...octets(2, schema)]);
-  const closed = octets(30, integer(1, 0n));
-  const texts = octets(30, [...integer(1, 1n), ...octets(2, text(5, "string"))]);
+    bytes(29, [...text(1, name), ...bytes(2, schema)]);
+  const closed = bytes(30, integer(1, 0n));
+  const texts = bytes(30, [...integer(1, 1n), ...bytes(2, text(5, "string"))]);
   const schema = [
     ...text(5, "object"),
     ...named("closed", closed),
     ...named("texts", texts),
-    ...named("list", [...octets(24, octets(1, text(5, "integer"))), ...octets(8, text(1, "[1]"))]),
-    ...named("flag", octets(8, text(1, "false"))),
-    ...named("any", [...integer(38, 0n), ...integer(40, 1n), ...octets(20, text(1, '"x"'))]),
+    ...named("list", [...bytes(24, bytes(1, text(5, "integer"))), ...bytes(8, text(1, "[1]"))]),
+    ...named("flag", bytes(8, text(1, "false"))),
+    ...named("any", [...integer(38, 0n), ...integer(40, 1n), ...bytes(20, text(1, '"x"'))]),
   ];
   const version = [
     ...text(1, "v1"),
     ...integer(2, 0n),
     ...integer(3, 1n),
-    ...octets(4, octets(1, schema)),
-    ...octets(5, octets(1, [])),
+    ...bytes(4, bytes(1, schema)),
+    ...bytes(5, bytes(1, [])),
   ];
-  const spec = [...text(1, "example.com"), ...octets(7, version), ...integer(10, 0n)];
-  const body = envelope("apiextensions.k8s.io/v1", "CustomResourceDefinition", octets(2, spec));
+  const spec = [...text(1, "example.com"), ...bytes(7, version), ...integer(10, 0n)];
+  const body = envelope("apiextensions.k8s.io/v1", "CustomResourceDefinition", bytes(2, spec));
   assert.deepEqual((decodeProtobufObject(body) as { readonly spec: unknown }).spec, {
     group: "example.com",
     versions: [
@@ -196,8 +196,8 @@ test("any input decodes or throws a decoder error", () => {
 test("creating an object from protobuf is equivalent to JSON", async () => {
   await using api = await TestApi.start();
   const body = envelope("v1", "ConfigMap", [
-    ...octets(1, text(1, "a")),
-    ...octets(2, [...text(1, "k"), ...text(2, "v")]),
+    ...bytes(1, text(1, "a")),
+    ...bytes(2, [...text(1, "k"), ...text(2, "v")]),
   ]);
   const created = await api.request("POST", configMapsPath, {
     body,
@@ -205,7 +205,7 @@ test("creating an object from protobuf is equivalent to JSON", async () => {
   });
   assert.equal(created.status, 201, created.text);
   assert.deepEqual(created.body["data"], { k: "v" });
-  const options = envelope("v1", "DeleteOptions", octets(2, text(1, "other")));
+  const options = envelope("v1", "DeleteOptions", bytes(2, text(1, "other")));
   const deleted = await api.request("DELETE", `${configMapsPath}/a`, {
     body: options,
     contentType: "application/vnd.kubernetes.protobuf",

@@ -18,7 +18,7 @@ export class UnknownMessageError extends Error {
  * @throws WireError, UnknownMessageError, JsonTextError
  */
 export function decodeProtobufObject(body: Uint8Array): unknown {
-  if (!magic.every((octet, index) => body[index] === octet))
+  if (!magic.every((byte, index) => body[index] === byte))
     throw new WireError("the body does not start with the Kubernetes protobuf prefix k8s\\x00");
   const envelope = readEnvelope(body.subarray(magic.length));
   if (envelope.contentType === "application/json") return decodeJson(utf8(envelope.raw)).value;
@@ -29,34 +29,34 @@ export function decodeProtobufObject(body: Uint8Array): unknown {
 }
 
 /** Reads the `runtime.Unknown` envelope: the type metadata and the encoded object. */
-function readEnvelope(octets: Uint8Array): {
+function readEnvelope(bytes: Uint8Array): {
   readonly apiVersion: string;
   readonly kind: string;
   readonly raw: Uint8Array;
   readonly contentType: string;
 } {
   const envelope = { apiVersion: "", kind: "", raw: new Uint8Array(), contentType: "" };
-  for (const [number, value] of readFields(octets)) {
-    if (value.kind !== "octets") continue;
+  for (const [number, value] of readFields(bytes)) {
+    if (value.kind !== "bytes") continue;
     if (number === 1) {
-      for (const [part, text] of readFields(value.octets)) {
-        if (text.kind !== "octets") continue;
-        if (part === 1) envelope.apiVersion = utf8(text.octets);
-        if (part === 2) envelope.kind = utf8(text.octets);
+      for (const [part, text] of readFields(value.bytes)) {
+        if (text.kind !== "bytes") continue;
+        if (part === 1) envelope.apiVersion = utf8(text.bytes);
+        if (part === 2) envelope.kind = utf8(text.bytes);
       }
     }
-    if (number === 2) envelope.raw = value.octets as Uint8Array<ArrayBuffer>;
-    if (number === 4) envelope.contentType = utf8(value.octets);
+    if (number === 2) envelope.raw = value.bytes as Uint8Array<ArrayBuffer>;
+    if (number === 4) envelope.contentType = utf8(value.bytes);
   }
   return envelope;
 }
 
-function decodeMessage(octets: Uint8Array, name: string, depth: number): Record<string, unknown> {
+function decodeMessage(bytes: Uint8Array, name: string, depth: number): Record<string, unknown> {
   if (depth > depthMax) throw new WireError(`the message is nested deeper than ${depthMax} levels`);
   const schema = messageSchema(name);
   if (schema === undefined) throw new UnknownMessageError(`protobuf is not supported for ${name}: send JSON`);
   const result: Record<string, unknown> = {};
-  for (const [number, value] of readFields(octets)) {
+  for (const [number, value] of readFields(bytes)) {
     const field = schema.get(number);
     if (field !== undefined) addField(result, field, { value, depth });
   }
@@ -70,7 +70,7 @@ function addField(
 ): void {
   const { name } = field;
   if (field.inline) {
-    Object.assign(result, decodeMessage(octetsOf(read.value), field.type, read.depth + 1));
+    Object.assign(result, decodeMessage(bytesOf(read.value), field.type, read.depth + 1));
     return;
   }
   switch (field.shape) {
@@ -88,7 +88,7 @@ function addField(
     case "one": {
       const value = decodeValue(field.type, read);
       // Go always encodes non-pointer fields, so their zero value means unset.
-      if (value === undefined || (!field.zeroCounts && isZero(value))) return;
+      if (value === undefined || (!field.isPointer && isZero(value))) return;
       result[name] = value;
     }
   }
@@ -100,8 +100,8 @@ function decodeEntry(
 ): { readonly key: string; readonly content: unknown } {
   let key = "";
   let content: unknown = type === "s" || type === "y" ? "" : undefined;
-  for (const [number, value] of readFields(octetsOf(read.value))) {
-    if (number === 1) key = utf8(octetsOf(value));
+  for (const [number, value] of readFields(bytesOf(read.value))) {
+    if (number === 1) key = utf8(bytesOf(value));
     if (number === 2) content = decodeValue(type, { value, depth: read.depth + 1 });
   }
   if (key === "__proto__") throw new WireError('the field name "__proto__" is not supported');
@@ -114,9 +114,9 @@ function decodeValue(
 ): unknown {
   switch (type) {
     case "s":
-      return utf8(octetsOf(value));
+      return utf8(bytesOf(value));
     case "y":
-      return Buffer.from(octetsOf(value)).toString("base64");
+      return Buffer.from(bytesOf(value)).toString("base64");
     case "b":
       return varintOf(value) !== 0n;
     case "i":
@@ -124,21 +124,21 @@ function decodeValue(
     case "d":
       return numberOf(value);
     case "strings":
-      return [...readFields(octetsOf(value))].map(([, item]) => utf8(octetsOf(item)));
+      return [...readFields(bytesOf(value))].map(([, item]) => utf8(bytesOf(item)));
     case "Quantity":
-      return [...readFields(octetsOf(value))].map(([, text]) => utf8(octetsOf(text)))[0] ?? "0";
+      return [...readFields(bytesOf(value))].map(([, text]) => utf8(bytesOf(text)))[0] ?? "0";
     case "Time":
-      return decodeTime(octetsOf(value), (ms) => formatTime(ms));
+      return decodeTime(bytesOf(value), (ms) => formatTime(ms));
     case "MicroTime":
-      return decodeTime(octetsOf(value), (ms) => formatMicroTime(ms));
+      return decodeTime(bytesOf(value), (ms) => formatMicroTime(ms));
     case "IntOrString":
-      return decodeIntOrString(octetsOf(value));
+      return decodeIntOrString(bytesOf(value));
     case "Raw": {
-      const raw = [...readFields(octetsOf(value))].find(([number]) => number === 1)?.[1];
-      return raw === undefined ? undefined : decodeJson(utf8(octetsOf(raw))).value;
+      const raw = [...readFields(bytesOf(value))].find(([number]) => number === 1)?.[1];
+      return raw === undefined ? undefined : decodeJson(utf8(bytesOf(raw))).value;
     }
     default: {
-      const message = decodeMessage(octetsOf(value), type, depth + 1);
+      const message = decodeMessage(bytesOf(value), type, depth + 1);
       const choices = choicesOf.get(type);
       return choices === undefined
         ? message
@@ -155,10 +155,10 @@ const choicesOf = new Map<string, readonly string[]>([
 ]);
 
 /** Decodes seconds and nanoseconds. An empty message is the zero time, which means unset. */
-function decodeTime(octets: Uint8Array, format: (ms: number) => string): string | undefined {
+function decodeTime(bytes: Uint8Array, format: (ms: number) => string): string | undefined {
   let seconds: bigint | undefined;
   let nanos = 0n;
-  for (const [number, value] of readFields(octets)) {
+  for (const [number, value] of readFields(bytes)) {
     if (number === 1) seconds = BigInt.asIntN(64, varintOf(value));
     if (number === 2) nanos = BigInt.asIntN(32, varintOf(value));
   }
@@ -168,14 +168,14 @@ function decodeTime(octets: Uint8Array, format: (ms: number) => string): string 
   return format(ms);
 }
 
-function decodeIntOrString(octets: Uint8Array): number | string {
+function decodeIntOrString(bytes: Uint8Array): number | string {
   let isText = false;
   let int = 0;
   let text = "";
-  for (const [number, value] of readFields(octets)) {
+  for (const [number, value] of readFields(bytes)) {
     if (number === 1) isText = varintOf(value) === 1n;
     if (number === 2) int = Number(BigInt.asIntN(32, varintOf(value)));
-    if (number === 3) text = utf8(octetsOf(value));
+    if (number === 3) text = utf8(bytesOf(value));
   }
   return isText ? text : int;
 }
@@ -188,13 +188,13 @@ function integer(value: bigint): number | bigint {
 
 function numberOf(value: WireValue): number {
   if (value.kind !== "fixed64") throw new WireError("wrong wire type: expected a 64-bit field");
-  const { buffer, byteOffset } = value.octets;
+  const { buffer, byteOffset } = value.bytes;
   return new DataView(buffer, byteOffset, 8).getFloat64(0, true);
 }
 
-function octetsOf(value: WireValue): Uint8Array {
-  if (value.kind !== "octets") throw new WireError("wrong wire type: expected a length-delimited field");
-  return value.octets;
+function bytesOf(value: WireValue): Uint8Array {
+  if (value.kind !== "bytes") throw new WireError("wrong wire type: expected a length-delimited field");
+  return value.bytes;
 }
 
 function varintOf(value: WireValue): bigint {
@@ -204,9 +204,9 @@ function varintOf(value: WireValue): bigint {
 
 const decoder = new TextDecoder("utf-8", { fatal: true });
 
-function utf8(octets: Uint8Array): string {
+function utf8(bytes: Uint8Array): string {
   try {
-    return decoder.decode(octets);
+    return decoder.decode(bytes);
   } catch (error) {
     throw new WireError("string field is not valid UTF-8", { cause: error });
   }

@@ -1,6 +1,6 @@
 import { accessMessages } from "./access-messages.ts";
 import { coreMessages } from "./core-messages.ts";
-import { definitionMessages } from "./crd-messages.ts";
+import { crdMessages } from "./crd-messages.ts";
 import { metaMessages } from "./meta-messages.ts";
 import { networkMessages } from "./network-messages.ts";
 import { nodeMessages } from "./node-messages.ts";
@@ -18,7 +18,7 @@ export interface MessageField {
   /** Whether the message's fields are inlined into its parent in JSON. */
   readonly inline: boolean;
   /** Whether a zero value is significant. Such fields are pointers in Go and are encoded only when set. */
-  readonly zeroCounts: boolean;
+  readonly isPointer: boolean;
 }
 
 /** The fields of a message by number. */
@@ -34,7 +34,7 @@ const sources = [
   accessMessages,
   nodeMessages,
   persistentVolumeMessages,
-  definitionMessages,
+  crdMessages,
 ];
 
 let messages: ReadonlyMap<string, MessageSchema> | undefined;
@@ -68,7 +68,7 @@ function* parseMessages(source: string): Generator<[string, MessageSchema]> {
         type,
         shape: shape === "[]" ? "list" : shape === "{}" ? "map" : "one",
         inline: mark === "^",
-        zeroCounts: zero === "?",
+        isPointer: zero === "?",
       });
     }
     yield [name, schema];

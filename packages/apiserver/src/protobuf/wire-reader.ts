@@ -6,14 +6,14 @@ export class WireError extends Error {
 /** The undecoded value of a field, by wire type. */
 export type WireValue =
   | { readonly kind: "varint"; readonly value: bigint }
-  | { readonly kind: "fixed64"; readonly octets: Uint8Array }
-  | { readonly kind: "fixed32"; readonly octets: Uint8Array }
-  | { readonly kind: "octets"; readonly octets: Uint8Array };
+  | { readonly kind: "fixed64"; readonly bytes: Uint8Array }
+  | { readonly kind: "fixed32"; readonly bytes: Uint8Array }
+  | { readonly kind: "bytes"; readonly bytes: Uint8Array };
 
 /** Reads the fields of one message in order. @throws WireError */
-export function* readFields(octets: Uint8Array): Generator<readonly [number: number, value: WireValue]> {
-  const cursor = { octets, at: 0 };
-  while (cursor.at < octets.length) {
+export function* readFields(bytes: Uint8Array): Generator<readonly [number: number, value: WireValue]> {
+  const cursor = { bytes, at: 0 };
+  while (cursor.at < bytes.length) {
     const tag = readVarint(cursor);
     const number = Number(tag >> 3n);
     if (number < 1 || number > 0x1fff_ffff) throw new WireError(`field number ${number} is out of range`);
@@ -22,13 +22,13 @@ export function* readFields(octets: Uint8Array): Generator<readonly [number: num
         yield [number, { kind: "varint", value: readVarint(cursor) }];
         break;
       case 1:
-        yield [number, { kind: "fixed64", octets: take(cursor, 8) }];
+        yield [number, { kind: "fixed64", bytes: take(cursor, 8) }];
         break;
       case 2:
-        yield [number, { kind: "octets", octets: take(cursor, Number(readVarint(cursor))) }];
+        yield [number, { kind: "bytes", bytes: take(cursor, Number(readVarint(cursor))) }];
         break;
       case 5:
-        yield [number, { kind: "fixed32", octets: take(cursor, 4) }];
+        yield [number, { kind: "fixed32", bytes: take(cursor, 4) }];
         break;
       default:
         throw new WireError(`wire type ${Number(tag & 7n)} is not supported`);
@@ -37,26 +37,26 @@ export function* readFields(octets: Uint8Array): Generator<readonly [number: num
 }
 
 interface Cursor {
-  readonly octets: Uint8Array;
+  readonly bytes: Uint8Array;
   at: number;
 }
 
 function readVarint(cursor: Cursor): bigint {
   let value = 0n;
   for (let shift = 0n; shift < 70n; shift += 7n) {
-    const octet = cursor.octets[cursor.at];
-    if (octet === undefined) throw new WireError("unexpected end of message in a varint");
+    const byte = cursor.bytes[cursor.at];
+    if (byte === undefined) throw new WireError("unexpected end of message in a varint");
     cursor.at++;
-    value |= BigInt(octet & 0x7f) << shift;
-    if (octet < 0x80) return BigInt.asUintN(64, value);
+    value |= BigInt(byte & 0x7f) << shift;
+    if (byte < 0x80) return BigInt.asUintN(64, value);
   }
   throw new WireError("varint is longer than 10 bytes");
 }
 
 function take(cursor: Cursor, length: number): Uint8Array {
   const end = cursor.at + length;
-  if (!(end <= cursor.octets.length)) throw new WireError("unexpected end of message in a field");
-  const taken = cursor.octets.subarray(cursor.at, end);
+  if (!(end <= cursor.bytes.length)) throw new WireError("unexpected end of message in a field");
+  const taken = cursor.bytes.subarray(cursor.at, end);
   cursor.at = end;
   return taken;
 }

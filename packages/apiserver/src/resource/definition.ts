@@ -1,5 +1,4 @@
 import type { CompiledSchema, JsonObject, KubeObject, StatusCause } from "@meridian/kube";
-import type { PrinterColumn } from "./printer-column.ts";
 
 /** An API object of any kind. Objects are shared between requests and must not be mutated. */
 export type ApiObject = KubeObject & { readonly [field: string]: unknown };
@@ -42,19 +41,31 @@ export interface ResourceVersion {
   readonly schema: CompiledSchema;
   /** Whether `status` is written through its own subresource only. */
   readonly hasStatus: boolean;
-  readonly scale?: ScalePaths;
+  readonly scale?: ScalePaths | undefined;
   readonly columns: readonly PrinterColumn[];
   /** Selectable fields other than `metadata.name` and `metadata.namespace`, as a map from label to path. */
   readonly selectableFields: ReadonlyMap<string, readonly string[]>;
   /** Sent as a warning with each response. */
-  readonly deprecationWarning?: string;
+  readonly deprecationWarning?: string | undefined;
+}
+
+/** A column of `kubectl get`. */
+export interface PrinterColumn {
+  readonly name: string;
+  readonly type: "integer" | "number" | "string" | "boolean" | "date";
+  readonly format?: string | undefined;
+  readonly description?: string | undefined;
+  /** Columns with a priority above 0 are shown only with `-o wide`. */
+  readonly priority?: number | undefined;
+  /** A JSONPath or a function that gives the cell's value. */
+  readonly cell: string | ((object: ApiObject, now: number) => string | number | boolean | null);
 }
 
 /** The field paths that the `scale` subresource reads and writes. */
 export interface ScalePaths {
   readonly specReplicas: readonly string[];
   readonly statusReplicas: readonly string[];
-  readonly labelSelector?: readonly string[];
+  readonly labelSelector?: readonly string[] | undefined;
 }
 
 /** How the objects of a resource are stored. */
@@ -89,15 +100,15 @@ export interface ResourceRules {
   /** Restores the fields that an update may not change, without failing the update. */
   readonly keepOnUpdate?: (object: ApiObject, old: ApiObject) => ApiObject;
   /** Matches the paths of list-map items that may have duplicate keys, because kube-apiserver allows them too. */
-  readonly mayRepeat?: RegExp;
+  readonly allowedDuplicates?: RegExp;
   /** Validation that the schema cannot express. */
   readonly validate?: (object: ApiObject, old: ApiObject | undefined) => readonly StatusCause[];
   /** Updates the object when its deletion begins. */
   readonly beginDeletion?: (object: ApiObject) => ApiObject;
   /** Whether deletion is blocked even though `metadata.finalizers` is empty. */
-  readonly holdsDeletion?: (object: ApiObject) => boolean;
+  readonly blocksDeletion?: (object: ApiObject) => boolean;
   /** Returns the deletion grace period, given the one that the client requested. If unset, the grace period is 0. */
-  readonly gracePeriodSeconds?: (object: ApiObject, asked: number | undefined) => number;
+  readonly gracePeriodSeconds?: (object: ApiObject, requested: number | undefined) => number;
   /** Returns the reason why an object can never be deleted, if there is one. */
   readonly refuseDeletion?: (name: string) => string | undefined;
 }

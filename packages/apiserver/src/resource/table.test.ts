@@ -232,9 +232,9 @@ const accepts: readonly (readonly [accept: string, status: number, contentType: 
 for (const [accept, status, contentType] of accepts) {
   test(`Accept "${accept}" gets ${status}`, async () => {
     await using api = await TestApi.start();
-    const answer = await api.get(configMapsPath, { accept });
-    assert.equal(answer.status, status);
-    assert.match(answer.headers["content-type"] ?? "", contentType);
-    if (status === 406) assert.equal(answer.body["reason"], "NotAcceptable");
+    const response = await api.get(configMapsPath, { accept });
+    assert.equal(response.status, status);
+    assert.match(response.headers["content-type"] ?? "", contentType);
+    if (status === 406) assert.equal(response.body["reason"], "NotAcceptable");
   });
 }

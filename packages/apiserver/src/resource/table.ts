@@ -1,7 +1,6 @@
 import { tableCell } from "@meridian/kube";
-import { type ApiObject, asJson, type ServedResource } from "./definition.ts";
+import { type ApiObject, asJson, type PrinterColumn, type ServedResource } from "./definition.ts";
 import { partialObject } from "./partial-object.ts";
-import type { PrinterColumn } from "./printer-column.ts";
 
 /** How much of its object each table row includes. */
 export type IncludeObject = "None" | "Metadata" | "Object";

@@ -101,7 +101,7 @@ export class History {
       this.#head = 0;
     } else {
       // Release the values now. The slots are removed later.
-      for (let i = this.#head - 1; i >= 0 && this.#events[i] !== forgotten; i--) this.#events[i] = forgotten;
+      for (let i = this.#head - 1; i >= 0 && this.#events[i] !== tombstone; i--) this.#events[i] = tombstone;
     }
   }
 }
@@ -113,7 +113,7 @@ function costOf(event: StorageEvent): number {
   return eventCostBytes + (event.previous?.value.byteLength ?? 0);
 }
 
-const forgotten: StorageEvent = {
+const tombstone: StorageEvent = {
   type: "delete",
   revision: 0 as Revision,
   key: "",

@@ -31,7 +31,7 @@ export interface Journal extends AsyncDisposable {
    */
   commit(group: CommitGroup): Promise<void>;
   /** The remaining capacity for keys and values, in bytes. */
-  roomBytes(): number;
+  availableBytes(): number;
   /** Called after each group becomes visible, so that the journal can take a snapshot. Must not throw. */
   committed(state: CommittedState): void;
 }
@@ -47,9 +47,9 @@ export interface CommittedState {
 }
 
 /** A journal that persists nothing, for an in-memory store. */
-export const forgetfulJournal: Journal = {
+export const noopJournal: Journal = {
   commit: () => Promise.resolve(),
-  roomBytes: () => Number.POSITIVE_INFINITY,
+  availableBytes: () => Number.POSITIVE_INFINITY,
   committed() {},
   [Symbol.asyncDispose]: () => Promise.resolve(),
 };

@@ -7,7 +7,7 @@ import { createInterface } from "node:readline";
 import { describe, test } from "node:test";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { writeAndSay, writingOptions } from "./testdata/acknowledging-writer.ts";
+import { runWriter, writingOptions } from "./testdata/acknowledging-writer.ts";
 import type { Acknowledgement } from "./testdata/acknowledging-writer.ts";
 import { openLmdbStorage } from "./lmdb/open-lmdb-storage.ts";
 import { openMemoryStorage } from "./memory/open-memory-storage.ts";
@@ -18,7 +18,7 @@ const kills = Number(process.env["MERIDIAN_STORAGE_KILLS"] ?? 10);
 
 if (process.argv[2] === "write") {
   const options = writingOptions(process.argv.slice(3));
-  await writeAndSay(nodeRuntime({ dataFolder: options.path, log: silentLogger }), options);
+  await runWriter(nodeRuntime({ dataFolder: options.path, log: silentLogger }), options);
 } else {
   describeCrashes();
   describeLock();
@@ -34,8 +34,11 @@ function describeCrashes(): void {
           let compacted = 1;
           let newest = 1;
           for (let kill = 1; kill <= kills; kill++) {
-            const said = await writeAndDie(backend, { path, afterLines: 20 + ((kill * 7_919) % 400) });
-            for (const line of said) {
+            const printed = await writeUntilKilled(backend, {
+              path,
+              afterLines: 20 + ((kill * 7_919) % 400),
+            });
+            for (const line of printed) {
               if ("opened" in line)
                 assert.equal(line.opened, newest, "it opened at the revision that we saw");
               if ("compacted" in line) compacted = Math.max(compacted, line.compacted);
@@ -108,7 +111,7 @@ function describeLock(): void {
 }
 
 /** Runs a writer until it has printed `afterLines` lines, kills it, and returns all its output. */
-async function writeAndDie(
+async function writeUntilKilled(
   backend: string,
   options: { path: string; afterLines: number },
 ): Promise<Acknowledgement[]> {
@@ -116,16 +119,16 @@ async function writeAndDie(
     stdio: ["ignore", "pipe", "inherit"],
   });
   const exited = new Promise((resolve) => child.once("exit", resolve));
-  const said: Acknowledgement[] = [];
+  const printed: Acknowledgement[] = [];
   for await (const line of createInterface({ input: child.stdout })) {
     // The last line may be incomplete.
     if (!line.endsWith("}")) continue;
-    said.push(JSON.parse(line) as Acknowledgement);
-    if (said.length === options.afterLines) child.kill("SIGKILL");
+    printed.push(JSON.parse(line) as Acknowledgement);
+    if (printed.length === options.afterLines) child.kill("SIGKILL");
   }
   await exited;
   assert.equal(child.signalCode, "SIGKILL", "the writer ended by itself");
-  return said;
+  return printed;
 }
 
 function open(backend: string, path: string): Promise<Storage> {

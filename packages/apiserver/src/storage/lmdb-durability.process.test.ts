@@ -7,11 +7,11 @@ import { describe, test } from "node:test";
 import type { TestContext } from "node:test";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
-import { writeAndSay, writingOptions } from "./testdata/acknowledging-writer.ts";
+import { runWriter, writingOptions } from "./testdata/acknowledging-writer.ts";
 
 if (process.argv[2] === "write") {
   const options = writingOptions(process.argv.slice(3));
-  await writeAndSay(nodeRuntime({ dataFolder: options.path, log: silentLogger }), options);
+  await runWriter(nodeRuntime({ dataFolder: options.path, log: silentLogger }), options);
 } else {
   describeDurability();
 }
@@ -79,15 +79,14 @@ function traceWriter(backend: string, options: { mode: string; count: number }):
       [
         ...["-f", "-qq", "-e", "signal=none", "-s", "100000", "-o", output],
         ...["-e", "trace=fdatasync,fsync,msync,sync_file_range,write,writev,pwrite64,openat"],
-        ...[
-          process.execPath,
-          import.meta.filename,
-          "write",
-          backend,
-          join(folder, "data"),
-          options.mode,
-          String(options.count),
-        ],
+
+        process.execPath,
+        import.meta.filename,
+        "write",
+        backend,
+        join(folder, "data"),
+        options.mode,
+        String(options.count),
       ],
       { encoding: "utf8" },
     );
@@ -103,7 +102,7 @@ function stepsOf(trace: string): Step[] {
   /** The unfinished call of each thread. strace splits an interrupted call over two lines. */
   const begun = new Map<string, string>();
   const syncedDescriptors = new Set<string>();
-  const said = new Set<string>();
+  const printed = new Set<string>();
   for (const line of trace.split("\n")) {
     const [, thread = "", rest = ""] = /^(\d+)\s+(.*)$/.exec(line) ?? [];
     let call = rest;
@@ -123,8 +122,8 @@ function stepsOf(trace: string): Step[] {
     // One write may contain several lines. Count each line once, even if a full pipe caused retries.
     if (!/^writev?\(1, .*\s= \d+$/.test(call)) continue;
     for (const [, revision = ""] of call.matchAll(/\\"revision\\":(\d+)/g)) {
-      if (said.has(revision)) continue;
-      said.add(revision);
+      if (printed.has(revision)) continue;
+      printed.add(revision);
       steps.push("acknowledged");
     }
   }

@@ -39,10 +39,10 @@ export function chooseCompaction(
   const { compacted, newest } = history;
   let target: number = compacted;
 
-  if (history.length > policy.revisionsMax) target = newest - slackened(policy.revisionsMax);
+  if (history.length > policy.revisionsMax) target = newest - withHeadroom(policy.revisionsMax);
 
   if (history.sizeBytes > policy.bytesMax) {
-    const share = slackened(policy.bytesMax) / history.sizeBytes;
+    const share = withHeadroom(policy.bytesMax) / history.sizeBytes;
     target = Math.max(target, newest - Math.floor(history.length * share));
   }
 
@@ -60,6 +60,6 @@ export function chooseCompaction(
   return target > compacted ? (target as Revision) : undefined;
 }
 
-function slackened(limit: number): number {
+function withHeadroom(limit: number): number {
   return limit - Math.floor(limit / 8);
 }

@@ -248,7 +248,7 @@ export class RevisionStore implements Storage {
         `cannot write "${key}": ${queued} bytes are already queued for the disk; try again later`,
       );
     }
-    const room = this.#journal.roomBytes() - queued;
+    const room = this.#journal.availableBytes() - queued;
     if (key.length + value.byteLength > room) {
       throw new StorageError(
         "Full",
@@ -259,7 +259,7 @@ export class RevisionStore implements Storage {
 
   #tick(): void {
     this.#cancelTick = this.#runtime.clock.after(progressEveryMs, () => {
-      this.#hub.tellProgress();
+      this.#hub.notifyProgress();
       this.#compactIfDue(this.#runtime.clock.monotonicMs());
       this.#tick();
     });

@@ -127,13 +127,13 @@ class FillingDisk implements Disk {
 }
 
 /** The writes known to have happened, by revision. */
-type Truth = Map<number, string>;
+type Model = Map<number, string>;
 
 async function runSeed(seed: number): Promise<void> {
   const simulation = new Simulation({ seed });
   const random = simulation.random("operations");
   const node = simulation.node({ name: "store", addresses: ["192.0.2.1"] });
-  const truth: Truth = new Map();
+  const model: Model = new Map();
   let acknowledged = 1;
   let compacted = 1;
   const snapshotAfterBytes = [300, 2_000, 1_000_000][below(random, 3)]!;
@@ -147,12 +147,12 @@ async function runSeed(seed: number): Promise<void> {
     );
     assert.ok(store.compactedRevision() >= compacted, "a durable compaction holds");
     const events = await simulation.complete(historyOf(store));
-    for (const event of events) noteEvent(truth, event);
+    for (const event of events) noteEvent(model, event);
     for (let i = 0; i < events.length; i++)
       assert.equal(events[i]!.revision, store.compactedRevision() + 1 + i);
-    assert.equal(await simulation.complete(stateOf(store)), modelState(truth, store.revision()));
+    assert.equal(await simulation.complete(stateOf(store)), modelState(model, store.revision()));
     // The revision of an in-flight write that was lost in the crash may be reused with different content.
-    for (const revision of truth.keys()) if (revision > store.revision()) truth.delete(revision);
+    for (const revision of model.keys()) if (revision > store.revision()) model.delete(revision);
 
     const stop = new AbortController();
     const workers = Array.from({ length: 1 + below(random, 6) }, () => {
@@ -160,7 +160,7 @@ async function runSeed(seed: number): Promise<void> {
         random,
         signal: stop.signal,
         onAcknowledged(revision, content) {
-          note(truth, revision, content);
+          note(model, revision, content);
           acknowledged = Math.max(acknowledged, revision);
         },
         onCompacted: (revision) => (compacted = Math.max(compacted, revision)),
@@ -169,7 +169,7 @@ async function runSeed(seed: number): Promise<void> {
     const watching = watchAll(store, {
       signal: stop.signal,
       onEvent: (event) => {
-        noteEvent(truth, event);
+        noteEvent(model, event);
         acknowledged = Math.max(acknowledged, event.revision);
       },
     });
@@ -251,22 +251,22 @@ async function historyOf(store: Storage): Promise<StorageEvent[]> {
   return events;
 }
 
-function noteEvent(truth: Truth, event: StorageEvent): void {
+function noteEvent(model: Model, event: StorageEvent): void {
   const content =
     event.type === "put" ? `${event.record.key}=${hex(event.record.value)}` : `${event.key} deleted`;
-  note(truth, event.revision, content);
+  note(model, event.revision, content);
 }
 
-function note(truth: Truth, revision: number, content: string): void {
-  const known = truth.get(revision);
+function note(model: Model, revision: number, content: string): void {
+  const known = model.get(revision);
   if (known !== undefined) assert.equal(content, known, `revision ${revision} changed its content`);
-  truth.set(revision, content);
+  model.set(revision, content);
 }
 
-function modelState(truth: Truth, revision: number): string {
+function modelState(model: Model, revision: number): string {
   const state = new Map<string, string>();
   for (let at = 2; at <= revision; at++) {
-    const content = truth.get(at);
+    const content = model.get(at);
     assert.ok(content !== undefined, `revision ${at} was never seen`);
     const key = content.slice(0, 3);
     if (content.endsWith(" deleted")) state.delete(key);

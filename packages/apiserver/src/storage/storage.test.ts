@@ -10,7 +10,7 @@ import { openMemoryStorage } from "./memory/open-memory-storage.ts";
 import type { RetentionPolicy } from "./retention.ts";
 import { SteppedClock } from "./testdata/stepped-clock.ts";
 import { describeStorage } from "./testdata/storage-contract.ts";
-import type { StoragePlace, StorageSubject } from "./testdata/storage-place.ts";
+import type { StorageFixture, StorageSubject } from "./testdata/storage-place.ts";
 import type { Storage } from "./storage.ts";
 
 type Open = (runtime: Runtime, retention: Partial<RetentionPolicy>) => Promise<Storage>;
@@ -25,7 +25,7 @@ function simulated(name: string, options: { persistent: boolean; open: Open }): 
       const simulation = new Simulation({ seed: 1 });
       const { runtime } = simulation.node({ name: "store", addresses: ["192.0.2.1"] });
       const opened: Storage[] = [];
-      const place: StoragePlace = {
+      const fixture: StorageFixture = {
         async open(retention = {}) {
           const store = await open(runtime, retention);
           opened.push(store);
@@ -35,7 +35,7 @@ function simulated(name: string, options: { persistent: boolean; open: Open }): 
           await runtime.clock.sleep(ms + 50);
         },
       };
-      await simulation.complete(body(place));
+      await simulation.complete(body(fixture));
       for (const store of opened) await simulation.complete(Promise.resolve(store[Symbol.asyncDispose]()));
     },
   };

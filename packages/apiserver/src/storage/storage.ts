@@ -39,11 +39,11 @@ export interface WatchBatch {
 export interface ListOptions {
   readonly prefix: string;
   /** The maximum number of records to return. Unlimited by default. */
-  readonly limit?: number;
+  readonly limit?: number | undefined;
   /** Return only keys after this one, in byte order. */
-  readonly after?: string;
+  readonly after?: string | undefined;
   /** The revision to read at. Defaults to the latest. */
-  readonly revision?: Revision;
+  readonly revision?: Revision | undefined;
 }
 
 export interface ListResult {

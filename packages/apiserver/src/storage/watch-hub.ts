@@ -1,6 +1,6 @@
 import type { History } from "./history.ts";
 import type { Revision, StorageEvent, WatchBatch } from "./storage.ts";
-import { compactedUnderWatch, keyOf, Watcher } from "./watcher.ts";
+import { watchCompactedError, keyOf, Watcher } from "./watcher.ts";
 import type { WatchSource } from "./watcher.ts";
 
 /** The watchers of one prefix, which all receive the same events. */
@@ -25,11 +25,11 @@ export class WatchHub implements WatchSource {
   readonly history: History;
   /** Prefix length → prefix → group. */
   readonly #groups = new Map<number, Map<string, PrefixGroup>>();
-  #progressTold: Revision;
+  #lastProgress: Revision;
 
   constructor(history: History) {
     this.history = history;
-    this.#progressTold = history.newest;
+    this.#lastProgress = history.newest;
   }
 
   /** @throws StorageError `Compacted`. */
@@ -39,7 +39,7 @@ export class WatchHub implements WatchSource {
     signal: AbortSignal;
   }): AsyncIterableIterator<WatchBatch> {
     if (options.after < this.history.compacted)
-      throw compactedUnderWatch(options.after, this.history.compacted);
+      throw watchCompactedError(options.after, this.history.compacted);
     const watcher = new Watcher(this, options);
     if (!watcher.ended) this.#groupOf(options.prefix).watchers.add(watcher);
     return watcher;
@@ -66,10 +66,10 @@ export class WatchHub implements WatchSource {
   }
 
   /** Sends a progress notification to idle watchers. Called every few seconds; does nothing if there were no writes. */
-  tellProgress(): void {
+  notifyProgress(): void {
     const { newest } = this.history;
-    if (newest === this.#progressTold) return;
-    this.#progressTold = newest;
+    if (newest === this.#lastProgress) return;
+    this.#lastProgress = newest;
     for (const watcher of this.#watchers()) watcher.pushProgress(newest);
   }
 

@@ -159,7 +159,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch> {
     const { history } = this.#source;
     if (delivered < history.compacted) {
       this.end();
-      return Promise.reject(compactedUnderWatch(delivered, history.compacted));
+      return Promise.reject(watchCompactedError(delivered, history.compacted));
     }
     const events: StorageEvent[] = [];
     const last = Math.min(history.newest, delivered + catchUpRevisionsMax);
@@ -182,7 +182,7 @@ export function keyOf(event: StorageEvent): string {
 }
 
 /** Returns the error for a watch whose revision has been compacted. */
-export function compactedUnderWatch(after: Revision, compacted: Revision): StorageError {
+export function watchCompactedError(after: Revision, compacted: Revision): StorageError {
   return new StorageError(
     "Compacted",
     `cannot watch from revision ${after}: the history up to ${compacted} was compacted; ` +

@@ -6,7 +6,7 @@ import { openMemoryStorage } from "../storage/index.ts";
 import type { Storage } from "../storage/storage.ts";
 
 /** A response with its body read and parsed. */
-export interface TestAnswer {
+export interface TestResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: TestJson;
@@ -63,7 +63,7 @@ export class TestApi implements AsyncDisposable {
     return new TestApi({ simulation, runtime, storage, server });
   }
 
-  async request(method: string, target: string, request: TestRequest = {}): Promise<TestAnswer> {
+  async request(method: string, target: string, request: TestRequest = {}): Promise<TestResponse> {
     const response = await this.send(method, target, request);
     const text = await readAll(response);
     const isJson = (response.headers["content-type"] ?? "").startsWith("application/json");
@@ -73,7 +73,7 @@ export class TestApi implements AsyncDisposable {
   /** Sends a request as the admin, without reading the response body. */
   send(method: string, target: string, request: TestRequest = {}): Promise<HttpResponse> {
     const { body } = request;
-    const octets =
+    const bytes =
       body === undefined
         ? new Uint8Array()
         : body instanceof Uint8Array
@@ -87,42 +87,42 @@ export class TestApi implements AsyncDisposable {
         ...(body !== undefined && { "content-type": request.contentType ?? "application/json" }),
         ...request.headers,
       },
-      body: octets,
+      body: bytes,
       client: { address: "10.0.0.9", port: 40_000 },
       signal: request.signal ?? new AbortController().signal,
     });
   }
 
-  get(target: string, headers: Readonly<Record<string, string>> = {}): Promise<TestAnswer> {
+  get(target: string, headers: Readonly<Record<string, string>> = {}): Promise<TestResponse> {
     return this.request("GET", target, { headers });
   }
 
-  post(target: string, body: unknown): Promise<TestAnswer> {
+  post(target: string, body: unknown): Promise<TestResponse> {
     return this.request("POST", target, { body });
   }
 
-  put(target: string, body: unknown): Promise<TestAnswer> {
+  put(target: string, body: unknown): Promise<TestResponse> {
     return this.request("PUT", target, { body });
   }
 
-  delete(target: string, body?: unknown): Promise<TestAnswer> {
+  delete(target: string, body?: unknown): Promise<TestResponse> {
     return this.request("DELETE", target, body === undefined ? {} : { body });
   }
 
-  merge(target: string, body: unknown): Promise<TestAnswer> {
+  merge(target: string, body: unknown): Promise<TestResponse> {
     return this.request("PATCH", target, { body, contentType: "application/merge-patch+json" });
   }
 
   /** Server-side apply. */
-  apply(target: string, body: unknown): Promise<TestAnswer> {
+  apply(target: string, body: unknown): Promise<TestResponse> {
     return this.request("PATCH", target, { body, contentType: "application/apply-patch+yaml" });
   }
 
   /** Creates an object as test setup and asserts that it succeeded. */
   async given(target: string, body: unknown): Promise<TestJson> {
-    const answer = await this.post(target, body);
-    assert.equal(answer.status, 201, answer.text);
-    return answer.body;
+    const response = await this.post(target, body);
+    assert.equal(response.status, 201, response.text);
+    return response.body;
   }
 
   async watch(target: string, headers: Readonly<Record<string, string>> = {}): Promise<TestWatch> {
@@ -166,7 +166,7 @@ export class TestWatch {
   }
 
   /** The type and object name of each event, such as `ADDED a` or `BOOKMARK`. */
-  get story(): readonly string[] {
+  get summaries(): readonly string[] {
     return this.events.map(({ object, type }) =>
       [type, object["metadata"]?.["name"]].filter(Boolean).join(" "),
     );

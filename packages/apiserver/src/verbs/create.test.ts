@@ -90,7 +90,7 @@ const refusals: readonly {
     message: /^ConfigMap "A_b" is invalid: metadata.name: Invalid value: "A_b": /,
   },
   {
-    name: "labels that are no texts",
+    name: "labels that are not strings",
     body: { metadata: { name: "a", labels: { a: 1 } } },
     status: 400,
     reason: "BadRequest",
@@ -127,7 +127,7 @@ const refusals: readonly {
   },
   { name: "no JSON", body: "{", status: 400, reason: "BadRequest", message: /unexpected end/ },
   {
-    name: "a key that changes prototypes",
+    name: "a __proto__ key",
     body: '{"metadata":{"name":"a"},"data":{"__proto__":"x"}}',
     status: 400,
     reason: "BadRequest",
@@ -138,12 +138,12 @@ const refusals: readonly {
 for (const { body, message, name, path, reason, status } of refusals) {
   test(`a create is rejected for ${name}`, async () => {
     await using api = await TestApi.start();
-    const answer = await api.post(path ?? configMapsPath, body);
-    assert.equal(answer.status, status, answer.text);
-    assert.equal(answer.body["reason"], reason);
-    assert.match(String(answer.body["message"]), message);
-    assert.equal(answer.body["kind"], "Status");
-    assert.equal(answer.body["code"], status);
+    const response = await api.post(path ?? configMapsPath, body);
+    assert.equal(response.status, status, response.text);
+    assert.equal(response.body["reason"], reason);
+    assert.match(String(response.body["message"]), message);
+    assert.equal(response.body["kind"], "Status");
+    assert.equal(response.body["code"], status);
   });
 }
 
@@ -215,9 +215,9 @@ test("bodies may be YAML", async () => {
 
 test("a body over the size limit is rejected", async () => {
   await using api = await TestApi.start();
-  const answer = await api.post(configMapsPath, " ".repeat(3 * 1024 * 1024 + 1));
-  assert.equal(answer.status, 413);
-  assert.equal(answer.body["reason"], "RequestEntityTooLarge");
+  const response = await api.post(configMapsPath, " ".repeat(3 * 1024 * 1024 + 1));
+  assert.equal(response.status, 413);
+  assert.equal(response.body["reason"], "RequestEntityTooLarge");
 });
 
 test("a Secret's stringData is moved into data, and its values never appear in errors", async () => {
@@ -249,11 +249,11 @@ test("a Lease's timestamps are normalized to six decimal places", async () => {
 
 test("a CRD whose columns are not a list fails to decode", async () => {
   await using api = await TestApi.start();
-  const answer = await api.post(
+  const response = await api.post(
     definitionsPath,
     widgetDefinition({ additionalPrinterColumns: { name: "x" } }),
   );
-  assert.equal(answer.status, 400, answer.text);
+  assert.equal(response.status, 400, response.text);
 });
 
 test("a pod may list a port for two protocols and set an environment variable twice", async () => {

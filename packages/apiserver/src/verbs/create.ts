@@ -20,9 +20,9 @@ import { refOf } from "../objects/object-store.ts";
 import { type ApiObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
 import { checkFields, objectOfBody } from "./decode-object.ts";
-import { warnOfFinalizers } from "./finalizer-warnings.ts";
+import { warnAboutFinalizers } from "./finalizer-warnings.ts";
 import { respondObject } from "./respond-object.ts";
-import { shapeObject, validateObject } from "./prepare-object.ts";
+import { prepareObject, validateObject } from "./prepare-object.ts";
 import { parseWriteOptions } from "./write-options.ts";
 
 /** `POST` on a collection. */
@@ -82,7 +82,7 @@ export async function createObject(
   for (let attempt = 0; attempt < (generated ? generateAttemptsMax : 1); attempt++) {
     lastName = name ?? generatedName(generateName ?? "", () => context.runtime.random.float());
     const object = newObject(context, resource, { ...step, name: lastName });
-    if (step.warnings !== undefined) warnOfFinalizers(resource, { object, old: undefined }, step.warnings);
+    if (step.warnings !== undefined) warnAboutFinalizers(resource, { object, old: undefined }, step.warnings);
     if (step.dryRun === true) {
       if ((await context.objects.read(resource, refOf(object))) === undefined) return object;
       continue;
@@ -116,7 +116,7 @@ function newObject(
     ...given
   } = step.object.metadata;
   const { status, ...specified } = step.object;
-  const object = shapeObject(
+  const object = prepareObject(
     resource,
     {
       ...specified,

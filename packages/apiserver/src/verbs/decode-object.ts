@@ -21,7 +21,7 @@ import type { WriteOptions } from "./write-options.ts";
 export function objectOfBody(request: ApiRequest, value: unknown): ApiObject {
   const { resource, path } = request;
   const object = objectOfKind(resource, value);
-  const metadata = { ...soundMetadata(object["metadata"]) };
+  const metadata = { ...parseMetadata(object["metadata"]) };
 
   const { namespace = "" } = metadata;
   if (!resource.definition.namespaced) delete metadata.namespace;
@@ -126,7 +126,7 @@ const metadataFields = new Map<string, MetadataField>([
  *
  * @throws StatusError 400 if a field has the wrong type.
  */
-function soundMetadata(value: unknown): { -readonly [Field in keyof ObjectMeta]: ObjectMeta[Field] } {
+function parseMetadata(value: unknown): { -readonly [Field in keyof ObjectMeta]: ObjectMeta[Field] } {
   if (value === undefined || value === null) return {};
   if (!isJsonObject(value)) throw badRequest("metadata must be an object");
   const metadata: Record<string, unknown> = {};

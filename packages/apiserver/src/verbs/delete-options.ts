@@ -16,15 +16,18 @@ export type PropagationPolicy = "Foreground" | "Background" | "Orphan";
 /** Parsed meta.k8s.io DeleteOptions. */
 export interface DeleteOptions {
   readonly dryRun: boolean;
-  readonly gracePeriodSeconds?: number;
-  readonly propagationPolicy?: PropagationPolicy;
+  readonly gracePeriodSeconds?: number | undefined;
+  readonly propagationPolicy?: PropagationPolicy | undefined;
   /** Whether to respond with 202 while deletion is pending, as clients that send `orphanDependents=false` expect. */
-  readonly acceptedWhileGoing?: boolean;
-  readonly preconditions: { readonly uid?: string; readonly resourceVersion?: string };
+  readonly acceptedWhilePending?: boolean;
+  readonly preconditions: {
+    readonly uid?: string | undefined;
+    readonly resourceVersion?: string | undefined;
+  };
 }
 
 /** The default delete options. */
-export const plainDelete: DeleteOptions = { dryRun: false, preconditions: {} };
+export const defaultDeleteOptions: DeleteOptions = { dryRun: false, preconditions: {} };
 
 /**
  * Reads the options from the body, or from the query string if the body is empty.
@@ -52,9 +55,9 @@ export function parseDeleteOptions(request: ApiRequest): DeleteOptions {
   return {
     dryRun: dryRun.length > 0,
     preconditions: given.preconditions,
-    ...(gracePeriodSeconds !== undefined && { gracePeriodSeconds }),
-    ...(policy !== undefined && { propagationPolicy: policy as PropagationPolicy }),
-    ...(orphanDependents === false && { acceptedWhileGoing: true }),
+    gracePeriodSeconds,
+    propagationPolicy: policy as PropagationPolicy | undefined,
+    acceptedWhilePending: orphanDependents === false,
   };
 }
 
@@ -108,10 +111,7 @@ function fromBody(request: ApiRequest): GivenOptions {
     gracePeriodSeconds: optional(body["gracePeriodSeconds"], "number"),
     orphanDependents: optional(body["orphanDependents"], "boolean"),
     propagationPolicy: optional(body["propagationPolicy"], "string"),
-    preconditions: {
-      ...(uid !== undefined && { uid }),
-      ...(resourceVersion !== undefined && { resourceVersion }),
-    },
+    preconditions: { uid, resourceVersion },
   };
 }
 

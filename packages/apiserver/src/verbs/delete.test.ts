@@ -53,15 +53,15 @@ const wrongOptions: readonly (readonly [string, unknown, number])[] = [
   ["an unknown policy", { propagationPolicy: "Later" }, 422],
   ["two ways of naming the policy", { propagationPolicy: "Orphan", orphanDependents: true }, 422],
   ["an unknown dry run", { dryRun: ["Some"] }, 422],
-  ["a grace period that is no number", { gracePeriodSeconds: "soon" }, 400],
+  ["a grace period that is not a number", { gracePeriodSeconds: "soon" }, 400],
   ["a body of another kind", { kind: "ConfigMap" }, 400],
 ];
 for (const [name, options, status] of wrongOptions) {
   test(`a delete is rejected for ${name}`, async () => {
     await using api = await TestApi.start();
     await api.given(configMapsPath, configMap("a"));
-    const answer = await api.delete(path, options);
-    assert.equal(answer.status, status, answer.text);
+    const response = await api.delete(path, options);
+    assert.equal(response.status, status, response.text);
     assert.equal((await api.get(path)).status, 200);
   });
 }

@@ -14,7 +14,7 @@ import { respond } from "../http/respond.ts";
 import type { ObjectRef } from "../objects/object-store.ts";
 import { type ApiObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
-import { attemptsMax, isReadyToGo } from "./update-object.ts";
+import { attemptsMax, canBeRemoved } from "./update-object.ts";
 import { type DeleteOptions, parseDeleteOptions } from "./delete-options.ts";
 import { respondObject } from "./respond-object.ts";
 import { refOfPath } from "./update.ts";
@@ -25,7 +25,7 @@ export async function serveDelete(context: ApiContext, request: ApiRequest): Pro
   const { resource } = request;
   const { object, gone } = await deleteObject(context, resource, { ref: refOfPath(request), options });
   if (!gone || resource.definition.rules.returnsDeleted) {
-    const status = !gone && options.acceptedWhileGoing === true ? 202 : 200;
+    const status = !gone && options.acceptedWhilePending === true ? 202 : 200;
     return respondObject(context, request, { status, object });
   }
   return respond(200, deletedStatus(resource, object), { warnings: request.warnings });
@@ -72,7 +72,7 @@ export async function deleteObject(
     checkPreconditions(resource, stored.object, step.options);
 
     const marked = markDeleted(resource, stored.object, { options: step.options, now: runtime.clock.now() });
-    const gone = isReadyToGo(resource, marked);
+    const gone = canBeRemoved(resource, marked);
     if (step.options.dryRun) return { object: gone ? stored.object : marked, gone };
     if (gone) {
       if (await objects.remove(resource, stored)) return { object: stored.object, gone };
@@ -116,12 +116,12 @@ function markDeleted(
   if (metadata.deletionTimestamp !== undefined) {
     const oldGrace = metadata.deletionGracePeriodSeconds ?? 0;
     if (grace >= oldGrace) return object;
-    const asked = (parseTime(metadata.deletionTimestamp) ?? request.now) - oldGrace * 1_000;
+    const requested = (parseTime(metadata.deletionTimestamp) ?? request.now) - oldGrace * 1_000;
     return {
       ...object,
       metadata: {
         ...metadata,
-        deletionTimestamp: formatTime(asked + grace * 1_000),
+        deletionTimestamp: formatTime(requested + grace * 1_000),
         deletionGracePeriodSeconds: grace,
       },
     };

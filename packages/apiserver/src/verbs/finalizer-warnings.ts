@@ -4,7 +4,7 @@ import type { ApiObject, ServedResource } from "../resource/definition.ts";
 const standardFinalizers: readonly string[] = ["orphan", "foregroundDeletion"];
 
 /** Warns about new finalizers on custom resources that lack a domain prefix and so may collide with other writers. */
-export function warnOfFinalizers(
+export function warnAboutFinalizers(
   resource: ServedResource,
   change: { readonly object: ApiObject; readonly old: ApiObject | undefined },
   warnings: Warnings,

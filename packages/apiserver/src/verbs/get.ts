@@ -4,7 +4,7 @@ import type { ApiRequest } from "../http/api-request.ts";
 import { parseResourceVersion } from "../objects/resource-version.ts";
 import { groupResourceOf } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
-import { reach } from "./list.ts";
+import { waitForRevision } from "./list.ts";
 import { respondObject } from "./respond-object.ts";
 import { refOfPath } from "./update.ts";
 
@@ -15,7 +15,7 @@ export async function serveGet(context: ApiContext, request: ApiRequest): Promis
     const revision = parseResourceVersion(resourceVersion);
     if (revision === undefined)
       throw badRequest(`invalid resource version: ${JSON.stringify(resourceVersion)}`);
-    await reach(context, revision);
+    await waitForRevision(context, revision);
   }
   const ref = refOfPath(request);
   const stored = await context.objects.read(request.resource, ref);

@@ -19,8 +19,8 @@ export type ListVersion =
 export interface ListQuery {
   readonly version: ListVersion;
   /** Unlimited if unset. */
-  readonly limit?: number;
-  readonly continueToken?: string;
+  readonly limit?: number | undefined;
+  readonly continueToken?: string | undefined;
 }
 
 /** Where a watch starts. */
@@ -34,7 +34,7 @@ export interface WatchQuery {
   readonly start: WatchStart;
   readonly bookmarks: boolean;
   /** If unset, the server chooses a timeout. */
-  readonly timeoutSeconds?: number;
+  readonly timeoutSeconds?: number | undefined;
 }
 
 /** Reads and checks the parameters of a list (API concepts, "Resource versions"). @throws StatusError 400, 422. */
@@ -49,7 +49,7 @@ export function parseListQuery(query: URLSearchParams): ListQuery {
   if (match !== "") causes.push(...matchProblems({ resourceVersion, match, continueToken }));
   if (causes.length > 0) throw invalidListOptions(causes);
 
-  const asked = parseLimit(query.get("limit"));
+  const requested = parseLimit(query.get("limit"));
   const revision = resourceVersion === "" ? undefined : parseResourceVersion(resourceVersion);
   if (resourceVersion !== "" && revision === undefined) {
     throw badRequest(`invalid resource version: ${JSON.stringify(resourceVersion)}`);
@@ -60,11 +60,11 @@ export function parseListQuery(query: URLSearchParams): ListQuery {
   // As in kube-apiserver, `limit` is ignored with resourceVersion=0. client-go informers list that way, and with
   // pagination their client-side rate limit would cap them at 2,500 objects per second.
   const takesAny = revision !== undefined && !(revision > 0) && continueToken === "";
-  const limit = takesAny ? undefined : asked;
+  const limit = takesAny ? undefined : requested;
   return {
     version: listVersion(revision, { match, limited: limit !== undefined }),
-    ...(limit !== undefined && { limit }),
-    ...(continueToken !== "" && { continueToken }),
+    limit,
+    continueToken: continueToken === "" ? undefined : continueToken,
   };
 }
 
@@ -105,7 +105,7 @@ export function parseWatchQuery(query: URLSearchParams): WatchQuery {
   return {
     start: watchStart(revision, initial),
     bookmarks: isTrue(query.get("allowWatchBookmarks")),
-    ...(timeoutSeconds !== undefined && { timeoutSeconds }),
+    timeoutSeconds,
   };
 }
 

@@ -79,13 +79,13 @@ test("an expired continue token yields a new one that resumes at the latest vers
 
 const tokenOf = (value: unknown): string => Buffer.from(JSON.stringify(value)).toString("base64url");
 const badTokens: readonly (readonly [string, string])[] = [
-  ["is no base64", "!!!"],
-  ["is no JSON", Buffer.from("nope").toString("base64url")],
-  ["leads out of the collection", tokenOf({ v: "meta.k8s.io/v1", rv: 5, start: "../secrets/x\0" })],
+  ["is not base64", "!!!"],
+  ["is not JSON", Buffer.from("nope").toString("base64url")],
+  ["escapes the collection", tokenOf({ v: "meta.k8s.io/v1", rv: 5, start: "../secrets/x\0" })],
   ["begins at the root", tokenOf({ v: "meta.k8s.io/v1", rv: 5, start: "/x" })],
   ["has no start", tokenOf({ v: "meta.k8s.io/v1", rv: 5, start: "" })],
-  ["has a version that is none", tokenOf({ v: "meta.k8s.io/v1", rv: 0.5, start: "a" })],
-  ["is of another form", tokenOf({ v: "v2", rv: 5, start: "a" })],
+  ["has an invalid version", tokenOf({ v: "meta.k8s.io/v1", rv: 0.5, start: "a" })],
+  ["has another format", tokenOf({ v: "v2", rv: 5, start: "a" })],
 ];
 for (const [name, token] of badTokens) {
   test(`a continue token that ${name} is rejected`, async () => {

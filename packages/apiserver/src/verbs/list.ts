@@ -100,9 +100,9 @@ async function readPage(context: ApiContext, resource: ServedResource, read: Pag
   for (;;) {
     const result = await context.objects.list(resource, {
       prefix: read.prefix,
-      ...(step !== undefined && { limit: step }),
-      ...(after !== undefined && { after }),
-      ...(revision !== undefined && { revision }),
+      limit: step,
+      after,
+      revision,
     });
     revision = result.revision;
     for (const [index, { object, record }] of result.objects.entries()) {
@@ -153,10 +153,7 @@ function narrowedPrefix(resource: ServedResource, list: ListRequest): string | u
   if (name === undefined || (resource.definition.namespaced && list.namespace === undefined))
     return undefined;
   if (/[/%]/.test(name)) return undefined;
-  return objectKeyOf(resource.definition, {
-    name,
-    ...(list.namespace !== undefined && { namespace: list.namespace }),
-  });
+  return objectKeyOf(resource.definition, { name, namespace: list.namespace });
 }
 
 /** Returns the revision to read at, or `undefined` for the latest. */
@@ -165,7 +162,7 @@ async function revisionFor(context: ApiContext, query: ListQuery): Promise<Revis
     case "newest":
       return undefined;
     case "not older":
-      await reach(context, query.version.than);
+      await waitForRevision(context, query.version.than);
       return undefined;
     case "exact":
       return query.version.at;
@@ -177,18 +174,18 @@ async function revisionFor(context: ApiContext, query: ListQuery): Promise<Revis
  *
  * @throws StatusError 503, 504.
  */
-export async function reach(context: ApiContext, revision: Revision): Promise<void> {
+export async function waitForRevision(context: ApiContext, revision: Revision): Promise<void> {
   const { clock } = context.runtime;
-  const deadline = clock.monotonicMs() + reachMsMax;
+  const deadline = clock.monotonicMs() + revisionWaitMsMax;
   while (context.objects.storage.revision() < revision) {
     if (clock.monotonicMs() >= deadline) throw tooLarge(context, revision);
-    await clock.sleep(reachStepMs);
+    await clock.sleep(revisionPollMs);
     if (context.closing.aborted) throw serviceUnavailable("the server is shutting down");
   }
 }
 
-const reachMsMax = 3_000;
-const reachStepMs = 100;
+const revisionWaitMsMax = 3_000;
+const revisionPollMs = 100;
 
 function tooLarge(context: ApiContext, revision: Revision): Error {
   return tooLargeResourceVersion(

@@ -56,8 +56,8 @@ const cases: readonly {
     patch: [{ op: "remove", path: "/data/z" }],
     status: 422,
   },
-  { name: "a patch that is no JSON is refused", contentType: merge, patch: "{", status: 400 },
-  { name: "a merge patch that is no object is refused", contentType: merge, patch: "[]", status: 400 },
+  { name: "a patch that is not JSON is rejected", contentType: merge, patch: "{", status: 400 },
+  { name: "a merge patch that is not an object is rejected", contentType: merge, patch: "[]", status: 400 },
   { name: "a patch may not rename", contentType: merge, patch: { metadata: { name: "b" } }, status: 400 },
   { name: "a patch may not change the kind", contentType: merge, patch: { kind: "Secret" }, status: 400 },
   {
@@ -66,16 +66,16 @@ const cases: readonly {
     patch: { metadata: { resourceVersion: "1" }, data: { a: "2" } },
     status: 409,
   },
-  { name: "a patch of an unknown type is refused", contentType: "application/json", patch: {}, status: 415 },
+  { name: "a patch of an unknown type is rejected", contentType: "application/json", patch: {}, status: 415 },
 ];
 
 for (const { contentType, data, name, patch, status } of cases) {
   test(name, async () => {
     await using api = await TestApi.start();
     await api.given(configMapsPath, configMap("a", { a: "1" }));
-    const answer = await api.request("PATCH", path, { body: patch, contentType });
-    assert.equal(answer.status, status, answer.text);
-    if (data !== undefined) assert.deepEqual(answer.body["data"], data);
+    const response = await api.request("PATCH", path, { body: patch, contentType });
+    assert.equal(response.status, status, response.text);
+    if (data !== undefined) assert.deepEqual(response.body["data"], data);
   });
 }
 
@@ -89,22 +89,22 @@ test("custom resources reject strategic merge patches, and the error lists the s
   await api.given(definitionsPath, widgetDefinition());
   await api.advance(10);
   await api.given(widgetsPath, widget("w"));
-  const answer = await api.request("PATCH", `${widgetsPath}/w`, { body: {}, contentType: strategic });
-  assert.equal(answer.status, 415);
-  assert.match(String(answer.body["message"]), /application\/merge-patch\+json/);
-  assert.doesNotMatch(String(answer.body["message"]), /strategic/);
+  const response = await api.request("PATCH", `${widgetsPath}/w`, { body: {}, contentType: strategic });
+  assert.equal(response.status, 415);
+  assert.match(String(response.body["message"]), /application\/merge-patch\+json/);
+  assert.doesNotMatch(String(response.body["message"]), /strategic/);
 });
 
 test("strict validation rejects unknown fields in a patch", async () => {
   await using api = await TestApi.start();
   await api.given(configMapsPath, configMap("a"));
-  const answer = await api.request("PATCH", `${path}?fieldValidation=Strict`, {
+  const response = await api.request("PATCH", `${path}?fieldValidation=Strict`, {
     body: { foo: 1 },
     contentType: merge,
   });
-  assert.equal(answer.status, 422);
-  assert.match(String(answer.body["message"]), /strict decoding error: unknown field "foo"/);
-  assert.equal(answer.body["details"]?.["causes"]?.[0]?.["field"], "patch");
+  assert.equal(response.status, 422);
+  assert.match(String(response.body["message"]), /strict decoding error: unknown field "foo"/);
+  assert.equal(response.body["details"]?.["causes"]?.[0]?.["field"], "patch");
 });
 
 test("concurrent patches all take effect", async () => {
@@ -155,17 +155,17 @@ test("a workload is scaled through its scale subresource", async () => {
 });
 
 for (const [name, body] of [
-  ["an alias inside of what it names", "a: &a [*a]"],
-  ["mappings nested without end", '{"a":'.repeat(100_000)],
-  ["sequences nested without end", "- ".repeat(100_000)],
+  ["a recursive alias", "a: &a [*a]"],
+  ["excessively nested mappings", '{"a":'.repeat(100_000)],
+  ["excessively nested sequences", "- ".repeat(100_000)],
 ] as const) {
   test(`YAML with ${name} is rejected without affecting other requests`, async () => {
     await using api = await TestApi.start();
-    const answer = await api.request("PATCH", `${path}?fieldManager=me`, {
+    const response = await api.request("PATCH", `${path}?fieldManager=me`, {
       body,
       contentType: "application/apply-patch+yaml",
     });
-    assert.equal(answer.status, 400, answer.text);
+    assert.equal(response.status, 400, response.text);
   });
 }
 

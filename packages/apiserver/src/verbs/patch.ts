@@ -20,7 +20,7 @@ import { parseMediaType } from "../http/media-type.ts";
 import type { DecodedJson } from "../json/json-text.ts";
 import { type ApiObject, asJson, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
-import { changeObject } from "./update-object.ts";
+import { updateObject } from "./update-object.ts";
 import { fieldProblems, objectOfBody, strictErrorText } from "./decode-object.ts";
 import { respondObject } from "./respond-object.ts";
 import { refOfPath, writeTargetOf } from "./update.ts";
@@ -43,7 +43,7 @@ export async function servePatch(context: ApiContext, request: ApiRequest): Prom
   const options = parseWriteOptions(request, "patch");
   const patch = decodeJsonText(bodyText(request.http));
   if (type !== "json" && !isJsonObject(patch.value)) throw badRequest("the patch must be a JSON object");
-  const patched = await changeObject(context, request.resource, {
+  const patched = await updateObject(context, request.resource, {
     ref: refOfPath(request),
     target: writeTargetOf(request),
     change: (current) => patchObject(request, { current, patch, type, options }),

@@ -24,7 +24,7 @@ import {
 import { decodeErrorPrefix } from "./decode-object.ts";
 
 /** Prunes and defaults an incoming object, and sets its server-owned fields. `old` is undefined on create. Pure. */
-export function shapeObject(
+export function prepareObject(
   resource: ServedResource,
   object: ApiObject,
   old: ApiObject | undefined,
@@ -32,9 +32,9 @@ export function shapeObject(
   const { schema } = resource.version;
   const { custom, rules } = resource.definition;
   const given = custom ? asJson(object) : (withoutNulls(asJson(object)) as JsonObject);
-  let shaped = asObject(schema.applyDefaults(schema.prune(given)));
-  for (const path of rules.microTimes) shaped = withMicroTime(shaped, path);
-  return rules.complete?.(shaped, old) ?? shaped;
+  let prepared = asObject(schema.applyDefaults(schema.prune(given)));
+  for (const path of rules.microTimes) prepared = withMicroTime(prepared, path);
+  return rules.complete?.(prepared, old) ?? prepared;
 }
 
 /** For built-in kinds, `null` means unset. Typed clients send it for empty lists. */
@@ -83,13 +83,15 @@ export function validateObject(
     ...schemaCauses,
     ...(options.statusOnly === true ? [] : (definition.rules.validate?.(object, old) ?? [])),
   ];
-  const { mayRepeat } = definition.rules;
-  const broken =
-    mayRepeat === undefined
+  const { allowedDuplicates } = definition.rules;
+  const errors =
+    allowedDuplicates === undefined
       ? causes
-      : causes.filter(({ field = "", reason }) => reason !== "FieldValueDuplicate" || !mayRepeat.test(field));
-  if (broken.length > 0) {
-    throw invalid({ group: definition.group, kind: definition.kind }, object.metadata.name ?? "", broken);
+      : causes.filter(
+          ({ field = "", reason }) => reason !== "FieldValueDuplicate" || !allowedDuplicates.test(field),
+        );
+  if (errors.length > 0) {
+    throw invalid({ group: definition.group, kind: definition.kind }, object.metadata.name ?? "", errors);
   }
 }
 

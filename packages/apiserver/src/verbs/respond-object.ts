@@ -11,10 +11,10 @@ import type { ApiContext } from "./api-context.ts";
 export function respondObject(
   context: ApiContext,
   request: ApiRequest,
-  answer: { readonly status: number; readonly object: ApiObject },
+  response: { readonly status: number; readonly object: ApiObject },
 ): HttpResponse {
   const { form, warnings } = request;
-  return respond(answer.status, representObject(context, request, answer.object), { form, warnings });
+  return respond(response.status, representObject(context, request, response.object), { form, warnings });
 }
 
 function representObject(context: ApiContext, request: ApiRequest, object: ApiObject): unknown {

@@ -14,7 +14,7 @@ import { decodeBody } from "../http/body.ts";
 import { respond } from "../http/respond.ts";
 import { type ApiObject, asJson, groupResourceOf, type ScalePaths } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
-import { changeObject } from "./update-object.ts";
+import { updateObject } from "./update-object.ts";
 import { serveGet } from "./get.ts";
 import { applyPatchBody } from "./patch.ts";
 import { refOfPath } from "./update.ts";
@@ -38,7 +38,7 @@ export async function serveScale(
   }
 
   const options = parseWriteOptions(request, verb);
-  const changed = await changeObject(context, resource, {
+  const changed = await updateObject(context, resource, {
     ref: refOfPath(request),
     target: "object",
     change: (current) => {

@@ -13,13 +13,13 @@ import type { Warnings } from "../http/warnings.ts";
 import type { ObjectRef } from "../objects/object-store.ts";
 import { type ApiObject, groupResourceOf, type ServedResource } from "../resource/definition.ts";
 import type { ApiContext } from "./api-context.ts";
-import { warnOfFinalizers } from "./finalizer-warnings.ts";
-import { shapeObject, validateObject } from "./prepare-object.ts";
+import { warnAboutFinalizers } from "./finalizer-warnings.ts";
+import { prepareObject, validateObject } from "./prepare-object.ts";
 
 /** Which part of an object a write may change. */
 export type WriteTarget = "object" | "status" | "finalize";
 
-export interface ChangeStep {
+export interface UpdateStep {
   readonly ref: ObjectRef;
   readonly target: WriteTarget;
   /**
@@ -45,10 +45,10 @@ export interface ChangeStep {
  * @returns the updated object, even if the update deleted it.
  * @throws StatusError 404, 409, 422.
  */
-export async function changeObject(
+export async function updateObject(
   context: ApiContext,
   resource: ServedResource,
-  step: ChangeStep,
+  step: UpdateStep,
 ): Promise<ApiObject> {
   const { objects, runtime } = context;
   const groupResource = groupResourceOf(resource.definition);
@@ -57,18 +57,18 @@ export async function changeObject(
     if (stored === undefined) throw notFound(groupResource, step.ref.name);
     const old = stored.object;
     const wanted = step.change(old);
-    checkSeen(resource, wanted, { old, needsVersion: step.needsVersion === true });
+    checkPreconditions(resource, wanted, { old, needsVersion: step.needsVersion === true });
 
     const combined = combine(resource, wanted, { old, target: step.target });
-    const shaped = withGeneration(resource, shapeObject(resource, combined, old), old);
+    const prepared = withGeneration(resource, prepareObject(resource, combined, old), old);
     const next =
       step.fieldManager === undefined
-        ? shaped
-        : recordUpdate(resource, shaped, {
+        ? prepared
+        : recordUpdate(resource, prepared, {
             old,
             manager: step.fieldManager,
             time: formatTime(runtime.clock.now()),
-            ...(step.target !== "object" && { subresource: step.target }),
+            subresource: step.target === "object" ? "" : step.target,
           });
     if (sameObject(next, old)) return old;
     validateObject(resource, next, {
@@ -76,10 +76,10 @@ export async function changeObject(
       statusOnly: step.target === "status" && resource.definition.custom,
       wholeBody: step.needsVersion === true,
     });
-    if (step.warnings !== undefined) warnOfFinalizers(resource, { object: next, old }, step.warnings);
+    if (step.warnings !== undefined) warnAboutFinalizers(resource, { object: next, old }, step.warnings);
     if (step.dryRun === true) return next;
 
-    if (isReadyToGo(resource, next)) {
+    if (canBeRemoved(resource, next)) {
       if (await objects.remove(resource, stored)) return next;
     } else {
       const written = await objects.update(resource, next, stored.record.modRevision);
@@ -93,18 +93,18 @@ export async function changeObject(
 export const attemptsMax = 1_000;
 
 /** True if the object is being deleted and no finalizer or grace period remains. */
-export function isReadyToGo(resource: ServedResource, object: ApiObject): boolean {
+export function canBeRemoved(resource: ServedResource, object: ApiObject): boolean {
   const { deletionTimestamp, deletionGracePeriodSeconds = 0, finalizers = [] } = object.metadata;
   return (
     deletionTimestamp !== undefined &&
     finalizers.length === 0 &&
     deletionGracePeriodSeconds === 0 &&
-    resource.definition.rules.holdsDeletion?.(object) !== true
+    resource.definition.rules.blocksDeletion?.(object) !== true
   );
 }
 
 /** Checks the `uid` and `resourceVersion` preconditions of an update. */
-function checkSeen(
+function checkPreconditions(
   resource: ServedResource,
   wanted: ApiObject,
   options: { readonly old: ApiObject; readonly needsVersion: boolean },

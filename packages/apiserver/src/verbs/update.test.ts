@@ -39,10 +39,10 @@ test("an update with a stale resourceVersion conflicts, and one without it is un
 
 test("updates of custom resources and leases require a resourceVersion", async () => {
   await using api = await apiWithWidget();
-  const answer = await api.put(`${widgetsPath}/w`, widget("w", { size: 2 }));
-  assert.equal(answer.status, 422);
+  const response = await api.put(`${widgetsPath}/w`, widget("w", { size: 2 }));
+  assert.equal(response.status, 422);
   assert.match(
-    String(answer.body["message"]),
+    String(response.body["message"]),
     /metadata.resourceVersion: Invalid value: 0: must be specified for an update/,
   );
 });
@@ -137,12 +137,12 @@ test("finalizers of a terminating object can only be removed, and removing the l
 test("integers beyond 2^53 are preserved", async () => {
   await using api = await apiWithWidget();
   const body = '{"spec":{"big":9007199254740993}}';
-  const answer = await api.request("PATCH", `${widgetsPath}/w`, {
+  const response = await api.request("PATCH", `${widgetsPath}/w`, {
     body,
     contentType: "application/merge-patch+json",
   });
-  assert.equal(answer.status, 200, answer.text);
-  assert.match(answer.text, /"big":9007199254740993\b/);
+  assert.equal(response.status, 200, response.text);
+  assert.match(response.text, /"big":9007199254740993\b/);
   assert.match((await api.get(`${widgetsPath}/w`)).text, /"big":9007199254740993\b/);
 });
 

@@ -3,7 +3,7 @@ import type { HttpResponse } from "@meridian/runtime";
 import type { ApiRequest } from "../http/api-request.ts";
 import { decodeBody } from "../http/body.ts";
 import type { ApiContext } from "./api-context.ts";
-import { changeObject, type WriteTarget } from "./update-object.ts";
+import { updateObject, type WriteTarget } from "./update-object.ts";
 import { createObject } from "./create.ts";
 import { checkFields, objectOfBody } from "./decode-object.ts";
 import { respondObject } from "./respond-object.ts";
@@ -32,7 +32,7 @@ export async function serveUpdate(context: ApiContext, request: ApiRequest): Pro
       return respondObject(context, request, { status: 201, object: created });
     }
   }
-  const updated = await changeObject(context, resource, {
+  const updated = await updateObject(context, resource, {
     ref,
     target,
     change: () => object,

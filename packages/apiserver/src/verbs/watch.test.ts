@@ -33,7 +33,7 @@ test("a watch from a resourceVersion delivers each later event once, in order", 
   const deleted = await api.get(`${configMapsPath}/a`);
   await api.delete(`${configMapsPath}/a`);
   await watch.settle();
-  assert.deepEqual(watch.story, ["ADDED a", "MODIFIED a", "DELETED a"]);
+  assert.deepEqual(watch.summaries, ["ADDED a", "MODIFIED a", "DELETED a"]);
   const last = watch.events[2]?.object;
   assert.deepEqual(last?.["data"], deleted.body["data"]);
   assert.equal(last?.["kind"], "ConfigMap");
@@ -44,7 +44,7 @@ test("a watch from a resourceVersion delivers each later event once, in order", 
     `${configMapsPath}?watch=1&resourceVersion=${last?.["metadata"]?.["resourceVersion"]}`,
   );
   await resumed.settle();
-  assert.deepEqual(resumed.story, []);
+  assert.deepEqual(resumed.summaries, []);
   watch.stop();
   resumed.stop();
 });
@@ -66,7 +66,7 @@ test("a watch without a resourceVersion starts with the current objects", async 
   for (const query of ["watch=1", "watch=1&resourceVersion=0"]) {
     const watch = await api.watch(`${configMapsPath}?${query}`);
     await watch.settle();
-    assert.deepEqual(watch.story, ["ADDED a", "ADDED b"], query);
+    assert.deepEqual(watch.summaries, ["ADDED a", "ADDED b"], query);
     watch.stop();
   }
 });
@@ -76,27 +76,27 @@ test("initial events end with an annotated bookmark, even if there are none", as
   const query = "watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true";
   const empty = await api.watch(`${configMapsPath}?${query}`);
   await empty.settle();
-  assert.deepEqual(empty.story, ["BOOKMARK"]);
+  assert.deepEqual(empty.summaries, ["BOOKMARK"]);
   assert.equal(initialEnd(empty.events[0]!.object), "true");
   assert.equal(empty.events[0]?.object["kind"], "ConfigMap");
   assert.equal(empty.events[0]?.object["metadata"]?.["resourceVersion"], String(api.storage.revision()));
   await api.given(configMapsPath, configMap("a"));
   await empty.settle();
-  assert.deepEqual(empty.story, ["BOOKMARK", "ADDED a"]);
+  assert.deepEqual(empty.summaries, ["BOOKMARK", "ADDED a"]);
   empty.stop();
 
   const unmarked = await api.watch(
     `${configMapsPath}?watch=1&sendInitialEvents=true&resourceVersionMatch=NotOlderThan`,
   );
   await unmarked.settle();
-  assert.deepEqual(unmarked.story, ["ADDED a"]);
+  assert.deepEqual(unmarked.summaries, ["ADDED a"]);
   unmarked.stop();
 
   const now = await api.watch(
     `${configMapsPath}?watch=1&sendInitialEvents=false&resourceVersionMatch=NotOlderThan`,
   );
   await now.settle();
-  assert.deepEqual(now.story, []);
+  assert.deepEqual(now.summaries, []);
   now.stop();
 });
 
@@ -111,7 +111,7 @@ test("an object that starts matching is ADDED, and one that stops is DELETED wit
   const left = await api.merge(`${configMapsPath}/a`, labelled("a", false));
   await api.merge(`${configMapsPath}/a`, { data: { k: "w" } });
   await watch.settle();
-  assert.deepEqual(watch.story, ["ADDED a", "MODIFIED a", "DELETED a"]);
+  assert.deepEqual(watch.summaries, ["ADDED a", "MODIFIED a", "DELETED a"]);
   assert.deepEqual(watch.events[2]?.object["metadata"]?.["labels"], { on: "true" });
   assert.deepEqual(watch.events[2]?.object["data"], { k: "v" });
   assert.equal(
@@ -131,7 +131,7 @@ test("a watch of one name sees the object created, deleted and recreated", async
   await api.delete(`${configMapsPath}/a`);
   await api.given(configMapsPath, configMap("a"));
   await watch.settle();
-  assert.deepEqual(watch.story, ["ADDED a", "DELETED a", "ADDED a"]);
+  assert.deepEqual(watch.summaries, ["ADDED a", "DELETED a", "ADDED a"]);
   watch.stop();
 });
 
@@ -145,7 +145,7 @@ test("removing the last finalizer sends DELETED with the last stored state", asy
   await api.delete(`${configMapsPath}/a`);
   await api.merge(`${configMapsPath}/a`, { metadata: { finalizers: null } });
   await watch.settle();
-  assert.deepEqual(watch.story, ["MODIFIED a", "DELETED a"]);
+  assert.deepEqual(watch.summaries, ["MODIFIED a", "DELETED a"]);
   assert.deepEqual(watch.events[1]?.object["metadata"]?.["finalizers"], ["example.com/hold"]);
   watch.stop();
 });
@@ -158,7 +158,7 @@ test("a watch from a compacted resourceVersion ends with Expired", async () => {
   const watch = await api.watch(`${configMapsPath}?watch=1&resourceVersion=${version}`);
   await watch.ended;
   assert.equal(watch.response.status, 200);
-  assert.deepEqual(watch.story, ["ERROR"]);
+  assert.deepEqual(watch.summaries, ["ERROR"]);
   assert.equal(watch.events[0]?.object["code"], 410);
   assert.equal(watch.events[0]?.object["reason"], "Expired");
   assert.match(String(watch.events[0]?.object["message"]), /^too old resource version: /);
@@ -171,7 +171,7 @@ test("a watch from a future resourceVersion waits for it, but fails if it reques
   await api.given(configMapsPath, configMap("a"));
   await api.given(configMapsPath, configMap("b"));
   await watch.settle();
-  assert.deepEqual(watch.story, ["ADDED b"]);
+  assert.deepEqual(watch.summaries, ["ADDED b"]);
   watch.stop();
   const state = await api.watch(
     `${configMapsPath}?watch=1&resourceVersion=${future + 100}&sendInitialEvents=true&resourceVersionMatch=NotOlderThan`,
@@ -203,13 +203,13 @@ test("bookmarks are sent every minute and before the timeout, with the store-wid
   const later = String(api.storage.revision());
   await api.advance(61_000);
   await watch.settle();
-  assert.deepEqual(watch.story, ["BOOKMARK"]);
+  assert.deepEqual(watch.summaries, ["BOOKMARK"]);
   assert.equal(watch.events[0]?.object["metadata"]?.["resourceVersion"], later);
   assert.deepEqual(Object.keys(watch.events[0].object).sort(), ["apiVersion", "kind", "metadata"]);
   await api.given("/api/v1/namespaces/default/secrets", { metadata: { name: "t" } });
   await api.advance(37_500);
   await watch.settle();
-  assert.deepEqual(watch.story, ["BOOKMARK", "BOOKMARK"]);
+  assert.deepEqual(watch.summaries, ["BOOKMARK", "BOOKMARK"]);
   await api.advance(2_500);
   await watch.ended;
 });
@@ -259,7 +259,7 @@ test("a watch ends when its CRD is changed or deleted", async () => {
   await api.given(widgetsPath, widget("w"));
   const watch = await api.watch(`${widgetsPath}?watch=1`);
   await watch.settle();
-  assert.deepEqual(watch.story, ["ADDED w"]);
+  assert.deepEqual(watch.summaries, ["ADDED w"]);
   await api.merge(`${definitionsPath}/${definition["metadata"]?.["name"]}`, {
     spec: { names: { categories: ["other"] } },
   });

@@ -1,5 +1,5 @@
 import { StatusError, tooOldResourceVersion } from "@meridian/kube";
-import type { HttpResponse } from "@meridian/runtime";
+import { type HttpResponse, Wakeup } from "@meridian/runtime";
 import type { ApiRequest } from "../http/api-request.ts";
 import { collectionPrefix, objectKeyOf } from "../objects/object-store.ts";
 import { resourceVersionOf } from "../objects/resource-version.ts";
@@ -7,9 +7,8 @@ import { parseSelection, type Selection } from "../objects/selection.ts";
 import type { ServedResource } from "../resource/definition.ts";
 import { type Revision, StorageError, type WatchBatch } from "../storage/storage.ts";
 import type { ApiContext } from "./api-context.ts";
-import { Doorbell } from "./doorbell.ts";
 import { parseWatchQuery, type WatchQuery } from "./list-options.ts";
-import { reach } from "./list.ts";
+import { waitForRevision } from "./list.ts";
 import { WatchEncoder } from "./watch-encoder.ts";
 
 const encoder = new TextEncoder();
@@ -100,7 +99,7 @@ async function* streamEvents(
       after = context.objects.storage.revision();
       break;
     case "state": {
-      if (start.notOlderThan !== undefined) await reach(context, start.notOlderThan);
+      if (start.notOlderThan !== undefined) await waitForRevision(context, start.notOlderThan);
       const state = await context.objects.list(resource, { prefix });
       after = state.revision;
       yield* chunksOf(state.objects, ({ object }) => watch.encoder.initial(object));
@@ -125,21 +124,21 @@ async function* followChanges(
 ): AsyncGenerator<Uint8Array> {
   const { clock } = context.runtime;
   const source = openSource(context, watch)[Symbol.asyncIterator]();
-  const bell = new Doorbell();
-  const ring = (): void => bell.ring();
-  watch.signal.addEventListener("abort", ring);
+  const wakeup = new Wakeup();
+  const wake = (): void => wakeup.wake();
+  watch.signal.addEventListener("abort", wake);
 
   const endsAt = clock.monotonicMs() + 1_000 * (watch.query.timeoutSeconds ?? defaultTimeoutSeconds(context));
   let bookmarkAt = nextBookmark(clock.monotonicMs(), endsAt);
-  let cancelAlarm = clock.after(Math.min(bookmarkAt, endsAt) - clock.monotonicMs(), ring);
+  let cancelTimer = clock.after(Math.min(bookmarkAt, endsAt) - clock.monotonicMs(), wake);
   let progress = watch.after;
-  let told = watch.after;
+  let lastSent = watch.after;
   let arrived: IteratorResult<WatchBatch> | undefined;
   let failed: unknown;
   let reading = false;
   try {
     while (!watch.signal.aborted) {
-      if (failed !== undefined) throw translated(failed, watch);
+      if (failed !== undefined) throw toStatusError(failed, watch);
       if (arrived !== undefined) {
         if (arrived.done === true) return;
         const batch = arrived.value;
@@ -148,20 +147,20 @@ async function* followChanges(
           watch.encoder.change(context.objects.change(resource, event)),
         );
         if (batch.progress > progress) progress = batch.progress;
-        if (batch.events.length > 0) told = progress;
+        if (batch.events.length > 0) lastSent = progress;
         continue;
       }
 
       const now = clock.monotonicMs();
       if (now >= bookmarkAt || now >= endsAt) {
-        if (watch.query.bookmarks && progress > told) {
-          told = progress;
+        if (watch.query.bookmarks && progress > lastSent) {
+          lastSent = progress;
           yield encoder.encode(watch.encoder.bookmark(progress));
         }
         if (now >= endsAt) return;
         bookmarkAt = nextBookmark(clock.monotonicMs(), endsAt);
-        cancelAlarm();
-        cancelAlarm = clock.after(Math.min(bookmarkAt, endsAt) - clock.monotonicMs(), ring);
+        cancelTimer();
+        cancelTimer = clock.after(Math.min(bookmarkAt, endsAt) - clock.monotonicMs(), wake);
         continue;
       }
 
@@ -171,19 +170,19 @@ async function* followChanges(
           (result) => {
             reading = false;
             arrived = result;
-            ring();
+            wake();
           },
           (error: unknown) => {
             failed = error ?? new Error("storage watch failed");
-            ring();
+            wake();
           },
         );
       }
-      await bell.wait();
+      await wakeup.wait();
     }
   } finally {
-    cancelAlarm();
-    watch.signal.removeEventListener("abort", ring);
+    cancelTimer();
+    watch.signal.removeEventListener("abort", wake);
     await source.return?.();
   }
 }
@@ -193,11 +192,11 @@ function openSource(context: ApiContext, watch: Following): AsyncIterable<WatchB
   try {
     return context.objects.watch({ prefix: watch.prefix, after: watch.after, signal: watch.signal });
   } catch (error) {
-    throw translated(error, watch, context.objects.storage.compactedRevision());
+    throw toStatusError(error, watch, context.objects.storage.compactedRevision());
   }
 }
 
-function translated(error: unknown, watch: Following, compacted: Revision = watch.after): unknown {
+function toStatusError(error: unknown, watch: Following, compacted: Revision = watch.after): unknown {
   if (!(error instanceof StorageError) || error.code !== "Compacted") return error;
   return tooOldResourceVersion(resourceVersionOf(watch.after), resourceVersionOf(compacted));
 }
@@ -240,7 +239,7 @@ function watchPrefix(
   const { namespace } = of;
   const { name } = of.selection;
   if (name !== undefined && !/[/%]/.test(name) && (!definition.namespaced || namespace !== undefined)) {
-    return objectKeyOf(definition, { name, ...(namespace !== undefined && { namespace }) });
+    return objectKeyOf(definition, { name, namespace });
   }
   return collectionPrefix(definition, definition.namespaced ? namespace : undefined);
 }

@@ -59,7 +59,7 @@ export interface CompiledSchema {
 export function compileSchema(schema: StructuralSchema, options: CompileSchemaOptions = {}): CompiledSchema {
   const isResource = options.root !== "value";
   const root = compileNode(schema);
-  const place = { node: root, path: "", isResource };
+  const context = { node: root, path: "", isResource };
   const meter = new CostMeter();
   const brokenRules: StatusCause[] = [];
   const rules = compileRules(root, {
@@ -85,10 +85,10 @@ export function compileSchema(schema: StructuralSchema, options: CompileSchemaOp
 
   return {
     schema,
-    prune: (value) => prune(value, place),
+    prune: (value) => prune(value, context),
     unknownFields: (value) => {
       const paths: string[] = [];
-      prune(value, { ...place, report: (path) => void paths.push(path) });
+      prune(value, { ...context, report: (path) => void paths.push(path) });
       return paths;
     },
     applyDefaults: (value) => applyDefaults(value, root),
@@ -115,11 +115,11 @@ function validateSome(
     const field = ownField(value, name);
     const node = root.properties.get(name);
     if (field === undefined || node === undefined) return [];
-    const place = { path: name, old: ownField(oldFields, name) };
+    const context = { path: name, old: ownField(oldFields, name) };
     return [
-      ...validateValue(field, node, place),
+      ...validateValue(field, node, context),
       ...validateEmbedded(field, node, name),
-      ...validateLists(field, node, place),
+      ...validateLists(field, node, context),
     ];
   });
 }

@@ -1,4 +1,4 @@
-import { canonicalText } from "../canonical-json.ts";
+import { canonicalJson } from "../canonical-json.ts";
 import { isJsonArray, isJsonObject, ownField } from "../json.ts";
 import type { Json } from "../json.ts";
 import type { StructuralSchema } from "./structural-schema.ts";
@@ -16,12 +16,12 @@ export function correlatedItems(
   const byKey = new Map<string, Json>();
   for (const item of old) {
     const key = listMapKey(item, list);
-    const text = key === undefined ? undefined : canonicalText(key);
+    const text = key === undefined ? undefined : canonicalJson(key);
     if (text !== undefined && !byKey.has(text)) byKey.set(text, item);
   }
   return (item) => {
     const key = listMapKey(item, list);
-    return key === undefined ? undefined : byKey.get(canonicalText(key));
+    return key === undefined ? undefined : byKey.get(canonicalJson(key));
   };
 }
 

@@ -8,8 +8,8 @@ import type { StructuralSchema } from "./structural-schema.ts";
  * structure must be declared outside them, so that pruning and defaulting do not depend on which branch matches.
  */
 export function* validateJunctorSchemas(schema: StructuralSchema, path: string): Iterable<StatusCause> {
-  for (const { branch, at, mayType } of branchesWithExceptions(schema, path)) {
-    yield* validateBranch(branch, { at, mayType });
+  for (const { branch, at, allowsType } of branchesWithExceptions(schema, path)) {
+    yield* validateBranch(branch, { at, allowsType });
     yield* validateCompleteness(schema, branch, { path, at });
   }
 }
@@ -20,13 +20,13 @@ interface Branch {
   /**
    * Whether the branch may set `type`, as part of the int-or-string idiom `anyOf: [{type: integer}, {type: string}]`.
    */
-  readonly mayType: boolean;
+  readonly allowsType: boolean;
 }
 
 function branchesWithExceptions(schema: StructuralSchema, path: string): Branch[] {
   const branches: Branch[] = [];
-  const add = (list: readonly StructuralSchema[] | undefined, name: string, mayType: boolean): void => {
-    list?.forEach((branch, index) => branches.push({ branch, at: `${path}.${name}[${index}]`, mayType }));
+  const add = (list: readonly StructuralSchema[] | undefined, name: string, allowsType: boolean): void => {
+    list?.forEach((branch, index) => branches.push({ branch, at: `${path}.${name}[${index}]`, allowsType }));
   };
   const intOrString = schema["x-kubernetes-int-or-string"] === true;
   add(schema.anyOf, "anyOf", intOrString && isIntOrString(schema.anyOf));
@@ -36,14 +36,14 @@ function branchesWithExceptions(schema: StructuralSchema, path: string): Branch[
     branches.push({
       branch: idiom ? { ...first, anyOf: [] } : first,
       at: `${path}.allOf[0]`,
-      mayType: false,
+      allowsType: false,
     });
   }
   rest.forEach((branch, index) =>
-    branches.push({ branch, at: `${path}.allOf[${index + 1}]`, mayType: false }),
+    branches.push({ branch, at: `${path}.allOf[${index + 1}]`, allowsType: false }),
   );
   add(schema.oneOf, "oneOf", false);
-  if (schema.not !== undefined) branches.push({ branch: schema.not, at: `${path}.not`, mayType: false });
+  if (schema.not !== undefined) branches.push({ branch: schema.not, at: `${path}.not`, allowsType: false });
   return branches;
 }
 
@@ -70,9 +70,9 @@ const forbiddenInBranch: readonly (readonly [keyword: keyof StructuralSchema, ru
 
 function* validateBranch(
   branch: StructuralSchema,
-  { at, mayType }: { readonly at: string; readonly mayType: boolean },
+  { at, allowsType }: { readonly at: string; readonly allowsType: boolean },
 ): Iterable<StatusCause> {
-  if (branch.type !== undefined && !mayType) {
+  if (branch.type !== undefined && !allowsType) {
     yield forbiddenField(`${at}.type`, "must be empty to be structural");
   }
   for (const [keyword, rule] of forbiddenInBranch) {
@@ -84,9 +84,10 @@ function* validateBranch(
     yield forbiddenField(`${at}.properties[metadata]`, "must not be specified in a nested context");
   }
   for (const [name, child] of Object.entries(branch.properties ?? {})) {
-    yield* validateBranch(child, { at: `${at}.properties[${name}]`, mayType: false });
+    yield* validateBranch(child, { at: `${at}.properties[${name}]`, allowsType: false });
   }
-  if (branch.items !== undefined) yield* validateBranch(branch.items, { at: `${at}.items`, mayType: false });
+  if (branch.items !== undefined)
+    yield* validateBranch(branch.items, { at: `${at}.items`, allowsType: false });
   for (const inner of branchesWithExceptions(branch, at)) yield* validateBranch(inner.branch, inner);
 }
 

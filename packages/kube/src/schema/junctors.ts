@@ -2,11 +2,11 @@ import { invalidValue } from "../field-error.ts";
 import type { Json } from "../json.ts";
 import type { StatusCause } from "../status.ts";
 import type { SchemaNode } from "./schema-node.ts";
-import type { ValuePlace } from "./validate-value.ts";
 
-export interface JunctorPlace {
+export interface JunctorContext {
   readonly path: string;
-  readonly validate: (value: Json, node: SchemaNode, place: ValuePlace) => StatusCause[];
+  /** `validateValue`, passed in because the two functions are mutually recursive. */
+  readonly validate: (value: Json, node: SchemaNode, context: { readonly path: string }) => StatusCause[];
 }
 
 /**
@@ -16,7 +16,7 @@ export interface JunctorPlace {
 export function validateJunctors(
   value: Json,
   node: SchemaNode,
-  { path, validate }: JunctorPlace,
+  { path, validate }: JunctorContext,
 ): StatusCause[] {
   const check = (branch: SchemaNode): StatusCause[] => validate(value, branch, { path });
   const causes: StatusCause[] = [];

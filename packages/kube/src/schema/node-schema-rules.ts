@@ -36,8 +36,18 @@ export function* validateNodeSchema(
 
 /** Keywords of JSON Schema and OpenAPI that a structural schema may not have. */
 const unsupportedKeywords = [
-  ...["$ref", "$schema", "id", "definitions", "dependencies", "patternProperties", "additionalItems"],
-  ...["deprecated", "discriminator", "readOnly", "writeOnly", "xml"],
+  "$ref",
+  "$schema",
+  "id",
+  "definitions",
+  "dependencies",
+  "patternProperties",
+  "additionalItems",
+  "deprecated",
+  "discriminator",
+  "readOnly",
+  "writeOnly",
+  "xml",
 ];
 
 const types = ["object", "array", "string", "integer", "number", "boolean"];

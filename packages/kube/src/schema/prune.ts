@@ -8,12 +8,12 @@ import type { SchemaNode } from "./schema-node.ts";
 /** Called with the path of each unknown field. */
 export type UnknownFieldReport = (path: string) => void;
 
-export interface PrunePlace {
+export interface PruneContext {
   readonly node: SchemaNode;
   readonly path: string;
   /** Whether the value is an API object, for which `apiVersion`, `kind` and `metadata` are implicitly allowed. */
   readonly isResource: boolean;
-  readonly report?: UnknownFieldReport;
+  readonly report?: UnknownFieldReport | undefined;
 }
 
 const objectMetaNode: SchemaNode = compileNode(objectMetaSchema);
@@ -22,17 +22,17 @@ const objectMetaNode: SchemaNode = compileNode(objectMetaSchema);
  * Removes the fields that the schema does not declare. `x-kubernetes-preserve-unknown-fields` applies only to its own
  * node, so declared properties below it are still pruned. Returns the same reference if nothing is removed.
  */
-export function prune(value: Json, place: PrunePlace): Json {
-  if (isJsonArray(value)) return pruneItems(value, place);
-  return isJsonObject(value) ? pruneFields(value, place) : value;
+export function prune(value: Json, context: PruneContext): Json {
+  if (isJsonArray(value)) return pruneItems(value, context);
+  return isJsonObject(value) ? pruneFields(value, context) : value;
 }
 
-function pruneItems(items: readonly Json[], { node, path, report }: PrunePlace): Json {
+function pruneItems(items: readonly Json[], { node, path, report }: PruneContext): Json {
   const itemNode = node.items;
   if (itemNode === undefined) return items;
   let copy: Json[] | undefined;
   items.forEach((item, index) => {
-    const pruned = prune(item, placeBelow(itemNode, itemPath(path, index), report));
+    const pruned = prune(item, childContext(itemNode, itemPath(path, index), report));
     if (pruned === item) return;
     copy ??= [...items];
     copy[index] = pruned;
@@ -40,21 +40,21 @@ function pruneItems(items: readonly Json[], { node, path, report }: PrunePlace):
   return copy ?? items;
 }
 
-function pruneFields(object: JsonObject, place: PrunePlace): JsonObject {
-  const { node, path, report } = place;
+function pruneFields(object: JsonObject, context: PruneContext): JsonObject {
+  const { node, path, report } = context;
   const keepsAll = node.preservesUnknownFields || node.additional === "anything";
   const kept: Record<string, Json> = {};
   let changed = false;
   for (const name of Object.keys(object)) {
     const value = object[name] ?? null;
     const at = childPath(path, name);
-    const fieldPlace = placeOfField(place, name, at);
-    if (fieldPlace === undefined && !keepsAll && !(place.isResource && typeFields.has(name))) {
+    const fieldContext = fieldContextOf(context, name, at);
+    if (fieldContext === undefined && !keepsAll && !(context.isResource && typeFields.has(name))) {
       report?.(at);
       changed = true;
       continue;
     }
-    const pruned = fieldPlace === undefined ? value : prune(value, fieldPlace);
+    const pruned = fieldContext === undefined ? value : prune(value, fieldContext);
     changed ||= pruned !== value;
     setField(kept, name, pruned);
   }
@@ -63,13 +63,13 @@ function pruneFields(object: JsonObject, place: PrunePlace): JsonObject {
 
 const typeFields = new Set(["apiVersion", "kind"]);
 
-function placeOfField(place: PrunePlace, name: string, path: string): PrunePlace | undefined {
+function fieldContextOf(context: PruneContext, name: string, path: string): PruneContext | undefined {
   // Metadata is always pruned as ObjectMeta. A schema may restrict its values but not its fields.
-  if (place.isResource && name === "metadata") return placeBelow(objectMetaNode, path, place.report);
-  const node = fieldNode(place.node, name);
-  return node === undefined ? undefined : placeBelow(node, path, place.report);
+  if (context.isResource && name === "metadata") return childContext(objectMetaNode, path, context.report);
+  const node = fieldNode(context.node, name);
+  return node === undefined ? undefined : childContext(node, path, context.report);
 }
 
-function placeBelow(node: SchemaNode, path: string, report: UnknownFieldReport | undefined): PrunePlace {
-  return { node, path, isResource: node.embedsResource, ...(report === undefined ? {} : { report }) };
+function childContext(node: SchemaNode, path: string, report: UnknownFieldReport | undefined): PruneContext {
+  return { node, path, isResource: node.embedsResource, report };
 }

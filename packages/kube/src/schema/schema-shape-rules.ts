@@ -30,7 +30,7 @@ export function validateSchemaShape(schema: unknown, path: string, depth: number
         if (!isJsonObject(value)) return [wrongType(at, value, "object")];
         return Object.entries(value).flatMap(([name, child]) => below(child, `${at}[${name}]`));
       case "texts":
-        return isTextList(value) ? [] : [wrongType(at, value, "array of strings")];
+        return isStringList(value) ? [] : [wrongType(at, value, "array of strings")];
       case "count":
         return Number.isInteger(value) && Number(value) >= 0
           ? []
@@ -114,7 +114,7 @@ function validateRuleShapes(rules: Json, path: string): StatusCause[] {
   });
 }
 
-const isTextList = (value: Json): boolean =>
+const isStringList = (value: Json): boolean =>
   isJsonArray(value) && value.every((item) => typeof item === "string");
 
 function wrongType(path: string, value: Json, expected: string): StatusCause {

@@ -4,22 +4,22 @@ import type { StructuralSchema } from "./structural-schema.ts";
 
 /** Validates a number against the schema's numeric keywords and format. */
 export function validateNumber(value: number, schema: StructuralSchema, path: string): StatusCause[] {
-  const broken: string[] = [];
+  const errors: string[] = [];
   const { minimum, maximum, multipleOf } = schema;
   if (maximum !== undefined) {
     if (schema.exclusiveMaximum === true) {
-      if (value >= maximum) broken.push(`should be less than ${maximum}`);
-    } else if (value > maximum) broken.push(`should be less than or equal to ${maximum}`);
+      if (value >= maximum) errors.push(`should be less than ${maximum}`);
+    } else if (value > maximum) errors.push(`should be less than or equal to ${maximum}`);
   }
   if (minimum !== undefined) {
     if (schema.exclusiveMinimum === true) {
-      if (value <= minimum) broken.push(`should be greater than ${minimum}`);
-    } else if (value < minimum) broken.push(`should be greater than or equal to ${minimum}`);
+      if (value <= minimum) errors.push(`should be greater than ${minimum}`);
+    } else if (value < minimum) errors.push(`should be greater than or equal to ${minimum}`);
   }
   if (multipleOf !== undefined && !isMultiple(value, multipleOf)) {
-    broken.push(`should be a multiple of ${multipleOf}`);
+    errors.push(`should be a multiple of ${multipleOf}`);
   }
-  const causes = broken.map((rule) => invalidValue(path, value, `${path} in body ${rule}`));
+  const causes = errors.map((rule) => invalidValue(path, value, `${path} in body ${rule}`));
   const range = schema.format === undefined ? undefined : ranges[schema.format];
   if (
     range !== undefined &&

@@ -10,7 +10,7 @@ const object = (properties: Record<string, unknown>, more: Record<string, unknow
   ...more,
 });
 
-const faults: readonly [name: string, schema: unknown, expected: string][] = [
+const invalidCases: readonly [name: string, schema: unknown, expected: string][] = [
   ["no type at the root", {}, "s.type: Required value: must not be empty at the root"],
   [
     "a list at the root",
@@ -172,7 +172,7 @@ const faults: readonly [name: string, schema: unknown, expected: string][] = [
     's.properties[a].x-kubernetes-validations[0].rule: Invalid value: "self == 1": compilation failed: no such overload: string == int',
   ],
   [
-    "a rule that is no bool",
+    "a rule that is not boolean",
     object({ a: { type: "string", "x-kubernetes-validations": [{ rule: "self" }] } }),
     's.properties[a].x-kubernetes-validations[0].rule: Invalid value: "self": cel expression must evaluate to a bool',
   ],
@@ -182,7 +182,7 @@ const faults: readonly [name: string, schema: unknown, expected: string][] = [
     's.properties[a].x-kubernetes-validations[0].message: Invalid value: "a\\nb": message must not contain line breaks',
   ],
   [
-    "a field path to nothing",
+    "a fieldPath to a missing field",
     object({ a: object({}, { "x-kubernetes-validations": [{ rule: "true", fieldPath: ".b" }] }) }),
     's.properties[a].x-kubernetes-validations[0].fieldPath: Invalid value: ".b": fieldPath must be a valid path: does not refer to a valid field',
   ],
@@ -202,13 +202,13 @@ const faults: readonly [name: string, schema: unknown, expected: string][] = [
     's.properties[a].maxLength: Invalid value: "string": must be of type non-negative integer',
   ],
   [
-    "properties that are no object",
+    "properties that are not an object",
     { type: "object", properties: [] },
     's.properties: Invalid value: "array": must be of type object',
   ],
 ];
 
-for (const [name, schema, expected] of faults) {
+for (const [name, schema, expected] of invalidCases) {
   test(`${name} is not a structural schema`, () => {
     const causes = validateStructuralSchema(schema as StructuralSchema, "s");
     assert.deepEqual(
@@ -218,7 +218,7 @@ for (const [name, schema, expected] of faults) {
   });
 }
 
-const sound: readonly [name: string, schema: unknown][] = [
+const structural: readonly [name: string, schema: unknown][] = [
   ["an empty object", { type: "object" }],
   ["free content", object({ a: { "x-kubernetes-preserve-unknown-fields": true } })],
   [
@@ -249,7 +249,7 @@ const sound: readonly [name: string, schema: unknown][] = [
   ],
 ];
 
-for (const [name, schema] of sound) {
+for (const [name, schema] of structural) {
   test(`${name} is a structural schema`, () => {
     assert.deepEqual(validateStructuralSchema(schema as StructuralSchema, "s"), []);
   });

@@ -27,12 +27,12 @@ export function validateStructuralSchema(schema: StructuralSchema, path: string)
 }
 
 /** A node's position in the schema. The rules differ slightly for the root, fields and items. */
-export interface SchemaPlace {
+export interface SchemaPosition {
   readonly path: string;
   readonly level: "root" | "field" | "item";
 }
 
-function* walk(schema: StructuralSchema, place: SchemaPlace): Iterable<StatusCause> {
+function* walk(schema: StructuralSchema, place: SchemaPosition): Iterable<StatusCause> {
   const { path } = place;
   yield* validateNodeSchema(schema, place);
   yield* validateListSchema(schema, path);

@@ -1,4 +1,4 @@
-import { canonicalText } from "../canonical-json.ts";
+import { canonicalJson } from "../canonical-json.ts";
 import { deepEqual } from "../deep-equal.ts";
 import { invalidType, invalidValue, notSupported, required, tooLong, tooMany } from "../field-error.ts";
 import { isJsonArray, isJsonObject, jsonText, jsonTypeOf, ownField } from "../json.ts";
@@ -9,10 +9,10 @@ import { validateJunctors } from "./junctors.ts";
 import { fieldNode } from "./schema-node.ts";
 import type { SchemaNode } from "./schema-node.ts";
 import { validateNumber } from "./validate-number.ts";
-import { followsFormat, isBase64 } from "./value-formats.ts";
+import { matchesFormat, isBase64 } from "./value-formats.ts";
 
 /** The field path of a value and, on update, its old value. */
-export interface ValuePlace {
+export interface ValueContext {
   readonly path: string;
   /**
    * Unchanged values are not revalidated (ratcheting), so that a stricter schema does not block updates to old objects.
@@ -21,25 +21,26 @@ export interface ValuePlace {
 }
 
 /** Validates a value against the schema's keywords. Errors are in field order and use kube-apiserver's messages. */
-export function validateValue(value: Json, node: SchemaNode, place: ValuePlace): StatusCause[] {
-  if (place.old !== undefined && deepEqual(value, place.old)) return [];
-  const typed = validateType(value, node, place.path);
-  if (value === null) return [...typed, ...(typed.length === 0 ? validateEnum(value, node, place.path) : [])];
+export function validateValue(value: Json, node: SchemaNode, context: ValueContext): StatusCause[] {
+  if (context.old !== undefined && deepEqual(value, context.old)) return [];
+  const typed = validateType(value, node, context.path);
+  if (value === null)
+    return [...typed, ...(typed.length === 0 ? validateEnum(value, node, context.path) : [])];
   return [
     ...typed,
-    ...validateJunctors(value, node, { path: place.path, validate: validateValue }),
-    ...validateKeywords(value, node, place),
+    ...validateJunctors(value, node, { path: context.path, validate: validateValue }),
+    ...validateKeywords(value, node, context),
   ];
 }
 
-function validateKeywords(value: Json, node: SchemaNode, place: ValuePlace): StatusCause[] {
-  const causes = validateEnum(value, node, place.path);
-  if (typeof value === "string") return [...validateText(value, node, place.path), ...causes];
+function validateKeywords(value: Json, node: SchemaNode, context: ValueContext): StatusCause[] {
+  const causes = validateEnum(value, node, context.path);
+  if (typeof value === "string") return [...validateString(value, node, context.path), ...causes];
   if (typeof value === "number" || typeof (value as unknown) === "bigint") {
-    return [...validateNumber(Number(value), node.schema, place.path), ...causes];
+    return [...validateNumber(Number(value), node.schema, context.path), ...causes];
   }
-  if (isJsonArray(value)) return [...validateItems(value, node, place), ...causes];
-  return isJsonObject(value) ? [...causes, ...validateFields(value, node, place)] : causes;
+  if (isJsonArray(value)) return [...validateItems(value, node, context), ...causes];
+  return isJsonObject(value) ? [...causes, ...validateFields(value, node, context)] : causes;
 }
 
 function validateType(value: Json, node: SchemaNode, path: string): StatusCause[] {
@@ -58,7 +59,7 @@ function validateEnum(value: Json, { schema }: SchemaNode, path: string): Status
   return [notSupported(path, value, supported)];
 }
 
-function validateText(text: string, { schema, pattern }: SchemaNode, path: string): StatusCause[] {
+function validateString(text: string, { schema, pattern }: SchemaNode, path: string): StatusCause[] {
   const causes: StatusCause[] = [];
   const invalid = (rule: string): void =>
     void causes.push(invalidValue(path, text, `${path} in body ${rule}`));
@@ -71,7 +72,7 @@ function validateText(text: string, { schema, pattern }: SchemaNode, path: strin
     invalid(`should be at least ${minLength} chars long`);
   }
   if (pattern !== undefined && !pattern.matches(text)) invalid(`should match '${schema.pattern}'`);
-  if (format !== undefined && !(format === "byte" ? isBase64(text) : followsFormat(format, text))) {
+  if (format !== undefined && !(format === "byte" ? isBase64(text) : matchesFormat(format, text))) {
     const detail = `${path} in body must be of type ${format}: ${JSON.stringify(text)}`;
     causes.push(invalidType(path, text, detail));
   }
@@ -84,8 +85,8 @@ function codePoints(text: string): number {
   return count;
 }
 
-function validateItems(items: readonly Json[], node: SchemaNode, place: ValuePlace): StatusCause[] {
-  const { path, old } = place;
+function validateItems(items: readonly Json[], node: SchemaNode, context: ValueContext): StatusCause[] {
+  const { path, old } = context;
   const { minItems, maxItems, uniqueItems } = node.schema;
   const causes: StatusCause[] = [];
   if (node.items !== undefined) {
@@ -100,18 +101,18 @@ function validateItems(items: readonly Json[], node: SchemaNode, place: ValuePla
     const detail = `${path} in body should have at least ${minItems} items`;
     causes.push(invalidValue(path, items.length, detail));
   }
-  if (uniqueItems === true && hasRepeatedItem(items)) {
+  if (uniqueItems === true && hasDuplicates(items)) {
     causes.push(invalidValue(path, items, `${path} in body shouldn't contain duplicates`));
   }
   return causes;
 }
 
-function hasRepeatedItem(items: readonly Json[]): boolean {
-  return new Set(items.map(canonicalText)).size < items.length;
+function hasDuplicates(items: readonly Json[]): boolean {
+  return new Set(items.map(canonicalJson)).size < items.length;
 }
 
-function validateFields(object: JsonObject, node: SchemaNode, place: ValuePlace): StatusCause[] {
-  const { path, old } = place;
+function validateFields(object: JsonObject, node: SchemaNode, context: ValueContext): StatusCause[] {
+  const { path, old } = context;
   const { minProperties, maxProperties } = node.schema;
   const oldObject = old !== undefined && isJsonObject(old) ? old : {};
   const at = (name: string): string => (path === "" ? name : `${path}.${name}`);
@@ -121,8 +122,8 @@ function validateFields(object: JsonObject, node: SchemaNode, place: ValuePlace)
   for (const name of names) {
     const child = fieldNode(node, name);
     if (child !== undefined) {
-      const fieldPlace = { path: at(name), old: ownField(oldObject, name) };
-      causes.push(...validateValue(object[name] ?? null, child, fieldPlace));
+      const fieldContext = { path: at(name), old: ownField(oldObject, name) };
+      causes.push(...validateValue(object[name] ?? null, child, fieldContext));
     } else if (node.additional === "nothing") {
       causes.push(invalidValue(at(name), "", `${at(name)} in body is a forbidden property`));
     }

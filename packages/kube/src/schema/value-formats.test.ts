@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { followsFormat, isBase64 } from "./value-formats.ts";
+import { matchesFormat, isBase64 } from "./value-formats.ts";
 
 const cases: readonly [format: string, valid: readonly string[], invalid: readonly string[]][] = [
   [
@@ -34,9 +34,9 @@ const cases: readonly [format: string, valid: readonly string[], invalid: readon
 
 for (const [format, valid, invalid] of cases) {
   for (const text of valid)
-    test(`"${text}" is a ${format}`, () => assert.equal(followsFormat(format, text), true));
+    test(`"${text}" is a ${format}`, () => assert.equal(matchesFormat(format, text), true));
   for (const text of invalid)
-    test(`"${text}" is not a ${format}`, () => assert.equal(followsFormat(format, text), false));
+    test(`"${text}" is not a ${format}`, () => assert.equal(matchesFormat(format, text), false));
 }
 
 test("base64 requires padding", () => {

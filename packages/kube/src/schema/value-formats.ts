@@ -7,7 +7,7 @@ import { isGoDuration } from "./go-duration.ts";
  * True if a string matches a format. Unknown formats accept any string, so that schemas written for newer servers work.
  * Overlong strings are rejected before they reach a regular expression.
  */
-export function followsFormat(format: string, text: string): boolean {
+export function matchesFormat(format: string, text: string): boolean {
   const check = formats.get(format.replaceAll("-", ""));
   return check === undefined || (text.length <= formattedCharactersMax && check(text));
 }

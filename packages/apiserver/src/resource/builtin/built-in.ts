@@ -1,13 +1,13 @@
 import { compileSchema, type StructuralSchema } from "@meridian/kube";
 import {
   allVerbs,
+  type PrinterColumn,
   type ResourceDefinition,
   type ResourceRules,
   type ResourceVersion,
   type StoredForm,
 } from "../definition.ts";
 import { ageColumn, nameColumn } from "../table.ts";
-import type { PrinterColumn } from "../printer-column.ts";
 
 /** The short form of a built-in kind's definition. Omitted fields take the defaults that most kinds use. */
 export interface BuiltIn {
@@ -80,7 +80,7 @@ function versionOf(row: BuiltIn, name: string): ResourceVersion {
     hasStatus: row.status ?? false,
     columns: row.allColumns ?? [nameColumn, ...(row.columns ?? []), ageColumn, ...(row.wideColumns ?? [])],
     selectableFields: new Map(selectable),
-    ...(row.scale !== undefined && { scale: row.scale }),
+    scale: row.scale,
   };
 }
 

@@ -1,6 +1,5 @@
 import { humanDuration, isJsonObject, type Json, ownField, parseTime } from "@meridian/kube";
-import { type ApiObject, asJson } from "../definition.ts";
-import type { PrinterColumn } from "../printer-column.ts";
+import { type ApiObject, asJson, type PrinterColumn } from "../definition.ts";
 
 /** Returns the value at a path, or `undefined`. */
 export function at(object: ApiObject, ...path: readonly string[]): Json | undefined {

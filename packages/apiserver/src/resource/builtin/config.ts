@@ -34,7 +34,7 @@ export const configMaps: ResourceDefinition = builtIn({
       ...keyProblems(map, "data"),
       ...keyProblems(map, "binaryData"),
       ...base64Problems(map, "binaryData"),
-      ...sizeProblems("[]", [...textSizes(map, "data"), ...octetSizes(map, "binaryData")]),
+      ...sizeProblems("[]", [...textSizes(map, "data"), ...decodedSizes(map, "binaryData")]),
       ...immutableProblems(map, old, ["data", "binaryData"]),
     ],
   },
@@ -64,7 +64,7 @@ export const secrets: ResourceDefinition = builtIn({
     validate: (secret, old) => [
       ...keyProblems(secret, "data"),
       ...base64Problems(secret, "data"),
-      ...sizeProblems("data", octetSizes(secret, "data")),
+      ...sizeProblems("data", decodedSizes(secret, "data")),
       ...immutableProblems(secret, old, ["data"]),
       ...(old !== undefined && textAt(old, "type") !== textAt(secret, "type")
         ? [invalidValue("type", textAt(secret, "type"), "field is immutable")]
@@ -124,7 +124,7 @@ function textSizes(object: ApiObject, field: string): readonly number[] {
 }
 
 /** Returns the decoded sizes of base64 values. */
-function octetSizes(object: ApiObject, field: string): readonly number[] {
+function decodedSizes(object: ApiObject, field: string): readonly number[] {
   return entriesOf(object, field).map(([, value]) =>
     Math.floor((textOf(value).replace(/=+$/, "").length * 3) / 4),
   );

@@ -1,9 +1,7 @@
-import type { ResourceDefinition } from "../definition.ts";
+import type { ApiObject, PrinterColumn, ResourceDefinition } from "../definition.ts";
 import { builtIn } from "./built-in.ts";
-import type { PrinterColumn } from "../printer-column.ts";
 import { numberAt, pathColumn, since, textAt, textColumn, wide } from "./cells.ts";
 import { integer, kind, object, objectReference, text, time } from "./schema-nodes.ts";
-import type { ApiObject } from "../definition.ts";
 
 const series = object("Data about the series, if the event has occurred repeatedly.", {
   count: integer("Number of occurrences in the series."),

@@ -55,7 +55,7 @@ export const namespaces: ResourceDefinition = builtIn({
       ...namespace,
       status: { ...asFields(namespace["status"]), phase: "Terminating" },
     }),
-    holdsDeletion: (namespace) => sizeAt(namespace, "spec", "finalizers") > 0,
+    blocksDeletion: (namespace) => sizeAt(namespace, "spec", "finalizers") > 0,
     refuseDeletion: (name) =>
       permanentNamespaces.includes(name) ? "this namespace may not be deleted" : undefined,
   },

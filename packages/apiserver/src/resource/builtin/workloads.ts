@@ -33,7 +33,7 @@ import {
  */
 const podsRules = {
   tracksGeneration: true,
-  mayRepeat: /ontainers\[\d+\]\.(?:env|ports)\[\d+\]$|\.(?:imagePullSecrets|hostAliases)\[\d+\]$/,
+  allowedDuplicates: /ontainers\[\d+\]\.(?:env|ports)\[\d+\]$|\.(?:imagePullSecrets|hostAliases)\[\d+\]$/,
 } as const;
 
 const namedOpenList = (description: string, key: string) =>
@@ -184,10 +184,10 @@ export const pods: ResourceDefinition = builtIn({
 });
 
 /** A pod that is unscheduled or has finished needs no grace period. */
-function podGrace(pod: ApiObject, asked: number | undefined): number {
+function podGrace(pod: ApiObject, requested: number | undefined): number {
   const phase = textAt(pod, "status", "phase");
   if (textAt(pod, "spec", "nodeName") === "" || phase === "Succeeded" || phase === "Failed") return 0;
-  if (asked !== undefined) return asked;
+  if (requested !== undefined) return requested;
   const own = at(pod, "spec", "terminationGracePeriodSeconds");
   return typeof own === "number" ? own : 30;
 }

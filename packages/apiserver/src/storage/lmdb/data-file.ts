@@ -13,7 +13,7 @@ export function looksLikeLmdb(folder: string): boolean {
   try {
     file = openSync(join(folder, "data.mdb"), "r");
   } catch {
-    return true; // Absent, or not for us to read: the opening itself tells that better.
+    return true; // Missing or unreadable. Opening the environment gives a better error.
   }
   try {
     const head = Buffer.alloc(64);

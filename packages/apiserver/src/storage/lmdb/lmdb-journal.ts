@@ -95,7 +95,7 @@ export class LmdbJournal implements Journal {
     if (isCompaction || this.#addedBytes * 16 > this.#options.sizeBytesMax - this.#usedBytes) this.#measure();
   }
 
-  roomBytes(): number {
+  availableBytes(): number {
     return this.#options.sizeBytesMax - this.#usedBytes - this.#addedBytes;
   }
 

@@ -5,7 +5,7 @@ import { hostname } from "node:os";
  * The lock record of the process that has a data directory open. A killed process leaves its record behind, so the
  * record has enough detail to determine whether that process is still running.
  */
-export interface FolderOwner {
+export interface LockOwner {
   readonly pid: number;
   readonly host: string;
   /** When the directory was opened, in ISO 8601. */
@@ -18,7 +18,7 @@ export interface FolderOwner {
   readonly pidNamespace?: string;
 }
 
-export function thisProcess(nowMs: number): FolderOwner {
+export function thisProcess(nowMs: number): LockOwner {
   const startTicks = statOf(process.pid)?.startTicks;
   const bootId = read(() => readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim());
   const pidNamespace = read(() => readlinkSync("/proc/self/ns/pid"));
@@ -36,7 +36,7 @@ export function thisProcess(nowMs: number): FolderOwner {
  * Whether the owner is still running, as seen from `self`. `lockHolders` are the PIDs that hold an OS lock on LMDB's
  * lock file, which is the only evidence available for an owner in another PID namespace.
  */
-export function ownerRuns(owner: FolderOwner, self: FolderOwner, lockHolders: ReadonlySet<number>): boolean {
+export function isOwnerRunning(owner: LockOwner, self: LockOwner, lockHolders: ReadonlySet<number>): boolean {
   if (owner.bootId !== undefined && self.bootId !== undefined && owner.bootId !== self.bootId) return false;
   if (owner.pidNamespace !== self.pidNamespace) return lockHolders.has(owner.pid);
   if (!pidExists(owner.pid)) return false;

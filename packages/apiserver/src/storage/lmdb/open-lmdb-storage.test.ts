@@ -11,49 +11,43 @@ import { openLmdbStorage } from "./open-lmdb-storage.ts";
 import type { LmdbStorageOptions } from "./open-lmdb-storage.ts";
 
 describe("lmdb storage", () => {
-  inFolder(
-    "at its size limit it refuses what grows it, and goes on after deletions are compacted",
-    async (path) => {
-      const sizeBytesMax = 2 * 1_024 * 1_024;
-      const store = await openIn(path, { sizeBytesMax });
-      const written: { key: string; revision: Revision }[] = [];
-      let failure: unknown;
-      for (let i = 0; i < 1_000 && failure === undefined; i++) {
-        const key = `a/${i}`;
-        try {
-          written.push({ key, revision: revisionOf(await store.create(key, new Uint8Array(10_000))) });
-        } catch (error) {
-          failure = error;
-        }
+  inFolder("at its size limit it rejects growth, and recovers once deletes are compacted", async (path) => {
+    const sizeBytesMax = 2 * 1_024 * 1_024;
+    const store = await openIn(path, { sizeBytesMax });
+    const written: { key: string; revision: Revision }[] = [];
+    let failure: unknown;
+    for (let i = 0; i < 1_000 && failure === undefined; i++) {
+      const key = `a/${i}`;
+      try {
+        written.push({ key, revision: revisionOf(await store.create(key, new Uint8Array(10_000))) });
+      } catch (error) {
+        failure = error;
       }
-      assert.equal((failure as { code?: string }).code, "Full");
-      assert.match(String(failure), /storage is full; delete objects or raise the storage size limit/);
-      assert.ok(written.length > 100, `${written.length} values of 10 kB fit into 2 MiB`);
-      const { size } = await stat(join(path, "data.mdb"));
-      assert.ok(size < sizeBytesMax * 1.5, `the file has ${size} octets`);
+    }
+    assert.equal((failure as { code?: string }).code, "Full");
+    assert.match(String(failure), /storage is full; delete objects or raise the storage size limit/);
+    assert.ok(written.length > 100, `${written.length} values of 10 kB fit into 2 MiB`);
+    const { size } = await stat(join(path, "data.mdb"));
+    assert.ok(size < sizeBytesMax * 1.5, `the file has ${size} bytes`);
 
-      for (const { key, revision } of written.slice(0, 60)) revisionOf(await store.delete(key, revision));
-      await store.compact(store.revision());
-      revisionOf(await store.create("b/1", new Uint8Array(10_000)));
-      assert.equal((await store.list({ prefix: "" })).records.length, written.length - 60 + 1);
-      await store[Symbol.asyncDispose]();
-    },
-  );
+    for (const { key, revision } of written.slice(0, 60)) revisionOf(await store.delete(key, revision));
+    await store.compact(store.revision());
+    revisionOf(await store.create("b/1", new Uint8Array(10_000)));
+    assert.equal((await store.list({ prefix: "" })).records.length, written.length - 60 + 1);
+    await store[Symbol.asyncDispose]();
+  });
 
-  inFolder(
-    "a full store writes on without growing its file while the live data stays small",
-    async (path) => {
-      const store = await openIn(path, { sizeBytesMax: 4 * 1_024 * 1_024, retention: { revisionsMin: 10 } });
-      let revision = revisionOf(await store.create("a/1", new Uint8Array(20_000)));
-      for (let i = 0; i < 1_000; i++)
-        revision = revisionOf(await store.update("a/1", new Uint8Array(20_000), revision));
-      const { size } = await stat(join(path, "data.mdb"));
-      assert.ok(size < 6 * 1_024 * 1_024, `the file has ${size} octets after 20 MB were written`);
-      await store[Symbol.asyncDispose]();
-    },
-  );
+  inFolder("the file stays bounded under repeated writes while the live data is small", async (path) => {
+    const store = await openIn(path, { sizeBytesMax: 4 * 1_024 * 1_024, retention: { revisionsMin: 10 } });
+    let revision = revisionOf(await store.create("a/1", new Uint8Array(20_000)));
+    for (let i = 0; i < 1_000; i++)
+      revision = revisionOf(await store.update("a/1", new Uint8Array(20_000), revision));
+    const { size } = await stat(join(path, "data.mdb"));
+    assert.ok(size < 6 * 1_024 * 1_024, `the file has ${size} bytes after 20 MB were written`);
+    await store[Symbol.asyncDispose]();
+  });
 
-  inFolder("a folder with a dot in its name is a folder", async (path) => {
+  inFolder("a path with a dot in its name is opened as a directory", async (path) => {
     const store = await openIn(join(path, "eu.data"));
     revisionOf(await store.create("a", new Uint8Array(1)));
     await store[Symbol.asyncDispose]();
@@ -74,7 +68,7 @@ describe("lmdb storage", () => {
     await store[Symbol.asyncDispose]();
   });
 
-  inFolder("a file of something else is not touched", async (path) => {
+  inFolder("a data file that is not LMDB is left untouched", async (path) => {
     await writeFile(join(path, "data.mdb"), Buffer.alloc(20_000, 7));
     await assert.rejects(openIn(path), {
       code: "Corrupt",
@@ -82,7 +76,7 @@ describe("lmdb storage", () => {
     });
   });
 
-  inFolder("an environment of another format is refused with both names", async (path) => {
+  inFolder("an unsupported format is rejected, naming the found and expected formats", async (path) => {
     await (await openIn(path))[Symbol.asyncDispose]();
     await change(path, { table: "meta", key: "format", value: Buffer.from("meridian storage 9") });
     await assert.rejects(openIn(path), {
@@ -92,7 +86,7 @@ describe("lmdb storage", () => {
     await assert.rejects(openIn(path), { code: "Corrupt" }, "and its lock was given back");
   });
 
-  inFolder("a history that does not fit the state is found at opening", async (path) => {
+  inFolder("a history that is inconsistent with the state is detected on open", async (path) => {
     const store = await openIn(path);
     const first = revisionOf(await store.create("a", Buffer.from("one")));
     revisionOf(await store.update("a", Buffer.from("two"), first));
@@ -101,7 +95,7 @@ describe("lmdb storage", () => {
     await assert.rejects(openIn(path), { code: "Corrupt", message: /revision 3 of "a" is inconsistent/ });
   });
 
-  inFolder("a path that cannot be a folder says so", async (path) => {
+  inFolder("a path that cannot be a directory is reported", async (path) => {
     await writeFile(join(path, "file"), "");
     await assert.rejects(openIn(join(path, "file")), {
       code: "NoAccess",

@@ -10,8 +10,8 @@ import { RevisionStore } from "../revision-store.ts";
 import { StorageError } from "../storage.ts";
 import type { Revision, Storage, StorageEvent, StoredRecord } from "../storage.ts";
 import { looksLikeLmdb } from "./data-file.ts";
-import { ownerRuns, thisProcess } from "./lock-owner.ts";
-import type { FolderOwner } from "./lock-owner.ts";
+import { isOwnerRunning, thisProcess } from "./lock-owner.ts";
+import type { LockOwner } from "./lock-owner.ts";
 import { LmdbJournal, readPosition, writePosition } from "./lmdb-journal.ts";
 import type { LmdbTables, Position } from "./lmdb-journal.ts";
 import { decodeRecord, decodeUndo } from "./encoding.ts";
@@ -49,12 +49,12 @@ export async function openLmdbStorage(runtime: Runtime, options: LmdbStorageOpti
   const self = thisProcess(runtime.clock.now());
   let owns = false;
   try {
-    takeFolder(tables, { path, self });
+    acquireLock(tables, { path, self });
     owns = true;
-    const position = layOut(tables, path);
+    const position = initialize(tables, path);
     const recovered = load(tables, { path, position });
     tables.root.resetReadTxn();
-    const onClose = (): void => releaseFolder(tables);
+    const onClose = (): void => releaseLock(tables);
     return new RevisionStore(runtime, {
       journal: new LmdbJournal(tables, { path, sizeBytesMax, position, onClose }),
       recovered,
@@ -66,12 +66,12 @@ export async function openLmdbStorage(runtime: Runtime, options: LmdbStorageOpti
     });
   } catch (error) {
     try {
-      if (owns) releaseFolder(tables);
+      if (owns) releaseLock(tables);
       await tables.root.close();
     } catch {
       // Cleanup can also fail on a full disk. The next process to open the directory takes over the lock.
     }
-    throw diskProblem(path, error) ?? error;
+    throw diskError(path, error) ?? error;
   }
 }
 
@@ -99,7 +99,7 @@ function openTables(path: string, sizeBytesMax: number): LmdbTables {
       meta: openTable(root, "meta"),
     };
   } catch (cause) {
-    throw explainOpening(path, cause);
+    throw openError(path, cause);
   }
 }
 
@@ -108,14 +108,14 @@ function openTable(root: RootDatabase<Buffer, Buffer>, name: string): Database<B
 }
 
 /** Checks and replaces the lock record in one write transaction, which LMDB serializes across processes. */
-function takeFolder(tables: LmdbTables, options: { path: string; self: FolderOwner }): void {
+function acquireLock(tables: LmdbTables, options: { path: string; self: LockOwner }): void {
   const { root, meta } = tables;
   const { path, self } = options;
   const holders = lockHolders(root);
   const other = root.transactionSync(() => {
     const bytes = meta.get(ownerKey);
-    const owner = bytes === undefined ? undefined : (JSON.parse(bytes.toString("utf8")) as FolderOwner);
-    if (owner !== undefined && ownerRuns(owner, self, holders)) return owner;
+    const owner = bytes === undefined ? undefined : (JSON.parse(bytes.toString("utf8")) as LockOwner);
+    if (owner !== undefined && isOwnerRunning(owner, self, holders)) return owner;
     meta.putSync(ownerKey, Buffer.from(JSON.stringify(self)));
     return undefined;
   });
@@ -129,7 +129,7 @@ function takeFolder(tables: LmdbTables, options: { path: string; self: FolderOwn
   }
 }
 
-function releaseFolder(tables: LmdbTables): void {
+function releaseLock(tables: LmdbTables): void {
   tables.meta.removeSync(ownerKey);
 }
 
@@ -141,7 +141,7 @@ function lockHolders(root: RootDatabase<Buffer, Buffer>): Set<number> {
 }
 
 /** Checks the format of an existing environment or initializes a new one, and returns its revisions. */
-function layOut(tables: LmdbTables, path: string): Position {
+function initialize(tables: LmdbTables, path: string): Position {
   const { root, meta } = tables;
   const found = meta.get(formatKey)?.toString("utf8");
   if (found !== undefined && found !== format) {
@@ -213,11 +213,11 @@ function corrupt(path: string, what: string, cause?: unknown): StorageError {
 /**
  * Recognizes a full or failing disk, which LMDB reports as an I/O error. Asynchronous commits wrap it in `commitError`.
  */
-function diskProblem(path: string, error: unknown): StorageError | undefined {
+function diskError(path: string, error: unknown): StorageError | undefined {
   if (!(error instanceof Error)) return undefined;
   const cause = "commitError" in error && error.commitError instanceof Error ? error.commitError : error;
-  const isOfDisk = /no space left|input\/output error/i.test(cause.message) || cause !== error;
-  return isOfDisk
+  const isDiskError = /no space left|input\/output error/i.test(cause.message) || cause !== error;
+  return isDiskError
     ? new StorageError(
         "Broken",
         `cannot write to the data directory ${path} (${cause.message}); check the disk for free space and I/O errors`,
@@ -226,7 +226,7 @@ function diskProblem(path: string, error: unknown): StorageError | undefined {
     : undefined;
 }
 
-function explainOpening(path: string, cause: unknown): StorageError {
+function openError(path: string, cause: unknown): StorageError {
   const message = cause instanceof Error ? cause.message : String(cause);
   const code = cause instanceof Error && "code" in cause ? String(cause.code) : "";
   if (
@@ -239,5 +239,5 @@ function explainOpening(path: string, cause: unknown): StorageError {
       { cause },
     );
   }
-  return diskProblem(path, cause) ?? corrupt(path, message, cause);
+  return diskError(path, cause) ?? corrupt(path, message, cause);
 }

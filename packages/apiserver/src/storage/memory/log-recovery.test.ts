@@ -12,17 +12,17 @@ const damages: readonly {
 }[] = [
   { name: "nothing", damage: async () => {}, expect: { records: 3 } },
   {
-    name: "a torn tail is cut off",
+    name: "a torn tail is truncated",
     damage: (files) => files.change(log1, (bytes) => bytes.subarray(0, bytes.length - 3)),
     expect: { records: 2 },
   },
   {
-    name: "a tail of zeros, as some file systems leave, is cut off",
+    name: "a tail of zeros, as some file systems leave, is truncated",
     damage: (files) => files.change(log1, (bytes) => Buffer.concat([bytes, Buffer.alloc(100)])),
     expect: { records: 3 },
   },
   {
-    name: "a flipped bit with sound data behind it",
+    name: "a flipped bit followed by valid data",
     damage: (files) => files.change(log1, (bytes) => flipped(bytes, 70)),
     expect: {
       error:

@@ -79,7 +79,7 @@ async function createStore(context: RecoveryContext, files: ReadonlySet<string>)
   // A crash may have left the first log without a manifest. It can hold only a header, because groups are written after
   // the manifest.
   const first = await context.disk.read(`${context.folder}/${logFile(1)}`);
-  const leftovers = [...files].filter((file) => file !== logFile(1) && isOurs(file));
+  const leftovers = [...files].filter((file) => file !== logFile(1) && isDataFile(file));
   if (leftovers.length > 0 || (first !== undefined && first.byteLength > headerBytes)) {
     throw corrupt(
       { path: `${context.folder}/${manifestFile}`, offset: 0 },
@@ -123,8 +123,8 @@ async function readLog(
   if (header === undefined) {
     // A header is synced before any group is written and before the manifest names the log. If the last log has no
     // header, the crash happened while it was being created.
-    const isUnborn = isLast && number > options.manifest.firstLog && file.length <= headerBytes;
-    if (!isUnborn) throw corrupt({ path, offset: 0 }, "header checksum mismatch");
+    const isIncomplete = isLast && number > options.manifest.firstLog && file.length <= headerBytes;
+    if (!isIncomplete) throw corrupt({ path, offset: 0 }, "header checksum mismatch");
     return createLog(context, { number, revision: replay.revision, compacted: replay.compacted });
   }
   apply(path, { offset: 0, entry: header, replay });
@@ -194,14 +194,14 @@ async function removeStale(
   const kept = new Set([manifestFile, manifest.snapshot?.file]);
   for (let number = manifest.firstLog; number <= last; number++) kept.add(logFile(number));
   for (const file of files)
-    if (isOurs(file) && !kept.has(file)) await context.disk.remove(`${context.folder}/${file}`);
+    if (isDataFile(file) && !kept.has(file)) await context.disk.remove(`${context.folder}/${file}`);
 }
 
 function logNumber(file: string): number {
-  return file.startsWith("log-") && isOurs(file) ? Number(file.slice("log-".length)) : 0;
+  return file.startsWith("log-") && isDataFile(file) ? Number(file.slice("log-".length)) : 0;
 }
 
-function isOurs(file: string): boolean {
+function isDataFile(file: string): boolean {
   return /^(log|snapshot)-\d{10}$/.test(file);
 }
 

@@ -1,5 +1,5 @@
 import type { Runtime } from "@meridian/runtime";
-import { forgetfulJournal } from "../journal.ts";
+import { noopJournal } from "../journal.ts";
 import { RecordTree } from "../record-tree.ts";
 import { defaultRetention } from "../retention.ts";
 import type { RetentionPolicy } from "../retention.ts";
@@ -34,7 +34,7 @@ export async function openMemoryStorage(runtime: Runtime, options: MemoryStorage
   const retention = { ...defaultRetention, ...options.retention };
   if (!options.persistent) {
     return new RevisionStore(runtime, {
-      journal: forgetfulJournal,
+      journal: noopJournal,
       recovered: { compacted: firstRevision(runtime), events: [], tree: RecordTree.empty },
       retention,
     });

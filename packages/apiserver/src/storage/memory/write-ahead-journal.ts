@@ -84,7 +84,7 @@ export class WriteAheadJournal implements Journal {
       await this.#current.disk.append(frame);
     } catch (cause) {
       if (!isOutOfSpace(cause)) throw cause;
-      await this.#cutUnfinishedGroup();
+      await this.#truncatePartialGroup();
       throw new StorageError(
         "Full",
         "cannot write to the write-ahead log: the disk is full; free disk space",
@@ -98,7 +98,7 @@ export class WriteAheadJournal implements Journal {
     this.#loggedBytes += frame.length;
   }
 
-  roomBytes(): number {
+  availableBytes(): number {
     return Number.POSITIVE_INFINITY;
   }
 
@@ -117,7 +117,7 @@ export class WriteAheadJournal implements Journal {
    * Truncates a partially written group, so that the next one follows the last complete frame. The log is reopened
    * first, because a handle is unusable after a failed write.
    */
-  async #cutUnfinishedGroup(): Promise<void> {
+  async #truncatePartialGroup(): Promise<void> {
     const { number, nonce } = this.#current;
     await this.#current.disk.close().catch(() => {});
     const disk = await this.#context.disk.openLog(`${this.#context.folder}/${logFile(number)}`);

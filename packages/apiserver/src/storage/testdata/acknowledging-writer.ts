@@ -20,13 +20,13 @@ export interface WritingOptions {
  * The main function of a child process that a test kills or traces. It opens a store, writes, and prints one JSON line
  * per acknowledged write. In `hold` mode it only keeps the store open for `count` milliseconds.
  */
-export async function writeAndSay(runtime: Runtime, options: WritingOptions): Promise<void> {
+export async function runWriter(runtime: Runtime, options: WritingOptions): Promise<void> {
   const { backend, path, mode, count } = options;
   const store =
     backend === "lmdb"
       ? await openLmdbStorage(runtime, { path })
       : await openMemoryStorage(runtime, { persistent: true, snapshotAfterBytes: 300_000 });
-  await say({ opened: store.revision(), pid: process.pid });
+  await print({ opened: store.revision(), pid: process.pid });
   const numbers = Array.from({ length: count }, (_, number) => number);
   switch (mode) {
     case "sequential":
@@ -57,7 +57,7 @@ export function writingOptions(words: readonly string[]): WritingOptions {
 }
 
 /** Resolves once the line is flushed, so a killed process has at most one unreported write per writer. */
-function say(line: Acknowledgement): Promise<void> {
+function print(line: Acknowledgement): Promise<void> {
   return new Promise((resolve) => process.stdout.write(`${JSON.stringify(line)}\n`, () => resolve()));
 }
 
@@ -65,7 +65,7 @@ async function create(store: Storage, number: number): Promise<void> {
   const key = `key/${number}`;
   const value = `value ${number}`;
   const result = await store.create(key, Buffer.from(value));
-  if (result.outcome === "written") await say({ revision: result.revision, key, value });
+  if (result.outcome === "written") await print({ revision: result.revision, key, value });
 }
 
 /** One of several concurrent writers. It creates, updates and deletes its own keys; writer 0 also compacts. */
@@ -79,7 +79,7 @@ async function writeForever(store: Storage, writer: number): Promise<void> {
     else if (round % 7 === 0) result = await store.delete(key, current.modRevision);
     else result = await store.update(key, Buffer.from(value), current.modRevision);
     if (result.outcome !== "written") throw new Error(`unexpected write conflict on ${key}`);
-    await say({
+    await print({
       revision: result.revision,
       key,
       value: current !== undefined && round % 7 === 0 ? undefined : value,
@@ -88,7 +88,7 @@ async function writeForever(store: Storage, writer: number): Promise<void> {
       const compacted = (store.revision() - 100) as Revision;
       if (compacted <= store.compactedRevision()) continue;
       await store.compact(compacted);
-      await say({ compacted });
+      await print({ compacted });
     }
   }
 }

@@ -5,8 +5,8 @@ import type { ContractTests } from "./storage-place.ts";
 
 /** Contract tests for closing a store. */
 export const closings: ContractTests = {
-  "closing makes the writes under way durable, ends the watches, and refuses the rest": async (place) => {
-    const store = await place.open();
+  "closing flushes pending writes, ends watches and rejects further calls": async (fixture) => {
+    const store = await fixture.open();
     const watch = follow(store, { prefix: "", after: store.revision() });
     await watch.until(store.revision());
     const last = store.create("a/1", bytes("v"));

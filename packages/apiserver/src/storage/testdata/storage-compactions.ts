@@ -6,8 +6,8 @@ import type { ContractTests } from "./storage-place.ts";
 
 /** Contract tests for compaction. */
 export const compactions: ContractTests = {
-  "compaction ends what needs older history, and keeps the rest": async (place) => {
-    const store = await place.open();
+  "compaction fails reads of older revisions and keeps later ones": async (fixture) => {
+    const store = await fixture.open();
     const one = written(await store.create("a/1", bytes("one")));
     const two = written(await store.update("a/1", bytes("two"), one));
     const three = written(await store.update("a/1", bytes("three"), two));
@@ -23,8 +23,8 @@ export const compactions: ContractTests = {
     await watch.stop();
   },
 
-  "compacting again, or an older revision, changes nothing": async (place) => {
-    const store = await place.open();
+  "compacting again, or an older revision, changes nothing": async (fixture) => {
+    const store = await fixture.open();
     await createMany(store, { prefix: "a/", count: 10 });
     const target = (store.revision() - 3) as Revision;
     await Promise.all([
@@ -37,8 +37,8 @@ export const compactions: ContractTests = {
     assert.equal((await store.list({ prefix: "a/" })).records.length, 10);
   },
 
-  "everything can be compacted, and the store goes on": async (place) => {
-    const store = await place.open();
+  "the store keeps working after the whole history is compacted": async (fixture) => {
+    const store = await fixture.open();
     await createMany(store, { prefix: "a/", count: 5 });
     await store.compact(store.revision());
     assert.equal(store.compactedRevision(), store.revision());
@@ -49,8 +49,8 @@ export const compactions: ContractTests = {
     await watch.stop();
   },
 
-  "open pages fail once their revision is compacted": async (place) => {
-    const store = await place.open();
+  "a paginated list fails once its revision is compacted": async (fixture) => {
+    const store = await fixture.open();
     await createMany(store, { prefix: "a/", count: 10 });
     const page = await store.list({ prefix: "a/", limit: 4 });
     written(await store.create("b/1", bytes("v")));
@@ -60,8 +60,8 @@ export const compactions: ContractTests = {
     assert.equal((await store.list(next)).records.length, 4);
   },
 
-  "a reader that is still catching up when its history goes is told so": async (place) => {
-    const store = await place.open();
+  "a watch that is overtaken by compaction while catching up fails": async (fixture) => {
+    const store = await fixture.open();
     const start = store.revision();
     await createMany(store, { prefix: "a/", count: 1_500 });
     const signal = new AbortController().signal;
@@ -72,8 +72,8 @@ export const compactions: ContractTests = {
     assert.equal((await iterator.next()).done, true);
   },
 
-  "a following watch does not notice a compaction": async (place) => {
-    const store = await place.open();
+  "an up-to-date watch is unaffected by compaction": async (fixture) => {
+    const store = await fixture.open();
     const watch = follow(store, { prefix: "a/", after: store.revision() });
     const first = written(await store.create("a/1", bytes("v")));
     await store.compact(store.revision());
@@ -85,8 +85,8 @@ export const compactions: ContractTests = {
     await watch.stop();
   },
 
-  "the history is bounded by count": async (place) => {
-    const store = await place.open({ revisionsMin: 10, revisionsMax: 100 });
+  "the history is bounded by count": async (fixture) => {
+    const store = await fixture.open({ revisionsMin: 10, revisionsMax: 100 });
     for (let i = 0; i < 50; i++) await createMany(store, { prefix: `a/${i}/`, count: 10 });
     await settled(store);
     assert.ok(store.revision() - store.compactedRevision() <= 120);
@@ -94,8 +94,8 @@ export const compactions: ContractTests = {
     assert.equal((await store.list({ prefix: "a/" })).records.length, 500);
   },
 
-  "the history is bounded by bytes": async (place) => {
-    const store = await place.open({ revisionsMin: 10, bytesMax: 100_000 });
+  "the history is bounded by bytes": async (fixture) => {
+    const store = await fixture.open({ revisionsMin: 10, bytesMax: 100_000 });
     let revision = written(await store.create("a/1", new Uint8Array(10_000)));
     for (let i = 0; i < 50; i++)
       revision = written(await store.update("a/1", new Uint8Array(10_000), revision));
@@ -103,18 +103,18 @@ export const compactions: ContractTests = {
     assert.ok(store.revision() - store.compactedRevision() <= 12);
   },
 
-  "old history goes with time, save a minimum that lets quiet watchers resume": async (place) => {
-    const store = await place.open({ revisionsMin: 20, ageMs: 60_000 });
+  "old history expires, except for a minimum that lets idle watchers resume": async (fixture) => {
+    const store = await fixture.open({ revisionsMin: 20, ageMs: 60_000 });
     await createMany(store, { prefix: "a/", count: 100 });
     const start = store.compactedRevision();
     const kept = (store.revision() - 20) as Revision;
-    await place.advance(30_000);
+    await fixture.advance(30_000);
     await settled(store);
     assert.equal(store.compactedRevision(), start);
-    await place.advance(60_000);
+    await fixture.advance(60_000);
     await settled(store);
     assert.ok(store.compactedRevision() >= kept);
-    await place.advance(600_000);
+    await fixture.advance(600_000);
     await settled(store);
     assert.ok(
       store.compactedRevision() >= store.revision() - 22 &&

@@ -17,7 +17,7 @@ export async function createMany(store: Storage, options: { prefix: string; coun
 
 /** Formats all records at a revision, by default the latest. */
 export async function stateOf(store: Storage, revision?: Revision): Promise<string> {
-  const list = await store.list({ prefix: "", ...(revision === undefined ? {} : { revision }) });
+  const list = await store.list({ prefix: "", revision });
   return list.records.map((record) => `${record.key}=${text(record.value)}`).join(" ");
 }
 

@@ -5,8 +5,8 @@ import type { ContractTests } from "./storage-place.ts";
 
 /** Contract tests for lists: order, pagination and reads at past revisions. */
 export const lists: ContractTests = {
-  "a prefix ends where its bytes end": async (place) => {
-    const store = await place.open();
+  "prefixes are matched by bytes": async (fixture) => {
+    const store = await fixture.open();
     for (const key of ["a", "a/", "a/1", "a/1/x", "a/2", "a0", "ab/1", "b/1"])
       written(await store.create(key, bytes("v")));
     assert.deepEqual(keys(await store.list({ prefix: "a/" })), ["a/", "a/1", "a/1/x", "a/2"]);
@@ -15,8 +15,8 @@ export const lists: ContractTests = {
     assert.equal((await store.list({ prefix: "" })).records.length, 8);
   },
 
-  "keys come in the order of their UTF-8 bytes": async (place) => {
-    const store = await place.open();
+  "keys come in the order of their UTF-8 bytes": async (fixture) => {
+    const store = await fixture.open();
     const names = [
       "k/\u{10000}",
       "k/\uffee",
@@ -38,8 +38,8 @@ export const lists: ContractTests = {
     ]);
   },
 
-  "pages tell how many keys remain and go on behind a key": async (place) => {
-    const store = await place.open();
+  "pages report the remaining count and continue after a key": async (fixture) => {
+    const store = await fixture.open();
     await createMany(store, { prefix: "a/", count: 25 });
     written(await store.create("b/1", bytes("v")));
     const first = await store.list({ prefix: "a/", limit: 10 });
@@ -58,14 +58,14 @@ export const lists: ContractTests = {
     assert.deepEqual([behind.records.length, behind.remaining], [0, 0]);
   },
 
-  "an empty list has the revision of the store": async (place) => {
-    const store = await place.open();
+  "an empty list has the revision of the store": async (fixture) => {
+    const store = await fixture.open();
     const revision = written(await store.create("b/1", bytes("v")));
     assert.deepEqual(await store.list({ prefix: "a/" }), { records: [], revision, remaining: 0 });
   },
 
-  "the pages of one list show one revision while writes go on": async (place) => {
-    const store = await place.open();
+  "all pages of a list are at one revision despite concurrent writes": async (fixture) => {
+    const store = await fixture.open();
     await createMany(store, { prefix: "a/", count: 60 });
     const whole = await store.list({ prefix: "a/" });
     const seen: string[] = [];
@@ -90,8 +90,8 @@ export const lists: ContractTests = {
     );
   },
 
-  "every revision of the history can be listed as it was": async (place) => {
-    const store = await place.open();
+  "every revision of the history can be listed as it was": async (fixture) => {
+    const store = await fixture.open();
     const states = new Map<Revision, string>();
     const note = async (): Promise<void> => void states.set(store.revision(), await stateOf(store));
     await note();
@@ -109,8 +109,8 @@ export const lists: ContractTests = {
     }
   },
 
-  "a revision that does not exist yet is refused, not guessed": async (place) => {
-    const store = await place.open();
+  "a list at a future revision is rejected": async (fixture) => {
+    const store = await fixture.open();
     const future = (store.revision() + 1) as Revision;
     await rejectsWith(store.list({ prefix: "", revision: future }), "FutureRevision");
     await rejectsWith(store.compact(future), "FutureRevision");

@@ -7,15 +7,15 @@ export interface StorageSubject {
   /** Whether data outlives `close` and a new `open`. */
   readonly persistent: boolean;
   /** Runs a test with an empty fixture, then closes any stores left open. */
-  run(body: (place: StoragePlace) => Promise<void>): Promise<void>;
+  run(body: (fixture: StorageFixture) => Promise<void>): Promise<void>;
 }
 
 /** The storage location and clock of one test. */
-export interface StoragePlace {
+export interface StorageFixture {
   open(retention?: Partial<RetentionPolicy>): Promise<Storage>;
   /** Advances the store's clock. */
   advance(ms: number): Promise<void>;
 }
 
 /** Tests by name. */
-export type ContractTests = Readonly<Record<string, (place: StoragePlace) => Promise<void>>>;
+export type ContractTests = Readonly<Record<string, (fixture: StorageFixture) => Promise<void>>>;

@@ -6,8 +6,8 @@ import type { ContractTests } from "./storage-place.ts";
 
 /** Contract tests for reopening a persistent store. */
 export const reopenings: ContractTests = {
-  "a reopened store has its records, its history and its revisions": async (place) => {
-    let store = await place.open();
+  "a reopened store has its records, its history and its revisions": async (fixture) => {
+    let store = await fixture.open();
     const states = new Map<Revision, string>();
     let compacted: Revision = store.compactedRevision();
     for (let round = 0; round < 6; round++) {
@@ -23,7 +23,7 @@ export const reopenings: ContractTests = {
       const revision = store.revision();
       const events = await eventsAfter(store, compacted);
       await store[Symbol.asyncDispose]();
-      store = await place.open();
+      store = await fixture.open();
       assert.equal(store.revision(), revision);
       assert.equal(store.compactedRevision(), compacted);
       assert.deepEqual(await eventsAfter(store, compacted), events);
@@ -34,22 +34,22 @@ export const reopenings: ContractTests = {
     }
   },
 
-  "a deletion as the last write does not give its revision away again": async (place) => {
-    let store = await place.open();
+  "the revision of a final delete is not reused after reopening": async (fixture) => {
+    let store = await fixture.open();
     const created = written(await store.create("a/1", bytes("v")));
     const deleted = written(await store.delete("a/1", created));
     await store.compact(deleted);
     await store[Symbol.asyncDispose]();
-    store = await place.open();
+    store = await fixture.open();
     assert.equal(store.revision(), deleted);
     assert.equal(written(await store.create("a/1", bytes("v"))), deleted + 1);
   },
 
-  "an empty store reopens empty": async (place) => {
-    let store = await place.open();
+  "an empty store reopens empty": async (fixture) => {
+    let store = await fixture.open();
     const revision = store.revision();
     await store[Symbol.asyncDispose]();
-    store = await place.open();
+    store = await fixture.open();
     assert.equal(store.revision(), revision);
     assert.deepEqual(keys(await store.list({ prefix: "" })), []);
   },

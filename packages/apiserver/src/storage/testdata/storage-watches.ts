@@ -7,8 +7,8 @@ import type { ContractTests } from "./storage-place.ts";
 
 /** Contract tests for watches: exactly-once delivery, order and bounded buffers. */
 export const watches: ContractTests = {
-  "a watch delivers every write behind its revision once, with the previous record": async (place) => {
-    const store = await place.open();
+  "a watch delivers each later write once, with the previous record": async (fixture) => {
+    const store = await fixture.open();
     written(await store.create("a/0", bytes("before")));
     const start = store.revision();
     const one = written(await store.create("a/1", bytes("one")));
@@ -24,8 +24,8 @@ export const watches: ContractTests = {
     await watch.stop();
   },
 
-  "a deletion event has the revision of the deletion": async (place) => {
-    const store = await place.open();
+  "a deletion event has the revision of the deletion": async (fixture) => {
+    const store = await fixture.open();
     const created = written(await store.create("a/1", bytes("one")));
     const watch = follow(store, { prefix: "a/", after: created });
     const deleted = written(await store.delete("a/1", created));
@@ -35,8 +35,8 @@ export const watches: ContractTests = {
     await watch.stop();
   },
 
-  "watches started at every revision of a running store miss nothing and repeat nothing": async (place) => {
-    const store = await place.open();
+  "watches started at every revision of a running store miss nothing and repeat nothing": async (fixture) => {
+    const store = await fixture.open();
     const start = store.revision();
     const watchers: Follower[] = [];
     const count = 60;
@@ -61,8 +61,8 @@ export const watches: ContractTests = {
     }
   },
 
-  "progress never runs ahead of events, and rises": async (place) => {
-    const store = await place.open();
+  "progress is monotonic and never ahead of events": async (fixture) => {
+    const store = await fixture.open();
     const watch = follow(store, { prefix: "a/", after: store.revision() });
     for (let i = 0; i < 30; i++) {
       await Promise.all([store.create(`b/${i}`, bytes("v")), store.create(`a/${i}`, bytes("v"))]);
@@ -78,8 +78,8 @@ export const watches: ContractTests = {
     await watch.stop();
   },
 
-  "the first batch comes at once, also where nothing happened": async (place) => {
-    const store = await place.open();
+  "the first batch arrives immediately, even if it is empty": async (fixture) => {
+    const store = await fixture.open();
     const revision = written(await store.create("b/1", bytes("v")));
     const watch = follow(store, { prefix: "a/", after: revision });
     await watch.until(revision);
@@ -87,35 +87,35 @@ export const watches: ContractTests = {
     await watch.stop();
   },
 
-  "a quiet prefix hears of progress while the rest of the store moves": async (place) => {
-    const store = await place.open();
+  "an idle watch gets progress notifications while other prefixes change": async (fixture) => {
+    const store = await fixture.open();
     const watch = follow(store, { prefix: "a/", after: store.revision() });
     await watch.until(store.revision());
     const revision = written(await store.create("b/1", bytes("v")));
-    await place.advance(10_000);
+    await fixture.advance(10_000);
     await watch.until(revision);
     assert.deepEqual(watch.batches.at(-1), { events: [], progress: revision });
     const batches = watch.batches.length;
-    await place.advance(60_000);
+    await fixture.advance(60_000);
     assert.equal(watch.batches.length, batches, "an idle store says nothing");
     await watch.stop();
   },
 
-  "a watch from a future revision stays quiet until it is passed": async (place) => {
-    const store = await place.open();
+  "a watch from a future revision waits until it is passed": async (fixture) => {
+    const store = await fixture.open();
     const future = (store.revision() + 2) as Revision;
     const watch = follow(store, { prefix: "a/", after: future });
     written(await store.create("a/1", bytes("v")));
     written(await store.create("a/2", bytes("v")));
-    await place.advance(10_000);
+    await fixture.advance(10_000);
     assert.deepEqual(watch.batches, []);
     const third = written(await store.create("a/3", bytes("v")));
     assert.deepEqual(await watch.take(1), [`put ${third} a/3=v, was nothing`]);
     await watch.stop();
   },
 
-  "an aborted watch ends without an error, also while it waits": async (place) => {
-    const store = await place.open();
+  "an aborted watch ends without an error, even while waiting": async (fixture) => {
+    const store = await fixture.open();
     const watch = follow(store, { prefix: "a/", after: store.revision() });
     await watch.until(store.revision());
     await watch.stop();
@@ -126,8 +126,8 @@ export const watches: ContractTests = {
     assert.deepEqual(await iterator[Symbol.asyncIterator]().next(), { done: true, value: undefined });
   },
 
-  "leaving the loop ends the watch": async (place) => {
-    const store = await place.open();
+  "leaving the loop ends the watch": async (fixture) => {
+    const store = await fixture.open();
     for await (const batch of store.watch({
       prefix: "",
       after: store.revision(),
@@ -139,8 +139,8 @@ export const watches: ContractTests = {
     written(await store.create("a/1", bytes("v")));
   },
 
-  "a reader that falls behind is ended without an error and resumes without a gap": async (place) => {
-    const store = await place.open();
+  "a slow watch ends without an error and resumes without a gap": async (fixture) => {
+    const store = await fixture.open();
     const start = store.revision();
     const signal = new AbortController().signal;
     const slow = store.watch({ prefix: "a/", after: start, signal })[Symbol.asyncIterator]();
@@ -153,8 +153,8 @@ export const watches: ContractTests = {
     await resumed.stop();
   },
 
-  "a long history is caught up with in bounded batches": async (place) => {
-    const store = await place.open();
+  "a watch catches up on a long history in bounded batches": async (fixture) => {
+    const store = await fixture.open();
     const start = store.revision();
     await createMany(store, { prefix: "a/", count: 2_000 });
     const watch = follow(store, { prefix: "a/", after: start });
@@ -164,8 +164,8 @@ export const watches: ContractTests = {
     await watch.stop();
   },
 
-  "thousands of watches each get what is theirs": async (place) => {
-    const store = await place.open();
+  "thousands of watches each get only their own events": async (fixture) => {
+    const store = await fixture.open();
     const watchers: Follower[] = [];
     for (let i = 0; i < 2_000; i++) {
       watchers.push(follow(store, { prefix: `a/${i % 100}/`, after: store.revision() }));

@@ -5,8 +5,8 @@ import type { ContractTests } from "./storage-place.ts";
 
 /** Contract tests for writes: revisions, conflicts, order and size limits. */
 export const writes: ContractTests = {
-  "a new key gets a revision of its own, which a reader finds": async (place) => {
-    const store = await place.open();
+  "a created key gets a new revision and is readable": async (fixture) => {
+    const store = await fixture.open();
     const before = store.revision();
     const revision = written(await store.create("a/1", bytes("one")));
     assert.equal(revision, before + 1);
@@ -15,8 +15,8 @@ export const writes: ContractTests = {
     assert.deepEqual(shown(record), ["a/1", "one", revision, revision]);
   },
 
-  "creating a key that exists is a conflict that shows what stands there": async (place) => {
-    const store = await place.open();
+  "creating an existing key returns a conflict with the current record": async (fixture) => {
+    const store = await fixture.open();
     const revision = written(await store.create("a/1", bytes("one")));
     const result = await store.create("a/1", bytes("two"));
     assert.equal(result.outcome, "conflict");
@@ -29,8 +29,8 @@ export const writes: ContractTests = {
     assert.equal(store.revision(), revision);
   },
 
-  "an update names the revision it saw, and keeps the revision of the creation": async (place) => {
-    const store = await place.open();
+  "an update requires the current revision and preserves createRevision": async (fixture) => {
+    const store = await fixture.open();
     const created = written(await store.create("a/1", bytes("one")));
     const updated = written(await store.update("a/1", bytes("two"), created));
     assert.deepEqual(shown(await store.get("a/1")), ["a/1", "two", updated, created]);
@@ -41,8 +41,8 @@ export const writes: ContractTests = {
     assert.deepEqual(absent, { outcome: "conflict", current: undefined });
   },
 
-  "a deletion names the revision it saw, and a new creation starts anew": async (place) => {
-    const store = await place.open();
+  "a delete requires the current revision, and recreating resets createRevision": async (fixture) => {
+    const store = await fixture.open();
     const created = written(await store.create("a/1", bytes("one")));
     assert.equal((await store.delete("a/1", (created + 1) as Revision)).outcome, "conflict");
     const deleted = written(await store.delete("a/1", created));
@@ -53,8 +53,8 @@ export const writes: ContractTests = {
     assert.deepEqual(shown(await store.get("a/1")), ["a/1", "two", again, again]);
   },
 
-  "of many writers of one revision exactly one wins": async (place) => {
-    const store = await place.open();
+  "exactly one of many writers at the same revision wins": async (fixture) => {
+    const store = await fixture.open();
     const created = written(await store.create("a/1", bytes("0")));
     const results = await Promise.all(
       Array.from({ length: 20 }, (_, i) => store.update("a/1", bytes(String(i)), created)),
@@ -67,8 +67,8 @@ export const writes: ContractTests = {
     }
   },
 
-  "a lost race is told when the winner is durable, so the loser can read it": async (place) => {
-    const store = await place.open();
+  "a conflict is reported only once the winning write is durable and readable": async (fixture) => {
+    const store = await fixture.open();
     const first = store.create("a/1", bytes("one"));
     const second = store.create("a/1", bytes("two"));
     assert.equal((await second).outcome, "conflict");
@@ -76,8 +76,8 @@ export const writes: ContractTests = {
     written(await first);
   },
 
-  "concurrent writes get consecutive revisions in the order of the calls": async (place) => {
-    const store = await place.open();
+  "concurrent writes get consecutive revisions in the order of the calls": async (fixture) => {
+    const store = await fixture.open();
     const start = store.revision();
     const results = await Promise.all(
       Array.from({ length: 300 }, (_, i) => store.create(`k/${i}`, bytes("v"))),
@@ -88,16 +88,16 @@ export const writes: ContractTests = {
     );
   },
 
-  "values of every size come back as they were": async (place) => {
-    const store = await place.open();
+  "values of every size round-trip": async (fixture) => {
+    const store = await fixture.open();
     const sizes = [0, 1, 4_000, 4_096, 5_000, 70_000, 1_500_000];
     for (const size of sizes) written(await store.create(`v/${size}`, patterned(size)));
     for (const size of sizes)
       assert.deepEqual(new Uint8Array((await store.get(`v/${size}`))!.value), patterned(size));
   },
 
-  "keys that cannot be stored and values over the limit are refused by name": async (place) => {
-    const store = await place.open();
+  "invalid keys and oversized values are rejected with specific errors": async (fixture) => {
+    const store = await fixture.open();
     await rejectsWith(store.create("", bytes("x")), "InvalidKey");
     await rejectsWith(store.create("x".repeat(1_025), bytes("x")), "InvalidKey");
     await rejectsWith(store.create("é".repeat(513), bytes("x")), "InvalidKey");

@@ -8,13 +8,13 @@ import { equalCelValues } from "./equal-cel-values.ts";
 import { registerLists } from "./list-functions.ts";
 import { registerMeter } from "./meter-functions.ts";
 import { registerQuantities } from "./quantity-functions.ts";
-import { registerTexts } from "./string-functions.ts";
+import { registerStrings } from "./string-functions.ts";
 import { registerUrls } from "./url-functions.ts";
 
 /** The CEL environments for the rules of one schema node. */
 export interface RuleEnvironment {
   /** For rules in their original form. */
-  readonly written: Environment;
+  readonly original: Environment;
   /** For rules that were rewritten to report their cost. */
   readonly metered: Environment;
   readonly selfType: CelType;
@@ -34,13 +34,13 @@ export function ruleEnvironment(
   env.registerVariable("self", selfType.name);
   env.registerVariable("oldSelf", options.optionalOldSelf ? `optional<${selfType.name}>` : selfType.name);
   registerMessageEquality(env, selfType);
-  registerTexts(env);
+  registerStrings(env);
   registerLists(env);
   registerUrls(env);
   registerAddresses(env);
   registerQuantities(env);
   registerMeter(env, options.meter);
-  return { written: env, metered: env.clone({ limits: meteredLimits }), selfType };
+  return { original: env, metered: env.clone({ limits: meteredLimits }), selfType };
 }
 
 function registerMessageEquality(env: Environment, type: CelType): void {

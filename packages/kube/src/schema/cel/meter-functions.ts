@@ -63,9 +63,9 @@ function requireDuration(text: string): unknown {
 
 /** Caches compiled patterns, which are usually literals in a rule. */
 class PatternCache {
-  static readonly #keptMax = 16;
+  static readonly #entriesMax = 16;
   readonly #meter: CostMeter;
-  readonly #kept = new Map<string, Pattern>();
+  readonly #cached = new Map<string, Pattern>();
 
   constructor(meter: CostMeter) {
     this.#meter = meter;
@@ -74,12 +74,12 @@ class PatternCache {
   /** Returns the compiled pattern and charges for the match. RE2's cost is the product of both lengths. */
   get(pattern: string, text: string): Pattern {
     this.#meter.charge(Math.ceil((text.length + 1) / 10) * Math.ceil((pattern.length + 1) / 4));
-    const kept = this.#kept.get(pattern);
-    if (kept !== undefined) return kept;
+    const cached = this.#cached.get(pattern);
+    if (cached !== undefined) return cached;
     this.#meter.charge(pattern.length * 20);
     const compiled = compilePattern(pattern);
-    if (this.#kept.size >= PatternCache.#keptMax) this.#kept.clear();
-    this.#kept.set(pattern, compiled);
+    if (this.#cached.size >= PatternCache.#entriesMax) this.#cached.clear();
+    this.#cached.set(pattern, compiled);
     return compiled;
   }
 }

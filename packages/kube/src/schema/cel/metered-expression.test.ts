@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Environment } from "@marcbachmann/cel-js";
-import { meteredText } from "./metered-expression.ts";
+import { meteredExpression } from "./metered-expression.ts";
 
 const env = new Environment({ unlistedVariablesAreDyn: true, enableOptionalTypes: true });
 
@@ -30,7 +30,7 @@ const cases: readonly [written: string, metered: string][] = [
 
 for (const [written, metered] of cases) {
   test(written, () => {
-    const text = meteredText(env.parse(written).ast);
+    const text = meteredExpression(env.parse(written).ast);
     assert.equal(text, metered);
   });
 }
@@ -52,7 +52,7 @@ test("rewriting an expression preserves its result", () => {
   metering.registerFunction("meteredRead(A): A", (value: unknown) => value);
   metering.registerFunction("meteredWalk(list<A>, int): list<A>", (list: unknown) => list);
   for (const expression of expressions) {
-    const text = meteredText(env.parse(expression).ast);
+    const text = meteredExpression(env.parse(expression).ast);
     assert.equal(metering.evaluate(text), env.evaluate(expression), expression);
   }
 });

@@ -10,7 +10,7 @@ const replaced: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Comprehension macros, which evaluate an expression for each element of the receiver. */
-const walkers = new Set(["all", "exists", "exists_one", "map", "filter"]);
+const comprehensions = new Set(["all", "exists", "exists_one", "map", "filter"]);
 /** Macros whose arguments are not ordinary values. */
 const macros = new Set(["has", "bind", "orValue", "or"]);
 /** Receivers that are namespaces rather than values, as in `sets.contains(a, b)`. */
@@ -27,7 +27,7 @@ const chainedOperators = new Set(["&&", "||"]);
  *
  * The library's own printer is not used, because it drops the parentheses in `a - (b - c)`.
  */
-export function meteredText(node: ASTNode): string {
+export function meteredExpression(node: ASTNode): string {
   switch (node.op) {
     case "value":
       return literalText(node.args);
@@ -35,29 +35,31 @@ export function meteredText(node: ASTNode): string {
       return node.args;
     case ".":
     case ".?":
-      return `${meteredText(node.args[0])}${node.op}${node.args[1]}`;
+      return `${meteredExpression(node.args[0])}${node.op}${node.args[1]}`;
     case "[]":
-      return `${meteredText(node.args[0])}[${meteredText(node.args[1])}]`;
+      return `${meteredExpression(node.args[0])}[${meteredExpression(node.args[1])}]`;
     case "[?]":
-      return `${meteredText(node.args[0])}[?${meteredText(node.args[1])}]`;
+      return `${meteredExpression(node.args[0])}[?${meteredExpression(node.args[1])}]`;
     case "call":
       return callText(node.args[0], node.args[1]);
     case "rcall":
       return methodText(node.args);
     case "list":
-      return `[${node.args.map(meteredText).join(", ")}]`;
+      return `[${node.args.map(meteredExpression).join(", ")}]`;
     case "map": {
-      const entries = node.args.map(([key, value]) => `${meteredText(key)}: ${meteredText(value)}`);
+      const entries = node.args.map(
+        ([key, value]) => `${meteredExpression(key)}: ${meteredExpression(value)}`,
+      );
       return `{${entries.join(", ")}}`;
     }
     case "?:": {
       const [condition, then, otherwise] = node.args;
-      return `(${meteredText(condition)} ? ${meteredText(then)} : ${meteredText(otherwise)})`;
+      return `(${meteredExpression(condition)} ? ${meteredExpression(then)} : ${meteredExpression(otherwise)})`;
     }
     case "!_":
-      return `(!${meteredText(node.args)})`;
+      return `(!${meteredExpression(node.args)})`;
     case "-_":
-      return `(-${meteredText(node.args)})`;
+      return `(-${meteredExpression(node.args)})`;
     case "==":
     case "!=":
     case "<":
@@ -80,28 +82,29 @@ export function meteredText(node: ASTNode): string {
 const elementName = `${meteredPrefix}Element`;
 
 /** True if the expression calls `has` on a field of a computed value, which the library rejects. */
-export function asksElements(node: ASTNode): boolean {
-  const isAsking = node.op === "call" && node.args[0] === "has" && node.args[1].some(isOfElement);
-  return isAsking || childrenOf(node).some(asksElements);
+export function hasComputedOperand(node: ASTNode): boolean {
+  const isComputedHas =
+    node.op === "call" && node.args[0] === "has" && node.args[1].some(selectsFromComputed);
+  return isComputedHas || childrenOf(node).some(hasComputedOperand);
 }
 
 /** True for `list[0].field` and `f(x).field`, false for `self.list.field`. */
-function isOfElement(node: ASTNode): boolean {
+function selectsFromComputed(node: ASTNode): boolean {
   if (node.op !== "." && node.op !== ".?") return false;
-  const { op } = elementOf(node);
+  const { op } = operandOf(node);
   return op !== "id";
 }
 
 /** Returns the operand at the start of a chain of field selections: `list[0]` for `list[0].a.b`. */
-function elementOf(node: ASTNode): ASTNode {
-  return node.op === "." || node.op === ".?" ? elementOf(node.args[0]) : node;
+function operandOf(node: ASTNode): ASTNode {
+  return node.op === "." || node.op === ".?" ? operandOf(node.args[0]) : node;
 }
 
 /** Rewrites `has(list[0].a.b)` to the equivalent `cel.bind(meteredElement, list[0], has(meteredElement.a.b))`. */
 function presenceText(node: ASTNode): string {
   const fields = (at: ASTNode): string =>
     at.op === "." || at.op === ".?" ? `${fields(at.args[0])}${at.op}${at.args[1]}` : "";
-  return `cel.bind(${elementName}, ${meteredText(elementOf(node))}, has(${elementName}${fields(node)}))`;
+  return `cel.bind(${elementName}, ${meteredExpression(operandOf(node))}, has(${elementName}${fields(node)}))`;
 }
 
 /** Counts AST nodes, which is the cost of one evaluation excluding nested comprehensions. */
@@ -170,20 +173,22 @@ function childrenOf(node: ASTNode): readonly ASTNode[] {
 
 function callText(name: string, args: readonly ASTNode[]): string {
   const [presence] = args;
-  if (name === "has" && presence !== undefined && isOfElement(presence)) return presenceText(presence);
-  const texts = args.map(macros.has(name) ? meteredText : readText);
+  if (name === "has" && presence !== undefined && selectsFromComputed(presence))
+    return presenceText(presence);
+  const texts = args.map(macros.has(name) ? meteredExpression : readText);
   return `${replaced.get(name) ?? name}(${texts.join(", ")})`;
 }
 
 function methodText([name, receiver, args]: readonly [string, ASTNode, readonly ASTNode[]]): string {
-  if (walkers.has(name)) {
+  if (comprehensions.has(name)) {
     const steps = args.reduce((sum, arg) => sum + expressionSize(arg), 0);
-    const range = `meteredWalk(${meteredText(receiver)}, ${steps})`;
-    return `${range}.${name}(${args.map(meteredText).join(", ")})`;
+    const range = `meteredWalk(${meteredExpression(receiver)}, ${steps})`;
+    return `${range}.${name}(${args.map(meteredExpression).join(", ")})`;
   }
-  if (macros.has(name)) return `${meteredText(receiver)}.${name}(${args.map(meteredText).join(", ")})`;
+  if (macros.has(name))
+    return `${meteredExpression(receiver)}.${name}(${args.map(meteredExpression).join(", ")})`;
   const isNamespace = receiver.op === "id" && namespaces.has(receiver.args);
-  const receiverText = isNamespace ? meteredText(receiver) : readText(receiver);
+  const receiverText = isNamespace ? meteredExpression(receiver) : readText(receiver);
   return `${receiverText}.${replaced.get(name) ?? name}(${args.map(readText).join(", ")})`;
 }
 
@@ -193,7 +198,7 @@ function binaryText(op: string, operands: readonly [ASTNode, ASTNode]): string {
 
 /** Keeps `&&` and `||` chains flat. Parenthesizing each step would nest as deep as the chain is long. */
 function chainText(op: string, [left, right]: readonly [ASTNode, ASTNode]): string {
-  const operand = readingOperators.has(op) ? readText : meteredText;
+  const operand = readingOperators.has(op) ? readText : meteredExpression;
   const isChain = left.op === op && chainedOperators.has(op);
   const leftText = isChain ? chainText(op, left.args as [ASTNode, ASTNode]) : operand(left);
   return `${leftText} ${op} ${operand(right)}`;
@@ -201,7 +206,7 @@ function chainText(op: string, [left, right]: readonly [ASTNode, ASTNode]): stri
 
 /** Wraps an operand in `meteredRead`, unless it is a literal. */
 function readText(node: ASTNode): string {
-  return node.op === "value" ? meteredText(node) : `meteredRead(${meteredText(node)})`;
+  return node.op === "value" ? meteredExpression(node) : `meteredRead(${meteredExpression(node)})`;
 }
 
 type Literal = Extract<ASTNode, { readonly op: "value" }>["args"];

@@ -6,7 +6,7 @@ const sync = { async: false } as const;
 const resultCharactersMax = 3 * 1024 * 1024;
 
 /** The string functions that the library lacks (CEL extension `strings`, version 2). */
-export function registerTexts(env: Environment): void {
+export function registerStrings(env: Environment): void {
   env.registerFunction(
     "string.charAt(int): string",
     (text: string, at: bigint) => {

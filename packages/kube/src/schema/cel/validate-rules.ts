@@ -5,10 +5,10 @@ import { isJsonArray, isJsonObject, jsonText, ownField } from "../../json.ts";
 import type { Json } from "../../json.ts";
 import type { StatusCause } from "../../status.ts";
 import { correlatedItems } from "../correlated-item.ts";
-import type { ValuePlace } from "../validate-value.ts";
+import type { ValueContext } from "../validate-value.ts";
 import { celValue } from "./cel-value.ts";
 import type { CelType } from "./cel-type.ts";
-import { textOf } from "./compile-rule.ts";
+import { errorMessage } from "./compile-rule.ts";
 import type { CompiledRule } from "./compile-rule.ts";
 import { CostError } from "./cost-meter.ts";
 import type { CostMeter } from "./cost-meter.ts";
@@ -22,27 +22,27 @@ import type { RuleNode } from "./rule-node.ts";
 export function validateRules(
   value: Json,
   rules: RuleNode,
-  place: ValuePlace & { readonly meter: CostMeter },
+  context: ValueContext & { readonly meter: CostMeter },
 ): StatusCause[] {
-  if (value === null || place.meter.objectExhausted) return [];
-  const causes = validateOwnRules(value, rules, place);
-  const below = (child: Json, childRules: RuleNode, at: ValuePlace): void => {
-    causes.push(...validateRules(child, childRules, { ...at, meter: place.meter }));
+  if (value === null || context.meter.objectExhausted) return [];
+  const causes = validateOwnRules(value, rules, context);
+  const below = (child: Json, childRules: RuleNode, at: ValueContext): void => {
+    causes.push(...validateRules(child, childRules, { ...at, meter: context.meter }));
   };
   if (isJsonArray(value)) {
     const itemRules = rules.items;
     if (itemRules === undefined) return causes;
-    const correlated = correlatedItems(place.old, rules.node.schema);
+    const correlated = correlatedItems(context.old, rules.node.schema);
     value.forEach((item, index) =>
-      below(item, itemRules, { path: itemPath(place.path, index), old: correlated(item) }),
+      below(item, itemRules, { path: itemPath(context.path, index), old: correlated(item) }),
     );
   } else if (isJsonObject(value)) {
-    const oldFields = place.old !== undefined && isJsonObject(place.old) ? place.old : {};
+    const oldFields = context.old !== undefined && isJsonObject(context.old) ? context.old : {};
     for (const name of Object.keys(value)) {
       const isProperty = rules.node.properties.has(name);
       const childRules = isProperty ? rules.properties.get(name) : rules.additional;
       if (childRules === undefined) continue;
-      const path = isProperty ? childPath(place.path, name) : itemPath(place.path, name);
+      const path = isProperty ? childPath(context.path, name) : itemPath(context.path, name);
       below(value[name] ?? null, childRules, { path, old: ownField(oldFields, name) });
     }
   }
@@ -52,9 +52,9 @@ export function validateRules(
 function validateOwnRules(
   value: Json,
   { rules }: RuleNode,
-  place: ValuePlace & { readonly meter: CostMeter },
+  context: ValueContext & { readonly meter: CostMeter },
 ): StatusCause[] {
-  const { old, meter } = place;
+  const { old, meter } = context;
   const oldValue = old === null ? undefined : old;
   const unchanged = oldValue !== undefined && deepEqual(value, oldValue);
   const causes: StatusCause[] = [];
@@ -74,7 +74,7 @@ function validateOwnRules(
         : Optional.of(both.oldSelf)
       : both.oldSelf;
     const variables = oldSelf === undefined ? { self: both.self } : { self: both.self, oldSelf };
-    const failure = runRule(rule, { value, variables, path: place.path, meter });
+    const failure = runRule(rule, { value, variables, path: context.path, meter });
     if (failure !== undefined) causes.push(failure);
     if (meter.objectExhausted) break;
   }
@@ -93,7 +93,7 @@ function runRule(compiled: CompiledRule, run: RuleRun): StatusCause | undefined 
   const ruleText = rule.message === undefined ? rule.rule : `${rule.rule} (${rule.message})`;
   try {
     run.meter.startRule();
-    if (compiled.holds(run.variables) === true) return undefined;
+    if (compiled.predicate(run.variables) === true) return undefined;
   } catch (error) {
     return invalidValue(run.path, shownValue(run.value), failureText(error, { ruleText, meter: run.meter }));
   }
@@ -117,7 +117,7 @@ function failureText(
   if (error instanceof CostError) {
     return `'operation cancelled: ${error.message}': no further validation rules will be run due to call cost exceeds limit for rule: ${ruleText}`;
   }
-  return `${textOf(error)} evaluating rule: ${ruleText}`;
+  return `${errorMessage(error)} evaluating rule: ${ruleText}`;
 }
 
 /**
