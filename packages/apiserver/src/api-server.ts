@@ -48,7 +48,8 @@ export interface ApiServer extends AsyncDisposable {
 }
 
 /**
- * Starts an API server over `storage`. Disposing it ends its watches and controllers, and leaves the store open.
+ * Starts an API server backed by `storage`. Disposing of it ends its watches and controllers but does not close the
+ * storage.
  *
  * ```ts
  * const server = createApiServer(runtime, { storage, tokens: [{ token, username: "admin", groups: ["system:masters"] }] });

@@ -13,9 +13,9 @@ export interface LabelRequirement {
  *     selector    = [ requirement *( "," requirement ) ]
  *     requirement = [ "!" ] key | key ( "=" | "==" | "!=" | ">" | "<" ) [ value ] | key ( "in" | "notin" ) "(" values ")"
  *
- * `in` and `notin` are words only where an operator stands; elsewhere they are keys or values.
+ * `in` and `notin` are keywords only in operator position. Elsewhere they are ordinary keys or values.
  *
- * @throws StatusError 400 BadRequest, saying what was found and what was expected.
+ * @throws StatusError 400 BadRequest, naming the found and expected tokens.
  */
 export function parseLabelRequirements(text: string): LabelRequirement[] {
   const tokens = tokenize(text);

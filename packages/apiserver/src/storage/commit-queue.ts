@@ -32,10 +32,11 @@ export interface CommitListener {
 }
 
 /**
- * Gathers writes into groups, one sync for each: while one group is on its way to the disk, the next one fills.
+ * Group commit: batches writes so that each group needs one sync. The next group fills while the current one is being
+ * committed.
  *
- * No write ever waits for others to come: the first goes out at the end of the current turn of the event loop's
- * microtasks, and what comes while the disk works goes out together as soon as it is done.
+ * There is no batching delay. The first write is committed in a microtask, and writes that arrive during a commit are
+ * committed together as soon as it finishes.
  *
  * ```text
  * write 1 ─ [1] ─ sync ───────┐

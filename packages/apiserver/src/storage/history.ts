@@ -2,7 +2,7 @@ import { StorageError } from "./storage.ts";
 import type { Revision, StorageEvent } from "./storage.ts";
 
 /**
- * The events after the compacted revision, oldest first, one per revision without a gap.
+ * The events after the compacted revision, oldest first, with exactly one per revision.
  *
  * ```text
  * compacted = 4     events:  5 put a   6 put b   7 delete a     revision = 7
@@ -10,7 +10,8 @@ import type { Revision, StorageEvent } from "./storage.ts";
  * compact(6)   ->                      7 delete a               compacted = 6
  * ```
  *
- * An event shares its records with the tree and with its neighbours, so the history costs the superseded values only;
+ * Events share their records with the tree and with each other, so the history retains only the superseded values.
+ * `sizeBytes` counts those.
  * `sizeBytes` counts those.
  */
 export class History {

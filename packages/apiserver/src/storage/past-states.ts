@@ -9,10 +9,10 @@ const checkpointRevisions = 4_096;
 const readStatesMax = 64;
 
 /**
- * The states at older revisions, for lists whose pages are open and for exact reads.
+ * Reconstructs the states at past revisions, for paginated lists and exact reads.
  *
- * A state that somebody reads is made from the nearest younger one by undoing the events between, then kept for the
- * next page; dropping it costs time later and never correctness.
+ * A state is built from the nearest newer one by undoing the events in between, then cached for the next page. Evicting
+ * it costs time but does not affect correctness.
  *
  * ```text
  * kept: 9 (newest)     events: 8 put a (before: a@3)   9 delete b (before: b@5)

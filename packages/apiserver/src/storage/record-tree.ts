@@ -25,16 +25,16 @@ const emptyLeaf: Leaf = { kind: "leaf", records: [] };
 /**
  * All records of one revision, ordered by key: an immutable B+ tree with counts.
  *
- * A change copies the nodes from the root to one leaf and shares the rest, so that every revision somebody still reads
- * is one root pointer, and a reader never waits for a writer:
+ * A change copies the path from the root to one leaf and shares all other nodes. A snapshot is therefore one root
+ * pointer, and readers never wait for writers:
  *
  * ```text
  * old root ─┬─ [a b c]            new root = old.with(e') ─┬─ [a b c]   the same leaf
  *           └─ [d e f]                                     └─ [d e' f]  a new leaf
  * ```
  *
- * Leaves hold no key twice; a node is split when it is full and vanishes when it is empty. Nodes are not merged: with
- * Kubernetes' keys the gain is nil, and depth is bounded by the splits.
+ * Keys are unique. A node is split when it is full and removed when it is empty. Nodes are never merged, because that
+ * gains nothing with Kubernetes keys and only splits add depth.
  */
 export class RecordTree {
   static readonly empty: RecordTree = new RecordTree(emptyLeaf);

@@ -61,10 +61,11 @@ export type WriteResult =
   | { readonly outcome: "conflict"; readonly current: StoredRecord | undefined };
 
 /**
- * The revisioned key-value store behind the API server, with a bounded history and watches. Keys are ordered by their bytes.
+ * The revisioned key-value store behind the API server, with a bounded history and watches. Keys are ordered by their
+ * bytes.
  *
- * - A write is acknowledged, and becomes visible to readers and watchers, only when it is durable. A conflict is reported
- *   only when the winning write is durable.
+ * - A write is acknowledged, and becomes visible to readers and watchers, only when it is durable. A conflict is
+ *   reported only when the winning write is durable.
  * - Each write increases the revision by one. A revision is never reused, even after a crash.
  * - All pages of a list can be read at one revision while writes continue.
  * - A watch has no gaps or duplicates, and its progress never runs ahead of its events.

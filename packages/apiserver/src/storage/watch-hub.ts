@@ -11,10 +11,10 @@ interface PrefixGroup {
 }
 
 /**
- * Hands each event to the watchers of every prefix that its key has.
+ * Delivers each event to the watchers of every prefix that matches its key.
  *
- * The work per event depends on how many lengths the watched prefixes have, not on the number of watchers: for each
- * length one look-up finds the group. The watchers of a group share one array of events.
+ * Matching takes one map lookup per distinct prefix length, regardless of the number of watchers. The watchers of a
+ * prefix share one array of events.
  *
  * ```text
  * prefixes "a/" (3 watchers), "b/" (1), "a/x/1" (1)     lengths 2 and 5

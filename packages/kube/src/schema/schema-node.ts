@@ -26,7 +26,7 @@ export interface SchemaNode {
 /** The maximum schema depth, which also limits the recursion when a value is traversed. */
 export const schemaDepthMax: number = 100;
 
-/** @throws RangeError if the schema is deeper than `schemaDepthMax`; PatternError for a pattern that does not compile. */
+/** @throws RangeError if the schema is deeper than `schemaDepthMax`, PatternError if a pattern is invalid. */
 export function compileNode(schema: StructuralSchema, depth: number = 0): SchemaNode {
   if (depth > schemaDepthMax) {
     throw new RangeError(`the schema is nested deeper than ${schemaDepthMax} levels`);

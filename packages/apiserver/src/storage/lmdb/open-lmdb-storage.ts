@@ -34,9 +34,9 @@ const ownerKey: Buffer = Buffer.from("owner");
  * Opens storage backed by LMDB. The directory is read once, here; all reads are then served from memory. A write is
  * acknowledged when its LMDB commit has been synced.
  *
- * The environment has three tables: `state` (key to record), `history` (revision to previous record) and `meta` (format,
- * current and compacted revision, owner). `encoding.ts` gives the encodings. LMDB has no checksums, so a corrupt page is
- * detected only if it is inconsistent with the rest.
+ * The environment has three tables: `state` (key to record), `history` (revision to previous record) and `meta`
+ * (format, current and compacted revision, owner). `encoding.ts` gives the encodings. LMDB has no checksums, so a
+ * corrupt page is detected only if it is inconsistent with the rest.
  *
  * Only one process can have the directory open. The lock of a process that was killed is taken over.
  * @throws StorageError `Locked`, `Corrupt`, `NoAccess`, `Broken`.

@@ -25,7 +25,8 @@ export interface MemoryStorageOptions {
  * Corruption is reported with its file and offset. An incomplete commit at the end of the last log is truncated;
  * corruption of the last acknowledged commit cannot be distinguished from that.
  *
- * Without persistence, revisions start at the current time in microseconds, so clients of an earlier run must list again.
+ * Without persistence, revisions start at the current time in microseconds, so clients of an earlier run must list
+ * again.
  *
  * The directory is not locked: give each process its own.
  * @throws StorageError `Corrupt`.

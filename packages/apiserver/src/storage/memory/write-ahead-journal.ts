@@ -23,10 +23,9 @@ interface Rotation {
 /**
  * A journal in append-only files on the runtime's disk.
  *
- * Each group is one frame of the current log, followed by one sync. When the logs have grown enough, the next group
- * goes into a new log, and the state before it is written as a snapshot beside the running writes; then the manifest
- * names the snapshot and the new log, and the older files go. A crash at any point leaves a manifest whose files are
- * all there:
+ * Each group is appended to the current log as one frame and then synced. When the logs are large enough, the journal
+ * starts a new log and writes a snapshot of the preceding state in the background. It then updates the manifest and
+ * deletes the old files. After a crash at any point, all files in the manifest exist:
  *
  * ```text
  * manifest: no snapshot, logs from 1          log 1

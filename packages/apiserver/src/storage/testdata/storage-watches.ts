@@ -97,7 +97,7 @@ export const watches: ContractTests = {
     assert.deepEqual(watch.batches.at(-1), { events: [], progress: revision });
     const batches = watch.batches.length;
     await fixture.advance(60_000);
-    assert.equal(watch.batches.length, batches, "an idle store says nothing");
+    assert.equal(watch.batches.length, batches, "an idle store sends no batches");
     await watch.stop();
   },
 
