@@ -7,7 +7,7 @@ export interface SignedZonesOptions {
   /** The signer of the thread that updates the zones. */
   readonly answers: AnswerSigner;
   /** Called with the data from which other threads build their signers, or `undefined` when signing stops. */
-  readonly onSigning?: (origin: string, signing: ZoneSigning | undefined) => void;
+  readonly onSigning?: ((origin: string, signing: ZoneSigning | undefined) => void) | undefined;
 }
 
 /** The label below a zone's apex at which each cluster publishes only its own keys, for its peers to fetch. */

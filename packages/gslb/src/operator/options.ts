@@ -26,11 +26,11 @@ export interface OperatorOptions {
   /** Traces reconciles. Default: no tracing. */
   readonly tracer?: Tracer | undefined;
   /** Resolves edge DNS servers that are configured by hostname. Without it, as in the simulator, they are skipped. */
-  readonly resolveHost?: ResolveHost;
+  readonly resolveHost?: ResolveHost | undefined;
   /** Opens the files named in the settings. Without it, as in the simulator, no files are read. */
   readonly openFile?: ((path: string) => WatchedFile) | undefined;
   /** Selects the proxy for the Infoblox grid, for example with `environmentProxy`. Default: no proxy. */
-  readonly proxyFor?: (origin: string) => string | undefined;
+  readonly proxyFor?: ((origin: string) => string | undefined) | undefined;
   /** The previous operator's GeoIP data, used as a fallback for sources that fail to load. */
   readonly lastGoodGeo?: LastGoodGeo | undefined;
 }
