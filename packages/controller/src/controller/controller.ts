@@ -44,7 +44,7 @@ export interface ControllerOptions extends RetryOptions {
   readonly stopMs?: number;
   /** Records a Warning Event on the object when its reconcile fails. Requires a `watchObjects` source. */
   readonly events?: Pick<EventRecorder, "record">;
-  readonly meter?: ControllerMeter;
+  readonly meter?: ControllerMeter | undefined;
 }
 
 /** A metrics provider for controllers, such as `ControllerMetrics`. */

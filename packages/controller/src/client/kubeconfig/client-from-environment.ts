@@ -9,7 +9,7 @@ import { loadKubeconfig } from "./load-kubeconfig.ts";
 export interface EnvironmentOptions extends KubeconfigOptions {
   readonly system: LocalSystem;
   /** An explicit kubeconfig path, such as from `--kubeconfig`. Overrides all other sources. */
-  readonly kubeconfig?: string;
+  readonly kubeconfig?: string | undefined;
 }
 
 /**

@@ -20,7 +20,7 @@ export interface KubeconfigOptions extends Pick<
   "userAgent" | "deadlineMs" | "rateLimit" | "onWarning" | "onResponse"
 > {
   /** Default: the file's `current-context`. */
-  readonly context?: string;
+  readonly context?: string | undefined;
   /** Needed only to read referenced files, run exec plugins and read the proxy environment variables. */
   readonly system?: LocalSystem;
 }
