@@ -15,7 +15,7 @@ import type { Answered, Verdict } from "./verdict.ts";
 /** Options for {@link DnsClient}. */
 export interface DnsClientOptions {
   /** Source address of queries. Default: chosen by the operating system. */
-  readonly from?: string;
+  readonly from?: string | undefined;
   /** Number of UDP sockets, and therefore source ports, that queries are spread over. Default 4. */
   readonly socketsMax?: number;
   /**
@@ -29,11 +29,11 @@ export interface DnsClientOptions {
 export interface NotifyOptions {
   readonly zone: string;
   /** The zone's current SOA record, sent in the answer section (RFC 1996 §3.7). */
-  readonly soa?: ZoneSoa;
+  readonly soa?: ZoneSoa | undefined;
   readonly servers: readonly Endpoint[];
   /** TSIG key that signs the NOTIFY. If set, only signed responses are accepted. */
   readonly key?: TsigKey | undefined;
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The result of sending NOTIFY to one server. */

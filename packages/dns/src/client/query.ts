@@ -32,7 +32,7 @@ export interface DnsQuestion {
   /**
    * Sent as an EDNS Client Subnet option (RFC 7871) with a full-length prefix, to get the geo answer for that client.
    */
-  readonly clientAddress?: string;
+  readonly clientAddress?: string | undefined;
   /** TSIG key that signs the query (RFC 8945). If set, only signed responses are accepted. */
   readonly key?: TsigKey | undefined;
   /** `udp` falls back to TCP on truncation. `tls` is DNS over TLS (RFC 7858). Default `udp`. */

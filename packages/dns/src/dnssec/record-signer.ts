@@ -21,7 +21,7 @@ const signatureOctets = 64;
 /** The validity period of signatures. */
 export interface SignatureLifetime {
   /** Seconds from signing to expiration, shortened by up to 10% to spread out expirations. Default 5 days. */
-  readonly lifetimeSeconds?: number;
+  readonly lifetimeSeconds?: number | undefined;
 }
 
 interface LoadedKey {

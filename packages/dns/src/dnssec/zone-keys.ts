@@ -13,13 +13,13 @@ import type { SigningKeys } from "./signing-key.ts";
 /** Signing options for {@link ZoneKeys}. */
 export interface ZoneKeysOptions extends SignatureLifetime {
   /** TTL of DNSKEY, CDS and CDNSKEY, in seconds. Default 3,600. */
-  readonly keyTtl?: number;
+  readonly keyTtl?: number | undefined;
   /**
    * The label below the origin at which this cluster publishes only its own keys. Required if several clusters sign the
    * zone with different keys (RFC 8901 model 2): the apex holds the keys of all clusters, so it does not show which
    * ones a cluster has withdrawn. Default: none.
    */
-  readonly ownKeysLabel?: string;
+  readonly ownKeysLabel?: string | undefined;
 }
 
 /** The dependencies of {@link ZoneKeys}, from the thread that modifies the zone. */
@@ -29,7 +29,7 @@ export interface ZoneKeysContext {
   /** Signs this thread's responses. */
   readonly answers: AnswerSigner;
   /** Called with the configuration for other threads' signers, on construction and whenever keys are set. */
-  readonly onSigning?: (signing: ZoneSigning) => void;
+  readonly onSigning?: ((signing: ZoneSigning) => void) | undefined;
 }
 
 /** Maximum timer duration while waiting for a key change, so that a jump of the wall clock is noticed. */

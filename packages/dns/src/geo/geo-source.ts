@@ -22,13 +22,13 @@ export interface GeoSourceOptions {
   /** See `GeoInputs.fields`. */
   readonly fields: readonly string[];
   /** A MaxMind DB. */
-  readonly database?: WatchedFile;
+  readonly database?: WatchedFile | undefined;
   /** A file that `parseGeoMap` can read. */
-  readonly map?: WatchedFile;
+  readonly map?: WatchedFile | undefined;
   /** See `GeoInputs.trusted`. */
-  readonly trusted?: readonly GeoNetwork[];
+  readonly trusted?: readonly GeoNetwork[] | undefined;
   /** Interval between checks for file changes. Default 10,000. */
-  readonly pollMs?: number;
+  readonly pollMs?: number | undefined;
   /**
    * The `lastGood` of the source that this one replaces. Its database and map are used until the corresponding file, if
    * configured, has loaded.

@@ -41,9 +41,9 @@ export interface AuthorityOptions {
   /** The largest UDP response and the advertised EDNS payload size, from 512 to 4096 bytes. Default 1232. */
   readonly udpPayloadBytesMax?: number;
   /** The answer to `version.bind` and `version.server` in class CH. By default, these queries are refused. */
-  readonly version?: string;
+  readonly version?: string | undefined;
   /** The answer to `id.server` and `hostname.bind`, and the NSID. By default, these are refused and NSID is omitted. */
-  readonly serverId?: string;
+  readonly serverId?: string | undefined;
   /**
    * Whether a query with an invalid server cookie is answered or gets BADCOOKIE (RFC 7873 §5.2.3). Default `answer`.
    */
@@ -58,7 +58,7 @@ export interface AuthorityOptions {
    */
   readonly noCookieOctetsMax?: number;
   /** Response rate limiting (RRL) for UDP. Requires `clock`. On with default options unless set to `false`. */
-  readonly rateLimit?: RateLimit | false;
+  readonly rateLimit?: RateLimit | false | undefined;
   /** The location data for `geo` policies. */
   readonly geo?: GeoState;
 }

@@ -10,10 +10,10 @@ import type { DnsServer } from "./serve-dns.ts";
 export interface DnsMetricsSources {
   readonly authority: Authority;
   readonly server: Pick<DnsServer, "counters">;
-  readonly rateLimit?: RateLimit;
-  readonly queryLog?: QueryLog;
+  readonly rateLimit?: RateLimit | undefined;
+  readonly queryLog?: QueryLog | undefined;
   /** Returns the summed counters of the UDP worker threads (`UdpWorkers`). */
-  readonly threads?: () => ThreadCounters;
+  readonly threads?: (() => ThreadCounters) | undefined;
   /** Returns the status of a `GeoSource`. */
   readonly geo?: () => GeoStatus;
   /** Returns the `WeightedGroup` tags for which weighted responses are exported. */

@@ -40,7 +40,7 @@ export interface RequestPipelineOptions {
   /** Handles AXFR and IXFR. Without it, transfers get REFUSED. */
   readonly transfer?: RequestHandler;
   /** Limits UDP responses to unauthenticated requests. Pass `Authority.rateLimit`. */
-  readonly rateLimit?: RateLimit;
+  readonly rateLimit?: RateLimit | undefined;
 }
 
 /** The Extended DNS Error that accompanies each rejection rcode. */

@@ -23,14 +23,16 @@ export interface ServeDnsOptions {
   readonly listen: readonly Endpoint[];
   readonly tcp?: TcpLimits;
   /** DNS over TLS (RFC 7858), usually on port 853. The `tcp` limits apply. Off by default. */
-  readonly tls?: { readonly listen: readonly Endpoint[]; readonly identity: TlsServerIdentity };
+  readonly tls?: { readonly listen: readonly Endpoint[]; readonly identity: TlsServerIdentity } | undefined;
   /** DNS over HTTPS (RFC 8484), HTTP/2 and HTTP/1.1. Off by default. */
-  readonly https?: {
-    readonly listen: readonly Endpoint[];
-    readonly identity: TlsServerIdentity;
-    /** Default `/dns-query`. */
-    readonly path?: string;
-  };
+  readonly https?:
+    | {
+        readonly listen: readonly Endpoint[];
+        readonly identity: TlsServerIdentity;
+        /** Default `/dns-query`. */
+        readonly path?: string | undefined;
+      }
+    | undefined;
   /**
    * The networks of trusted proxies, such as `10.0.0.0/8`. Their traffic must start with a PROXY protocol v2 header,
    * and is attributed to the client in that header. Applies to all listeners except HTTPS. Default: none.
@@ -39,7 +41,7 @@ export interface ServeDnsOptions {
   /** The grace period for open connections at shutdown. Default 1,000. */
   readonly closeGraceMs?: number;
   /** Replaces `authority.answer`, for example with a wrapper that logs queries. */
-  readonly answer?: AnswerDatagram;
+  readonly answer?: AnswerDatagram | undefined;
   /** Replaces the runtime's `network.serveUdp`, for example with `UdpWorkers.serveUdp`. */
   readonly serveUdp?: Network["serveUdp"] | undefined;
 }

@@ -27,9 +27,9 @@ export interface SecondaryZoneOptions {
   readonly transfers: ZoneTransferClient;
   readonly bounds?: RefreshBounds;
   /** Directory in which the zone is saved, so that it can be served right after a restart. Default: not saved. */
-  readonly copyFolder?: string;
+  readonly copyFolder?: string | undefined;
   /** The hash seed of the authority that will serve the zone. Passing it avoids rehashing a large zone. */
-  readonly hashSeed?: number;
+  readonly hashSeed?: number | undefined;
 }
 
 /** The sender of a NOTIFY. */

@@ -22,9 +22,9 @@ import {
 /** A server from which a zone can be transferred. */
 export interface Primary extends Endpoint {
   /** TSIG key that signs requests. If set, only signed responses are accepted. */
-  readonly key?: TsigKey;
+  readonly key?: TsigKey | undefined;
   /** If set, queries and transfers use TLS (RFC 9103), and the server is authenticated with these options. */
-  readonly tls?: DnsTlsOptions;
+  readonly tls?: DnsTlsOptions | undefined;
 }
 
 /** Options for one transfer from one primary. */

@@ -14,9 +14,9 @@ export interface AccessRule {
 /** Matches a request if all of its fields match. An empty grant matches every request. */
 export interface AccessGrant {
   /** Name of the TSIG key that must sign the request. */
-  readonly key?: string;
+  readonly key?: string | undefined;
   /** The client's network, such as `192.0.2.0/24` or `2001:db8::/32`, or a single address. */
-  readonly clients?: string;
+  readonly clients?: string | undefined;
 }
 
 interface ParsedRule {

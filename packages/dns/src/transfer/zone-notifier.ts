@@ -7,7 +7,7 @@ import type { ZoneSoa } from "../zone/zone-apex.ts";
 /** A server that receives NOTIFY messages. */
 export interface NotifyTarget extends Endpoint {
   /** TSIG key that signs the NOTIFY. */
-  readonly key?: TsigKey;
+  readonly key?: TsigKey | undefined;
 }
 
 /** The parts of a zone that {@link ZoneNotifier} uses. */

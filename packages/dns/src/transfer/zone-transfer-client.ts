@@ -16,7 +16,7 @@ import { condenseDeltas } from "./zone-journal.ts";
 /** The source address and limits of a {@link ZoneTransferClient}. */
 export interface ZoneTransferClientOptions {
   /** Source address of requests. Default: chosen by the operating system. */
-  readonly from?: string;
+  readonly from?: string | undefined;
   /** Maximum number of records in one transfer. Default 10,000,000. */
   readonly recordsMax?: number;
   /** Maximum size of one transfer in bytes. Default 1 GiB. */
@@ -33,8 +33,8 @@ export interface ZoneTransferQuestion {
   /** Tried in this order until one transfers the zone or reports that it is up to date. */
   readonly primaries: readonly Primary[];
   /** The local serial. If set, the client requests an IXFR. */
-  readonly haveSerial?: number;
-  readonly signal?: AbortSignal;
+  readonly haveSerial?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The result of a zone transfer, as record sets without the SOA. */

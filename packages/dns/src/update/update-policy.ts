@@ -14,9 +14,9 @@ export interface UpdateRule {
    * the whole zone if `name` is absent.
    */
   readonly match: "self" | "exact" | "subdomain";
-  readonly name?: string;
+  readonly name?: string | undefined;
   /** Type mnemonics, or `ANY` for all types. Default: all except SOA, NS, RRSIG, NSEC and NSEC3. */
-  readonly types?: readonly string[];
+  readonly types?: readonly string[] | undefined;
 }
 
 interface ParsedRule {

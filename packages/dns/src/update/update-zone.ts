@@ -20,13 +20,13 @@ export interface UpdateZoneOptions {
         readonly port?: number;
       };
   /** TSIG key that signs the update. If set, only signed responses are accepted; otherwise they can be spoofed. */
-  readonly key?: TsigKey;
+  readonly key?: TsigKey | undefined;
   readonly prerequisites?: readonly UpdatePrerequisite[];
   /** The changes. They are sent in one message and applied atomically. */
   readonly changes: readonly UpdateChange[];
   /** Total timeout in milliseconds, including the lookup of the primary. */
   readonly deadlineMs: number;
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The result of a dynamic update. */

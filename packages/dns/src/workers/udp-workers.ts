@@ -35,7 +35,7 @@ export interface UdpWorkersOptions {
   /** The networks of trusted proxies, as in `ServeDnsOptions`. */
   readonly proxies?: readonly string[];
   /** Logs the queries that workers answer. To log deferred ones, wrap the answer function given to `serveUdp`. */
-  readonly queryLog?: QueryLog;
+  readonly queryLog?: QueryLog | undefined;
   /** Binds the sockets but leaves queries in their receive buffers until `resume`. Default false. */
   readonly paused?: boolean;
 }

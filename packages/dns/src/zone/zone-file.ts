@@ -21,9 +21,9 @@ export type ZoneFileResult =
 
 export interface ZoneFileOptions {
   /** The zone's origin. It must match the owner of the SOA, and is the initial origin for relative names. */
-  readonly origin?: string;
+  readonly origin?: string | undefined;
   /** Pass `Authority.hashSeed` to avoid rehashing every name when the authority starts to serve the zone. */
-  readonly hashSeed?: number;
+  readonly hashSeed?: number | undefined;
 }
 
 /** A zone file, or a file that it includes, for `ZoneFileReader.read`. */
