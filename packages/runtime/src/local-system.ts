@@ -8,7 +8,7 @@ export interface Command {
   /** The command is killed after this time. */
   readonly timeoutMs: number;
   /** Kills the command on abort. */
-  readonly signal?: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
   /** Also copies its standard error to this process's, as it is written. */
   readonly forwardStderr?: boolean;
   /**

@@ -173,19 +173,21 @@ export interface HttpClientOptions {
    * Proxy for all connections: `http://` or `https://` (using CONNECT), or `socks5://`, followed by
    * `[user:password@]host:port`. The simulated network does not support proxies.
    */
-  readonly proxyUrl?: string;
-  readonly tls?: {
-    readonly caPem?: string;
-    readonly certificatePem?: string;
-    readonly privateKeyPem?: string;
-    readonly serverName?: string;
-    readonly insecureSkipVerify?: boolean;
-    /**
-     * SHA-256 fingerprints in hex, with or without colons. The server's certificate must have one of them; its issuer,
-     * names and validity period are then not checked.
-     */
-    readonly pinnedSha256?: readonly string[];
-  };
+  readonly proxyUrl?: string | undefined;
+  readonly tls?:
+    | {
+        readonly caPem?: string | undefined;
+        readonly certificatePem?: string | undefined;
+        readonly privateKeyPem?: string | undefined;
+        readonly serverName?: string | undefined;
+        readonly insecureSkipVerify?: boolean | undefined;
+        /**
+         * SHA-256 fingerprints in hex, with or without colons. The server's certificate must have one of them; its issuer,
+         * names and validity period are then not checked.
+         */
+        readonly pinnedSha256?: readonly string[];
+      }
+    | undefined;
 }
 
 export interface HttpClientRequest {
@@ -193,7 +195,7 @@ export interface HttpClientRequest {
   readonly target: string;
   /** A header with several values is sent once per value. */
   readonly headers?: Readonly<Record<string, string | readonly string[]>>;
-  readonly body?: Uint8Array;
+  readonly body?: Uint8Array | undefined;
   /** Accepts a gzip response and decompresses it transparently. Default false. Has no effect in the simulator. */
   readonly compressed?: boolean;
   /** Cancels the request, including the response body. The call or the body then rejects with the signal's reason. */

@@ -57,7 +57,7 @@ export interface StreamServerOptions {
   /** 0 picks a free port. */
   readonly port: number;
   /** Enables `secure`. Connections start in plaintext, because a PROXY protocol header may precede the handshake. */
-  readonly tls?: StreamTls;
+  readonly tls?: StreamTls | undefined;
   readonly onConnection: (connection: StreamConnection) => StreamSink;
 }
 

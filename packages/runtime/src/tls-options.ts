@@ -1,11 +1,11 @@
 /** Certificate verification and ALPN settings of a TLS client. */
 export interface TlsClientOptions {
   /** The trusted CAs in PEM. Default: the system's CAs. */
-  readonly caPem?: string;
+  readonly caPem?: string | undefined;
   /** The name or address that the certificate must match. Default: the remote address. */
-  readonly serverName?: string;
+  readonly serverName?: string | undefined;
   /** Accepts any certificate. Default false. */
-  readonly insecureSkipVerify?: boolean;
+  readonly insecureSkipVerify?: boolean | undefined;
   /** ALPN protocols in order of preference. Default: no ALPN. */
   readonly protocols?: readonly string[];
 }
@@ -17,5 +17,5 @@ export interface TlsServerIdentity {
   /**
    * Requests client certificates and verifies them against this CA. Clients without a certificate are still accepted.
    */
-  readonly clientCaPem?: string;
+  readonly clientCaPem?: string | undefined;
 }

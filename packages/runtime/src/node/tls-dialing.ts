@@ -29,10 +29,7 @@ export async function connectTls(
 }
 
 /** Opens a connection to the origin through the configured proxy. */
-export function connectTunnel(
-  options: HttpClientOptions & { readonly proxyUrl?: string },
-  signal: AbortSignal,
-): Promise<Socket> {
+export function connectTunnel(options: HttpClientOptions, signal: AbortSignal): Promise<Socket> {
   return withConnectTimeout(options, signal, (stepSignal) =>
     openTunnel(
       options.proxyUrl ?? "",

@@ -27,7 +27,7 @@ export interface SimulationOptions {
   /** The seed of all randomness in the run. */
   readonly seed: number;
   /** The wall time at the start, in milliseconds since the epoch. Default: 2026-01-01T00:00:00Z. */
-  readonly startTimeMs?: number;
+  readonly startTimeMs?: number | undefined;
   /** Default conditions of the links between nodes. Default: 1 to 10 ms delay and no loss. */
   readonly link?: Partial<LinkConditions>;
   readonly tcp?: Partial<TcpConditions>;
