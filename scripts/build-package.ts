@@ -18,7 +18,7 @@ async function shippedFiles(workspace: string): Promise<string[]> {
   return files.filter(
     (file) =>
       /\.(js|d\.ts|json)$|^site[\\/].*\.\w+$/.test(file) &&
-      !/\.test\.|(^|[\\/])(testdata|contracts|page|page-test)[\\/]/.test(file),
+      !/\.test\.|(^|[\\/])(testdata|page|page-test)[\\/]/.test(file),
   );
 }
 

@@ -51,7 +51,7 @@ test("each package imports only packages of a lower level, and declares them", (
       ...Object.keys(manifest["devDependencies"] ?? {}),
     ]);
     for (const file of sources.filter((source) => source.startsWith(`packages/${name}/`))) {
-      const isTest = file.endsWith(".test.ts") || file.includes("/contracts/");
+      const isTest = file.endsWith(".test.ts");
       for (const target of importsOf(file)) {
         if (target.startsWith("node:") || target.startsWith(".")) continue;
         const bare = target.startsWith("@") ? target.split("/").slice(0, 2).join("/") : target.split("/")[0]!;

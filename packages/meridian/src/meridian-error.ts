@@ -35,8 +35,3 @@ export class MeridianError extends Error {
 export function exitCodeOf(error: unknown): number {
   return error instanceof MeridianError && error.code === "Usage" ? 2 : 1;
 }
-
-/** The message of any thrown value. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}

@@ -66,3 +66,5 @@ export { whileWaiting } from "./while-waiting.ts";
 export { untilAborted } from "./until-aborted.ts";
 export { Wakeup } from "./wakeup.ts";
 export { forEachParallel } from "./for-each-parallel.ts";
+export { ClosingStack } from "./closing-stack.ts";
+export { messageOf, systemCodeOf } from "./error-text.ts";

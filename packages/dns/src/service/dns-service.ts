@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { formatEndpoint, serveMetrics, type Runtime } from "@meridian/runtime";
+import { ClosingStack, formatEndpoint, serveMetrics, type Runtime } from "@meridian/runtime";
 import { collectDefaultMetrics, Registry } from "prom-client";
 import {
   AnswerSigner,
@@ -23,7 +23,6 @@ import {
   type DnsServer,
 } from "../index.ts";
 import type { UdpWorkers } from "../workers/index.ts";
-import { ClosingStack } from "./closing-stack.ts";
 import type { DnsSettings } from "./config/dns-settings.ts";
 import { GeoWatcher } from "./geo-watcher.ts";
 import { expandWildcards } from "./node/listen-endpoint.ts";

@@ -1,5 +1,6 @@
 import { open, type FileHandle } from "node:fs/promises";
-import { systemCodeOf, DnsServiceError } from "./service-error.ts";
+import { systemCodeOf } from "@meridian/runtime";
+import { DnsServiceError } from "./service-error.ts";
 
 /** The destination of the query log: a file that can be rotated, or standard output. */
 export class QueryLogFile implements AsyncDisposable {

@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { decodeText, type Logger, type TlsServerIdentity } from "@meridian/runtime";
+import { decodeText, messageOf, systemCodeOf, type Logger, type TlsServerIdentity } from "@meridian/runtime";
 import {
   foldNameText,
   keyFromFiles,
@@ -21,7 +21,6 @@ import type {
   NamedFile,
   SigningSettings,
 } from "./config/dns-settings.ts";
-import { systemCodeOf, messageOf } from "./service-error.ts";
 
 /** The TSIG keys, cookie secrets and certificates that the settings refer to. */
 export interface DnsCredentials {

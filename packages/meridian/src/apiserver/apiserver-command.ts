@@ -1,5 +1,5 @@
+import { ClosingStack } from "@meridian/runtime";
 import { commandGroups, type Command } from "../cli/command.ts";
-import { ClosingStack } from "../closing-stack.ts";
 import { backgroundControllers, parseApiserverOptions } from "./apiserver-options.ts";
 import { storageOption } from "./storage-option.ts";
 

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { messageOf } from "../meridian-error.ts";
+import { messageOf } from "@meridian/runtime";
 import type { Command, Invocation } from "./command.ts";
 import { commandHelp, commandName, overviewHelp, prefixHelp } from "./help-text.ts";
 

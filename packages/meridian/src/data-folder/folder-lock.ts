@@ -1,9 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { link, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { systemCodeOf } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 import { makePrivateFolder } from "./make-folder.ts";
-import { readTextIfPresent, systemCodeOf } from "./private-file.ts";
+import { readTextIfPresent } from "./private-file.ts";
 
 /** The content of a lock file. `startTime`, available only on Linux, detects a reused process ID. */
 export interface LockHolder {

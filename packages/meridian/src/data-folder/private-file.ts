@@ -1,6 +1,7 @@
 import { open, readFile, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import { decodeText } from "@meridian/runtime";
+import { systemCodeOf } from "@meridian/runtime";
 import { MeridianError } from "../meridian-error.ts";
 
 /** The error codes of a missing file. Files in `/proc` give ESRCH if the process is gone. */
@@ -55,11 +56,6 @@ async function replace(path: string, text: string | Uint8Array): Promise<void> {
   } finally {
     await folder.close();
   }
-}
-
-/** The system error code, such as `EACCES`, or the whole error as text if it has none. */
-export function systemCodeOf(error: unknown): string {
-  return error instanceof Error && "code" in error ? String(error.code) : String(error);
 }
 
 /** Removes a file if it exists. */

@@ -1,10 +1,9 @@
 import { parse } from "node:path";
 import { DnsService, type DnsSettings } from "@meridian/dns/service";
-import { untilAborted, type Logger, type Runtime } from "@meridian/runtime";
+import { messageOf, untilAborted, type Logger, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { commandGroups, type Command } from "../cli/command.ts";
 import type { Terminal } from "../cli/terminal.ts";
-import { messageOf } from "../meridian-error.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import { parseDnsOptions, servingOptions, zoneOptions, type ReadDnsSettings } from "./dns-options.ts";
 

@@ -2,10 +2,10 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { foldNameText, generateKey, keyToFiles } from "@meridian/dns";
 import { tsigKeyText, tsigSecretBytes, type TsigKeyAlgorithm } from "@meridian/dns/service/node";
+import { systemCodeOf } from "@meridian/runtime";
 import { commandGroups, lastText, type Command } from "../cli/command.ts";
 import { OptionReader } from "../cli/option-values.ts";
 import type { Terminal } from "../cli/terminal.ts";
-import { systemCodeOf } from "../data-folder/private-file.ts";
 import { MeridianError } from "../meridian-error.ts";
 import { dnsRuntime } from "./dns-command.ts";
 

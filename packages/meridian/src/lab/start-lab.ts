@@ -1,7 +1,6 @@
 import { createApiServer, openMemoryStorage, requestBodyBytesMax } from "@meridian/apiserver";
 import { labBodyBytesMax, startLabServer, type PageFiles } from "@meridian/console";
-import { formatEndpoint, type Endpoint, type Runtime } from "@meridian/runtime";
-import { ClosingStack } from "../closing-stack.ts";
+import { ClosingStack, formatEndpoint, type Endpoint, type Runtime } from "@meridian/runtime";
 import { labIdentities, labAuthorizer } from "./lab-authorizer.ts";
 
 export interface LabOptions {

@@ -1,5 +1,4 @@
-import type { Runtime } from "@meridian/runtime";
-import { messageOf } from "../meridian-error.ts";
+import { messageOf, type Runtime } from "@meridian/runtime";
 import { labEndpoint, type LabListen } from "./lab-listen.ts";
 import { readPage } from "./read-page.ts";
 import { startLab, type RunningLab } from "./start-lab.ts";

@@ -25,6 +25,7 @@ import {
 import {
   metricsHandler,
   serveMetrics,
+  type ClosingStack,
   type Endpoint,
   type HttpHandler,
   type Runtime,
@@ -32,7 +33,6 @@ import {
 } from "@meridian/runtime";
 import type { Registry } from "prom-client";
 import { programVersion } from "../cli/program-version.ts";
-import type { ClosingStack } from "../closing-stack.ts";
 
 export interface BalancerOptions {
   readonly client: KubeClient;

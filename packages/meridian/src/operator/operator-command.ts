@@ -1,5 +1,5 @@
+import { ClosingStack } from "@meridian/runtime";
 import { commandGroups, type Command } from "../cli/command.ts";
-import { ClosingStack } from "../closing-stack.ts";
 import { operatorOptions, parseOperatorOptions } from "./operator-command-options.ts";
 
 /** `meridian operator`: runs the operator and DNS server against an existing cluster. */

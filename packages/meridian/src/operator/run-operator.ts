@@ -8,14 +8,12 @@ import {
 import { everyAddress, expandWildcards, watchedFile, openDatapath } from "@meridian/dns/service/node";
 import type { OperatorConfig } from "@meridian/gslb";
 import { customResourceDefinitionType } from "@meridian/kube";
-import { untilAborted, formatEndpoint, type Logger } from "@meridian/runtime";
+import { formatEndpoint, messageOf, untilAborted, type ClosingStack, type Logger } from "@meridian/runtime";
 import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
 import { collectDefaultMetrics, Registry } from "prom-client";
 import { logFailure } from "../cli/log-failure.ts";
 import { programVersion } from "../cli/program-version.ts";
 import type { Terminal } from "../cli/terminal.ts";
-import type { ClosingStack } from "../closing-stack.ts";
-import { messageOf } from "../meridian-error.ts";
 import { pinoLogger } from "../pino-logger.ts";
 import { openTracer } from "../tracing/open-tracer.ts";
 import { startBalancer, type Balancer } from "./balancer.ts";

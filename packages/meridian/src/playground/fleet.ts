@@ -1,12 +1,11 @@
 import { join } from "node:path";
 import type { Datapath } from "@meridian/dns/service/node";
-import { formatEndpoint, parseChoice, type Runtime } from "@meridian/runtime";
+import { formatEndpoint, messageOf, parseChoice, type Runtime } from "@meridian/runtime";
 import type { StorageKind } from "../apiserver/open-storage.ts";
 import { prepareAuthority, prepareClusterFolder } from "../data-folder/cluster-folder.ts";
 import { makePrivateFolder } from "../data-folder/make-folder.ts";
 import { preparePeerKey } from "../data-folder/peer-key.ts";
 import { removeFile, replacePrivateFile } from "../data-folder/private-file.ts";
-import { messageOf } from "../meridian-error.ts";
 import type { ChildRole } from "./child-protocol.ts";
 import { operatorSettings } from "./cluster/operator-environment.ts";
 import { encodeFleetFile, fleetFileName, type FleetFile } from "./fleet-file.ts";

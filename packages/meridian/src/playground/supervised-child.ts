@@ -1,8 +1,8 @@
 import { fork, type ChildProcess } from "node:child_process";
 import { closeSync, openSync, renameSync, statSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import type { Clock } from "@meridian/runtime";
-import { MeridianError, messageOf } from "../meridian-error.ts";
+import { messageOf, type Clock } from "@meridian/runtime";
+import { MeridianError } from "../meridian-error.ts";
 import type { ChildReport, ChildRole } from "./child-protocol.ts";
 
 export interface SupervisedChildOptions {

@@ -1,7 +1,6 @@
 import type { OperatorConfig } from "@meridian/gslb";
-import type { Logger, Tracer } from "@meridian/runtime";
+import type { ClosingStack, Logger, Tracer } from "@meridian/runtime";
 import { programVersion } from "../cli/program-version.ts";
-import type { ClosingStack } from "../closing-stack.ts";
 import { readOtelEnvironment } from "./otel-environment.ts";
 
 /** The configured tracer, if any; closing `closing` flushes it. The SDK is large, so it is loaded only when needed. */

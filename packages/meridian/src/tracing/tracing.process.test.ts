@@ -6,8 +6,7 @@ import { buffer } from "node:stream/consumers";
 import { after, test } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { parseOperatorConfig } from "@meridian/gslb";
-import { silentLogger } from "@meridian/runtime";
-import { ClosingStack } from "../closing-stack.ts";
+import { ClosingStack, silentLogger } from "@meridian/runtime";
 import { openTracer } from "./open-tracer.ts";
 
 interface Export {

@@ -1,9 +1,9 @@
 import { readFile } from "node:fs/promises";
 import { availableParallelism } from "node:os";
 import { dirname, resolve } from "node:path";
-import type { Network } from "@meridian/runtime";
+import { systemCodeOf, type Network } from "@meridian/runtime";
 import { expandWildcards } from "../node/listen-endpoint.ts";
-import { DnsServiceError, systemCodeOf } from "../service-error.ts";
+import { DnsServiceError } from "../service-error.ts";
 import type { DnsSettings } from "./dns-settings.ts";
 import { readDnsConfig, threadsMax, type DnsConfig } from "./read-dns-config.ts";
 

@@ -1,6 +1,6 @@
 import { readFile, stat } from "node:fs/promises";
+import { systemCodeOf } from "@meridian/runtime";
 import type { WatchedFile } from "../../index.ts";
-import { systemCodeOf } from "../service-error.ts";
 
 /**
  * A `WatchedFile` on the local file system. Its stamp includes the inode, so a file that is renamed into place counts

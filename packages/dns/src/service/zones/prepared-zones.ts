@@ -1,3 +1,4 @@
+import { messageOf } from "@meridian/runtime";
 import {
   foldNameText,
   TransferPolicy,
@@ -10,7 +11,6 @@ import {
 } from "../../index.ts";
 import type { FileZoneSettings, SecondaryZoneSettings, ServerSettings } from "../config/dns-settings.ts";
 import type { DnsCredentials } from "../read-credentials.ts";
-import { messageOf } from "../service-error.ts";
 
 /** A primary zone that has been loaded and validated, but not applied yet. */
 export interface PreparedFileZone {

@@ -1,5 +1,5 @@
 import { stat } from "node:fs/promises";
-import type { Runtime } from "@meridian/runtime";
+import { messageOf, type Runtime } from "@meridian/runtime";
 import {
   foldNameText,
   foldTypeText,
@@ -13,7 +13,6 @@ import {
 } from "../../index.ts";
 import type { FileZoneSettings } from "../config/dns-settings.ts";
 import { unreadable } from "../read-credentials.ts";
-import { messageOf } from "../service-error.ts";
 import { ZoneFiles } from "./zone-files.ts";
 
 /** A loaded zone, and the stamp of its file at that time. */

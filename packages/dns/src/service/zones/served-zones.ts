@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import type { Runtime } from "@meridian/runtime";
+import { messageOf, type Runtime } from "@meridian/runtime";
 import {
   isNewerSerial,
   nextSerial,
@@ -21,7 +21,6 @@ import {
 } from "../../index.ts";
 import type { DnsSettings, FileZoneSettings } from "../config/dns-settings.ts";
 import { readSigningKeys, type DnsCredentials } from "../read-credentials.ts";
-import { messageOf } from "../service-error.ts";
 import { diskPath } from "./disk-path.ts";
 import { PersistedSerial } from "./persisted-serial.ts";
 import {

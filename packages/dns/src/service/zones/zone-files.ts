@@ -1,8 +1,7 @@
 import { access, constants, open, stat } from "node:fs/promises";
 import { dirname, resolve } from "node:path";
-import type { Runtime } from "@meridian/runtime";
+import { systemCodeOf, type Runtime } from "@meridian/runtime";
 import type { ZoneFileSource } from "../../index.ts";
-import { systemCodeOf } from "../service-error.ts";
 
 /** A few milliseconds of parsing, so that queries are answered while a large file is read. */
 const chunkBytes = 1 << 15;

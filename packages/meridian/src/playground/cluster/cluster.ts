@@ -3,6 +3,7 @@ import { KubeClient, meterRequests } from "@meridian/controller";
 import type { Authority } from "@meridian/dns";
 import { parseOperatorConfig, type Operator } from "@meridian/gslb";
 import {
+  ClosingStack,
   formatEndpoint,
   type Endpoint,
   type HttpServer,
@@ -10,7 +11,6 @@ import {
   type TlsServerIdentity,
 } from "@meridian/runtime";
 import { Registry } from "prom-client";
-import { ClosingStack } from "../../closing-stack.ts";
 import { MeridianError } from "../../meridian-error.ts";
 import { startBalancer, type BalancerOptions } from "../../operator/balancer.ts";
 import { defaultCrds } from "../../operator/default-crds.ts";

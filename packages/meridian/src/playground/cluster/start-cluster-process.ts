@@ -1,9 +1,9 @@
 import { watchedFile, openDatapath } from "@meridian/dns/service/node";
 import { parseOperatorConfig } from "@meridian/gslb";
+import { ClosingStack } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { collectDefaultMetrics, Registry } from "prom-client";
 import { openStorage } from "../../apiserver/open-storage.ts";
-import { ClosingStack } from "../../closing-stack.ts";
 import { readClusterIdentity } from "../../data-folder/cluster-folder.ts";
 import { resolveHost } from "../../operator/resolve-host.ts";
 import { pinoLogger } from "../../pino-logger.ts";

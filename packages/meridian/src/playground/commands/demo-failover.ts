@@ -1,11 +1,10 @@
 import type { KubeClient } from "@meridian/controller";
 import { DnsClient } from "@meridian/dns";
 import { endpointSliceType, ingressType, isNotFound, type EndpointSlice, type Ingress } from "@meridian/kube";
-import { silentLogger, type Endpoint, type Runtime } from "@meridian/runtime";
+import { ClosingStack, silentLogger, type Endpoint, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { commandGroups, type Command } from "../../cli/command.ts";
 import type { Terminal } from "../../cli/terminal.ts";
-import { ClosingStack } from "../../closing-stack.ts";
 import { MeridianError } from "../../meridian-error.ts";
 import type { FleetFile } from "../fleet-file.ts";
 import { clusterClient, openFleet } from "../open-fleet.ts";

@@ -1,10 +1,9 @@
 import { join } from "node:path";
-import { untilAborted, type Runtime } from "@meridian/runtime";
+import { ClosingStack, untilAborted, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { storageOption } from "../../apiserver/storage-option.ts";
 import { commandGroups, type Command, type Invocation } from "../../cli/command.ts";
 import type { Terminal } from "../../cli/terminal.ts";
-import { ClosingStack } from "../../closing-stack.ts";
 import { FolderLock } from "../../data-folder/folder-lock.ts";
 import { readTextIfPresent, replacePrivateFile } from "../../data-folder/private-file.ts";
 import { pinoLogger } from "../../pino-logger.ts";
