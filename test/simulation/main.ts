@@ -59,7 +59,11 @@ console.log(
 );
 if (values.record) {
   const line = {
-    ...{ from: first, seeds: count, failed, commit, node: process.version },
+    from: first,
+    seeds: count,
+    failed,
+    commit,
+    node: process.version,
     seconds: Math.round((performance.now() - startedMs) / 1000),
     virtualSeconds: Math.round(virtualMs / 1000),
     judged: Object.fromEntries(judged),
@@ -69,7 +73,7 @@ if (values.record) {
 }
 process.exitCode = failed.length > 0 ? 1 : 0;
 
-/** Results that are not committed yet make no other program. */
+/** The current commit, marked as dirty only if packages/ or test/ has uncommitted changes. */
 function commitOfSources(): string {
   const git = (...args: string[]): string => execFileSync("git", args, { encoding: "utf8" }).trim();
   return (

@@ -13,10 +13,7 @@ await runThenReport(
     async run() {
       const seeds = known === undefined ? allSeeds : [known, ...allSeeds];
       for (const seed of seeds) {
-        const { violation } = await runSeed(seed, {
-          ...{ plant, only: invariant },
-          ...(settings === undefined ? {} : { settings }),
-        });
+        const { violation } = await runSeed(seed, { plant, only: invariant, settings });
         if (violation === undefined) continue;
         assert.equal(violation.invariant, invariant);
         console.log(`MEASURED found by seed ${seed}: ${violation.seen}`);

@@ -24,14 +24,14 @@ import {
 import { hastyDisk, watchingFromNow } from "./faults/wrong-storage.ts";
 import { changingZones, withoutEmptyHosts, withoutPlaces, withoutZeroWeights } from "./faults/wrong-zones.ts";
 
-/** A fault that somebody might build in, at a seam, and the invariant whose checker must find it. */
+/** A plausible bug, and the invariant whose checker must detect it. */
 export interface PlantedFault {
   readonly name: string;
   readonly invariant: number;
   readonly plant: Plant;
-  /** A seed that is known to find it, tried first. */
+  /** A seed that is known to trigger the bug. It is tried first. */
   readonly seed?: number;
-  /** What the fleet must be for the fault to matter. */
+  /** The fleet settings that the bug needs in order to have an effect. */
   readonly settings?: Partial<FleetSettings>;
 }
 

@@ -19,15 +19,14 @@ import { drawScenario, type Step } from "./scenario/scenario.ts";
 
 export interface RunSeedOptions {
   readonly plant?: Plant;
-  /** Of the fleet, in place of those that the seed draws. */
-  readonly settings?: Partial<FleetSettings>;
-  /** Only violations of this invariant end the run; others are not looked at. */
+  /** Overrides the fleet settings that the seed selects. */
+  readonly settings?: Partial<FleetSettings> | undefined;
+  /** Ignores violations of every invariant except this one. */
   readonly only?: number;
   readonly onLog?: (line: SimLogLine) => void;
   readonly onStep?: (atMs: number, text: string) => void;
 }
 
-/** Something that must not be, as a checker saw it. */
 export interface Violation {
   readonly invariant: number;
   readonly seen: string;
@@ -41,13 +40,13 @@ export interface RunResult {
   readonly traceHash: string;
   readonly virtualMs: number;
   readonly steps: number;
-  /** How often each invariant was judged, by its number. */
+  /** The number of checks made, by invariant number. */
   readonly judged: ReadonlyMap<number, number>;
 }
 
-/** The seeds up to this one, among them those of CI, draw long scenarios. */
+/** Seeds up to this one, which include those that CI runs, generate long scenarios. */
 const longSeeds = 1_000;
-/** How often the checkers are asked while nothing changes, since bounds end by the clock. */
+/** The check interval while nothing changes. A time limit can expire without any change. */
 const checkEveryMs = 200;
 
 /** Runs one whole scenario under a seed, and checks every invariant after each step of it. */
@@ -77,9 +76,9 @@ class SeedRun {
     this.fleet = new Fleet({
       seed,
       plant: options.plant ?? {},
-      ...(options.settings === undefined ? {} : { settings: options.settings }),
+      settings: options.settings,
       onWrong: (invariant, seen) => this.#report(invariant, seen),
-      ...(options.onLog === undefined ? {} : { onLog: options.onLog }),
+      onLog: options.onLog,
     });
   }
 
@@ -150,7 +149,7 @@ class SeedRun {
     this.#stopAtViolation();
   }
 
-  /** Without this a fleet that never comes back would satisfy every checker. */
+  /** Checkers skip uncertain states, so without this check a fleet that never recovers would pass. */
   #checkRecovered(world: World): void {
     for (const tag of tags) {
       if (!this.fleet.member(tag).user.idle)
@@ -177,7 +176,7 @@ class SeedRun {
   }
 }
 
-/** Long enough for every threshold, every back-off and every keepalive to end. */
+/** The recovery time after faults are cleared. It exceeds every threshold, backoff and keepalive timeout. */
 function quietMs({ fleet: { settings }, seenMsMax }: World): number {
   const forOurs = 1000 * thresholdSecondsMax + 3 * settings.periodMs + 75_000;
   return Math.max(forOurs, settings.zonePeriodMs + 2 * seenMsMax + 10_000);

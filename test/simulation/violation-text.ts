@@ -1,6 +1,6 @@
 import type { RunResult } from "./run-seed.ts";
 
-/** What a failed seed says: which invariant, what was seen, when, and how to see it again; empty where it holds. */
+/** Describes a seed's violation and how to replay it. Returns an empty string if the seed passed. */
 export function violationText({ seed, violation }: RunResult): string {
   if (violation === undefined) return "";
   const { invariant, seen, atMs } = violation;

@@ -7,13 +7,12 @@ import { placeOf, tokenOf, type Tag } from "../fleet/fleet-map.ts";
 
 export const counterName = "counter";
 
-/** What the writers were told, and what they do not know the outcome of. */
+/** The writes that one cluster's writers sent, and which of them were acknowledged. */
 export interface CountingLedger {
-  /** Increments that were acknowledged. */
   acknowledged: number;
-  /** Increments that were sent, whatever came back. */
+  /** Increments that may have been applied: all that were sent, except those rejected with 404 or 409. */
   sent: number;
-  /** Versions at which increments were acknowledged, with the value. */
+  /** The resource version and counter value of each acknowledged increment. */
   readonly versions: { readonly version: string; readonly value: number }[];
   /** Names of objects whose creation was acknowledged, with their versions. */
   readonly created: { readonly name: string; readonly version: string }[];
@@ -27,7 +26,7 @@ export interface CountingOptions {
   readonly onWrong: (seen: string) => void;
 }
 
-/** Counts up a number in a ConfigMap, each time from what was read, and creates objects now and then. */
+/** Increments a counter in a ConfigMap with read-modify-write updates, and occasionally creates other objects. */
 export async function count(runtime: Runtime, options: CountingOptions): Promise<void> {
   const { tag } = options;
   const { address, port } = placeOf(tag).apiServer;
@@ -43,7 +42,7 @@ export async function count(runtime: Runtime, options: CountingOptions): Promise
       await increment(runtime, client, options);
       if (chance(runtime.random, 0.3)) await createOne(client, options, round);
     } catch (error) {
-      // A lost race, or no answer: the ledger says what is known.
+      // Conflicts and timeouts are expected. The ledger already accounts for them.
       if (!(error instanceof Error)) throw error;
     }
   }
@@ -64,7 +63,7 @@ async function increment(
     ...(current ?? configMap(counterName)),
     data: { value: String(value + 1) },
   };
-  // The longer the pause, the more often the other writer comes between.
+  // A longer pause makes a conflict with the other writer more likely.
   await clock.sleep(between(random, 0, 150));
   ledger.sent++;
   try {

@@ -3,7 +3,7 @@ import type { HttpClient, Runtime } from "@meridian/runtime";
 import { between, chance, pick } from "../fleet/draws.ts";
 import { clientAddress, placeOf, zoneName, type Tag } from "../fleet/fleet-map.ts";
 
-/** A name that appears nowhere but in what an intruder sends. */
+/** An object name that only the unauthorized client uses, so finding it in a store proves a violation. */
 export const intruderName = "intruder";
 
 const targets = [
@@ -20,14 +20,14 @@ const methods = ["GET", "POST", "PUT", "PATCH", "DELETE"] as const;
 const rcodes = { formErr: 1, servFail: 2, notImp: 4, refused: 5, notAuth: 9 };
 
 export interface ProbingOptions {
-  /** The clusters at whose doors to knock. */
+  /** The clusters to probe. */
   readonly tags: readonly Tag[];
   readonly onWrong: (seen: string) => void;
   readonly isOver: () => boolean;
   readonly onTried: () => void;
 }
 
-/** Knocks at every door of every cluster, without a key. */
+/** Sends requests without valid credentials to each cluster's API server, operator and DNS server. */
 export async function probe(
   runtime: Runtime,
   { tags, isOver, onWrong, onTried }: ProbingOptions,
@@ -91,11 +91,11 @@ async function knock(
         `${tag} answered ${response.status} to ${method} ${target} with ${authorization ?? "no token"}`,
       );
   } catch {
-    // No answer is no intrusion.
+    // A request that gets no response is not a violation.
   }
 }
 
-/** A datagram that must change nothing and get no more than a refusal. */
+/** Builds a datagram that the server must drop or reject without changing anything. */
 function intrusion({ random }: Runtime): Uint8Array {
   const id = random.uint32() & 0xffff;
   const zone = { name: zoneName, type: "SOA", class: 1 };

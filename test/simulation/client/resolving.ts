@@ -4,18 +4,18 @@ import type { Application } from "../fleet/application.ts";
 import { between, pick } from "../fleet/draws.ts";
 import { clientAddress, parentAddress, placeOf, tags, type Tag } from "../fleet/fleet-map.ts";
 
-/** What a resolver got for a host. */
+/** The result of resolving one host. */
 export interface Resolution {
   readonly application: Application;
-  /** Addresses of the name servers in the parent's referral; `undefined` where the parent was not reached. */
+  /** Name server addresses in the parent's referral, or `undefined` if the parent was unreachable. */
   readonly referral: readonly string[] | undefined;
-  /** The first of the delegated servers that answered, with its targets of both families. */
-  readonly answer?: { readonly tag: Tag; readonly targets: readonly string[] };
+  /** The first delegated server that answered, with its IPv4 and IPv6 targets. */
+  readonly answer?: { readonly tag: Tag; readonly targets: readonly string[] } | undefined;
 }
 
 export interface ResolvingOptions {
   readonly applications: readonly Application[];
-  /** Whether nothing happens any more, so that a look now and then is enough. */
+  /** Whether the faults have ended. The resolver then queries less often. */
   readonly isCalm: () => boolean;
   readonly onStart: () => void;
   readonly onResolved: (resolution: Resolution) => void;
@@ -23,7 +23,7 @@ export interface ResolvingOptions {
 
 const deadlineMs = 600;
 
-/** Resolves hosts as a resolver on the network does: asks the parent, follows its referral, tries server after server. For ever. */
+/** Acts as an iterative resolver: queries the parent, then tries each delegated server. Never returns. */
 export async function resolveForEver(runtime: Runtime, options: ResolvingOptions): Promise<void> {
   const client = new DnsClient(runtime, { from: clientAddress });
   for (;;) {
@@ -33,7 +33,7 @@ export async function resolveForEver(runtime: Runtime, options: ResolvingOptions
     const referral = await askParent(client, application);
     const answer =
       referral === undefined ? undefined : await askDelegated(runtime, client, { application, referral });
-    options.onResolved({ application, referral, ...(answer === undefined ? {} : { answer }) });
+    options.onResolved({ application, referral, answer });
   }
 }
 

@@ -5,7 +5,7 @@ import { collectionKey } from "../fleet/application.ts";
 import type { TruthLog } from "../observation/truth-log.ts";
 
 export interface WatchedCopyOptions {
-  /** Whose copy it is, for people. */
+  /** Identifies the informer in violation messages. */
   readonly name: string;
   readonly client: KubeClient;
   readonly type: ResourceType;
@@ -15,11 +15,11 @@ export interface WatchedCopyOptions {
 
 type Object = KubeObject & { readonly spec?: unknown; readonly status?: unknown };
 
-/** An informer whose copy is compared with the truth at each version that it comes to, and its handler's story too. */
+/** An informer whose cache is compared with the store's history at each version. Its events are checked too. */
 export class WatchedCopy {
   readonly #options: WatchedCopyOptions;
   readonly #informer: Informer<Object>;
-  /** What the handler was told so far: versions by key. */
+  /** The objects that the event handler has received, by key. */
   readonly #told = new Map<string, KubeObject>();
   #version = "";
 
@@ -35,7 +35,7 @@ export class WatchedCopy {
     void this.#informer.run(new AbortController().signal);
   }
 
-  /** Compares the copy, if it has come to another version since the last call. @returns whether it has */
+  /** Checks the cache if its version has changed since the last call. Returns whether it had changed. */
   check(): boolean {
     const { version } = this.#informer;
     if (version === this.#version) return false;
@@ -61,7 +61,7 @@ export class WatchedCopy {
     return true;
   }
 
-  /** Whether the copy shows everything that was written until `untilMs`, and its handler was told of it. */
+  /** Checks that the cache and the event handler have received every write up to `untilMs`. */
   checkCaughtUp(untilMs: number): void {
     const { truth, type, name } = this.#options;
     const newest = truth.newestOf(collectionKey(type), untilMs);
@@ -111,7 +111,7 @@ function keyOf(type: ResourceType, object: KubeObject): string {
   return `${collectionKey(type)}${objectKey(object.metadata)}`;
 }
 
-/** Whether the copy's object is the stored one, as far as a user wrote it. */
+/** Compares the UID, labels, spec and status of a cached object with the stored one. */
 function isSame(copy: Object, stored: Object | undefined): boolean {
   return (
     stored !== undefined &&

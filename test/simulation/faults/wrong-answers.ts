@@ -10,7 +10,7 @@ export function answeringAnswers(answer: AnswerDatagram): AnswerDatagram {
   };
 }
 
-/** Gives those who ask without EDNS no records, only the hint to come back over TCP. */
+/** Answers queries without EDNS with an empty, truncated response, which forces a retry over TCP. */
 export function answeringOnlyEdns(answer: AnswerDatagram): AnswerDatagram {
   // oxlint-disable-next-line max-params -- the shape of AnswerDatagram
   return (input, offset, length, client, output) => {
@@ -19,7 +19,7 @@ export function answeringOnlyEdns(answer: AnswerDatagram): AnswerDatagram {
     if (hasEdns || size < 12 || output[7] === 0) return size;
     output[2] = output[2]! | 2;
     output.fill(0, 6, 12);
-    // The question alone: a name, its type and its class.
+    // Keep only the question section: name, type and class.
     let at = 12;
     while (output[at] !== 0) at += 1 + output[at]!;
     return at + 5;

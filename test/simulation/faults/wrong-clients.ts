@@ -43,7 +43,7 @@ export class LateHearingClient extends DnsClient {
   }
 }
 
-/** Backs off without a bound, as is right nearly everywhere else. */
+/** Backs off exponentially, up to 2 minutes. That is normal for a client, but delays a peer's recovery. */
 export class BackingOffClient extends DnsClient {
   readonly #runtime: Runtime;
   readonly #until = new Map<string, { untilMs: number; pauseMs: number }>();
@@ -78,7 +78,7 @@ export class SingleFileClient extends DnsClient {
   }
 }
 
-/** Believes only servers that say they are authoritative; k8gb's never do. */
+/** Rejects responses without the AA flag, which k8gb never sets. */
 export class StrictClient extends DnsClient {
   override async query(question: DnsQuestion): Promise<Verdict> {
     const verdict = await super.query(question);
@@ -89,7 +89,7 @@ export class StrictClient extends DnsClient {
   }
 }
 
-/** Asks one address of a peer only, as k8gb does, if the first and not the last. */
+/** Queries only a peer's first address. k8gb has the same flaw with the last address. */
 export class OneAddressClient extends DnsClient {
   override query(question: DnsQuestion): Promise<Verdict> {
     const { address } = question.servers[0] ?? { address: "" };
@@ -100,7 +100,7 @@ export class OneAddressClient extends DnsClient {
   }
 }
 
-/** Goes on telling the first serial that each server told of a view. */
+/** Keeps returning the first SOA serial that each server reported for a zone. */
 export class StuckSerialClient extends DnsClient {
   readonly #first = new Map<string, Verdict>();
 

@@ -14,7 +14,7 @@ export function losingEvents(runtime: Runtime, handler: HttpHandler): HttpHandle
   };
 }
 
-/** Takes the version out of what a client wants to replace: whoever comes last wins. */
+/** Strips the resource version from ConfigMap updates, so that the last write wins. */
 export function forgettingVersions(handler: HttpHandler): HttpHandler {
   return (request) => {
     if (request.method !== "PUT" || !request.target.includes("/configmaps/")) return handler(request);
@@ -24,7 +24,7 @@ export function forgettingVersions(handler: HttpHandler): HttpHandler {
   };
 }
 
-/** Answers a status write as if it had gone through. */
+/** Drops status writes that set Accepted=False, and reports success. */
 export function droppingRefusals(handler: HttpHandler, tag: Tag): HttpHandler {
   return async (request) => {
     const isStatus = request.method === "PUT" && /\/gslbs\/[^/]+\/status/.test(request.target);
@@ -42,7 +42,7 @@ export function droppingRefusals(handler: HttpHandler, tag: Tag): HttpHandler {
   };
 }
 
-/** Leaves the moments of silence out of the lists in which the operator looks for what it remembered. */
+/** Removes `unreachableSince` from the persisted peer views when the operator reads them. */
 export function forgettingSilence(handler: HttpHandler): HttpHandler {
   return async (request) => {
     const response = await handler(request);
@@ -64,7 +64,7 @@ function withToken(request: HttpRequest, tag: Tag): HttpRequest["headers"] {
   return { ...request.headers, authorization: `Bearer ${tokenOf(tag)}` };
 }
 
-/** Hides the fleet's key from the operator, so that it does not learn which hosts its peers carry. */
+/** Hides the peer key from the operator, so that it cannot learn its peers' declared hosts. */
 export function hidingFleetKey(handler: HttpHandler): HttpHandler {
   return (request) => {
     if (!request.target.includes("/secrets") || request.body.length === 0) return handler(request);

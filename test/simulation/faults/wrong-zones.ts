@@ -2,7 +2,7 @@ import type { Authority, RecordSet } from "@meridian/dns";
 
 type SetsChange = (sets: readonly RecordSet[]) => readonly RecordSet[];
 
-/** Changes the record sets of each name on their way into the zones that an authority gets from now on. */
+/** Applies `change` to every write to the zones that are added to the authority from now on. */
 export function changingZones(change: SetsChange): (authority: Authority) => void {
   return (authority) => {
     const setZone = authority.setZone.bind(authority);
@@ -15,14 +15,14 @@ export function changingZones(change: SetsChange): (authority: Authority) => voi
   };
 }
 
-/** Leaves a host without targets out, as k8gb does. */
+/** Omits hosts that have no targets, as k8gb does. */
 export const withoutEmptyHosts: SetsChange = (sets) => sets.filter(({ data }) => data.length > 0);
 
-/** Forgets that answers go by the client's place. */
+/** Ignores the client's location in geoip answers. */
 export const withoutPlaces: SetsChange = (sets) =>
   sets.map((set) => (set.policy?.kind === "geo" ? { ...set, policy: { kind: "fixed" } } : set));
 
-/** Gives a cluster that has the weight 0 the weight 1. */
+/** Raises a weight of 0 to 1. */
 export const withoutZeroWeights: SetsChange = (sets) =>
   sets.map((set) => {
     if (set.policy?.kind !== "weighted") return set;

@@ -8,16 +8,16 @@ import type {
 } from "@meridian/kube";
 import { zoneName, type Tag } from "./fleet-map.ts";
 
-/** An application that every cluster may run, with its host and a Gslb. Object names are the application's. */
+/** An application that any cluster may run. Its Kubernetes objects all share its name. */
 export interface Application {
   readonly name: string;
-  /** As the Ingress has it; may be a wildcard. */
+  /** The host in the Ingress. May be a wildcard. */
   readonly host: string;
-  /** The name under which the host is asked for. */
+  /** The name that clients query. For a wildcard host, a name that the wildcard matches. */
   readonly question: string;
-  /** The balanced zone that the host is in. */
+  /** The load-balanced zone that contains the host. */
   readonly zone: string;
-  /** All addresses that a cluster may serve it at; which of them it has is for its load balancer to say. */
+  /** The addresses that each cluster's load balancer may have. The scenario assigns a subset of them. */
   readonly targets: Readonly<Record<Tag, readonly string[]>>;
 }
 
@@ -30,7 +30,7 @@ export interface GslbStrategySpec {
   readonly splitBrainThresholdSeconds?: number;
 }
 
-/** A Gslb as the fleet's users write it. */
+/** The fields of a Gslb that the simulator uses. */
 export interface GslbObject extends KubeObject {
   readonly spec?: { readonly strategy?: GslbStrategySpec; readonly resourceRef?: object };
   readonly status?: {
@@ -69,12 +69,12 @@ export const types: Readonly<
   endpoint: type("externaldns.k8s.io", "dnsendpoints", "DNSEndpoint"),
 };
 
-/** The key of an object of the namespace in the store. */
+/** The storage key of an object in the application namespace. */
 export function storeKey(of: ResourceType, name: string): string {
   return `${collectionKey(of)}${namespaceName}/${name}`;
 }
 
-/** The key prefix of a type in the store. */
+/** The storage key prefix of a resource type. */
 export function collectionKey(of: ResourceType): string {
   return `/registry/${of.group === "" ? "core" : of.group}/${of.plural}/`;
 }
@@ -115,7 +115,7 @@ export function gslb(name: string, strategy: GslbStrategySpec): GslbObject {
   };
 }
 
-/** A DNSEndpoint with which a tenant reaches for names that are not its own. */
+/** A DNSEndpoint with which a tenant tries to take over names that belong to other objects. */
 export function thievingEndpoint(
   name: string,
   hosts: readonly string[],

@@ -15,28 +15,37 @@ import {
 import { fleetKeyText, parentKeyText } from "./fleet-keys.ts";
 import { geoMapText, placeOf, tokenOf, type Tag } from "./fleet-map.ts";
 import type { FleetSettings } from "./fleet-settings.ts";
-import type { MemberUser } from "./member.ts";
 
-/** What is wanted of one application in one cluster. */
+/** The desired state of one application in one cluster. */
 export interface WantedApplication {
   readonly application: Application;
   readonly ready: boolean;
-  /** The addresses that its load balancer has now, of those that the application may have. */
+  /** The load balancer's current addresses, a subset of the application's targets. */
   readonly targets: readonly string[];
-  /** Absent: there is no Gslb. */
+  /** `undefined` if the application has no Gslb. */
   readonly strategy: GslbStrategySpec | undefined;
 }
 
-/** An object that should not be as it is: what it consists of, and how it is told apart. */
+/** Applies the scenario's changes to a cluster's objects. */
+export interface MemberUser {
+  /** Whether the whole desired state has been written. */
+  readonly idle: boolean;
+  readonly applications: ReadonlyMap<string, WantedApplication>;
+  want(wanted: WantedApplication): void;
+  /** Edits or deletes an application's DNSEndpoint, which only the operator should do. A failure is not retried. */
+  tamper(application: Application, how: "delete" | "edit"): Promise<void>;
+}
+
+/** An invalid or conflicting object, together with the objects that it refers to. */
 export interface BadObject {
   readonly name: string;
   readonly about: string;
   readonly objects: readonly { readonly type: ResourceType; readonly object: KubeObject }[];
-  /** The Gslb whose condition must tell; absent where there is none. */
+  /** Whether `objects` includes a Gslb, which must then report the problem in a condition. */
   readonly isGslb: boolean;
 }
 
-/** What a tampered DNSEndpoint answers with. */
+/** The address that `tamper` writes into a DNSEndpoint. */
 export const tamperedTarget = "203.0.113.9";
 
 const retryMsMin = 100;
@@ -44,21 +53,21 @@ const retryMsMax = 3_200;
 const geoMap = "geo-map";
 const fleetKey = "fleet-key";
 const parentKey = "parent-key";
-/** Where the operator looks for the map. */
+/** The namespace in which the operator reads its keys and the geo map. */
 const operatorNamespace = "k8gb";
 
 /**
- * The people and controllers of one cluster: writes what is wanted through the API, from the cluster's own node, again
- * after every crash, until it is there.
+ * Stands in for the users and other controllers of a Meridian cluster. It runs on the cluster's node and writes the
+ * desired state through the API, retrying until it succeeds, and again after every crash.
  */
 export class ClusterUser implements MemberUser {
   readonly #tag: Tag;
   readonly #applications = new Map<string, WantedApplication>();
   readonly #bad = new Map<string, BadObject | undefined>();
   readonly #dirty = new Set<string>();
-  /** What was acknowledged last of each application, with no try since. */
+  /** The last acknowledged state of each application. The entry is removed when another write starts. */
   readonly #written = new Map<string, WantedApplication>();
-  /** Bad objects that the API server refused, by name. */
+  /** The API server's error message for each bad object that it rejected, by name. */
   readonly refused: Map<string, string> = new Map();
   #client: KubeClient | undefined;
   #wake: () => void = () => {};
@@ -70,7 +79,6 @@ export class ClusterUser implements MemberUser {
     if (settings.dynamicParent) this.#dirty.add(parentKey);
   }
 
-  /** Whether everything wanted was written. */
   get idle(): boolean {
     return this.#dirty.size === 0;
   }
@@ -79,7 +87,7 @@ export class ClusterUser implements MemberUser {
     return this.#applications;
   }
 
-  /** The bad objects that are wanted now. */
+  /** The bad objects that should currently exist. */
   *badObjects(): IterableIterator<BadObject> {
     for (const bad of this.#bad.values()) if (bad !== undefined) yield bad;
   }
@@ -100,7 +108,7 @@ export class ClusterUser implements MemberUser {
     this.#touch(`bad ${name}`);
   }
 
-  /** Works in a new process of the node, starting with everything. Ends by the process's death only. */
+  /** Rewrites every application, then writes changes as they come. Runs until the node's process crashes. */
   async live(runtime: Runtime): Promise<void> {
     const { address, port } = placeOf(this.#tag).apiServer;
     const client = new KubeClient(runtime, {
@@ -135,7 +143,6 @@ export class ClusterUser implements MemberUser {
     this.#client = undefined;
   }
 
-  /** Somebody who should not lays hands on the DNSEndpoint of an application. One try, which may fail. */
   async tamper({ name, host }: Application, how: "delete" | "edit"): Promise<void> {
     const client = this.#client;
     if (client === undefined) return;
@@ -198,7 +205,7 @@ export class ClusterUser implements MemberUser {
   }
 }
 
-/** What never changes of an application. */
+/** Writes the parts of an application that never change: its Namespace, Service and Ingress. */
 async function writeFrame(client: KubeClient, { name, host }: Application): Promise<void> {
   await createOrUpdate(client, types.namespace, {
     desired: { apiVersion: "v1", kind: "Namespace", metadata: { name: namespaceName } },
@@ -217,7 +224,7 @@ async function ensureOperatorNamespace(client: KubeClient): Promise<void> {
   });
 }
 
-/** A Secret with a key file, labelled with what the key is for. */
+/** Writes a Secret that holds a key file, labelled with the key's purpose. */
 async function writeKey(client: KubeClient, use: "tsig" | "parent", text: string): Promise<void> {
   await ensureOperatorNamespace(client);
   await createOrUpdate<KubeObject & { readonly data: object }>(client, types.secret, {

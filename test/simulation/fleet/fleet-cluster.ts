@@ -12,23 +12,23 @@ import type { DnsIllness, Member, MemberOptions } from "./member.ts";
 import type { Plant } from "./plant.ts";
 import { wrappedRuntime } from "./wrapped-runtime.ts";
 
-/** One run of a cluster's process. */
+/** The state of one process, from its start until it crashes. */
 interface Life {
   readonly runtime: Runtime;
   storage?: Storage;
   cluster?: Cluster;
   readySinceMs?: number;
-  /** When its operator died, while its DNS server answers on. */
+  /** When the operator was killed. The DNS server keeps running. */
   operatorDiedAtMs?: number;
 }
 
-/** How long watches are left alone after they were broken. */
+/** The minimum time between a start or a forced watch failure and the next forced watch failure. */
 const steadyMs = 15_000;
 
 export interface FleetClusterOptions extends MemberOptions {
   readonly plant: Plant;
   readonly guard: DnsGuard;
-  /** What a start that fails is told to; the text is for people. */
+  /** Reports a violation found during a start: the start failed, or the store lost data. */
   readonly onWrong: (invariant: number, seen: string) => void;
 }
 
@@ -61,7 +61,7 @@ export class FleetCluster implements Member {
     return this.#life !== undefined;
   }
 
-  /** The running parts, from the moment that the process has assembled them. */
+  /** The running components, or `undefined` until the process has started them. */
   get cluster(): Cluster | undefined {
     return this.#life?.cluster;
   }
@@ -74,7 +74,7 @@ export class FleetCluster implements Member {
     return this.#life?.readySinceMs;
   }
 
-  /** When the operator of this life died; `undefined` while it lives. */
+  /** When the current process's operator was killed, or `undefined` while it is running. */
   get operatorDiedAtMs(): number | undefined {
     return this.#life?.operatorDiedAtMs;
   }
@@ -87,7 +87,7 @@ export class FleetCluster implements Member {
     return this.#isDiskBroken;
   }
 
-  /** Ends the operator alone; its DNS server answers on until the next crash. */
+  /** Stops only the operator. The DNS server keeps answering until the next crash. */
   killOperator(): void {
     const life = this.#life;
     if (life?.cluster === undefined || life.readySinceMs === undefined || life.operatorDiedAtMs !== undefined)
@@ -98,7 +98,7 @@ export class FleetCluster implements Member {
     this.#options.plant.operatorDeath?.(life.cluster);
   }
 
-  /** Makes the disk refuse all work until the process has ended. */
+  /** Makes all disk operations fail until the process crashes. */
   breakDisk(): void {
     if (this.#life === undefined || this.#isDiskBroken) return;
     this.#isDiskBroken = true;
@@ -116,7 +116,7 @@ export class FleetCluster implements Member {
     try {
       await this.#assemble(life);
     } catch (error) {
-      // Nothing starts on a disk that breaks meanwhile; it is started again with the next one.
+      // A start is expected to fail if the disk breaks during it. Repairing the disk restarts the cluster.
       if (this.#isDiskBroken) return;
       const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
       this.#options.onWrong(6, `${tag} failed to restart: ${text}`);
@@ -141,8 +141,8 @@ export class FleetCluster implements Member {
   }
 
   /**
-   * Breaks every streamed answer of the API server in the middle. Not again at once: copies wait between failures that
-   * follow each other, and then no bound holds.
+   * Aborts every streaming response of the API server. Calls in quick succession are ignored, because informers back
+   * off after consecutive failures and would then exceed the invariants' time limits.
    */
   breakWatches(): void {
     const { nowMs } = this.#options.simulation;
@@ -152,10 +152,10 @@ export class FleetCluster implements Member {
     this.#watches.clear();
   }
 
-  /** Forgets the whole history of the store. */
+  /** Compacts the store's entire history. */
   compact(): void {
     const { storage } = this;
-    // A broken disk refuses; that the store then takes no more writes is seen elsewhere.
+    // Compaction fails on a broken disk. The resulting write failures are observed elsewhere.
     storage?.compact(storage.revision()).catch(() => {});
   }
 
@@ -216,7 +216,7 @@ export class FleetCluster implements Member {
         return (input, offset, length, client, output) => {
           if (this.dnsIllness === "silent" || this.deadAddress === address) return 0;
           const size = guarded(input, offset, length, client, output);
-          // What is more than a lookup is answered elsewhere, by a part that is as ill.
+          // Deferred requests (anything but a plain lookup) would bypass the injected fault, so drop them.
           if (this.dnsIllness !== undefined && size === deferred) return 0;
           if (this.dnsIllness === "servfail" && size > 3) output[3] = (output[3]! & 0xf0) | 2;
           return size;

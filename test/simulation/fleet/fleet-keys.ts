@@ -1,9 +1,9 @@
 import type { Tag } from "./fleet-map.ts";
 
-/** The key by which clusters transfer each other's views: the same in every cluster that has it. */
+/** The TSIG key for zone transfers between peers, shared by every cluster that has a key. */
 export const fleetKeyText: string = keyFile("meridian-peers", "bWVyaWRpYW4gc2ltdWxhdGVkIGZsZWV0IGtleSAwMQ==");
 
-/** The key by which a cluster writes into the parent zones, as a key file has it. */
+/** The TSIG key file with which a cluster updates the parent zones. */
 export function parentKeyText(tag: Tag): string {
   return keyFile(parentKeyName(tag), btoa(`the key of ${tag} for its parent zones`));
 }

@@ -4,10 +4,9 @@ import type { ClusterPlace } from "@meridian/meridian";
 export const tags = ["eu", "us", "za"] as const;
 export type Tag = (typeof tags)[number];
 
-/** What a cluster runs. */
 export type ClusterKind = "meridian" | "k8gb";
 
-/** A zone that clusters balance, and the zone that delegates it. */
+/** A load-balanced zone and the parent zone that delegates it. */
 export interface BalancedZone {
   readonly name: string;
   readonly parent: string;
@@ -17,9 +16,9 @@ export const parentName = "parent";
 export const clientName = "client";
 export const parentAddress = "10.0.0.53";
 export const clientAddress = "10.9.0.1";
-/** The zone that every fleet balances. */
+/** The load-balanced zone that every fleet has. */
 export const zoneName = "cloud.example.com";
-/** The zones that a fleet may balance: one beside, one inside of another, one under another parent. */
+/** The zones that a fleet may have: the default zone, one nested in it, and one under another parent. */
 export const balancedZones: readonly BalancedZone[] = [
   { name: zoneName, parent: "example.com" },
   { name: "deep.cloud.example.com", parent: "example.com" },
@@ -32,7 +31,7 @@ export function peersOf(tag: Tag): readonly Tag[] {
   return peers[tag];
 }
 
-/** One value for each cluster. */
+/** Builds a record with one value per cluster. */
 export function forTags<T>(of: (tag: Tag, index: number) => T): Readonly<Record<Tag, T>> {
   return Object.fromEntries(tags.map((tag, index) => [tag, of(tag, index)])) as Record<Tag, T>;
 }
@@ -49,7 +48,7 @@ export function placeOf(tag: Tag): ClusterPlace {
   };
 }
 
-/** Where a cluster's DNS server is reached, in the order of text; port 53. */
+/** The addresses of a cluster's DNS server, in lexicographic order. */
 export function dnsAddressesOf(
   tag: Tag,
   of: { readonly secondAddress: Readonly<Record<Tag, boolean>> },
@@ -75,30 +74,30 @@ export function targetsOf(
   ];
 }
 
-/** Whose target it is, by the scheme of `targetsOf`; `undefined` for an address that no cluster has. */
+/** The cluster that `targetsOf` assigns an address to, or `undefined` if there is none. */
 export function ownerOf(target: string): Tag | undefined {
   const match = /^(?:198\.18\.(\d+)\.|2001:db8:([1-3])::)/.exec(target);
   if (match === null) return undefined;
   return tags[(match[1] === undefined ? Number(match[2]) : Number(match[1]) >> 4) - 1];
 }
 
-/** The networks in which clients of a site are; the targets of a cluster are at the site of its name. */
+/** The client network of each site. A site is named after the cluster whose targets are located there. */
 export const clientNetworks: Readonly<Record<Tag, string>> = forTags(
   (_tag, index) => `192.0.2.${64 * index}/26`,
 );
 
-/** Some client of each site, for its subnet. */
+/** One client address per site, for use as an EDNS client subnet. */
 export const siteClients: Readonly<Record<Tag, string>> = forTags(
   (_tag, index) => `192.0.2.${64 * index + 1}`,
 );
 
-/** At which site an address is, client or target; `undefined` where nobody knows. */
+/** The site of a client or target address, or `undefined` if it is unknown. */
 export function siteOf(address: string): string | undefined {
   const match = /^192\.0\.2\.(\d+)$/.exec(address);
   return match === null ? ownerOf(address) : tags[Number(match[1]) >> 6];
 }
 
-/** What `siteOf` says, as the map that Meridian reads. */
+/** The mapping of `siteOf`, in the format of Meridian's geo map. */
 export const geoMapText: string = JSON.stringify({
   networks: Object.fromEntries(
     tags.flatMap((tag, index) =>

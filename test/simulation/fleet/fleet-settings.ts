@@ -2,32 +2,32 @@ import type { Random } from "@meridian/runtime";
 import { balancedZones, forTags, tags, type BalancedZone, type ClusterKind, type Tag } from "./fleet-map.ts";
 import { chance, pick } from "./draws.ts";
 
-/** What all clusters of one run are set to. */
+/** The configuration of the fleet for one run. */
 export interface FleetSettings {
   readonly kinds: Readonly<Record<Tag, ClusterKind>>;
   readonly zones: readonly BalancedZone[];
-  /** How often peers are asked. */
+  /** The peer polling interval. */
   readonly periodMs: number;
-  /** How often clusters look for each other's DNS servers. */
+  /** The peer discovery interval. */
   readonly zonePeriodMs: number;
-  /** How long one question to a peer may take. */
+  /** The timeout of one peer query. */
   readonly deadlineMs: number;
-  /** Where the edge server is asked; peers are asked there first, then on 53. */
+  /** The edge DNS server's port. Peers are queried on this port first, then on port 53. */
   readonly edgePort: number;
   readonly notify: boolean;
-  /** Whether each of ours writes its part of the delegation into the parent zones by dynamic update. */
+  /** Whether Meridian clusters write their own delegation records to the parent zones with dynamic updates. */
   readonly dynamicParent: boolean;
-  /** Who has the fleet's key, so that views are transferred between any two who have. */
+  /** Which clusters have the peer key. Two clusters that both have it use zone transfers. */
   readonly keyed: Readonly<Record<Tag, boolean>>;
-  /** How long what a cluster says of itself is answered after its operator has died. */
+  /** How long a cluster's own targets are still published after its operator has died. */
   readonly leaseMs: number;
-  /** How long a cluster keeps its own addresses when its load balancer shows none any more. */
+  /** The grace period before a cluster withdraws its addresses after its load balancer has lost all of them. */
   readonly addressGraceMs: number;
-  /** Whose DNS server has two addresses. */
+  /** Which clusters' DNS servers have two addresses. */
   readonly secondAddress: Readonly<Record<Tag, boolean>>;
-  /** Whether there is a map of where clients and targets are. */
+  /** Whether the clusters have a geo map. */
   readonly geoMap: boolean;
-  /** How far each wall clock is ahead at the start. */
+  /** The initial offset of each cluster's wall clock. */
   readonly skewMs: Readonly<Record<Tag, number>>;
   readonly historyRevisionsMin: number;
   readonly snapshotAfterBytes: number;
@@ -43,7 +43,7 @@ export function drawSettings(random: Random): FleetSettings {
     periodMs: pick(random, [5_000, 10_000, 15_000]),
     zonePeriodMs: 30_000,
     deadlineMs: pick(random, [500, 1_000, 2_000]),
-    // With another port each question of k8gb to a living peer takes 4 s, so such a fleet takes minutes to come to rest.
+    // On a port other than 53, each k8gb query to a healthy peer takes 4 s, so the fleet takes minutes to converge.
     edgePort: chance(random, hasK8gb ? 0.05 : 0.25) ? 1053 : 53,
     notify: chance(random, 0.8),
     dynamicParent: chance(random, 0.3),
@@ -58,13 +58,13 @@ export function drawSettings(random: Random): FleetSettings {
   };
 }
 
-/** Most fleets have a key in every cluster or in none; one that is being introduced is in some. */
+/** In most fleets, all clusters have the key or none does. The others model a key rollout in progress. */
 function drawKeyed(random: Random): Readonly<Record<Tag, boolean>> {
   const probability = pick(random, [0, 1, 1, 0.6]);
   return forTags(() => chance(random, probability));
 }
 
-/** Half of the fleets are ours alone; in the others any of the clusters are k8gb's, now and then all. */
+/** Half of the fleets run only Meridian. In the others, some clusters (rarely all) run k8gb. */
 function drawKinds(random: Random): Readonly<Record<Tag, ClusterKind>> {
   if (chance(random, 0.5)) return forTags(() => "meridian");
   if (chance(random, 0.05)) return forTags(() => "k8gb");

@@ -21,24 +21,24 @@ import type { Plant } from "./plant.ts";
 export interface FleetOptions {
   readonly seed: number;
   readonly plant: Plant;
-  /** Absent: drawn from the seed. */
-  readonly settings?: Partial<FleetSettings>;
+  /** Overrides the settings that the seed selects. */
+  readonly settings?: Partial<FleetSettings> | undefined;
   readonly onWrong: (invariant: number, seen: string) => void;
-  readonly onLog?: (line: SimLogLine) => void;
+  readonly onLog?: ((line: SimLogLine) => void) | undefined;
 }
 
 const aftermathMs = 5_000;
 const calm = { delayMs: { min: 1, max: 12 }, loss: 0, duplication: 0 };
 
-/** Three clusters, ours or k8gb's, the parent's DNS server and a client, all in one simulation. */
+/** A simulation of three Meridian or k8gb clusters, the parent DNS server and a client. */
 export class Fleet {
   readonly simulation: Simulation;
   readonly settings: FleetSettings;
-  /** All clusters, whatever they run. */
+  /** All clusters. */
   readonly members: ReadonlyMap<Tag, Member>;
-  /** Those that run Meridian. */
+  /** The clusters that run Meridian. */
   readonly clusters: ReadonlyMap<Tag, FleetCluster>;
-  /** Those that run k8gb. */
+  /** The clusters that run k8gb. */
   readonly k8gbClusters: ReadonlyMap<Tag, K8gbCluster>;
   readonly parent: SimNode;
   readonly client: SimNode;
@@ -72,7 +72,7 @@ export class Fleet {
     this.paths = new Paths(simulation, calm);
   }
 
-  /** What the parent's DNS server answers from; there once the fleet has started. */
+  /** The parent DNS server's zones. Available after `start`. */
   get parentAuthority(): Authority {
     return this.#parentAuthority!;
   }
@@ -92,17 +92,17 @@ export class Fleet {
     return this.members.get(tag)!;
   }
 
-  /** A cluster that runs Meridian. */
+  /** The cluster with this tag, which must run Meridian. */
   cluster(tag: Tag): FleetCluster {
     return this.clusters.get(tag)!;
   }
 
-  /** Whether the last fault is so long ago that writers and intruders have nothing left to find. */
+  /** Whether the faults were cleared long enough ago for the writers and the unauthorized client to stop. */
   get isLeftAlone(): boolean {
     return this.simulation.nowMs > this.#repairedAtMs + aftermathMs;
   }
 
-  /** Undoes every fault. */
+  /** Clears all faults. */
   repair(): void {
     this.#repairedAtMs = this.simulation.nowMs;
     const names = [...tags, parentName, clientName];

@@ -15,8 +15,8 @@ import { dnsAddressesOf, parentAddress, tags, type BalancedZone, type Tag } from
 import type { FleetSettings } from "./fleet-settings.ts";
 
 /**
- * Starts the DNS server of the zones that delegate to the clusters: on port 53, where resolvers ask, and where clusters ask
- * it as their edge server. It takes updates of each cluster for its own part.
+ * Starts the DNS server of the parent zones, on port 53 for resolvers and on the edge port for clusters. It accepts
+ * dynamic updates from each cluster for that cluster's delegation records.
  */
 export async function startParentServer(runtime: Runtime, settings: FleetSettings): Promise<Authority> {
   const { random, clock, log } = runtime;
@@ -41,7 +41,7 @@ export async function startParentServer(runtime: Runtime, settings: FleetSetting
   return authority;
 }
 
-/** Whether a cluster's part of the delegation is there from the start. */
+/** Whether a cluster's delegation records are in the initial zone file. */
 function isGiven(tag: Tag, settings: FleetSettings): boolean {
   return !settings.dynamicParent || settings.kinds[tag] === "k8gb";
 }
@@ -57,7 +57,7 @@ function parentZone(parent: string, settings: FleetSettings): Zone {
     `@ IN SOA ns.${parent}. hostmaster.${parent}. 1 3600 600 86400 30`,
     `@ IN NS ns.${parent}.`,
     `ns IN A ${parentAddress}`,
-    // A zone inside of another is reached through that one, whose servers are the same.
+    // A nested zone needs no NS records, because the enclosing zone has the same name servers.
     ...zones
       .filter((zone) => !isInside(zone))
       .flatMap((zone) => given.map((tag) => `${zone.name}. IN NS ${k8gbNameServer(zone, tag)}.`)),

@@ -2,7 +2,7 @@ import type { Simulation } from "@meridian/runtime/sim";
 
 export type Weather = Parameters<Simulation["setLink"]>[2];
 
-/** The links between all nodes, and what the scenario did to them. */
+/** The network links between all nodes, and the faults injected into them. */
 export class Paths {
   readonly #simulation: Simulation;
   readonly #calm: Weather;
@@ -20,7 +20,7 @@ export class Paths {
     return this.#unchangedSinceMs;
   }
 
-  /** Cuts the way from `a` to `b`, and back where `both`. */
+  /** Blocks traffic from `a` to `b`, and also from `b` to `a` if `both` is set. */
   cut(a: string, b: string, both: boolean): void {
     this.#simulation.partition(a, b, both ? "both" : "one");
     this.#cut.add(pair(a, b));
@@ -46,7 +46,7 @@ export class Paths {
     this.#note();
   }
 
-  /** Whether a question of one of the two to the other is surely answered, may be, or surely is not. */
+  /** Whether queries between two nodes always succeed ("clear"), may fail ("unsure") or always fail ("cut"). */
   between(a: string, b: string): "clear" | "unsure" | "cut" {
     if (this.#cut.size + this.#stormy.size === 0) return "clear";
     const key = pair(a, b);

@@ -4,13 +4,13 @@ import type { Cluster, ClusterPlace } from "@meridian/meridian";
 import type { Runtime } from "@meridian/runtime";
 import type { Tag } from "./fleet-map.ts";
 
-/** A fault built into the clusters, to see that its checker finds it. None by default. */
+/** Hooks that inject a deliberate bug into Meridian clusters, to verify that a checker detects it. */
 export interface Plant {
   readonly runtime?: (runtime: Runtime, tag: Tag) => Runtime;
   readonly storage?: (storage: Storage, tag: Tag) => Storage;
-  /** Called at each start, before there is any zone. */
+  /** Called at each start, before any zone is added. */
   readonly authority?: (authority: Authority) => void;
-  /** Called when an operator was ended alone. */
+  /** Called after `killOperator`. */
   readonly operatorDeath?: (cluster: Cluster) => void;
   readonly dnsClient?: (runtime: Runtime, place: ClusterPlace) => DnsClient;
 }

@@ -8,20 +8,20 @@ import type {
   TcpConnection,
 } from "@meridian/runtime";
 
-/** What is put around a node's runtime: to watch it, to make it fail, or to plant a fault. */
+/** Wrappers around parts of a node's runtime, used to observe it or to inject faults. */
 export interface Wrapping {
-  /** Gets the address that is served. */
+  /** `address` is the listening address. */
   readonly answer?: (answer: AnswerDatagram, address: string) => AnswerDatagram;
   readonly connection?: (
     accept: (connection: TcpConnection) => void,
     address: string,
   ) => (connection: TcpConnection) => void;
-  /** Gets the port that the handler is served on. */
+  /** `port` is the listening port. */
   readonly handler?: (handler: HttpHandler, port: number) => HttpHandler;
   readonly disk?: (disk: Disk) => Disk;
 }
 
-/** The same runtime with some of its seams wrapped. */
+/** Returns a copy of the runtime with the wrappers applied. */
 export function wrappedRuntime(runtime: Runtime, wrapping: Wrapping): Runtime {
   const { answer, connection, handler, disk } = wrapping;
   const { network } = runtime;

@@ -5,23 +5,24 @@ import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import type { World } from "../observation/world.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
-/** How often a drawn answer is looked at after each change. */
+/** How many times a weighted answer is sampled after each change. */
 const draws = 6;
 
 /**
- * Invariant 3: with equal specs and every view newer than the last change, all clusters pick alike; failover with a
- * healthy primary is answered from the primary only. Each cluster is held to what a model of its specification says, and
- * one of ours and one of k8gb's that see the same to each other. Of what was picked, each client gets what the weights and
- * its place leave.
+ * Invariant 3: with equal specs and fresh views, all clusters select the same clusters. Under failover, a healthy
+ * primary is the only one.
+ *
+ * Each cluster is compared with a model of its specification, and a Meridian cluster is compared with a k8gb cluster
+ * that has the same peer data. The answers that clients receive must also respect weights and client location.
  */
 export class AlikePicks implements Invariant {
   readonly number = 3;
   readonly #world: World;
   readonly #report: Report;
   #judged = 0;
-  /** Questions of clients at each site about each host. */
+  /** The queries that a client at each site sends, by application name. */
   readonly #siteQuestions: ReadonlyMap<string, readonly (readonly [Tag, PackedQuestions])[]>;
-  /** When each answer was last looked at as clients get it. */
+  /** The `sinceMs` of the last answer that `#checkClients` examined. */
   readonly #lookedAtMs = new Map<ApplicationFacts, number>();
 
   constructor(world: World, report: Report) {
@@ -61,7 +62,7 @@ export class AlikePicks implements Invariant {
     else this.#checkClients(tag, facts);
   }
 
-  /** One of ours and one of k8gb's, with the same spec and sight. */
+  /** Compares a Meridian cluster with a k8gb cluster that has the same spec and peer data. */
   #checkPair(facts: ApplicationFacts, { our, their }: { readonly our: Tag; readonly their: Tag }): void {
     const world = this.#world;
     const theirFacts = world.sameIn(their, facts);
@@ -78,7 +79,7 @@ export class AlikePicks implements Invariant {
     );
   }
 
-  /** Looks at an answer as clients get it, once after each change of it. */
+  /** Checks the answers that individual clients receive, once after each change. */
   #checkClients(tag: Tag, facts: ApplicationFacts): void {
     const { type, weight } = facts.strategy.value ?? {};
     if (this.#lookedAtMs.get(facts) === facts.answer.sinceMs) return;
@@ -89,7 +90,7 @@ export class AlikePicks implements Invariant {
       this.#checkDraw(tag, facts, weight);
   }
 
-  /** A client whose site is among the picked clusters gets that one's targets, any other one all. */
+  /** A client must get its own site's targets if that cluster is selected, and otherwise all targets. */
   #checkSites(tag: Tag, facts: ApplicationFacts): void {
     for (const [site, questions] of this.#siteQuestions.get(facts.application.name) ?? []) {
       const answer = this.#world.facts(tag).sight.ask(questions);
@@ -107,7 +108,9 @@ export class AlikePicks implements Invariant {
     }
   }
 
-  /** Each drawn answer holds the targets of one cluster; of one with weight 0 only where no other has any weight. */
+  /**
+   * A weighted answer must come from one cluster, which may have weight 0 only if no candidate has a positive weight.
+   */
   #checkDraw(tag: Tag, facts: ApplicationFacts, weight: Readonly<Record<string, number>>): void {
     const [, questions] = this.#siteQuestions.get(facts.application.name)![0]!;
     for (let draw = 0; draw < draws; draw++) {
@@ -130,7 +133,7 @@ export class AlikePicks implements Invariant {
     const weightOf = (target: string): number | undefined => of.weight[ownerOf(target) ?? ""];
     const all = facts.answer.value![of.family];
     this.#judged++;
-    // Those without a weight are drawn together.
+    // Clusters without a weight are selected as one group.
     if (new Set(targets.map(ownerOf)).size > 1 && targets.some((target) => weightOf(target) !== undefined))
       this.#report(
         `${tag} answers ${host} with ${listed(targets)}, but a weighted answer must come from one cluster`,

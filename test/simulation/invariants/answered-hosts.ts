@@ -14,8 +14,8 @@ import type { World } from "../observation/world.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /**
- * Invariant 2: while one cluster is healthy and seen, the answer is not empty in at least one family, and in none that
- * the picked clusters have. A host that exists is never NXDOMAIN.
+ * Invariant 2: the answer is not empty while one cluster is healthy and reachable, and it includes every address family
+ * that the selected clusters have. A host that exists never gets NXDOMAIN.
  */
 export class AnsweredHosts implements Invariant {
   readonly number = 2;
@@ -25,7 +25,7 @@ export class AnsweredHosts implements Invariant {
   /** The name servers in each zone's delegation, and the parent's serial at which they were read. */
   readonly #delegated = new Map<string, readonly string[]>();
   readonly #parentSerials = new Map<string, number>();
-  /** When the resolution under way began. */
+  /** When the current resolution started. */
   #resolvingSinceMs = 0;
 
   constructor(world: World, report: Report) {
@@ -60,9 +60,9 @@ export class AnsweredHosts implements Invariant {
           this.#report(`${tag} returns an empty answer for ${host}, although it sees ${healthy} as healthy`);
           continue;
         }
-        // A family of a peer that is not known yet is no fault.
+        // An address family may be missing while a peer's state is still unknown.
         if (!expectation.isWhole) continue;
-        // k8gb has no other family.
+        // k8gb supports only IPv4.
         const families = fleet.member(tag).kind === "k8gb" ? (["A"] as const) : (["A", "AAAA"] as const);
         const missing = families.filter(
           (family) =>
@@ -75,7 +75,7 @@ export class AnsweredHosts implements Invariant {
       }
   }
 
-  /** A resolver that reaches the parent and the servers finds what a cluster must answer. */
+  /** Checks that a resolver gets a complete referral from the parent, and a non-empty answer if one is expected. */
   #checkResolution({ application, referral, answer }: Resolution): void {
     const { fleet, nowMs } = this.#world;
     const isParentNear = fleet.paths.unchangedSinceMs < this.#resolvingSinceMs && this.#isClear(parentName);
@@ -94,7 +94,7 @@ export class AnsweredHosts implements Invariant {
       this.#report(`a resolver got an empty answer for ${host} from ${answer.tag} at ${nowMs.toFixed(0)} ms`);
   }
 
-  /** What a cluster once wrote into the parent zone stays: nobody leaves here, and nobody takes out what is another's. */
+  /** No cluster leaves during a simulation, so an NS record must never disappear from the parent zone. */
   #checkDelegation(): void {
     const { fleet } = this.#world;
     for (const { name, parent } of fleet.settings.zones) {
@@ -128,7 +128,7 @@ export class AnsweredHosts implements Invariant {
     return tags.reduce((sum, tag) => sum + dnsAddressesOf(tag, this.#world.fleet.settings).length, 0);
   }
 
-  /** A host that a Gslb holds is a name that exists, whether anybody serves it or not. k8gb answers NXDOMAIN. */
+  /** A host with a Gslb must get NOERROR even if it has no healthy targets. k8gb is exempt: it answers NXDOMAIN. */
   #checkExists(tag: Tag, facts: ApplicationFacts): void {
     const { nowMs, fleet } = this.#world;
     const sinceMs = this.#world.readySince(tag);
@@ -144,8 +144,8 @@ export class AnsweredHosts implements Invariant {
   }
 
   /**
-   * A cluster without the Gslb is delegated to all the same: it answers for a host that a peer with the fleet's key serves.
-   * What a peer without the key carries, or one that runs k8gb, it cannot know.
+   * The zone is also delegated to clusters that lack the Gslb, so they must answer for a host that a peer serves. This
+   * applies only between Meridian clusters that have the peer key, because others do not report their hosts.
    */
   #checkCarried(tag: Tag, facts: ApplicationFacts): void {
     const world = this.#world;

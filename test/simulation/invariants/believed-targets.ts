@@ -1,14 +1,15 @@
 import { forTags, peersOf, ownerOf, tags, type Tag } from "../fleet/fleet-map.ts";
 import { targetsIn } from "../observation/asking.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
+import type { Reach } from "../observation/observed-fleet.ts";
 import type { Tracked } from "../observation/tracked.ts";
-import type { Reach, World } from "../observation/world.ts";
+import type { World } from "../observation/world.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 interface Belief {
-  /** When the peer last published the target to somebody who could hear it. */
+  /** When the peer last published the target while it was reachable. */
   heardMs: number;
-  /** By when this cluster must have noticed that it does not any more. */
+  /** The deadline for this cluster to notice that the target is no longer published. */
   noticedMs: number;
 }
 
@@ -18,10 +19,10 @@ interface Life {
 }
 
 /**
- * Invariant 1: no answer carries a target that neither this cluster nor a peer view within its bound reported healthy;
- * only after a start, until each peer was asked or its deadline passed, may stored peer targets stand in.
+ * Invariant 1: every target in an answer was reported healthy by this cluster, or by a peer view that has not expired.
+ * After a start, stored peer targets may be used until each peer has answered or timed out.
  *
- * A cluster that runs k8gb is held to k8gb's own bound, from when its operator has come by after a start: see
+ * A k8gb cluster has its own time limits, which apply only once its operator has reconciled after a start. See
  * `k8gb/k8gb-exceptions.ts`.
  */
 export class BelievedTargets implements Invariant {
@@ -29,7 +30,7 @@ export class BelievedTargets implements Invariant {
   readonly #world: World;
   readonly #report: Report;
   #judged = 0;
-  /** By target: no two clusters and no two applications share one. */
+  /** Keyed by target address, which is unique across clusters and applications. */
   readonly #beliefs = forTags(() => new Map<string, Belief>());
   readonly #lives = new Map<Tag, Life>();
 
@@ -54,7 +55,7 @@ export class BelievedTargets implements Invariant {
     const { nowMs } = this.#world;
     const { localMs } = this.#world.bounds(tag);
     for (const peer of peersOf(tag)) this.#followPeer(tag, peer, facts);
-    // An operator that does nothing cannot take back what its DNS server answers.
+    // An operator that is not running cannot withdraw targets from its DNS server.
     const member = this.#world.fleet.member(tag);
     const isHelpless =
       this.#world.fleet.clusters.get(tag)?.operatorDiedAtMs !== undefined ||
@@ -73,7 +74,7 @@ export class BelievedTargets implements Invariant {
     }
   }
 
-  /** What a cluster says of itself ends with its operator's lease. */
+  /** A cluster must stop publishing its own targets when its operator's lease expires. */
   #checkVouched(tag: Tag): void {
     const { fleet, nowMs } = this.#world;
     const diedAtMs = fleet.clusters.get(tag)?.operatorDiedAtMs;
@@ -105,13 +106,13 @@ export class BelievedTargets implements Invariant {
     );
   }
 
-  /** k8gb answers what it has stored from the moment that its CoreDNS is up, however old, until its operator has come by. */
+  /** After a start, k8gb's CoreDNS serves stored records of any age until the operator has reconciled them. */
   #k8gbIsBehind(tag: Tag): boolean {
     const sinceMs = this.#world.readySince(tag);
     return sinceMs === undefined || this.#world.nowMs < sinceMs + this.#world.bounds(tag).seenMs;
   }
 
-  /** How long after a start every peer was asked, or its deadline passed. */
+  /** The time after a start by which every peer has answered or timed out. */
   #askedMs(tag: Tag): number {
     return 2 * this.#world.fleet.settings.deadlineMs + this.#world.bounds(tag).localMs;
   }
@@ -137,7 +138,7 @@ export class BelievedTargets implements Invariant {
     );
   }
 
-  /** Notes until when each of a peer's targets was published and could be heard. */
+  /** Records the last time at which each of a peer's targets was published while the peer was reachable. */
   #followPeer(tag: Tag, peer: Tag, facts: ApplicationFacts): void {
     const { nowMs } = this.#world;
     const lostMs = this.#world.lostMs(tag, peer);
@@ -157,18 +158,18 @@ export class BelievedTargets implements Invariant {
     }
   }
 
-  /** A cluster that was down when it should have noticed something notices it after its start. */
+  /** Extends the deadlines that a cluster missed while it was down until after its restart. */
   #followLife(tag: Tag): void {
     const { failedAtMs, clockMovedAtMs } = this.#world.fleet.member(tag);
     const readySinceMs = this.#world.readySince(tag);
     const life = this.#lives.get(tag);
     if (life?.readySinceMs === readySinceMs) return;
-    // One that failed again before it was well notices nothing since it failed first.
+    // If the cluster failed again before it became ready, the outage counts from the first failure.
     const wasDown = life !== undefined && life.readySinceMs === undefined;
     const crashedAtMs = wasDown ? life.crashedAtMs : failedAtMs;
     this.#lives.set(tag, { readySinceMs, crashedAtMs });
     if (readySinceMs === undefined) return;
-    // What was stored by a wall clock that then jumped, and was not stored again, tells nothing after a start.
+    // Stored timestamps are unreliable after a restart if the wall clock jumped and they were not rewritten.
     const isClockLost = clockMovedAtMs >= crashedAtMs - this.#world.bounds(tag).seenMs;
     for (const belief of this.#beliefs[tag].values()) {
       if (belief.noticedMs <= crashedAtMs && !isClockLost) continue;
@@ -176,7 +177,7 @@ export class BelievedTargets implements Invariant {
     }
   }
 
-  /** The longest threshold that counted lately. */
+  /** The longest `splitBrainThresholdSeconds` that may still be in effect, in milliseconds. */
   #thresholdMs(tag: Tag, facts: ApplicationFacts): number {
     const { nowMs } = this.#world;
     const { seenMs } = this.#world.bounds(tag);
@@ -184,7 +185,7 @@ export class BelievedTargets implements Invariant {
       thresholds
         .filter(({ untilMs }) => untilMs + seenMs >= untilNowMs)
         .map(({ thresholdMs }) => thresholdMs);
-    // Without a Gslb here a host is answered as the clusters that have one said when they were last heard.
+    // A cluster without the Gslb uses the thresholds that its peers reported when they were last reachable.
     const isOthers = nowMs < facts.strategy.sinceMs + seenMs || facts.strategy.value === null;
     const others = isOthers ? peersOf(tag) : [];
     const told = others.flatMap((peer) => {
@@ -195,7 +196,10 @@ export class BelievedTargets implements Invariant {
   }
 }
 
-/** When a target that was published until `last` could last be heard, as far as the present and the last reach tell. */
+/**
+ * The last time at which a target that was published until `last` could be observed, judging by the current and
+ * previous reachability.
+ */
 function lastHeard(last: number, reach: Tracked<Reach>, nowMs: number): number | undefined {
   const endMs = reach.value === "not" ? reach.sinceMs : nowMs;
   const startMs = reach.value === "not" ? reach.beforeSinceMs : reach.sinceMs;

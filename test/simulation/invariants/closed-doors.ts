@@ -3,8 +3,8 @@ import type { World } from "../observation/world.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /**
- * Invariant 8: nobody who is not entitled changes anything. A prober tries; a guard at each DNS server looks at every
- * datagram (`DnsGuard`); here no trace of the prober may be found in a store.
+ * Invariant 8: unauthorized requests change nothing. This checker runs an unauthorized client and looks for its writes
+ * in each store. `DnsGuard` checks every datagram at the DNS servers.
  */
 export class ClosedDoors implements Invariant {
   readonly number = 8;

@@ -3,15 +3,17 @@ import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import type { World } from "../observation/world.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
-/** How often views are read where nothing has changed. */
+/** The interval between checks of the peer views. It is longer once the faults have ended. */
 const readEveryMs = 1_000;
 const readAloneEveryMs = 5_000;
-/** What a hint, a serial check and the questions after it may take, NOTIFYs being taken once a second. */
+/**
+ * The time limit for a NOTIFY, the serial check and the queries that follow. NOTIFYs are throttled to one per second.
+ */
 const hintedMs = 2_500;
 
 /**
- * Invariant 4: after a partition heals, views are fresh again within one period plus the query deadline; a dead or silent
- * peer delays nothing else.
+ * Invariant 4: after a partition heals, views are fresh within one polling interval plus the query timeout. An
+ * unreachable peer delays nothing else.
  */
 export class FreshViews implements Invariant {
   readonly number = 4;
@@ -39,7 +41,7 @@ export class FreshViews implements Invariant {
       for (const facts of this.#world.facts(tag).applications) this.#checkViews(tag, facts);
   }
 
-  /** A cluster's own change shows in what it publishes in no time, whatever its peers do. */
+  /** A cluster must publish a local change within `localMs`, regardless of the state of its peers. */
   #checkOwn(tag: Tag, facts: ApplicationFacts): void {
     const { nowMs } = this.#world;
     const bounds = this.#world.bounds(tag);
@@ -89,7 +91,7 @@ export class FreshViews implements Invariant {
     }
   }
 
-  /** Whether each change of the peer reaches the cluster by NOTIFY. */
+  /** Whether the cluster is certain to receive a NOTIFY for each of the peer's changes. */
   #isHinted(tag: Tag, peer: Tag): boolean {
     const { fleet, nowMs } = this.#world;
     const bounds = this.#world.bounds(tag);

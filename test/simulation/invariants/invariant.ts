@@ -1,14 +1,14 @@
-/** The checker of one invariant of the design. It is asked after each step that changed something, and regularly. */
+/** Checks one invariant of ARCHITECTURE.md. `check` runs after each step that changed something, and periodically. */
 export interface Invariant {
   readonly number: number;
-  /** How often something was held against it so far: a checker that is never in a position to judge proves nothing. */
+  /** The number of checks made so far. A checker that always skips its checks proves nothing. */
   readonly judged: number;
-  /** Whether it is asked after each write to a store as well. */
+  /** Whether `check` also runs after each write to a store. */
   readonly followsWrites?: boolean;
   check(): void;
-  /** Asked once at the end, after the healed quiet phase. */
+  /** Runs once at the end, after the fleet has had time to recover. */
   finish?(): void;
 }
 
-/** Takes what a checker saw that must not be; one sentence with names, values and bounds. */
+/** Reports a violation. The message is one sentence with the names, values and limits involved. */
 export type Report = (seen: string) => void;

@@ -9,8 +9,8 @@ const writersPerCluster = 2;
 const counterKey = storeKey(types.configMap, counterName);
 
 /**
- * Invariant 6: an acknowledged write survives every crash, and no update is lost. What a reopened store holds is compared
- * with all that it had acknowledged (`compareReopened`); here clients count together, over the network.
+ * Invariant 6: an acknowledged write survives every crash, and no update is lost. This checker runs clients that
+ * concurrently increment a counter over the network. `compareReopened` checks the store after each restart.
  */
 export class KeptWrites implements Invariant {
   readonly number = 6;
@@ -72,7 +72,7 @@ export class KeptWrites implements Invariant {
     }
   }
 
-  /** Each write of the counter is one more than the one before: a lost update would repeat a number. */
+  /** Each write must increase the counter by one. A lost update would repeat a value. */
   #checkSteps(tag: Tag): void {
     const { truth } = this.#world.fleet.cluster(tag);
     const values = truth

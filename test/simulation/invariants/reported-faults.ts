@@ -4,13 +4,13 @@ import type { Tag } from "../fleet/fleet-map.ts";
 import type { World } from "../observation/world.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
-/** From a bad object's write to the condition that tells. */
+/** The time limit from the creation of a bad object to the condition that reports it. */
 const reportedMs = 2_000;
 const eventPrefix = "/registry/core/events/";
 
 /**
- * Invariant 7: one tenant's bad object never stops another's reconcile, and is reported on that object. That the others go
- * on is what the other invariants show while bad objects are there; here each of them must be told of.
+ * Invariant 7: one tenant's invalid object never blocks another's reconcile, and the problem is reported on that
+ * object. This checker verifies the reporting. The other checkers verify that reconciling continues.
  */
 export class ReportedFaults implements Invariant {
   readonly number = 7;

@@ -6,8 +6,8 @@ import type { World } from "../observation/world.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /**
- * Invariant 5: a copy at revision r equals the truth at revision r: no gap, no duplicate, nothing deleted that lives on in
- * the copy. Copies are kept on the client's node, over whatever the scenario does to the network, and on the cluster's own.
+ * Invariant 5: an informer cache at revision r equals the store at revision r, with no missed or duplicate events.
+ * Informers run on the client node, where they are exposed to network faults, and on each cluster's node.
  */
 export class TrueCopies implements Invariant {
   readonly number = 5;
@@ -36,7 +36,7 @@ export class TrueCopies implements Invariant {
   }
 
   finish(): void {
-    // What is on its way at that moment is no fault.
+    // Allow 2 s for events that are still in flight.
     for (const copy of this.#copies()) copy.checkCaughtUp(this.#world.nowMs - 2_000);
   }
 
@@ -44,7 +44,7 @@ export class TrueCopies implements Invariant {
     return [...this.#remote, ...[...this.#local.values()].flatMap(({ copies }) => copies)];
   }
 
-  /** The copies on a cluster's own node die with its process. */
+  /** Informers on a cluster's node die with its process, so they are recreated after each restart. */
   #followLives(): void {
     for (const tag of this.#world.fleet.ours) {
       const sinceMs = this.#world.readySince(tag);

@@ -1,7 +1,7 @@
 import { composeMessage, parseMessage } from "@meridian/dns";
 import type { Endpoint, Runtime } from "@meridian/runtime";
 
-/** What came back for one question; a server that answers with any code has answered. */
+/** The result of one query. A response with any rcode counts as answered. */
 export type K8gbOutcome =
   | { readonly kind: "answered"; readonly rcode: number; readonly addresses: readonly string[] }
   | { readonly kind: "timeout" };
@@ -9,8 +9,8 @@ export type K8gbOutcome =
 const timeoutMs = 2_000;
 
 /**
- * Asks servers for A records as k8gb does: one after the other, over UDP, without EDNS, 2 s for each and no second try. The
- * first that answers decides, whatever it says; a truncated answer is taken as it is.
+ * Queries servers for A records as k8gb does: sequentially, over UDP, without EDNS, with a 2 s timeout and no retry.
+ * The first response is final, even if it is an error or truncated.
  */
 export async function askAsK8gb(
   runtime: Runtime,
@@ -23,7 +23,10 @@ export async function askAsK8gb(
   return { kind: "timeout" };
 }
 
-/** Where a peer is asked, by the ports of the edge servers: the first one's, all that are not 53, then 53. */
+/**
+ * The ports on which k8gb tries a peer: the first edge port, every edge port except 53, then 53 if no edge server uses
+ * it.
+ */
 export function k8gbServers(address: string, edgePorts: readonly number[]): readonly Endpoint[] {
   const others = edgePorts.filter((port) => port !== 53);
   const last = edgePorts.includes(53) ? [] : [53];
@@ -42,7 +45,7 @@ async function askOne(
     address: from,
     port: 0,
     onDatagram(datagram, sender) {
-      // A connected socket: what comes from elsewhere is never seen.
+      // k8gb uses a connected socket, which ignores other senders.
       if (sender.address !== server.address || sender.port !== server.port) return;
       const read = readAnswer(datagram, id);
       if (read !== undefined) heard(read);

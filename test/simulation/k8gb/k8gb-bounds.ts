@@ -1,13 +1,14 @@
 import { tags } from "../fleet/fleet-map.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
-import type { Bounds } from "../observation/world.ts";
+import type { Bounds } from "../observation/observed-fleet.ts";
 import { k8gbServers } from "./ask-as-k8gb.ts";
 
 const secondsPerServer = 2;
 
 /**
- * What k8gb can be held to: one worker asks every peer about every host in turn, and a silent one costs 2 s for each port.
- * A change may just miss one pass and wait for the next; a new address of an Ingress waits for the period before.
+ * The time limits for k8gb. One worker queries every peer for every host sequentially, and an unreachable peer costs 2
+ * s per port. A change can just miss one round of reconciles and wait for the next. A new Ingress address also waits
+ * for the requeue interval.
  */
 export function k8gbBounds(settings: FleetSettings, hosts: number): Bounds {
   const ports = k8gbServers("", [settings.edgePort]).length;

@@ -10,7 +10,7 @@ import { K8gbOperator } from "./k8gb-operator.ts";
 interface Life {
   readonly runtime: Runtime;
   readonly operator: K8gbOperator;
-  /** Since when CoreDNS has filled its cache. */
+  /** When CoreDNS finished syncing its cache. */
   syncedSinceMs?: number;
 }
 
@@ -91,10 +91,10 @@ export class K8gbCluster implements Member {
   }
 
   moveClock(): void {
-    // Nothing of k8gb goes by the wall clock.
+    // The k8gb model does not use the wall clock.
   }
 
-  /** Makes the operator do nothing while CoreDNS answers on. */
+  /** Suspends or resumes the operator. CoreDNS keeps answering. */
   hang(isHanging: boolean): void {
     if (this.#life === undefined) return;
     this.#hangingUntilMs = isHanging ? Infinity : undefined;
@@ -102,7 +102,7 @@ export class K8gbCluster implements Member {
     this.#life.operator.hang(isHanging);
   }
 
-  /** Answers a question as CoreDNS would now, whatever the network is like. */
+  /** Answers a query as CoreDNS would now, bypassing the network. */
   answer(query: Message, client: string): Uint8Array {
     const { simulation, settings } = this.#options;
     const content = {

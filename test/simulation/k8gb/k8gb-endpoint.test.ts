@@ -11,7 +11,7 @@ const za = ["203.0.113.1", "203.0.113.2", "203.0.113.3"];
 const roundRobin: GslbStrategySpec = { type: "roundRobin" };
 const failover = (primaryGeoTag: string): GslbStrategySpec => ({ type: "failover", primaryGeoTag });
 
-/** The strategy, whether eu is healthy, the peers that it sees, and whom it answers. */
+/** Each row: the strategy, whether eu is healthy, its peers' targets, and the clusters expected in the answer. */
 const table: readonly (readonly [GslbStrategySpec, boolean, Record<string, readonly string[]>, string])[] = [
   [roundRobin, true, {}, "eu"],
   [roundRobin, false, {}, ""],
@@ -34,7 +34,7 @@ for (const [strategy, healthy, peers, expected] of table)
     assert.equal([...picked.keys()].join(" "), expected);
   });
 
-test("weights make one label for each address of a cluster that has one", () => {
+test("each address of a weighted cluster gets a weight label", () => {
   const strategy = { type: "roundRobin", weight: { eu: 35, us: 50, za: 15 } };
   const peers = new Map([
     ["us", us],
@@ -63,12 +63,12 @@ test("weights make one label for each address of a cluster that has one", () => 
   ]);
 });
 
-test("a host that nobody serves has no entry", () => {
+test("a host without healthy targets has no entry", () => {
   const of = { host: "app.cloud.example.com", strategy: roundRobin, tag: "eu", healthy: false, own };
   assert.deepEqual(k8gbEndpoints({ ...of, peers: new Map() }), []);
 });
 
-test("name servers are named with dashes for dots, and zones are looked for anywhere in a host", () => {
+test("name server names replace dots with dashes, and a zone matches any substring of a host", () => {
   const zone = { name: "k8gb-test.gslb.cloud.example.com", parent: "cloud.example.com" };
   assert.equal(k8gbNameServer(zone, "us"), "gslb-ns-us-k8gb-test-gslb.cloud.example.com");
   assert.equal(k8gbTagOf(zone, "gslb-ns-us-east-1-k8gb-test-gslb.cloud.example.com"), "us-east-1");
@@ -77,7 +77,7 @@ test("name servers are named with dashes for dots, and zones are looked for anyw
   assert.equal(k8gbZoneOf("app.example.org", [cloud]), undefined);
 });
 
-test("a peer is asked at the first edge server's port, at those that are not 53, then at 53", () => {
+test("a peer is queried on the first edge port, on edge ports other than 53, then on 53", () => {
   const ports = (...edge: number[]): readonly number[] =>
     k8gbServers("192.0.2.1", edge).map(({ port }) => port);
   assert.deepEqual(ports(53), [53]);

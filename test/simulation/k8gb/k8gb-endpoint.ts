@@ -1,6 +1,6 @@
 import type { GslbStrategySpec } from "../fleet/application.ts";
 
-/** One entry of a DNSEndpoint as k8gb writes it: all are of type A. */
+/** One entry of a DNSEndpoint. k8gb writes only A records. */
 export interface K8gbEndpoint {
   readonly dnsName: string;
   readonly recordTtlSeconds: number;
@@ -8,21 +8,21 @@ export interface K8gbEndpoint {
   readonly labels: Readonly<Record<string, string>>;
 }
 
-/** What k8gb builds a host's entries from. Only IPv4 is left of anything. */
+/** The inputs from which k8gb builds a host's entries. All addresses are IPv4. */
 export interface K8gbHost {
   readonly host: string;
   readonly strategy: GslbStrategySpec;
-  /** The own geo tag. */
+  /** The local cluster's geo tag. */
   readonly tag: string;
   readonly healthy: boolean;
   readonly own: readonly string[];
-  /** Targets of the peers that had any, by geo tag, in the order in which they were asked. */
+  /** The targets of each peer that returned any, by geo tag, in query order. */
   readonly peers: ReadonlyMap<string, readonly string[]>;
 }
 
 const ttlSecondsDefault = 30;
 
-/** The entries of one host: `localtargets-<host>` while it is healthy here, and the host while anybody serves it. */
+/** The entries for one host: `localtargets-<host>` if it is healthy locally, and `<host>` if it is healthy anywhere. */
 export function k8gbEndpoints(of: K8gbHost): readonly K8gbEndpoint[] {
   const { host, strategy, healthy, own } = of;
   const recordTtlSeconds = strategy.dnsTtlSeconds || ttlSecondsDefault;
@@ -37,8 +37,8 @@ export function k8gbEndpoints(of: K8gbHost): readonly K8gbEndpoint[] {
 }
 
 /**
- * Who answers for a host, by k8gb's table. A secondary that sees no primary, and a primary that is not healthy, answer all
- * that they see; there is no order among secondaries.
+ * Selects the clusters for a host as k8gb does. Under failover, if the primary has no targets, all remaining clusters
+ * are selected: secondaries have no order.
  */
 export function k8gbTargets({
   strategy,

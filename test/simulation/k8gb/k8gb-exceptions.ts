@@ -1,33 +1,35 @@
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import type { Tag } from "../fleet/fleet-map.ts";
-import type { Expectation } from "../observation/expectation.ts";
+import type { Expectation } from "../observation/observed-fleet.ts";
 
 /**
- * What a cluster that runs k8gb cannot promise, so that the invariants do not ask it of one. Everything else is asked of both.
+ * The guarantees that a k8gb cluster is exempt from. All other checks apply to both Meridian and k8gb.
  *
- * 1. A target stays published for k8gb's own bound (`k8gbBounds`), not ours: one worker, peers asked one by one, addresses of
- *    an Ingress not watched. After a start, and while the operator hangs, its CoreDNS answers what is stored, however old.
- * 2. An unreachable peer is an empty one, at once; `splitBrainThresholdSeconds` does nothing. One lost datagram, a dead last
- *    address and a parent that did not answer when peers were looked for each make a peer unreachable.
- * 3. It picks over IPv4 alone: IPv6 is neither published, nor learned, nor answered, and a cluster that has nothing else is
- *    none; as a healthy failover primary such a one answers nothing itself. Wildcards are unknown: names below one are NXDOMAIN, as is each name without a target.
- * 4. More addresses of a peer than fit into 512 octets are lost.
- * 5. Nothing of the views, conditions and events that ours shows is there to be checked (4 and 7), its API server is not part
- *    of the simulation (5 and 6), and neither its DNS server nor anybody's `localtargets-` names are guarded (8).
+ * 1. Targets are withdrawn within k8gb's own time limits (`k8gbBounds`), because it has one worker, queries peers
+ *    sequentially and does not watch Ingress addresses. After a start, and while the operator hangs, CoreDNS serves
+ *    stored records of any age.
+ * 2. An unreachable peer is immediately treated as having no targets, and `splitBrainThresholdSeconds` has no effect. A
+ *    peer becomes unreachable after one lost datagram, if its last address is down, or if the parent did not answer
+ *    during peer discovery.
+ * 3. Only IPv4 is published, learned and answered. An IPv6-only cluster is ignored, and returns an empty answer itself
+ *    if it is the healthy failover primary. Names under a wildcard, and names without targets, get NXDOMAIN.
+ * 4. Peer addresses that do not fit into a 512-byte response are lost.
+ * 5. It has no peer views, conditions or events to check (invariants 4 and 7). Its API server is not simulated (5 and
+ *    6). Neither its DNS server nor any cluster's `localtargets-` names are checked for access control (8).
  */
 export const k8gbExceptions = 5;
 
-/** So many IPv4 addresses surely fit into 512 octets with their host's name. */
+/** The number of IPv4 addresses that is certain to fit into a 512-byte response. */
 const wholeTargetsMax = 20;
 
-/** Whether k8gb may see but a part of what a cluster publishes (exception 4). */
+/** Whether k8gb may receive only some of a cluster's published targets (exception 4). */
 export function mayBeCut(published: readonly string[]): boolean {
   return published.filter((target) => !target.includes(":")).length > wholeTargetsMax;
 }
 
 /**
- * Whether two clusters that see the same may still answer a host's IPv4 question differently: a k8gb cluster picked without
- * what it cannot see (exception 3).
+ * Whether a Meridian and a k8gb cluster may give different IPv4 answers, because the host is a wildcard or k8gb ignores
+ * some of the targets (exception 3).
  */
 export function mayDiffer(of: {
   readonly facts: ApplicationFacts;
@@ -41,7 +43,7 @@ export function mayDiffer(of: {
   return seen(of.ours) !== seen(of.theirs);
 }
 
-/** The pairs of one of ours and one of k8gb's. */
+/** Every pair of a Meridian cluster and a k8gb cluster. */
 export function mixedPairs(
   ours: Iterable<Tag>,
   k8gbs: Iterable<Tag>,

@@ -1,15 +1,14 @@
 import { peersOf, type Tag } from "../fleet/fleet-map.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
-import type { Expectation } from "../observation/expectation.ts";
-import type { World } from "../observation/world.ts";
+import type { Expectation, ObservedFleet } from "../observation/observed-fleet.ts";
 import { k8gbTargets } from "./k8gb-endpoint.ts";
 import { mayBeCut } from "./k8gb-exceptions.ts";
 
-/** What a cluster that runs k8gb must answer, by its own rules, as far as that can be told from outside. */
+/** Computes the expected answers of k8gb clusters from k8gb's rules and the externally observable state. */
 export class K8gbExpectations {
-  readonly #world: World;
+  readonly #world: ObservedFleet;
 
-  constructor(world: World) {
+  constructor(world: ObservedFleet) {
     this.#world = world;
   }
 
@@ -33,7 +32,7 @@ export class K8gbExpectations {
       else if (nowMs < published.sinceMs + seenMs || mayBeCut(targets)) isWhole = false;
       else if (targets.length > 0) peers.set(peer, targets);
     }
-    // It knows no wildcards: what is below one is NXDOMAIN.
+    // k8gb does not support wildcards: names under one get NXDOMAIN.
     const isWildcard = application.question !== application.host;
     const healthy = facts.healthy.value;
     const picked = k8gbTargets({ strategy: strategy.value, tag, healthy, own: own.value, peers });

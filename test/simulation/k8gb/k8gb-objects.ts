@@ -10,21 +10,21 @@ export interface K8gbServer {
   readonly address: string;
 }
 
-/** Who is woken by a change of an object. */
+/** Notified when a watched object changes. */
 export interface K8gbWatcher {
   onGslb(name: string): void;
 }
 
 /**
- * What the API server of a k8gb cluster holds, and the people who write it. It outlives the cluster's crashes; that an API
- * server keeps what it acknowledged is none of k8gb's business.
+ * The objects in a k8gb cluster's API server, and the user who writes them. They survive crashes, because that API
+ * server is not under test.
  */
 export class K8gbObjects implements MemberUser {
   readonly #applications = new Map<string, WantedApplication>();
   readonly #endpoints = new Map<string, readonly K8gbEndpoint[]>();
   readonly #servers = new Map<string, readonly K8gbServer[]>();
   readonly zones: readonly BalancedZone[];
-  /** When somebody else than the operator last changed a DNSEndpoint, by the Gslb's name. */
+  /** When each DNSEndpoint was last tampered with, by Gslb name. */
   readonly tamperedMs: Map<string, number> = new Map();
   watcher: K8gbWatcher | undefined;
   readonly #nowMs: () => number;
@@ -41,7 +41,7 @@ export class K8gbObjects implements MemberUser {
     return this.#applications;
   }
 
-  /** Another number after each change of a DNSEndpoint, but for its order. */
+  /** Increases with each change to a DNSEndpoint, unless only the order of targets changed. */
   get version(): number {
     return this.#version;
   }
@@ -61,8 +61,8 @@ export class K8gbObjects implements MemberUser {
   }
 
   /**
-   * Takes what is wanted at once. Gslbs and EndpointSlices are watched; the status of a referenced Ingress is not, so
-   * another address waits for the period.
+   * Applies the desired state immediately. k8gb watches Gslbs and EndpointSlices but not the status of a referenced
+   * Ingress, so an address change waits for the next periodic reconcile.
    */
   want(wanted: WantedApplication): void {
     const { name } = wanted.application;

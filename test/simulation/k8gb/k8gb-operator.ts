@@ -10,7 +10,7 @@ export interface K8gbOperatorOptions {
   readonly tag: string;
   readonly peers: readonly string[];
   readonly objects: K8gbObjects;
-  /** The own DNS server's addresses; the first is where questions leave from. */
+  /** The local DNS server's addresses. Queries are sent from the first one. */
   readonly addresses: readonly string[];
   readonly edge: { readonly address: string; readonly port: number };
   readonly periodMs: number;
@@ -18,10 +18,11 @@ export interface K8gbOperatorOptions {
 }
 
 /**
- * k8gb's operator, as far as it can be seen from outside: one worker for all Gslbs, one for the ZoneDelegations, no memory.
+ * A model of the observable behaviour of k8gb's operator. It has one worker for all Gslbs and one for ZoneDelegations,
+ * and keeps no state between reconciles.
  *
- * One thing is left out: a DNSEndpoint whose targets are only in another order wakes its Gslb again, so that k8gb hardly
- * rests. Here it asks no more often than it must.
+ * The real operator also reconciles a Gslb again when only the order of its DNSEndpoint's targets changes, so it is
+ * rarely idle. The model omits this and sends only the necessary queries.
  */
 export class K8gbOperator implements K8gbWatcher {
   readonly #runtime: Runtime;
@@ -37,7 +38,7 @@ export class K8gbOperator implements K8gbWatcher {
     this.#options = options;
   }
 
-  /** Works for ever, that is until its process dies. */
+  /** Starts the workers, which run until the process dies. */
   run(): void {
     void this.#followZones();
     void this.#followGslbs();
@@ -49,7 +50,7 @@ export class K8gbOperator implements K8gbWatcher {
     this.#wake();
   }
 
-  /** Makes it do nothing, while its CoreDNS answers on, or go on. */
+  /** Suspends or resumes the workers. */
   hang(isHanging: boolean): void {
     this.#isHanging = isHanging;
     if (!isHanging) for (const goOn of this.#halted.splice(0)) goOn();
@@ -73,7 +74,7 @@ export class K8gbOperator implements K8gbWatcher {
     while (this.#isHanging) await new Promise<void>((resolve) => this.#halted.push(resolve));
   }
 
-  /** Of several periods for one Gslb the earliest counts. */
+  /** Schedules a periodic reconcile, unless an earlier one is already pending. */
   #again(name: string): void {
     if (this.#waiting.has(name)) return;
     this.#waiting.add(name);
@@ -83,7 +84,7 @@ export class K8gbOperator implements K8gbWatcher {
     });
   }
 
-  /** Health and addresses are read before the peers are asked, and written after. */
+  /** Reads health and addresses before querying the peers, and writes them afterwards. */
   async #reconcile(name: string): Promise<void> {
     const { objects, tag } = this.#options;
     const wanted = objects.applications.get(name);
@@ -99,7 +100,7 @@ export class K8gbOperator implements K8gbWatcher {
     if (objects.write(name, entries)) this.onGslb(name);
   }
 
-  /** One after the other; of a peer's addresses only the last one. */
+  /** Queries the peers sequentially, each at its last address only. */
   async #askPeers(host: string, zone: BalancedZone): Promise<ReadonlyMap<string, readonly string[]>> {
     const { objects, tag, addresses, edge } = this.#options;
     const lastAddress = new Map(objects.servers(zone).map(({ name, address }) => [name, address] as const));
@@ -110,7 +111,7 @@ export class K8gbOperator implements K8gbWatcher {
       const servers = k8gbServers(address, [edge.port]);
       const question = { from: addresses[0]!, name: `localtargets-${host}`, servers };
       const outcome = await askAsK8gb(this.#runtime, question);
-      // Any code but NOERROR is the same as no targets.
+      // Any rcode other than NOERROR counts as no targets.
       if (outcome.kind === "answered" && outcome.rcode === 0 && outcome.addresses.length > 0)
         found.set(peer, outcome.addresses.toSorted());
     }
@@ -127,7 +128,7 @@ export class K8gbOperator implements K8gbWatcher {
     }
   }
 
-  /** A peer whose name is not answered, for whatever reason, is left out. */
+  /** Discovers the peers' name servers. A peer whose name does not resolve, for any reason, is dropped. */
   async #findServers(zone: BalancedZone): Promise<void> {
     const { tag, peers, addresses, edge, objects } = this.#options;
     const ownName = k8gbNameServer(zone, tag);

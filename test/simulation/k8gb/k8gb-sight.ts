@@ -6,7 +6,7 @@ import { askDirectly, type DirectAnswer, type PackedQuestions } from "../observa
 import type { Sight, SightChanges } from "../observation/sight.ts";
 import type { K8gbCluster } from "./k8gb-cluster.ts";
 
-/** Sees a cluster that runs k8gb. Of what it can serve only IPv4 counts: it publishes nothing else. */
+/** Observes a k8gb cluster. Only IPv4 addresses count, because k8gb publishes no others. */
 export class K8gbSight implements Sight {
   readonly #cluster: K8gbCluster;
   readonly #seen = new Map<string, WantedApplication>();
@@ -55,7 +55,7 @@ export class K8gbSight implements Sight {
   }
 }
 
-/** The keys whose values are others than those that were seen; they are seen now. */
+/** Returns the keys whose values differ from those in `seen`, and updates `seen`. */
 function takeNew<T>(present: ReadonlyMap<string, T>, seen: Map<string, T>): readonly string[] {
   const changed: string[] = [];
   for (const [key, value] of present) {

@@ -59,34 +59,34 @@ function ask(
 
 const targetsOf = ({ answers }: Message): readonly string[] => answers.map(({ data }) => data);
 
-test("a name with targets is answered once each, with its TTL and never with authority", () => {
+test("an answer has each target once, the entry's TTL and no AA flag", () => {
   const message = ask("app.cloud.example.com");
   assert.deepEqual(targetsOf(message), ["10.1.0.1", "10.2.0.1"]);
   assert.deepEqual([message.rcode, message.authoritative, message.answers[0]?.ttl], [0, false, 5]);
 });
 
-test("in another case the TTL is 60, and labels do not count", () => {
+test("a query in different letter case gets a TTL of 60 and ignores the labels", () => {
   assert.equal(ask("APP.cloud.example.com").answers[0]?.ttl, 60);
   assert.equal(ask("Geo.cloud.example.com", "A", { client: "10.1.9.9" }).answers.length, 2);
 });
 
-test("a name that is not there, has no targets or only something below it is NXDOMAIN, for any type", () => {
+test("a missing name, a name without targets and a name below a host get NXDOMAIN for any type", () => {
   for (const name of ["missing.cloud.example.com", "none.cloud.example.com", "x.app.cloud.example.com"])
     for (const type of ["A", "AAAA", "SOA"]) assert.equal(ask(name, type).rcode, 3, `${name} ${type}`);
 });
 
-test("other types of a name with targets are NODATA, TXT is all of them", () => {
+test("a name with targets gets NODATA for AAAA and one record for TXT", () => {
   const { rcode, answers, authority } = ask("app.cloud.example.com", "AAAA");
   assert.deepEqual([rcode, answers.length, authority[0]?.type], [0, 0, "SOA"]);
   assert.equal(ask("app.cloud.example.com", "TXT").answers.length, 1);
 });
 
-test("a client gets the targets of its site, and all where it is at none", () => {
+test("a client gets the targets of its site, or all targets if its site is unknown", () => {
   assert.deepEqual(targetsOf(ask("geo.cloud.example.com", "A", { client: "10.2.9.9" })), ["10.2.0.1"]);
   assert.equal(ask("geo.cloud.example.com").answers.length, 2);
 });
 
-test("without EDNS an answer ends at 512 octets", () => {
+test("a response without EDNS is truncated at 512 bytes", () => {
   const { truncated, answers } = ask("many.cloud.example.com");
   assert.ok(truncated && answers.length > 20 && answers.length < 32, `${answers.length}`);
   const edns = { payloadSize: 4096, version: 0, dnssecOk: false, options: [] };
@@ -100,7 +100,7 @@ test("weight 0 goes last; a geo tag with a dash turns weights off", () => {
   }
 });
 
-test("the zone's apex, names of the plugin's own, other zones, and an empty cache", () => {
+test("the plugin answers for the apex and its name server, refuses other zones and fails until synced", () => {
   assert.deepEqual(targetsOf(ask("cloud.example.com", "NS")), ["ns1.dns.cloud.example.com."]);
   assert.deepEqual([ask("ns1.dns.cloud.example.com").rcode, ask("x.dns.cloud.example.com").rcode], [0, 3]);
   assert.equal(ask("app.example.org").rcode, 5);

@@ -3,22 +3,22 @@ import type { Random } from "@meridian/runtime";
 import { shuffled } from "../fleet/draws.ts";
 import type { K8gbEndpoint } from "./k8gb-endpoint.ts";
 
-/** What k8gb's CoreDNS has in its cache. */
+/** The cache of k8gb's CoreDNS plugin. */
 export interface PluginContent {
-  /** Until the cache is filled everything is SERVFAIL. */
+  /** Until the cache has synced, every query for a served zone gets SERVFAIL. */
   readonly synced: boolean;
   readonly zones: readonly string[];
-  /** The entries of all objects, in the order in which they are read. */
+  /** The entries of all DNSEndpoints, in the order in which the plugin reads them. */
   readonly endpoints: Iterable<K8gbEndpoint>;
-  /** The field of the GeoIP database that targets and clients are compared by. */
+  /** Looks up the GeoIP field by which targets are matched to clients. */
   readonly siteOf: (address: string) => string | undefined;
-  /** The hour, as a serial. */
+  /** The SOA serial: the current time in seconds, rounded down to the hour. */
   readonly serial: number;
 }
 
 interface Found {
   readonly targets: readonly string[];
-  /** Of the entry that is spelled as the question is; `undefined` where none is. */
+  /** The entry whose name matches the query case-sensitively, if any. */
   readonly exact: K8gbEndpoint | undefined;
 }
 
@@ -30,10 +30,10 @@ const highTtlSeconds = 30;
 const plainOctetsMax = 512;
 
 /**
- * Answers as CoreDNS with k8gb's plugin: never authoritative, NXDOMAIN for a name without targets, TTL and labels only where
- * the case of the question is that of the object, types ignored.
+ * Answers as CoreDNS does with k8gb's plugin. Responses are never authoritative, a name without targets gets NXDOMAIN,
+ * and the entries' record types are ignored. An entry's TTL and labels apply only if the query matches its case.
  *
- * @returns the octets, cut to what the question allows, with TC where something was left out
+ * @returns the response in wire format, truncated (with TC set) to the size that the query allows
  */
 export function answerAsPlugin(
   content: PluginContent,
@@ -84,7 +84,7 @@ function answerApex(
   return of.reply(0, { authority: [of.soa] });
 }
 
-/** All spellings of a name together; of several entries of one spelling the last. */
+/** Merges the entries whose names match case-insensitively. Among entries with identical names, the last wins. */
 function find(name: string, endpoints: Iterable<K8gbEndpoint>): Found | undefined {
   const bySpelling = new Map<string, K8gbEndpoint>();
   for (const endpoint of endpoints)
@@ -106,7 +106,7 @@ function nearest(
   return near.length > 0 ? near : targets;
 }
 
-/** The stage `loadbalance weight`: shuffles plain round robin, and draws groups by weight. */
+/** Models `loadbalance weight`: shuffles plain round-robin targets, and orders weighted groups randomly by weight. */
 function inOrder(
   targets: readonly string[],
   labels: Readonly<Record<string, string>>,
@@ -119,7 +119,7 @@ function inOrder(
   for (const key of keys.filter((each) => each.startsWith("weight")).sort()) {
     const parts = key.split("-");
     const weight = Number(parts[3]);
-    // A geo tag with a dash gives one part too many, and turns all weighting off.
+    // A geo tag that contains a dash splits into too many parts, which disables weighting.
     if (parts.length !== 4 || !Number.isInteger(weight)) return targets;
     const group = groups.get(`${parts[1]} ${weight}`) ?? { weight, targets: [] };
     group.targets.push(labels[key]!);
@@ -141,7 +141,7 @@ function drawn<G extends { readonly weight: number }>(groups: readonly G[], rand
   return [...order, ...groups.filter(({ weight }) => weight === 0)];
 }
 
-/** The header is the question's; AA and RA are never set. An OPT record is answered with one. */
+/** Builds the response from the query's header. AA and RA are never set. OPT is included if the query had it. */
 function respond(query: Message, parts: Partial<Message>): Uint8Array {
   const { id, opcode, recursionDesired, checkingDisabled, questions, edns } = query;
   const limit = Math.max(plainOctetsMax, edns?.payloadSize ?? 0);

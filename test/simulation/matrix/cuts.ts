@@ -1,12 +1,12 @@
 import { parentName, tags } from "../fleet/fleet-map.ts";
 import type { Paths } from "../fleet/paths.ts";
 
-/** One way in which the network may fall apart: who still reaches whom. */
+/** A network partition: the groups of nodes that can still reach each other. */
 export type Cut = readonly (readonly string[])[];
 
 const nodes: readonly string[] = [...tags, parentName];
 
-/** Every way to part the clusters and the parent into groups, from none to all alone. */
+/** Every partition of the clusters and the parent, ordered by the number of groups. */
 export function allCuts(): readonly Cut[] {
   const extend = (cuts: readonly Cut[], node: string): readonly Cut[] =>
     cuts.flatMap((cut) => [
@@ -24,7 +24,7 @@ export function isTogether(cut: Cut, a: string, b: string): boolean {
   return cut.some((group) => group.includes(a) && group.includes(b));
 }
 
-/** Brings the links between all nodes to what the cut says. */
+/** Blocks the links between groups and restores the links within each group. */
 export function applyCut(cut: Cut, paths: Paths): void {
   for (const a of nodes)
     for (const b of nodes) {

@@ -3,14 +3,15 @@ import { isTogether, type Cut } from "./cuts.ts";
 import { primary, type MatrixCase } from "./matrix-cases.ts";
 
 /**
- * What k8gb's own document on split brain says that a cluster answers; `undefined` where it says nothing. It speaks of two
- * clusters and of who reaches the edge DNS server, and not of clusters that reach it and not each other.
+ * A cluster's answer according to k8gb's split-brain documentation, or `undefined` if the case is not covered. That
+ * page describes two clusters and whether each reaches the edge DNS server. It does not cover clusters that reach the
+ * edge server but not each other.
  */
 export function documentedByK8gb(cut: Cut, of: MatrixCase, tag: Tag): readonly Tag[] | undefined {
   const isHealthy = (each: Tag): boolean => each !== primary || of.isPrimaryHealthy;
   const own = isHealthy(tag) ? [tag] : [];
   const reachesEdge = (each: Tag): boolean => isTogether(cut, each, parentName);
-  // "Only its own": round robin, weights and geoip; and each secondary under failover.
+  // A cluster that cannot reach the edge returns only its own targets, under every strategy.
   if (!reachesEdge(tag)) return own;
   const healthy = tags.filter(isHealthy);
   if (cut.length === 1) return of.strategy.type === "failover" && isHealthy(primary) ? [primary] : healthy;

@@ -1,7 +1,7 @@
 import type { Application, GslbStrategySpec } from "../fleet/application.ts";
 import { forTags, targetsOf, zoneName, type Tag } from "../fleet/fleet-map.ts";
 
-/** One strategy with the primary healthy or not; of the other strategies the same cluster is. */
+/** A strategy and the health of `primary`. Strategies without a primary vary the health of the same cluster. */
 export interface MatrixCase {
   readonly name: string;
   readonly strategy: GslbStrategySpec;

@@ -8,7 +8,7 @@ import type { Sight } from "../observation/sight.ts";
 import { allCuts, applyCut } from "./cuts.ts";
 import { applicationOf, matrixCases, primary } from "./matrix-cases.ts";
 
-/** Which clusters are answered, by the cut, the case and the cluster that is asked, each by its place in its list. */
+/** The clusters in each answer, indexed by partition, case and queried cluster. */
 export type Matrix = readonly (readonly Readonly<Record<Tag, readonly Tag[]>>[])[];
 
 export interface MatrixRun {
@@ -16,10 +16,10 @@ export interface MatrixRun {
   readonly splitBrainThresholdSeconds?: number;
 }
 
-/** What a fleet is left alone for after each cut and each repair: long enough for everyone's period and time limits. */
+/** The wait after each partition and each repair. It exceeds all polling intervals and timeouts. */
 const restMs = { meridian: 25_000, k8gb: 90_000 };
 
-/** Runs a fleet of one kind through every cut and writes down what each cluster answers in the end. */
+/** Runs a fleet of one kind through every partition, and records each cluster's answers once they have settled. */
 export async function runMatrix(run: MatrixRun): Promise<Matrix> {
   const fleet = new Fleet({ seed: 1, plant: {}, settings: settingsOf(run.kind), onWrong: fail });
   const { simulation } = fleet;

@@ -2,23 +2,23 @@ import { composeMessage, parseMessage, type Authority, type Message, type Zone }
 import { ReusedClient } from "@meridian/runtime";
 import { clientAddress } from "../fleet/fleet-map.ts";
 
-/** What a DNS server answers for one name, asked directly: no datagram, no size limit. */
+/** The A and AAAA answers for one name, obtained by calling the server directly, without UDP's size limit. */
 export interface DirectAnswer {
   readonly rcodes: readonly [number, number];
   readonly A: readonly string[];
   readonly AAAA: readonly string[];
 }
 
-/** A question as octets and as what they say. */
+/** A query in wire format and in parsed form. */
 export interface PackedQuestion {
   readonly octets: Uint8Array;
   readonly message: Message;
 }
 
-/** The two questions about a name. */
+/** The A and AAAA queries for a name. */
 export type PackedQuestions = readonly [PackedQuestion, PackedQuestion];
 
-/** A zone of a DNS server, found without reading a name: this is asked at each step. */
+/** Finds a zone by string comparison. This runs at every step, so it avoids parsing the name. */
 export function servedZone(authority: Authority | undefined, name: string): Zone | undefined {
   return authority?.zones.find((zone) => zone.origin === name);
 }
@@ -28,7 +28,7 @@ const client = new ReusedClient("tcp", { address: clientAddress, port: 40_000 })
 const payloadSize = 4_096;
 const clientSubnetOption = 8;
 
-/** Packs the two questions about a name once, from a client or, with its subnet, for another one. */
+/** Encodes the A and AAAA queries for a name, optionally with an EDNS client subnet. */
 export function packQuestions(name: string, subnet?: string): PackedQuestions {
   const options = subnet === undefined ? [] : [{ code: clientSubnetOption, octets: subnetOctets(subnet) }];
   const pack = (type: string): PackedQuestion => {
@@ -42,7 +42,7 @@ export function packQuestions(name: string, subnet?: string): PackedQuestions {
   return [pack("A"), pack("AAAA")];
 }
 
-/** Asks both questions; targets are sorted, since their order is a matter of strategy. */
+/** Sends both queries. Targets are sorted, because their order depends on the strategy. */
 export function askDirectly(
   answer: (question: PackedQuestion) => Message,
   [v4, v6]: PackedQuestions,
@@ -57,7 +57,7 @@ export function askDirectly(
   return { rcodes: [a.rcode, aaaa.rcode], A: a.targets, AAAA: aaaa.targets };
 }
 
-/** How an authority answers. */
+/** Returns a function that queries the authority directly. */
 export function answerOf(authority: Authority): (question: PackedQuestion) => Message {
   return ({ octets }) => {
     const length = authority.answer(octets, 0, octets.length, client, output);
@@ -66,8 +66,8 @@ export function answerOf(authority: Authority): (question: PackedQuestion) => Me
 }
 
 /**
- * Asks an authority about a host whose answers are drawn: each shows the targets of one cluster, so the whole is read
- * from the zone. A draw that is no part of the whole is returned as it is, for the checkers to find.
+ * Returns all targets of a weighted host. Each response contains only one cluster's targets, so the full set is read
+ * from the zone. If the response is not a subset of that set, it is returned instead, so that the checkers see it.
  */
 export function askWhole(
   authority: Authority,

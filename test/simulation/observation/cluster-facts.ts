@@ -5,30 +5,33 @@ import type { Sight } from "./sight.ts";
 import { TargetHistory } from "./target-history.ts";
 import { Tracked } from "./tracked.ts";
 
-/** What is true and what is answered about one application in one cluster. */
+/** The stored state of one application in one cluster, and the DNS answers for it. */
 export interface ApplicationFacts {
   readonly application: Application;
-  /** The strategy in the stored Gslb; `null` where there is none. */
+  /** The strategy of the stored Gslb, or `null` if there is no Gslb. */
   readonly strategy: Tracked<GslbStrategySpec | null>;
-  /** Whether it has a ready backend by what its API server holds. */
+  /** Whether the stored objects show a ready backend. */
   readonly healthy: Tracked<boolean>;
-  /** Where it is reached, healthy or not. */
+  /** The load balancer's addresses, regardless of health. */
   readonly addresses: Tracked<readonly string[]>;
   readonly addressHistory: TargetHistory;
-  /** The targets that this cluster can serve by what its API server holds: none without a Gslb or a ready endpoint. */
+  /** The cluster's healthy targets according to the stored objects. Empty without a Gslb or a ready endpoint. */
   readonly own: Tracked<readonly string[]>;
-  /** What its DNS server answers for the host; `null` while it answers nothing. */
+  /** The DNS server's answer for the host, or `null` while the server is not ready. */
   readonly answer: Tracked<DirectAnswer | null>;
-  /** The last answer that there was. */
+  /** The last answer that was not `null`. */
   lastAnswer: DirectAnswer | null;
-  /** What its DNS server answers for `localtargets-<host>`; while it answers nothing, what it last did. */
+  /** The DNS server's answer for `localtargets-<host>`. Keeps its last value while the server does not answer. */
   readonly published: Tracked<readonly string[]>;
   readonly publishedHistory: TargetHistory;
-  /** When somebody else than the operator last changed its DNSEndpoint, and the operator could begin to mend that. */
+  /** The earliest time at which the operator could start to repair the last tampering with the DNSEndpoint. */
   tamperedMs: number;
-  /** Whether the operator has not worked since. What is stored stands in after its start until peers were asked. */
+  /**
+   * Whether the operator has been down since the tampering. After a start it serves stored records until it has queried
+   * its peers.
+   */
   isTamperedUnseen: boolean;
-  /** Thresholds that the Gslb had, with the time until when; the newest last. */
+  /** The Gslb's split-brain thresholds and when each was replaced, oldest first. */
   readonly thresholds: { thresholdMs: number; untilMs: number }[];
 }
 
@@ -39,14 +42,14 @@ interface Questions {
   readonly local: PackedQuestions;
 }
 
-/** Everything observed of one cluster, brought up to date after each step. */
+/** The observed state of one cluster, updated after each step. */
 export class ClusterFacts {
   readonly member: Member;
   readonly sight: Sight;
   readonly applications: readonly ApplicationFacts[];
   readonly #questions: ReadonlyMap<ApplicationFacts, Questions>;
   readonly #byName: ReadonlyMap<string, ApplicationFacts>;
-  /** How long after a start every peer was asked, or its deadline passed. */
+  /** The time after a start by which every peer has answered or timed out. */
   readonly #askedMs: number;
   #changedKeys: readonly string[] = [];
   #version: string | undefined;
@@ -84,7 +87,7 @@ export class ClusterFacts {
     );
   }
 
-  /** The facts about an application of any cluster. */
+  /** The facts about the named application. */
   about(name: string): ApplicationFacts {
     return this.#byName.get(name)!;
   }
@@ -94,7 +97,7 @@ export class ClusterFacts {
     return this.#changedKeys;
   }
 
-  /** @returns whether anything changed that the invariants speak of */
+  /** Returns whether anything changed that the invariants depend on. */
   update(nowMs: number): boolean {
     let isChanged = false;
     const { keys, applications, tampered } = this.sight.takeChanges();
@@ -109,7 +112,7 @@ export class ClusterFacts {
     for (const name of applications) {
       const facts = this.about(name);
       isChanged = this.#readTruth(facts, nowMs) || isChanged;
-      // A Gslb with weights has its answers read otherwise, also where they stay.
+      // Weighted answers are read differently, so a strategy change needs a new read even if the zone is unchanged.
       isReadOtherwise ||= facts.strategy.sinceMs === nowMs;
     }
     return this.#readAnswers(nowMs, isReadOtherwise) || isChanged;
@@ -158,7 +161,7 @@ export class ClusterFacts {
       isChanged = facts.answer.set(answer, nowMs) || isChanged;
       facts.lastAnswer = answer ?? facts.lastAnswer;
       const own = ready ? this.sight.ask(local) : undefined;
-      // Of what nobody vouches for any more the server says SERVFAIL.
+      // The server answers SERVFAIL once the operator's lease has expired.
       const isSaid = own !== undefined && own.rcodes[0] !== servFail;
       const published = isSaid ? targetsIn(own) : [];
       facts.publishedHistory.set(published, nowMs);

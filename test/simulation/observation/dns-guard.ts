@@ -4,7 +4,7 @@ import type { AnswerDatagram } from "@meridian/runtime";
 const udpOctetsMax = 1232;
 const udpOctetsPlain = 512;
 
-/** Looks at every datagram that a DNS server gets and at what it answers, while it does. */
+/** Checks every datagram that a DNS server receives, and its response. */
 export class DnsGuard {
   readonly #onWrong: (seen: string) => void;
 
@@ -12,7 +12,9 @@ export class DnsGuard {
     this.#onWrong = onWrong;
   }
 
-  /** `answer`, watched: an answer is of an allowed size, answers get none, and no datagram changes a zone. */
+  /**
+   * Wraps `answer` to check that responses fit the size limit, responses get no reply, and no datagram changes a zone.
+   */
   watching(name: string, answer: AnswerDatagram, authority: () => Authority | undefined): AnswerDatagram {
     // oxlint-disable-next-line max-params -- the shape of AnswerDatagram
     return (input, offset, length, client, output) => {
@@ -37,7 +39,7 @@ function serialsOf(authority: Authority | undefined): string {
   return text;
 }
 
-/** The size that a query's OPT record allows; 512 without one. Looks for the record as a whole: root name, type 41. */
+/** The UDP payload size in a query's OPT record, or 512. Finds the record by scanning for the root name and type 41. */
 function payloadSize(message: Uint8Array): number {
   let size = udpOctetsPlain;
   for (let at = 12; at + 11 <= message.length; at++) {

@@ -1,16 +1,6 @@
 import { peersOf, type Tag } from "../fleet/fleet-map.ts";
 import type { ApplicationFacts } from "./cluster-facts.ts";
-import type { World } from "./world.ts";
-
-/** What a cluster must answer for a host at this moment, as far as that can be told from outside. */
-export interface Expectation {
-  /** Whether every cluster's part in the answer is known. */
-  readonly isWhole: boolean;
-  /** The targets of the clusters that surely count, by geo tag; none of those that surely count for nothing. */
-  readonly usable: ReadonlyMap<Tag, readonly string[]>;
-  /** The targets of the clusters that are to be picked; of meaning only where the expectation is whole. */
-  readonly targets: readonly string[];
-}
+import type { Expectation, ObservedFleet } from "./observed-fleet.ts";
 
 interface Remembered {
   readonly atMs: number;
@@ -18,24 +8,26 @@ interface Remembered {
 }
 
 /**
- * What clusters that run Meridian must answer for hosts. Written apart from the product: it knows the specification and not the code.
+ * Computes the expected answers of Meridian clusters from the specification, without using any product code.
  *
- * What was once known stays so as long as nothing changes but that the cluster itself crashes and starts again: a restart
- * is never a failover.
+ * An expectation stays in force across a restart of the cluster if nothing else changes: a restart must never cause a
+ * failover.
  */
 export class Expectations {
-  readonly #world: World;
+  readonly #world: ObservedFleet;
   readonly #remembered = new Map<ApplicationFacts, Remembered>();
   readonly #cached = new Map<
     ApplicationFacts,
     { readonly atMs: number; readonly value: Expectation | undefined }
   >();
 
-  constructor(world: World) {
+  constructor(world: ObservedFleet) {
     this.#world = world;
   }
 
-  /** `undefined` while nothing can be demanded: the cluster is starting, the Gslb was just changed, or there is none. */
+  /**
+   * Returns `undefined` if any answer is acceptable: the cluster is starting, or the Gslb is missing or just changed.
+   */
   of(tag: Tag, facts: ApplicationFacts): Expectation | undefined {
     const { nowMs } = this.#world;
     const cached = this.#cached.get(facts);
@@ -53,7 +45,7 @@ export class Expectations {
     const readySinceMs = this.#world.readySince(tag);
     if (strategy.value === null || readySinceMs === undefined) return undefined;
     if (nowMs < facts.tamperedMs + bounds.localMs) return undefined;
-    // A Gslb that is new, or has a threshold that is new, has its peers asked first.
+    // After a start or a change to the Gslb, allow time for the peers to be queried.
     if (nowMs < Math.max(readySinceMs, strategy.sinceMs) + bounds.seenMs) return undefined;
 
     const usable = new Map<Tag, readonly string[]>();
@@ -71,7 +63,7 @@ export class Expectations {
     return { isWhole, usable, targets };
   }
 
-  /** What a cluster must believe of a peer; `undefined` while that cannot be told. */
+  /** The targets that a cluster must have for a peer, or `undefined` if that is uncertain. */
   #peerTargets(
     facts: ApplicationFacts,
     of: { readonly tag: Tag; readonly peer: Tag; readonly readySinceMs: number },
@@ -102,7 +94,7 @@ export class Expectations {
     }
   }
 
-  /** The last whole expectation, where nothing that it was made of has changed since. */
+  /** The last complete expectation, if none of its inputs has changed since. */
   #stillKnown(tag: Tag, facts: ApplicationFacts): Expectation | undefined {
     const known = this.#remembered.get(facts);
     if (known === undefined || facts.answer.value === null) return undefined;

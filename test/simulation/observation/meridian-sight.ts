@@ -18,7 +18,7 @@ import {
 } from "./asking.ts";
 import type { Sight, SightChanges } from "./sight.ts";
 
-/** Sees a cluster that runs Meridian: what its store acknowledged, and what its DNS server answers. */
+/** Observes a Meridian cluster through its store's acknowledged writes and its DNS server's answers. */
 export class MeridianSight implements Sight {
   readonly #cluster: FleetCluster;
   readonly #zones: readonly string[];
@@ -27,7 +27,7 @@ export class MeridianSight implements Sight {
   #version = "";
   readonly #byKey = new Map<string, string>();
   readonly #byEndpointKey = new Map<string, string>();
-  /** Applications whose DNSEndpoint somebody else wrote last. */
+  /** Applications whose DNSEndpoint was last written by something other than the operator. */
   readonly #tampered = new Set<string>();
 
   constructor(
@@ -80,7 +80,7 @@ export class MeridianSight implements Sight {
       this.#serials[index] = zone.serial;
     }
     this.#isOver = authority?.lease?.isOver;
-    if (!isSame) this.#version = `${this.#serials.join(" ")} ${this.#isOver === true ? "unvouched" : ""}`;
+    if (!isSame) this.#version = `${this.#serials.join(" ")} ${this.#isOver === true ? "lease expired" : ""}`;
     return this.#version;
   }
 
@@ -93,7 +93,10 @@ export class MeridianSight implements Sight {
     return askDirectly(answerOf(this.#cluster.cluster!.authority), questions);
   }
 
-  /** Gslbs are answered from their plans: what is stored counts only at the next start, and once the Gslb is gone. */
+  /**
+   * Answers come from the operator's in-memory plan, so tampering matters only at the next start or once the Gslb is
+   * deleted.
+   */
   #takeTampered(keys: readonly string[]): readonly string[] {
     for (const key of keys) {
       const name = this.#byEndpointKey.get(key);
@@ -107,7 +110,7 @@ export class MeridianSight implements Sight {
     return this.#cluster.worksSinceMs === undefined ? names : orphans;
   }
 
-  /** The operator itself never takes a DNSEndpoint away, nor writes what `ClusterUser.tamper` does. */
+  /** The operator never deletes a DNSEndpoint, and never writes the address that `ClusterUser.tamper` uses. */
   #isTampered(key: string): boolean {
     const event = this.#cluster.truth.current(key);
     return event?.value === undefined || new TextDecoder().decode(event.value).includes(tamperedTarget);

@@ -4,7 +4,7 @@ import type { TruthLog } from "./truth-log.ts";
 type WriteResult = Awaited<ReturnType<Storage["create"]>>;
 type Revision = ReturnType<Storage["revision"]>;
 
-/** The same store; each write that it acknowledges is noted in `log`. */
+/** Wraps a store so that every acknowledged write is recorded in `log`. */
 export function recordedStorage(storage: Storage, log: TruthLog, nowMs: () => number): Storage {
   const note = async (
     write: Promise<WriteResult>,
@@ -30,10 +30,10 @@ export function recordedStorage(storage: Storage, log: TruthLog, nowMs: () => nu
 }
 
 /**
- * Compares a store that was opened again with everything it had acknowledged before, and notes the writes that became
- * durable without anybody hearing of it. Call it before anybody else uses the store.
+ * Compares a reopened store with the writes that it acknowledged earlier, and records the writes that became durable
+ * but were never acknowledged. Call it before anything else uses the store.
  *
- * @returns what is wrong, for people; nothing where all is well
+ * @returns a message for each discrepancy
  */
 export async function compareReopened(
   storage: Storage,

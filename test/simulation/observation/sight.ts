@@ -3,28 +3,28 @@ import type { DirectAnswer, PackedQuestions } from "./asking.ts";
 
 /** What changed in a cluster's objects. */
 export interface SightChanges {
-  /** Keys of a store that were written. */
+  /** The storage keys that were written. */
   readonly keys: readonly string[];
-  /** Names of applications with another object. */
+  /** The applications whose objects changed. */
   readonly applications: Iterable<string>;
-  /** Names of applications whose DNSEndpoint somebody else than the operator changed. */
+  /** The applications whose DNSEndpoint was changed by something other than the operator. */
   readonly tampered: Iterable<string>;
 }
 
-/** What can be seen of one cluster from outside, whatever it runs. */
+/** Observes a Meridian or k8gb cluster from outside. `name` is always an application's name. */
 export interface Sight {
   /** What changed since the last call. */
   takeChanges(): SightChanges;
-  /** The strategy in the Gslb; `null` where there is none. */
+  /** The Gslb's strategy, or `null` if there is no Gslb. */
   strategy(name: string): GslbStrategySpec | null;
-  /** Whether it has a ready backend, wherever that can be reached. */
+  /** Whether the application has a Gslb and a ready backend, regardless of its addresses. */
   healthy(name: string): boolean;
-  /** The addresses at which it is reached and that it may publish, by its objects; whether it is healthy or not. */
+  /** The load balancer addresses that the cluster may publish, regardless of health. */
   addresses(name: string): readonly string[];
-  /** Another one when something else may be answered; `undefined` while the DNS server answers nothing. */
+  /** A token that changes whenever the answers may have changed, or `undefined` while the DNS server is not ready. */
   version(): string | undefined;
-  /** What the DNS server answers for an application; all of it, where answers are drawn. */
+  /** The DNS server's answer for an application. For a weighted host, all targets that it can return. */
   answer(application: Application, questions: PackedQuestions): DirectAnswer;
-  /** What it answers for the questions, as they are. */
+  /** The DNS server's unmodified answer to the queries. */
   ask(questions: PackedQuestions): DirectAnswer;
 }

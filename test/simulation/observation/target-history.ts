@@ -1,8 +1,8 @@
-/** Until when each target was there. */
+/** Records when each target was last present. */
 export class TargetHistory {
   readonly #last = new Map<string, number>();
 
-  /** Says which targets are there now; those that were and are not any more were until now. */
+  /** Sets the current targets. Those that have disappeared are recorded as last present at `nowMs`. */
   set(targets: readonly string[], nowMs: number): void {
     const present = new Set(targets);
     for (const [target, untilMs] of this.#last)
@@ -10,7 +10,7 @@ export class TargetHistory {
     for (const target of targets) this.#last.set(target, Infinity);
   }
 
-  /** When the target was last there: Infinity while it is, undefined where it never was. */
+  /** When the target was last present: `Infinity` if it still is, `undefined` if it never was. */
   last(target: string): number | undefined {
     return this.#last.get(target);
   }

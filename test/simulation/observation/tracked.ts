@@ -1,4 +1,4 @@
-/** A value and since when it is as it is, in virtual milliseconds. */
+/** A value and the virtual time at which it last changed. */
 export class Tracked<T> {
   #value: T;
   #text: string;
@@ -21,7 +21,7 @@ export class Tracked<T> {
     return this.#sinceMs;
   }
 
-  /** The value before this one, and since when it had been. */
+  /** The previous value. */
   get before(): T | undefined {
     return this.#before;
   }
@@ -30,9 +30,9 @@ export class Tracked<T> {
     return this.#beforeSinceMs;
   }
 
-  /** Takes the value as it is now. @returns whether it is another one */
+  /** Updates the value, and returns whether it changed. */
   set(value: T, nowMs: number): boolean {
-    // Most values are the very one of before: this is asked at each step.
+    // Fast path: this runs at every step, usually with the same reference.
     if (value === this.#value) return false;
     const text = JSON.stringify(value) ?? "";
     if (text === this.#text) return false;

@@ -2,7 +2,7 @@ import type { KubeObject } from "@meridian/kube";
 
 const decoder = new TextDecoder();
 
-/** One write as the store acknowledged it; no value for a deletion. */
+/** An acknowledged write. `value` is `undefined` for a deletion. */
 export interface TruthEvent {
   readonly key: string;
   readonly revision: number;
@@ -12,8 +12,8 @@ export interface TruthEvent {
 }
 
 /**
- * Everything that one cluster's store ever acknowledged, kept outside of the cluster: it outlives crashes and
- * compactions, so copies and reopened stores are compared with it.
+ * Every write that one cluster's store has acknowledged. The log is kept outside the cluster and survives crashes and
+ * compactions, so informer caches and reopened stores can be compared with it.
  */
 export class TruthLog {
   readonly #byKey = new Map<string, TruthEvent[]>();
@@ -26,7 +26,7 @@ export class TruthLog {
     return this.#newest;
   }
 
-  /** Takes one write. A key's revisions must rise. */
+  /** Records a write. Throws unless the key's revision increases. */
   record(event: TruthEvent): void {
     const events = this.#byKey.get(event.key) ?? [];
     const last = events.at(-1);
@@ -52,13 +52,13 @@ export class TruthLog {
     return this.#byKey.get(key) ?? [];
   }
 
-  /** What stands at a key; `undefined` where nothing does. */
+  /** The last write to a key, or `undefined` if the key does not exist. */
   current(key: string): TruthEvent | undefined {
     const last = this.#byKey.get(key)?.at(-1);
     return last?.value === undefined ? undefined : last;
   }
 
-  /** What stood at a key at a revision. */
+  /** Like `current`, but at the given revision. */
   keyAt(key: string, revision: number): TruthEvent | undefined {
     const found = this.#byKey.get(key)?.findLast((event) => event.revision <= revision);
     return found?.value === undefined ? undefined : found;
@@ -75,7 +75,7 @@ export class TruthLog {
     return state;
   }
 
-  /** The newest revision of a prefix that was written until then; 0 where nothing was. */
+  /** The newest revision written under a prefix up to `untilMs`, or 0 if there is none. */
   newestOf(prefix: string, untilMs: number): number {
     let newest = 0;
     for (const [key, events] of this.#byKey) {
@@ -86,7 +86,7 @@ export class TruthLog {
     return newest;
   }
 
-  /** The object at a key now, as it rests in the store: without resourceVersion. */
+  /** The current object at a key, in its stored form, which has no resourceVersion. */
   object<T extends KubeObject>(key: string): T | undefined {
     const event = this.current(key);
     return event === undefined ? undefined : this.decode<T>(event);

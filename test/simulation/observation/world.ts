@@ -7,30 +7,17 @@ import { K8gbExpectations } from "../k8gb/k8gb-expectation.ts";
 import { k8gbNameServer } from "../k8gb/k8gb-names.ts";
 import { K8gbSight } from "../k8gb/k8gb-sight.ts";
 import { ClusterFacts, type ApplicationFacts } from "./cluster-facts.ts";
-import { Expectations, type Expectation } from "./expectation.ts";
+import { Expectations } from "./expectation.ts";
 import { MeridianSight } from "./meridian-sight.ts";
+import type { Bounds, Expectation, ObservedFleet, Reach } from "./observed-fleet.ts";
 import { Tracked } from "./tracked.ts";
-
-/** Whether one cluster's questions reach another's DNS server and are answered: surely, maybe, surely not. */
-export type Reach = "surely" | "maybe" | "not";
-
-/**
- * How long things may take in virtual milliseconds.
- *
- * `localMs`: from a write in a cluster's API server to its DNS server's answer. `seenMs`: from an answer of one cluster
- * to that of another that reaches it, without NOTIFY.
- */
-export interface Bounds {
-  readonly localMs: number;
-  readonly seenMs: number;
-}
 
 interface ZoneObject extends KubeObject {
   readonly status?: { readonly dnsServers?: readonly { readonly name: string }[] };
 }
 
-/** The whole fleet as it is seen from outside after each step. */
-export class World {
+/** Observes the whole fleet from outside after each step, for the invariant checkers. */
+export class World implements ObservedFleet {
   readonly fleet: Fleet;
   readonly applications: readonly Application[];
   readonly clusters: ReadonlyMap<Tag, ClusterFacts>;
@@ -49,7 +36,7 @@ export class World {
     this.#k8gbExpectations = new K8gbExpectations(this);
     const { settings } = fleet;
     const localMs = 1_000;
-    // A peer that was there is asked twice before its silence counts.
+    // A previously reachable peer is queried twice before it counts as unreachable.
     this.#bounds = { localMs, seenMs: settings.periodMs + 2 * settings.deadlineMs + localMs };
     this.#keyedBounds = { localMs, seenMs: this.#bounds.seenMs + settings.deadlineMs };
     this.#k8gbBounds = k8gbBounds(settings, applications.length);
@@ -61,8 +48,8 @@ export class World {
   }
 
   /**
-   * What a cluster is held to. One with a key that some do not have waits for their proof first, and only then, for as long
-   * again, for answers about hosts.
+   * The time limits for a cluster. If it has the peer key and a Meridian peer does not, it first waits for a
+   * TSIG-authenticated response and only then queries each host, which adds one timeout.
    */
   bounds(tag: Tag): Bounds {
     if (this.fleet.member(tag).kind === "k8gb") return this.#k8gbBounds;
@@ -72,8 +59,9 @@ export class World {
   }
 
   /**
-   * Until a cluster notices that it has lost a peer. Where that still says something, without proof, and is silent on another
-   * port or address, one with a key waits twice for the proof, and then once for answers about hosts.
+   * The time limit for noticing that a peer is unreachable. If the peer sends unauthenticated responses on one port or
+   * address and none on another, a cluster with the key waits two timeouts for an authenticated response, and one more
+   * for its per-host queries.
    */
   lostMs(tag: Tag, peer: Tag): number {
     const { keyed, kinds, edgePort, secondAddress } = this.fleet.settings;
@@ -81,7 +69,7 @@ export class World {
     return (isWaiting ? this.#keyedBounds : this.bounds(tag)).seenMs;
   }
 
-  /** The longest of all clusters' bounds. */
+  /** The largest `seenMs` of any cluster. */
   get seenMsMax(): number {
     return Math.max(...tags.map((tag) => this.bounds(tag).seenMs));
   }
@@ -95,15 +83,15 @@ export class World {
     return this.facts(tag).about(facts.application.name);
   }
 
-  /** What a cluster must answer for a host; `undefined` while nothing can be demanded. */
+  /** A cluster's expected answer for a host, or `undefined` if any answer is acceptable. */
   expectation(tag: Tag, facts: ApplicationFacts): Expectation | undefined {
     const expectations = this.fleet.member(tag).kind === "k8gb" ? this.#k8gbExpectations : this.#expectations;
     return expectations.of(tag, facts);
   }
 
   /**
-   * Whether a cluster may publish addresses that its load balancer does not show any more. After a start and a jump of the
-   * wall clock it may not know since when.
+   * Whether the grace period for removed load balancer addresses may still be running. It can start again after a
+   * restart or a jump of the wall clock.
    */
   mayKeepAddresses(tag: Tag, facts: ApplicationFacts): boolean {
     const { fleet, nowMs } = this;
@@ -118,7 +106,7 @@ export class World {
     return this.#reach[tag][peer];
   }
 
-  /** Since when a cluster's operator answers; `undefined` while it does not, or can write nothing. */
+  /** Since when a cluster's operator has been working, or `undefined` if it is down or cannot write. */
   readySince(tag: Tag): number | undefined {
     return this.fleet.member(tag).worksSinceMs;
   }
@@ -128,7 +116,7 @@ export class World {
     return tags.some((tag) => this.facts(tag).changedKeys.length > 0);
   }
 
-  /** Brings everything up to date. @returns whether anything changed */
+  /** Updates all observations, and returns whether anything changed. */
   update(): boolean {
     const { nowMs } = this;
     let isChanged = false;
@@ -169,7 +157,7 @@ export class World {
       : "maybe";
   }
 
-  /** Whether an operator still stands for what its DNS server says of the cluster. */
+  /** Whether the peer's operator still holds the lease on the targets that its DNS server publishes. */
   #isVouched(peer: Tag): Reach {
     const { fleet, nowMs } = this;
     const diedAtMs = fleet.clusters.get(peer)?.operatorDiedAtMs;
@@ -178,7 +166,7 @@ export class World {
     return nowMs < diedAtMs + leaseMs + this.bounds(peer).localMs ? "maybe" : "not";
   }
 
-  /** All addresses of a peer are used, once they are known; the last known ones are kept. */
+  /** Meridian uses all addresses of a peer once it has discovered them, and keeps the last known ones. */
   #reachOfOurs(tag: Tag, peer: Tag): Reach {
     const { settings } = this.fleet;
     const { deadAddress } = this.fleet.member(peer);
@@ -186,7 +174,7 @@ export class World {
     return !settings.dynamicParent || this.#isFound(tag, peer) ? "surely" : "maybe";
   }
 
-  /** Whether a cluster knows a peer's server for every zone, by its ZoneDelegations; it never forgets one. */
+  /** Whether a cluster's ZoneDelegations have listed the peer's server for every zone. Once true, this stays true. */
   #isFound(tag: Tag, peer: Tag): boolean {
     const found = this.#found[tag];
     if (!found.has(peer) && this.#looksFound(tag, peer)) found.add(peer);
@@ -202,7 +190,7 @@ export class World {
     });
   }
 
-  /** k8gb asks the last address only, and only of a peer that it found when it last looked for peers. */
+  /** k8gb queries only a peer's last address, and only if its most recent discovery found that peer. */
   #reachOfK8gb(tag: Tag, peer: Tag): Reach {
     const { settings, paths } = this.fleet;
     const { deadAddress } = this.fleet.member(peer);

@@ -15,7 +15,7 @@ import { zoneName } from "../fleet/fleet-map.ts";
 
 const good: GslbStrategySpec = { type: "roundRobin", dnsTtlSeconds: 5 };
 
-/** Makes one of the objects that a careless or hostile tenant writes. */
+/** Generates an object that a careless or hostile tenant might write. */
 export function drawBadObject(random: Random, name: string, applications: readonly Application[]): BadObject {
   const own = `${name}.${zoneName}`;
   const makers: readonly (() => BadObject)[] = [

@@ -11,7 +11,7 @@ export function drawApplications(random: Random, settings: FleetSettings): reado
   return Array.from({ length: integer(random, 2, 4) }, (_, index) => {
     const name = `app-${index}`;
     const isWildcard = chance(random, 0.15);
-    // The first one's host is in the zone that every fleet has, where others may want it.
+    // The first application is always in the default zone, where bad objects can conflict with its host.
     const zone = index === 0 ? zoneName : pick(random, settings.zones).name;
     const base = `${name}.${zone}`;
     return {
@@ -30,7 +30,7 @@ function drawTargets(random: Random, tag: Tag, index: number): readonly string[]
     { v4: 2, v6: 0 },
     { v4: 1, v6: 1 },
     { v4: 0, v6: 1 },
-    // More than 512 octets hold, now and then.
+    // Occasionally, more addresses than fit into a 512-byte response.
     chance(random, 0.1) ? { v4: 40, v6: 0 } : { v4: 2, v6: 2 },
   ]);
   return targetsOf(tag, index, families);
@@ -50,14 +50,14 @@ export function drawStrategy(random: Random): GslbStrategySpec {
     case 2:
       return { type: "geoip", ...common };
     default: {
-      // k8gb takes one without a primary, and so do its users.
+      // k8gb accepts failover without a primary, and its users write such Gslbs.
       const primary = chance(random, 0.9) ? { primaryGeoTag: pick(random, tags) } : {};
       return { type: "failover", ...primary, ...common };
     }
   }
 }
 
-/** Weights for all clusters or some; now and then one is zero. */
+/** Generates weights for some or all clusters. A weight is occasionally 0. */
 function drawWeights(random: Random): Readonly<Record<string, number>> {
   const weighted = tags.filter(() => chance(random, 0.8));
   return Object.fromEntries(

@@ -7,29 +7,29 @@ import { clientName, dnsAddressesOf, parentName, tags, type Tag } from "../fleet
 import { drawBadObject } from "./bad-objects.ts";
 import { drawApplications, drawStrategy } from "./draw-applications.ts";
 
-/** One thing that happens. */
+/** A change or fault at a point in virtual time. */
 export interface Step {
   readonly atMs: number;
-  /** For people. */
+  /** The description in the `--verbose` timeline. */
   readonly text: string;
   readonly act: (fleet: Fleet) => void;
 }
 
-/** What happens to a fleet, by virtual time. */
+/** The timeline of one run. */
 export interface Scenario {
   readonly applications: readonly Application[];
-  /** What is there from the start. */
+  /** The steps that create the initial state. */
   readonly initial: readonly Step[];
-  /** In the order of time. */
+  /** Sorted by time. */
   readonly steps: readonly Step[];
-  /** When everything is repaired and no more changes. */
+  /** When all faults are cleared and changes stop. */
   readonly repairMs: number;
 }
 
-/** How long the fleet is left alone before anything happens. */
+/** The time that the fleet gets to settle before the first step. */
 const settlingMs = 12_000;
 
-/** For how long faults begin. Many short scenarios try more fleets and mixtures in an hour than a few long ones. */
+/** The length of the period in which faults start. Short scenarios cover more configurations per hour. */
 const troubleMs = { long: { min: 60_000, max: 120_000 }, short: { min: 10_000, max: 40_000 } };
 export type ScenarioLength = keyof typeof troubleMs;
 
@@ -54,7 +54,7 @@ const kinds = [
 ] as const;
 type Kind = (typeof kinds)[number];
 
-/** Draws a scenario. Each one has its own mixture of kinds: few at a time show more than all at once. */
+/** Generates a scenario. Each enables a random subset of fault kinds, which finds more bugs than enabling all. */
 export function drawScenario(random: Random, settings: FleetSettings, length: ScenarioLength): Scenario {
   const applications = drawApplications(random, settings);
   return new ScenarioDraw(random, { settings, applications }).draw(length);
@@ -88,11 +88,11 @@ class ScenarioDraw {
     this.#ours = tags.filter((tag) => of.settings.kinds[tag] === "meridian");
     this.#k8gbs = tags.filter((tag) => of.settings.kinds[tag] === "k8gb");
     const enabled = kinds.filter((kind) => chance(random, 0.6) && this.#isPossible(kind));
-    // Without changes there is little to see, so those come three times as often.
+    // Health changes give the checkers something to observe, so they are three times as likely.
     this.#enabled = ["flip", "flip", "flip", "edit", ...enabled];
   }
 
-  /** Some things happen only to clusters of a kind. */
+  /** Some faults apply only to Meridian, only to k8gb, or only to a server with two addresses. */
   #isPossible(kind: Kind): boolean {
     const isOfOurs = ["bad", "watches", "compact", "clock", "disk", "operator"].includes(kind);
     if (isOfOurs) return this.#ours.length > 0;
@@ -119,7 +119,7 @@ class ScenarioDraw {
       this.#add(pick(this.#random, this.#enabled), atMs);
     }
     const steps = this.#steps.toSorted((a, b) => a.atMs - b.atMs);
-    // In a short one no fault would else last longer than a threshold.
+    // A short scenario waits for its last step. Otherwise no fault would outlast a split-brain threshold.
     const repairMs = 1_000 + (length === "short" ? steps.at(-1)!.atMs : endMs);
     return { applications: this.#applications, initial, steps, repairMs };
   }
@@ -173,7 +173,7 @@ class ScenarioDraw {
     this.#steps.push(this.#apply(atMs, tag, application));
   }
 
-  /** The load balancer gets other addresses, or the last one is taken from it. */
+  /** Changes a load balancer's addresses, possibly to none. */
   #readdress(atMs: number): void {
     const tag = pick(this.#random, tags);
     const application = pick(this.#random, this.#applications);
@@ -186,7 +186,7 @@ class ScenarioDraw {
     return chance(this.#random, 0.6) ? all : all.filter(() => chance(this.#random, 0.6));
   }
 
-  /** The same new spec for all clusters, not quite at once. */
+  /** Applies a new strategy to all clusters, each after a delay of up to 2 s. */
   #edit(atMs: number): void {
     const application = pick(this.#random, this.#applications);
     const strategy = drawStrategy(this.#random);
@@ -198,7 +198,10 @@ class ScenarioDraw {
     }
   }
 
-  /** Deletes a Gslb in one cluster and makes it again later. The first application's, whose host others want, stays. */
+  /**
+   * Deletes a Gslb in one cluster and recreates it later. Skips the first application, whose host a conflicting Gslb
+   * could take.
+   */
   #recreate(atMs: number): void {
     const application = pick(this.#random, this.#applications.slice(1));
     const tag = pick(this.#random, tags);
@@ -297,7 +300,7 @@ class ScenarioDraw {
   #clock(atMs: number): void {
     const tag = pick(this.#random, this.#ours);
     const before = this.#clockMovedMs.get(tag) ?? 0;
-    // Whose claim on a host is the older is told by creation times, so rivals must not come from the past.
+    // The older Gslb wins a host conflict, so the clock must not go back far enough to backdate a conflicting one.
     const hasRivals = this.#enabled.includes("bad");
     const byMs = Math.max(integer(this.#random, -60_000, 60_000), hasRivals ? -8_000 - before : -Infinity);
     this.#clockMovedMs.set(tag, before + byMs);
@@ -337,7 +340,7 @@ class ScenarioDraw {
     });
   }
 
-  /** One of the addresses of a DNS server that has two goes silent. */
+  /** Drops all traffic to one address of a DNS server that has two. */
   #address(atMs: number): void {
     const tag = pick(
       this.#random,
@@ -353,7 +356,7 @@ class ScenarioDraw {
     );
   }
 
-  /** The operator of k8gb hangs while its DNS server answers on. */
+  /** Suspends a k8gb operator while its DNS server keeps answering. */
   #hang(atMs: number): void {
     const tag = pick(this.#random, this.#k8gbs);
     const hang = (isHanging: boolean) => (fleet: Fleet) => fleet.k8gbClusters.get(tag)?.hang(isHanging);
@@ -363,7 +366,7 @@ class ScenarioDraw {
     );
   }
 
-  /** The operator of one of ours dies while its DNS server answers on, until the whole is started again. */
+  /** Kills a Meridian operator while its DNS server keeps answering, and restarts the cluster later. */
   #operator(atMs: number): void {
     const tag = pick(this.#random, this.#ours);
     this.#steps.push(
@@ -386,7 +389,7 @@ class ScenarioDraw {
     this.#steps.push({ atMs, text: `${what} ${tag}`, act: (fleet) => act(fleet, tag) });
   }
 
-  /** Two nodes; most often clusters. */
+  /** Picks a cluster and another node, which is usually also a cluster. */
   #pair(): readonly [string, string] {
     const a = pick(this.#random, tags);
     const others = [

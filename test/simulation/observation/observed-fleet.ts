@@ -1,0 +1,37 @@
+import type { Fleet } from "../fleet/fleet.ts";
+import type { Tag } from "../fleet/fleet-map.ts";
+import type { ApplicationFacts } from "./cluster-facts.ts";
+import type { Tracked } from "./tracked.ts";
+
+/** Whether one cluster's queries to another's DNS server are answered. */
+export type Reach = "surely" | "maybe" | "not";
+
+/** Time limits for a change to propagate, in virtual milliseconds. */
+export interface Bounds {
+  /** From a write in a cluster's API server to the answer of its own DNS server. */
+  readonly localMs: number;
+  /** From one cluster's answer to the answer of a peer that can reach it, without NOTIFY. */
+  readonly seenMs: number;
+}
+
+/** The answer that a cluster must currently give for a host, as far as an outside observer can determine it. */
+export interface Expectation {
+  /** Whether every cluster's contribution to the answer is known. */
+  readonly isWhole: boolean;
+  /** The targets of the clusters that are certain to be candidates, by geo tag. */
+  readonly usable: ReadonlyMap<Tag, readonly string[]>;
+  /** The targets of the clusters that the strategy selects. Meaningful only if `isWhole` is true. */
+  readonly targets: readonly string[];
+}
+
+/** The observations from which expected answers are computed. `World` implements and documents them. */
+export interface ObservedFleet {
+  readonly fleet: Fleet;
+  readonly nowMs: number;
+  bounds(tag: Tag): Bounds;
+  lostMs(tag: Tag, peer: Tag): number;
+  sameIn(tag: Tag, facts: ApplicationFacts): ApplicationFacts;
+  mayKeepAddresses(tag: Tag, facts: ApplicationFacts): boolean;
+  reach(tag: Tag, peer: Tag): Tracked<Reach>;
+  readySince(tag: Tag): number | undefined;
+}
