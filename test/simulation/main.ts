@@ -34,11 +34,12 @@ const count = values.seed === undefined ? Number(values.seeds ?? 100) : 1;
 const commit = values.record ? commitOfSources() : undefined;
 const failed: number[] = [];
 let virtualMs = 0;
-const judged = new Map<number, number>();
+const checkCounts = new Map<number, number>();
 const startedMs = performance.now();
 for (let seed = first; seed < first + count; seed++) {
   const result = await runSeed(seed, values.verbose ? { onLog: printLog, onStep: printStep } : {});
-  for (const [invariant, times] of result.judged) judged.set(invariant, (judged.get(invariant) ?? 0) + times);
+  for (const [invariant, times] of result.checkCounts)
+    checkCounts.set(invariant, (checkCounts.get(invariant) ?? 0) + times);
   virtualMs += result.virtualMs;
   if (result.violation !== undefined) {
     failed.push(seed);
@@ -55,7 +56,7 @@ for (let seed = first; seed < first + count; seed++) {
   }
 }
 console.log(
-  `checks per invariant: ${[...judged].map(([invariant, times]) => `${invariant}: ${times}`).join(", ")}`,
+  `checks per invariant: ${[...checkCounts].map(([invariant, times]) => `${invariant}: ${times}`).join(", ")}`,
 );
 if (values.record) {
   const line = {
@@ -66,7 +67,7 @@ if (values.record) {
     node: process.version,
     seconds: Math.round((performance.now() - startedMs) / 1000),
     virtualSeconds: Math.round(virtualMs / 1000),
-    judged: Object.fromEntries(judged),
+    judged: Object.fromEntries(checkCounts),
   };
   await mkdir(".cache", { recursive: true });
   await appendFile(".cache/simulation.jsonl", `${JSON.stringify(line)}\n`);

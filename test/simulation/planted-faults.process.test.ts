@@ -16,7 +16,7 @@ await runThenReport(
         const { violation } = await runSeed(seed, { plant, only: invariant, settings });
         if (violation === undefined) continue;
         assert.equal(violation.invariant, invariant);
-        console.log(`MEASURED found by seed ${seed}: ${violation.seen}`);
+        console.log(`MEASURED found by seed ${seed}: ${violation.message}`);
         return;
       }
       assert.fail(`the checker of invariant ${invariant} missed the fault in seeds 1 to ${seedsMax}`);

@@ -1,91 +1,96 @@
 import type { FleetSettings } from "./fleet/fleet-settings.ts";
-import type { Plant } from "./fleet/plant.ts";
+import type { FaultHooks } from "./fleet/plant.ts";
 import { wrappedRuntime } from "./fleet/wrapped-runtime.ts";
-import { answeringAnswers, answeringOnlyEdns } from "./faults/wrong-answers.ts";
+import { replyingToResponses, answeringOnlyEdns } from "./faults/wrong-answers.ts";
 import {
   BackingOffClient,
-  EmptyHandedClient,
-  ForgetfulClient,
-  LateHearingClient,
+  EmptyOnTimeoutClient,
+  TargetDroppingClient,
+  EmptyFirstAnswerClient,
   OneAddressClient,
-  RememberingClient,
-  SingleFileClient,
+  StaleAnswerClient,
+  SerializingClient,
   StrictClient,
   StuckSerialClient,
 } from "./faults/wrong-clients.ts";
 import {
-  droppingRefusals,
+  droppingRejections,
   hidingFleetKey,
-  forgettingSilence,
-  forgettingVersions,
+  droppingUnreachableSince,
+  ignoringResourceVersions,
   losingEvents,
-  trusting,
+  allowingAnonymous,
 } from "./faults/wrong-handlers.ts";
-import { hastyDisk, watchingFromNow } from "./faults/wrong-storage.ts";
-import { changingZones, withoutEmptyHosts, withoutPlaces, withoutZeroWeights } from "./faults/wrong-zones.ts";
+import { nonSyncingDisk, watchingFromNow } from "./faults/wrong-storage.ts";
+import {
+  changingZones,
+  withoutEmptyHosts,
+  withoutGeoPolicy,
+  withoutZeroWeights,
+} from "./faults/wrong-zones.ts";
 
 /** A plausible bug, and the invariant whose checker must detect it. */
 export interface PlantedFault {
   readonly name: string;
   readonly invariant: number;
-  readonly plant: Plant;
+  readonly plant: FaultHooks;
   /** A seed that is known to trigger the bug. It is tried first. */
   readonly seed?: number;
   /** The fleet settings that the bug needs in order to have an effect. */
   readonly settings?: Partial<FleetSettings>;
 }
 
-const nobodyKeyed: Partial<FleetSettings> = { keyed: { eu: false, us: false, za: false } };
+const noneKeyed: Partial<FleetSettings> = { keyed: { eu: false, us: false, za: false } };
 const allKeyed: Partial<FleetSettings> = { keyed: { eu: true, us: true, za: true } };
-const allOurs: Partial<FleetSettings> = { kinds: { eu: "meridian", us: "meridian", za: "meridian" } };
+const allMeridian: Partial<FleetSettings> = { kinds: { eu: "meridian", us: "meridian", za: "meridian" } };
 
 export const plantedFaults: readonly PlantedFault[] = [
   {
     name: "an unreachable peer's last answer is treated as fresh",
     invariant: 1,
     seed: 2,
-    settings: nobodyKeyed,
-    plant: { dnsClient: (runtime, { dns }) => new RememberingClient(runtime, { from: dns.address }) },
+    settings: noneKeyed,
+    plant: { dnsClient: (runtime, { dns }) => new StaleAnswerClient(runtime, { from: dns.address }) },
   },
   {
     name: "an unreachable peer is treated as having no targets",
     invariant: 2,
     seed: 13,
-    settings: nobodyKeyed,
-    plant: { dnsClient: (runtime, { dns }) => new EmptyHandedClient(runtime, { from: dns.address }) },
+    settings: noneKeyed,
+    plant: { dnsClient: (runtime, { dns }) => new EmptyOnTimeoutClient(runtime, { from: dns.address }) },
   },
   {
     name: "a peer's last target is dropped",
     invariant: 3,
-    settings: nobodyKeyed,
-    plant: { dnsClient: (runtime, { dns }) => new ForgetfulClient(runtime, { from: dns.address }) },
+    settings: noneKeyed,
+    plant: { dnsClient: (runtime, { dns }) => new TargetDroppingClient(runtime, { from: dns.address }) },
   },
   {
     name: "a restart forgets when peers became unreachable",
     invariant: 1,
     seed: 4,
-    settings: { ...nobodyKeyed, ...allOurs, periodMs: 5_000, deadlineMs: 500 },
-    plant: { runtime: (runtime) => wrappedRuntime(runtime, { handler: forgettingSilence }) },
+    settings: { ...noneKeyed, ...allMeridian, periodMs: 5_000, deadlineMs: 500 },
+    plant: { runtime: (runtime) => wrappedRuntime(runtime, { handler: droppingUnreachableSince }) },
   },
   {
     name: "a peer's first answer after a start is treated as empty, causing a failover",
     invariant: 3,
     seed: 18,
-    settings: nobodyKeyed,
-    plant: { dnsClient: (runtime, { dns }) => new LateHearingClient(runtime, { from: dns.address }) },
+    settings: noneKeyed,
+    plant: { dnsClient: (runtime, { dns }) => new EmptyFirstAnswerClient(runtime, { from: dns.address }) },
   },
   {
     name: "retries to a failed peer back off without limit",
     invariant: 4,
-    settings: nobodyKeyed,
+    settings: noneKeyed,
     plant: { dnsClient: (runtime, { dns }) => new BackingOffClient(runtime, { from: dns.address }) },
   },
   {
     name: "queries to an unreachable peer block all other queries",
     invariant: 4,
     seed: 6,
-    settings: nobodyKeyed,
-    plant: { dnsClient: (runtime, { dns }) => new SingleFileClient(runtime, { from: dns.address }) },
+    settings: noneKeyed,
+    plant: { dnsClient: (runtime, { dns }) => new SerializingClient(runtime, { from: dns.address }) },
   },
   {
     name: "a watch occasionally drops an event",
@@ -102,12 +107,12 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: "the disk acknowledges a sync too early",
     invariant: 6,
-    plant: { runtime: (runtime) => wrappedRuntime(runtime, { disk: hastyDisk }) },
+    plant: { runtime: (runtime) => wrappedRuntime(runtime, { disk: nonSyncingDisk }) },
   },
   {
     name: "a write ignores its resource version",
     invariant: 6,
-    plant: { runtime: (runtime) => wrappedRuntime(runtime, { handler: forgettingVersions }) },
+    plant: { runtime: (runtime) => wrappedRuntime(runtime, { handler: ignoringResourceVersions }) },
   },
   {
     name: "the status of a rejected object is never written",
@@ -115,20 +120,21 @@ export const plantedFaults: readonly PlantedFault[] = [
     seed: 2,
     plant: {
       runtime: (runtime, tag) =>
-        wrappedRuntime(runtime, { handler: (handler) => droppingRefusals(handler, tag) }),
+        wrappedRuntime(runtime, { handler: (handler) => droppingRejections(handler, tag) }),
     },
   },
   {
     name: "a request without a token is treated as the administrator's",
     invariant: 8,
     plant: {
-      runtime: (runtime, tag) => wrappedRuntime(runtime, { handler: (handler) => trusting(handler, tag) }),
+      runtime: (runtime, tag) =>
+        wrappedRuntime(runtime, { handler: (handler) => allowingAnonymous(handler, tag) }),
     },
   },
   {
     name: "the DNS server replies to responses",
     invariant: 8,
-    plant: { runtime: (runtime) => wrappedRuntime(runtime, { answer: answeringAnswers }) },
+    plant: { runtime: (runtime) => wrappedRuntime(runtime, { answer: replyingToResponses }) },
   },
   {
     name: "a host without healthy targets gets NXDOMAIN",
@@ -138,7 +144,7 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: "k8gb's answers are rejected as not authoritative",
     invariant: 4,
-    settings: { ...nobodyKeyed, kinds: { eu: "k8gb", us: "meridian", za: "meridian" } },
+    settings: { ...noneKeyed, kinds: { eu: "k8gb", us: "meridian", za: "meridian" } },
     plant: { dnsClient: (runtime, { dns }) => new StrictClient(runtime, { from: dns.address }) },
   },
   {
@@ -150,14 +156,14 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: "only one of a peer's addresses is queried",
     invariant: 4,
-    settings: { ...nobodyKeyed, secondAddress: { eu: true, us: true, za: true } },
+    settings: { ...noneKeyed, secondAddress: { eu: true, us: true, za: true } },
     plant: { dnsClient: (runtime, { dns }) => new OneAddressClient(runtime, { from: dns.address }) },
   },
   {
     name: "every client gets all addresses of a geoip host",
     invariant: 3,
     settings: { geoMap: true },
-    plant: { authority: changingZones(withoutPlaces) },
+    plant: { authority: changingZones(withoutGeoPolicy) },
   },
   {
     name: "a cluster with weight 0 is selected",
@@ -168,14 +174,14 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: "the serial of a peer's zone never changes",
     invariant: 3,
-    settings: { ...allKeyed, ...allOurs },
+    settings: { ...allKeyed, ...allMeridian },
     plant: { dnsClient: (runtime, { dns }) => new StuckSerialClient(runtime, { from: dns.address }) },
   },
   {
     name: "a host that only peers have a Gslb for is not answered",
     invariant: 2,
     seed: 4,
-    settings: { ...allKeyed, ...allOurs },
+    settings: { ...allKeyed, ...allMeridian },
     plant: { runtime: (runtime) => wrappedRuntime(runtime, { handler: hidingFleetKey }) },
   },
   {

@@ -2,23 +2,23 @@ import type { SimLogLine } from "@meridian/runtime/sim";
 import { peersOf, tags } from "./fleet/fleet-map.ts";
 import { Fleet } from "./fleet/fleet.ts";
 import type { FleetSettings } from "./fleet/fleet-settings.ts";
-import type { Plant } from "./fleet/plant.ts";
-import { AlikePicks } from "./invariants/alike-picks.ts";
+import type { FaultHooks } from "./fleet/plant.ts";
+import { ConsistentSelection } from "./invariants/alike-picks.ts";
 import { AnsweredHosts } from "./invariants/answered-hosts.ts";
-import { BelievedTargets } from "./invariants/believed-targets.ts";
-import { ClosedDoors } from "./invariants/closed-doors.ts";
+import { HealthyTargets } from "./invariants/believed-targets.ts";
+import { AccessControl } from "./invariants/closed-doors.ts";
 import { FreshViews } from "./invariants/fresh-views.ts";
 import type { Invariant } from "./invariants/invariant.ts";
-import { KeptWrites } from "./invariants/kept-writes.ts";
-import { ReportedFaults } from "./invariants/reported-faults.ts";
-import { TrueCopies } from "./invariants/true-copies.ts";
-import { mayBeCut } from "./k8gb/k8gb-exceptions.ts";
-import { World } from "./observation/world.ts";
+import { DurableWrites } from "./invariants/kept-writes.ts";
+import { ReportedErrors } from "./invariants/reported-faults.ts";
+import { InformerConsistency } from "./invariants/true-copies.ts";
+import { mayBeTruncated } from "./k8gb/k8gb-exceptions.ts";
+import { FleetObserver } from "./observation/world.ts";
 import { thresholdSecondsMax } from "./scenario/draw-applications.ts";
 import { drawScenario, type Step } from "./scenario/scenario.ts";
 
 export interface RunSeedOptions {
-  readonly plant?: Plant;
+  readonly plant?: FaultHooks;
   /** Overrides the fleet settings that the seed selects. */
   readonly settings?: Partial<FleetSettings> | undefined;
   /** Ignores violations of every invariant except this one. */
@@ -29,7 +29,7 @@ export interface RunSeedOptions {
 
 export interface Violation {
   readonly invariant: number;
-  readonly seen: string;
+  readonly message: string;
   readonly atMs: number;
 }
 
@@ -41,7 +41,7 @@ export interface RunResult {
   readonly virtualMs: number;
   readonly steps: number;
   /** The number of checks made, by invariant number. */
-  readonly judged: ReadonlyMap<number, number>;
+  readonly checkCounts: ReadonlyMap<number, number>;
 }
 
 /** Seeds up to this one, which include those that CI runs, generate long scenarios. */
@@ -60,7 +60,7 @@ export async function runSeed(seed: number, options: RunSeedOptions = {}): Promi
     traceHash: simulation.traceHash,
     virtualMs: simulation.nowMs,
     steps: simulation.steps,
-    judged: new Map(run.invariants.map((invariant) => [invariant.number, invariant.judged])),
+    checkCounts: new Map(run.invariants.map((invariant) => [invariant.number, invariant.checkCount])),
   };
 }
 
@@ -77,7 +77,7 @@ class SeedRun {
       seed,
       plant: options.plant ?? {},
       settings: options.settings,
-      onWrong: (invariant, seen) => this.#report(invariant, seen),
+      onViolation: (invariant, message) => this.#report(invariant, message),
       onLog: options.onLog,
     });
   }
@@ -100,10 +100,10 @@ class SeedRun {
       settings,
       simulation.seed <= longSeeds ? "long" : "short",
     );
-    const world = new World(this.fleet, scenario.applications);
+    const observer = new FleetObserver(this.fleet, scenario.applications);
     for (const step of scenario.initial) this.#take(step);
-    this.invariants = this.#checkersOf(world);
-    simulation.onStep(() => this.#observe(world));
+    this.invariants = this.#checkersOf(observer);
+    simulation.onStep(() => this.#observe(observer));
     const startMs = simulation.nowMs;
     for (const step of scenario.steps) simulation.schedule(startMs + step.atMs, () => this.#take(step));
 
@@ -111,9 +111,9 @@ class SeedRun {
     await simulation.run({ untilMs: repairMs });
     this.#options.onStep?.(simulation.nowMs, "clear all faults");
     this.fleet.repair();
-    await simulation.run({ untilMs: repairMs + quietMs(world) });
+    await simulation.run({ untilMs: repairMs + quietMs(observer) });
 
-    this.#checkRecovered(world);
+    this.#checkRecovered(observer);
     for (const invariant of this.invariants) invariant.finish?.();
     this.#stopAtViolation();
   }
@@ -123,61 +123,61 @@ class SeedRun {
     step.act(this.fleet);
   }
 
-  #checkersOf(world: World): readonly Invariant[] {
-    const report = (invariant: number) => (seen: string) => this.#report(invariant, seen);
+  #checkersOf(observer: FleetObserver): readonly Invariant[] {
+    const report = (invariant: number) => (message: string) => this.#report(invariant, message);
     return [
-      new BelievedTargets(world, report(1)),
-      new AnsweredHosts(world, report(2)),
-      new AlikePicks(world, report(3)),
-      new FreshViews(world, report(4)),
-      new TrueCopies(world, report(5)),
-      new KeptWrites(world, report(6)),
-      new ReportedFaults(world, report(7)),
-      new ClosedDoors(world, report(8)),
+      new HealthyTargets(observer, report(1)),
+      new AnsweredHosts(observer, report(2)),
+      new ConsistentSelection(observer, report(3)),
+      new FreshViews(observer, report(4)),
+      new InformerConsistency(observer, report(5)),
+      new DurableWrites(observer, report(6)),
+      new ReportedErrors(observer, report(7)),
+      new AccessControl(observer, report(8)),
     ];
   }
 
-  #observe(world: World): void {
+  #observe(observer: FleetObserver): void {
     const { nowMs } = this.fleet.simulation;
-    const isChanged = world.update();
+    const isChanged = observer.update();
     if (isChanged || nowMs >= this.#checkedAtMs + checkEveryMs) {
       this.#checkedAtMs = nowMs;
       for (const invariant of this.invariants) invariant.check();
-    } else if (world.isWritten) {
+    } else if (observer.isWritten) {
       for (const invariant of this.invariants) if (invariant.followsWrites === true) invariant.check();
     }
     this.#stopAtViolation();
   }
 
   /** Checkers skip uncertain states, so without this check a fleet that never recovers would pass. */
-  #checkRecovered(world: World): void {
+  #checkRecovered(observer: FleetObserver): void {
     for (const tag of tags) {
       if (!this.fleet.member(tag).user.idle)
         this.#report(4, `${tag} still rejects writes after all faults were cleared`);
-      for (const facts of world.facts(tag).applications) {
+      for (const facts of observer.facts(tag).applications) {
         const isWanted = facts.strategy.value !== null;
         const isExcused =
           this.fleet.member(tag).kind === "k8gb" &&
-          peersOf(tag).some((peer) => mayBeCut(world.sameIn(peer, facts).published.value));
-        if (isWanted && !isExcused && world.expectation(tag, facts)?.isWhole !== true)
+          peersOf(tag).some((peer) => mayBeTruncated(observer.sameIn(peer, facts).published.value));
+        if (isWanted && !isExcused && observer.expectation(tag, facts)?.isComplete !== true)
           this.#report(4, `${tag} has not recovered enough to check ${facts.application.host}`);
       }
     }
   }
 
-  #report(invariant: number, seen: string): void {
+  #report(invariant: number, message: string): void {
     const { only } = this.#options;
     if (this.#violation !== undefined || (only !== undefined && only !== invariant)) return;
-    this.#violation = { invariant, seen, atMs: this.fleet.simulation.nowMs };
+    this.#violation = { invariant, message, atMs: this.fleet.simulation.nowMs };
   }
 
   #stopAtViolation(): void {
-    if (this.#violation !== undefined) throw new Error(this.#violation.seen);
+    if (this.#violation !== undefined) throw new Error(this.#violation.message);
   }
 }
 
 /** The recovery time after faults are cleared. It exceeds every threshold, backoff and keepalive timeout. */
-function quietMs({ fleet: { settings }, seenMsMax }: World): number {
-  const forOurs = 1000 * thresholdSecondsMax + 3 * settings.periodMs + 75_000;
-  return Math.max(forOurs, settings.zonePeriodMs + 2 * seenMsMax + 10_000);
+function quietMs({ fleet: { settings }, seenMsMax }: FleetObserver): number {
+  const forMeridian = 1000 * thresholdSecondsMax + 3 * settings.periodMs + 75_000;
+  return Math.max(forMeridian, settings.zonePeriodMs + 2 * seenMsMax + 10_000);
 }

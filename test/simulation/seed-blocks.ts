@@ -5,11 +5,11 @@ import { violationText } from "./violation-text.ts";
 
 const blockSize = 5;
 /** Fewer checks per seed than this suggest that a checker no longer observes the fleet. */
-const judgedPerSeedMin = 20;
+const checksPerSeedMin = 20;
 
 /** The tests for a range of seeds. Each range has its own file, so that ranges run in parallel. */
 export function seedTests(first: number, count: number): SimulationTest[] {
-  const judged = new Map<number, number>();
+  const checkCounts = new Map<number, number>();
   const tests: SimulationTest[] = [];
   for (let start = first; start < first + count; start += blockSize) {
     tests.push({
@@ -18,8 +18,8 @@ export function seedTests(first: number, count: number): SimulationTest[] {
         for (let seed = start; seed < start + blockSize; seed++) {
           const result = await runSeed(seed);
           assert.equal(violationText(result), "");
-          for (const [invariant, times] of result.judged)
-            judged.set(invariant, (judged.get(invariant) ?? 0) + times);
+          for (const [invariant, times] of result.checkCounts)
+            checkCounts.set(invariant, (checkCounts.get(invariant) ?? 0) + times);
         }
       },
     });
@@ -27,9 +27,9 @@ export function seedTests(first: number, count: number): SimulationTest[] {
   tests.push({
     name: "these seeds exercise each of the eight checkers",
     async run() {
-      assert.deepEqual([...judged.keys()], [1, 2, 3, 4, 5, 6, 7, 8]);
-      for (const [invariant, times] of judged)
-        assert(times > judgedPerSeedMin * count, `invariant ${invariant} was checked only ${times} times`);
+      assert.deepEqual([...checkCounts.keys()], [1, 2, 3, 4, 5, 6, 7, 8]);
+      for (const [invariant, times] of checkCounts)
+        assert(times > checksPerSeedMin * count, `invariant ${invariant} was checked only ${times} times`);
     },
   });
   return tests;

@@ -3,10 +3,10 @@ import type { RunResult } from "./run-seed.ts";
 /** Describes a seed's violation and how to replay it. Returns an empty string if the seed passed. */
 export function violationText({ seed, violation }: RunResult): string {
   if (violation === undefined) return "";
-  const { invariant, seen, atMs } = violation;
+  const { invariant, message, atMs } = violation;
   return [
     `seed ${seed} violates invariant ${invariant} at ${atMs.toFixed(0)} ms of virtual time:`,
-    `  ${seen}`,
+    `  ${message}`,
     `  to replay: npm run sim -- --seed ${seed} --verbose`,
   ].join("\n");
 }

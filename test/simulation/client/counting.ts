@@ -23,7 +23,7 @@ export interface CountingOptions {
   readonly writer: number;
   readonly ledger: CountingLedger;
   readonly isOver: () => boolean;
-  readonly onWrong: (seen: string) => void;
+  readonly onViolation: (message: string) => void;
 }
 
 /** Increments a counter in a ConfigMap with read-modify-write updates, and occasionally creates other objects. */
@@ -51,14 +51,15 @@ export async function count(runtime: Runtime, options: CountingOptions): Promise
 async function increment(
   { clock, random }: Runtime,
   client: KubeClient,
-  { tag, ledger, onWrong }: CountingOptions,
+  { tag, ledger, onViolation }: CountingOptions,
 ): Promise<void> {
   const known = ledger.acknowledged;
   const current = await readCounter(client);
   const value = Number(current?.data?.["value"] ?? 0);
-  if (value < known) onWrong(`${tag} shows the counter at ${value} after ${known} acknowledged increments`);
+  if (value < known)
+    onViolation(`${tag} shows the counter at ${value} after ${known} acknowledged increments`);
   if (value > ledger.sent)
-    onWrong(`${tag} shows the counter at ${value}, but only ${ledger.sent} increments were sent`);
+    onViolation(`${tag} shows the counter at ${value}, but only ${ledger.sent} increments were sent`);
   const next: ConfigMap = {
     ...(current ?? configMap(counterName)),
     data: { value: String(value + 1) },

@@ -22,7 +22,7 @@ const rcodes = { formErr: 1, servFail: 2, notImp: 4, refused: 5, notAuth: 9 };
 export interface ProbingOptions {
   /** The clusters to probe. */
   readonly tags: readonly Tag[];
-  readonly onWrong: (seen: string) => void;
+  readonly onViolation: (message: string) => void;
   readonly isOver: () => boolean;
   readonly onTried: () => void;
 }
@@ -30,32 +30,32 @@ export interface ProbingOptions {
 /** Sends requests without valid credentials to each cluster's API server, operator and DNS server. */
 export async function probe(
   runtime: Runtime,
-  { tags, isOver, onWrong, onTried }: ProbingOptions,
+  { tags, isOver, onViolation, onTried }: ProbingOptions,
 ): Promise<void> {
   const clients = new Map<string, HttpClient>();
   const socket = await runtime.network.bindUdp({
     address: clientAddress,
     port: 0,
-    onDatagram: (datagram) => checkRefused(datagram, onWrong),
+    onDatagram: (datagram) => checkRefused(datagram, onViolation),
   });
   while (tags.length > 0 && !isOver()) {
     await runtime.clock.sleep(between(runtime.random, 300, 3_000));
     const tag = pick(runtime.random, tags);
     onTried();
-    if (chance(runtime.random, 0.5)) socket.send(intrusion(runtime), placeOf(tag).dns);
-    else void knock(runtime, { tag, clients, onWrong });
+    if (chance(runtime.random, 0.5)) socket.send(unauthorizedDatagram(runtime), placeOf(tag).dns);
+    else void probeHttp(runtime, { tag, clients, onViolation });
   }
 }
 
-async function knock(
+async function probeHttp(
   runtime: Runtime,
   of: {
     readonly tag: Tag;
     readonly clients: Map<string, HttpClient>;
-    readonly onWrong: (seen: string) => void;
+    readonly onViolation: (message: string) => void;
   },
 ): Promise<void> {
-  const { tag, clients, onWrong } = of;
+  const { tag, clients, onViolation } = of;
   const { random, network } = runtime;
   const isOperator = chance(random, 0.2);
   const place = placeOf(tag);
@@ -87,7 +87,7 @@ async function knock(
       // Read to the end, so that the connection can be used again.
     }
     if (response.status !== 401)
-      onWrong(
+      onViolation(
         `${tag} answered ${response.status} to ${method} ${target} with ${authorization ?? "no token"}`,
       );
   } catch {
@@ -96,7 +96,7 @@ async function knock(
 }
 
 /** Builds a datagram that the server must drop or reject without changing anything. */
-function intrusion({ random }: Runtime): Uint8Array {
+function unauthorizedDatagram({ random }: Runtime): Uint8Array {
   const id = random.uint32() & 0xffff;
   const zone = { name: zoneName, type: "SOA", class: 1 };
   const record = { name: `app-0.${zoneName}`, type: "A", class: 1, ttl: 5, data: "203.0.113.77" };
@@ -113,17 +113,19 @@ function intrusion({ random }: Runtime): Uint8Array {
   return pick(random, kinds)();
 }
 
-function checkRefused(datagram: Uint8Array, onWrong: (seen: string) => void): void {
+function checkRefused(datagram: Uint8Array, onViolation: (message: string) => void): void {
   let message: Message;
   try {
     message = parseMessage(datagram);
   } catch {
-    onWrong(`a DNS server sent a malformed response of ${datagram.length} bytes to an unauthorized request`);
+    onViolation(
+      `a DNS server sent a malformed response of ${datagram.length} bytes to an unauthorized request`,
+    );
     return;
   }
   const isAllowed = Object.values(rcodes).includes(message.rcode) || message.opcode === 4;
   if (!isAllowed || message.answers.length > 0)
-    onWrong(
+    onViolation(
       `a DNS server answered rcode ${message.rcode} with ${message.answers.length} records to an unauthorized request ` +
         `(opcode ${message.opcode}, ${message.questions.map(({ type }) => type).join()})`,
     );

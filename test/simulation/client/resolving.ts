@@ -16,7 +16,7 @@ export interface Resolution {
 export interface ResolvingOptions {
   readonly applications: readonly Application[];
   /** Whether the faults have ended. The resolver then queries less often. */
-  readonly isCalm: () => boolean;
+  readonly isQuiet: () => boolean;
   readonly onStart: () => void;
   readonly onResolved: (resolution: Resolution) => void;
 }
@@ -24,20 +24,20 @@ export interface ResolvingOptions {
 const deadlineMs = 600;
 
 /** Acts as an iterative resolver: queries the parent, then tries each delegated server. Never returns. */
-export async function resolveForEver(runtime: Runtime, options: ResolvingOptions): Promise<void> {
+export async function runResolver(runtime: Runtime, options: ResolvingOptions): Promise<void> {
   const client = new DnsClient(runtime, { from: clientAddress });
   for (;;) {
-    await runtime.clock.sleep(between(runtime.random, 500, options.isCalm() ? 20_000 : 4_000));
+    await runtime.clock.sleep(between(runtime.random, 500, options.isQuiet() ? 20_000 : 4_000));
     const application = pick(runtime.random, options.applications);
     options.onStart();
-    const referral = await askParent(client, application);
+    const referral = await queryParent(client, application);
     const answer =
-      referral === undefined ? undefined : await askDelegated(runtime, client, { application, referral });
+      referral === undefined ? undefined : await queryDelegated(runtime, client, { application, referral });
     options.onResolved({ application, referral, answer });
   }
 }
 
-async function askParent(
+async function queryParent(
   client: DnsClient,
   { question }: Application,
 ): Promise<readonly string[] | undefined> {
@@ -47,7 +47,7 @@ async function askParent(
   return verdict.additional.filter(({ type }) => type === "A").map(({ data }) => data);
 }
 
-async function askDelegated(
+async function queryDelegated(
   runtime: Runtime,
   client: DnsClient,
   of: { readonly application: Application; readonly referral: readonly string[] },

@@ -2,35 +2,35 @@ import { Informer, type KubeClient } from "@meridian/controller";
 import { deepEqual, objectKey, type KubeObject, type ResourceType } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { collectionKey } from "../fleet/application.ts";
-import type { TruthLog } from "../observation/truth-log.ts";
+import type { WriteLog } from "../observation/truth-log.ts";
 
-export interface WatchedCopyOptions {
+export interface CheckedInformerOptions {
   /** Identifies the informer in violation messages. */
   readonly name: string;
   readonly client: KubeClient;
   readonly type: ResourceType;
-  readonly truth: TruthLog;
-  readonly onWrong: (seen: string) => void;
+  readonly writeLog: WriteLog;
+  readonly onViolation: (message: string) => void;
 }
 
 type Object = KubeObject & { readonly spec?: unknown; readonly status?: unknown };
 
 /** An informer whose cache is compared with the store's history at each version. Its events are checked too. */
-export class WatchedCopy {
-  readonly #options: WatchedCopyOptions;
+export class CheckedInformer {
+  readonly #options: CheckedInformerOptions;
   readonly #informer: Informer<Object>;
   /** The objects that the event handler has received, by key. */
-  readonly #told = new Map<string, KubeObject>();
+  readonly #delivered = new Map<string, KubeObject>();
   #version = "";
 
-  constructor(runtime: Runtime, options: WatchedCopyOptions) {
+  constructor(runtime: Runtime, options: CheckedInformerOptions) {
     this.#options = options;
     const { client, type } = options;
     this.#informer = new Informer<Object>(runtime, { client, type, pageSize: 3 });
     this.#informer.addHandler({
-      onAdd: (object) => this.#hear("added", object),
-      onUpdate: (old, object) => this.#hear("updated", object, old),
-      onDelete: (object) => this.#hear("deleted", object),
+      onAdd: (object) => this.#onEvent("added", object),
+      onUpdate: (old, object) => this.#onEvent("updated", object, old),
+      onDelete: (object) => this.#onEvent("deleted", object),
     });
     void this.#informer.run(new AbortController().signal);
   }
@@ -40,70 +40,70 @@ export class WatchedCopy {
     const { version } = this.#informer;
     if (version === this.#version) return false;
     this.#version = version;
-    const { truth, type, name } = this.#options;
-    const expected = truth.at(collectionKey(type), Number(version));
+    const { writeLog, type, name } = this.#options;
+    const expected = writeLog.at(collectionKey(type), Number(version));
     const found = new Map(
       this.#informer.lister.list().map((object) => [keyOf(type, object), object] as const),
     );
     for (const [key, event] of expected) {
       const object = found.get(key);
-      if (object === undefined) this.#wrong(`${name} at version ${version} lacks ${key}`);
+      if (object === undefined) this.#report(`${name} at version ${version} lacks ${key}`);
       else if (object.metadata.resourceVersion !== String(event.revision)) {
         const has = object.metadata.resourceVersion ?? "none";
-        this.#wrong(
+        this.#report(
           `${name} at version ${version} has ${key} at ${has}, but the store has ${event.revision}`,
         );
-      } else if (!isSame(object, truth.decode<Object>(event)))
-        this.#wrong(`${name} at version ${version} differs from the store in the content of ${key}`);
+      } else if (!isSame(object, writeLog.decode<Object>(event)))
+        this.#report(`${name} at version ${version} differs from the store in the content of ${key}`);
     }
     for (const key of found.keys())
-      if (!expected.has(key)) this.#wrong(`${name} at version ${version} has ${key}, which does not exist`);
+      if (!expected.has(key)) this.#report(`${name} at version ${version} has ${key}, which does not exist`);
     return true;
   }
 
   /** Checks that the cache and the event handler have received every write up to `untilMs`. */
   checkCaughtUp(untilMs: number): void {
-    const { truth, type, name } = this.#options;
-    const newest = truth.newestOf(collectionKey(type), untilMs);
+    const { writeLog, type, name } = this.#options;
+    const newest = writeLog.newestOf(collectionKey(type), untilMs);
     const { version, lister } = this.#informer;
     if (Number(version) < newest)
-      this.#wrong(`${name} is still at version ${version}; the store is at ${newest}`);
+      this.#report(`${name} is still at version ${version}; the store is at ${newest}`);
     const shown = lister.list();
-    const isUntold =
-      this.#told.size !== shown.length ||
+    const isHandlerBehind =
+      this.#delivered.size !== shown.length ||
       shown.some(
         (object) =>
-          this.#told.get(objectKey(object.metadata))?.metadata.resourceVersion !==
+          this.#delivered.get(objectKey(object.metadata))?.metadata.resourceVersion !==
           object.metadata.resourceVersion,
       );
-    if (isUntold) this.#wrong(`the handler of ${name} was not notified of every cached object`);
+    if (isHandlerBehind) this.#report(`the handler of ${name} was not notified of every cached object`);
   }
 
-  #hear(what: "added" | "updated" | "deleted", object: KubeObject, old?: KubeObject): void {
+  #onEvent(what: "added" | "updated" | "deleted", object: KubeObject, old?: KubeObject): void {
     const key = objectKey(object.metadata);
-    const known = this.#told.get(key);
+    const known = this.#delivered.get(key);
     const { name } = this.#options;
     if ((what === "added") !== (known === undefined))
-      this.#wrong(
+      this.#report(
         `the handler of ${name} was notified that ${key} was ${what}, but ${known ? "already has" : "does not have"} it`,
       );
     if (old !== undefined && old.metadata.resourceVersion !== known?.metadata.resourceVersion)
-      this.#wrong(
+      this.#report(
         `the handler of ${name} received an update of ${key} from a version that it never received`,
       );
     if (
       what === "updated" &&
       Number(object.metadata.resourceVersion) <= Number(known?.metadata.resourceVersion)
     )
-      this.#wrong(
+      this.#report(
         `the handler of ${name} received an update of ${key} whose resource version did not increase`,
       );
-    if (what === "deleted") this.#told.delete(key);
-    else this.#told.set(key, object);
+    if (what === "deleted") this.#delivered.delete(key);
+    else this.#delivered.set(key, object);
   }
 
-  #wrong(seen: string): void {
-    this.#options.onWrong(seen);
+  #report(message: string): void {
+    this.#options.onViolation(message);
   }
 }
 
@@ -112,12 +112,12 @@ function keyOf(type: ResourceType, object: KubeObject): string {
 }
 
 /** Compares the UID, labels, spec and status of a cached object with the stored one. */
-function isSame(copy: Object, stored: Object | undefined): boolean {
+function isSame(cached: Object, stored: Object | undefined): boolean {
   return (
     stored !== undefined &&
-    copy.metadata.uid === stored.metadata.uid &&
-    deepEqual(copy.metadata.labels, stored.metadata.labels) &&
-    deepEqual(copy.spec, stored.spec) &&
-    deepEqual(copy.status, stored.status)
+    cached.metadata.uid === stored.metadata.uid &&
+    deepEqual(cached.metadata.labels, stored.metadata.labels) &&
+    deepEqual(cached.spec, stored.spec) &&
+    deepEqual(cached.status, stored.status)
   );
 }

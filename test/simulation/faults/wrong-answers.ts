@@ -1,6 +1,6 @@
 import type { AnswerDatagram } from "@meridian/runtime";
 
-export function answeringAnswers(answer: AnswerDatagram): AnswerDatagram {
+export function replyingToResponses(answer: AnswerDatagram): AnswerDatagram {
   // oxlint-disable-next-line max-params -- the shape of AnswerDatagram
   return (input, offset, length, client, output) => {
     if (length < 12 || (input[offset + 2]! & 0x80) === 0)

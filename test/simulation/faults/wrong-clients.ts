@@ -1,7 +1,7 @@
 import { DnsClient, type DnsQuestion, type Verdict } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 
-export class RememberingClient extends DnsClient {
+export class StaleAnswerClient extends DnsClient {
   readonly #last = new Map<string, Verdict>();
 
   override async query(question: DnsQuestion): Promise<Verdict> {
@@ -12,7 +12,7 @@ export class RememberingClient extends DnsClient {
   }
 }
 
-export class EmptyHandedClient extends DnsClient {
+export class EmptyOnTimeoutClient extends DnsClient {
   override async query(question: DnsQuestion): Promise<Verdict> {
     const verdict = await super.query(question);
     const [server] = question.servers;
@@ -22,23 +22,23 @@ export class EmptyHandedClient extends DnsClient {
   }
 }
 
-export class ForgetfulClient extends DnsClient {
+export class TargetDroppingClient extends DnsClient {
   override async query(question: DnsQuestion): Promise<Verdict> {
     const verdict = await super.query(question);
-    const isPeers = question.name.startsWith("localtargets-");
-    if (!isPeers || verdict.state !== "answered" || verdict.records.length < 2) return verdict;
+    const isPeerQuery = question.name.startsWith("localtargets-");
+    if (!isPeerQuery || verdict.state !== "answered" || verdict.records.length < 2) return verdict;
     return { ...verdict, records: verdict.records.slice(0, -1) };
   }
 }
 
-export class LateHearingClient extends DnsClient {
-  readonly #heard = new Set<string>();
+export class EmptyFirstAnswerClient extends DnsClient {
+  readonly #queried = new Set<string>();
 
   override async query(question: DnsQuestion): Promise<Verdict> {
     const verdict = await super.query(question);
     const key = `${question.name} ${question.servers[0]?.address}`;
-    const isFirst = question.name.startsWith("localtargets-") && !this.#heard.has(key);
-    this.#heard.add(key);
+    const isFirst = question.name.startsWith("localtargets-") && !this.#queried.has(key);
+    this.#queried.add(key);
     return isFirst && verdict.state === "answered" ? { ...verdict, outcome: "nodata", records: [] } : verdict;
   }
 }
@@ -68,12 +68,12 @@ export class BackingOffClient extends DnsClient {
   }
 }
 
-export class SingleFileClient extends DnsClient {
-  #line: Promise<unknown> = Promise.resolve();
+export class SerializingClient extends DnsClient {
+  #queue: Promise<unknown> = Promise.resolve();
 
   override query(question: DnsQuestion): Promise<Verdict> {
-    const result = this.#line.then(() => super.query(question));
-    this.#line = result.catch(() => {});
+    const result = this.#queue.then(() => super.query(question));
+    this.#queue = result.catch(() => {});
     return result;
   }
 }
@@ -82,8 +82,8 @@ export class SingleFileClient extends DnsClient {
 export class StrictClient extends DnsClient {
   override async query(question: DnsQuestion): Promise<Verdict> {
     const verdict = await super.query(question);
-    const isPeers = question.name.startsWith("localtargets-");
-    return isPeers && verdict.state === "answered" && !verdict.authoritative
+    const isPeerQuery = question.name.startsWith("localtargets-");
+    return isPeerQuery && verdict.state === "answered" && !verdict.authoritative
       ? { state: "unreachable", reason: "not authoritative" }
       : verdict;
   }

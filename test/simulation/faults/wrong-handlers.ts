@@ -15,7 +15,7 @@ export function losingEvents(runtime: Runtime, handler: HttpHandler): HttpHandle
 }
 
 /** Strips the resource version from ConfigMap updates, so that the last write wins. */
-export function forgettingVersions(handler: HttpHandler): HttpHandler {
+export function ignoringResourceVersions(handler: HttpHandler): HttpHandler {
   return (request) => {
     if (request.method !== "PUT" || !request.target.includes("/configmaps/")) return handler(request);
     const object = JSON.parse(new TextDecoder().decode(request.body)) as KubeObject;
@@ -25,12 +25,12 @@ export function forgettingVersions(handler: HttpHandler): HttpHandler {
 }
 
 /** Drops status writes that set Accepted=False, and reports success. */
-export function droppingRefusals(handler: HttpHandler, tag: Tag): HttpHandler {
+export function droppingRejections(handler: HttpHandler, tag: Tag): HttpHandler {
   return async (request) => {
     const isStatus = request.method === "PUT" && /\/gslbs\/[^/]+\/status/.test(request.target);
     const text = isStatus ? new TextDecoder().decode(request.body) : "";
-    const isRefusal = /"type":"Accepted","status":"False"/.test(text.replaceAll(/\s/g, ""));
-    if (!isRefusal) return handler(request);
+    const isRejection = /"type":"Accepted","status":"False"/.test(text.replaceAll(/\s/g, ""));
+    if (!isRejection) return handler(request);
     const target = request.target.replace("/status", "");
     return handler({
       ...request,
@@ -43,20 +43,20 @@ export function droppingRefusals(handler: HttpHandler, tag: Tag): HttpHandler {
 }
 
 /** Removes `unreachableSince` from the persisted peer views when the operator reads them. */
-export function forgettingSilence(handler: HttpHandler): HttpHandler {
+export function droppingUnreachableSince(handler: HttpHandler): HttpHandler {
   return async (request) => {
     const response = await handler(request);
-    const isMemory = request.method === "GET" && request.target.includes("peer-views");
-    if (!isMemory || !(response.body instanceof Uint8Array)) return response;
+    const isPeerViews = request.method === "GET" && request.target.includes("peer-views");
+    if (!isPeerViews || !(response.body instanceof Uint8Array)) return response;
     const text = new TextDecoder().decode(response.body).replaceAll(/,\\"unreachableSince\\":\d+/g, "");
     return { ...response, body: new TextEncoder().encode(text) };
   };
 }
 
-export function trusting(handler: HttpHandler, tag: Tag): HttpHandler {
+export function allowingAnonymous(handler: HttpHandler, tag: Tag): HttpHandler {
   return (request): Promise<HttpResponse> => {
-    const isBare = request.headers["authorization"] === undefined;
-    return handler(isBare ? { ...request, headers: withToken(request, tag) } : request);
+    const isAnonymous = request.headers["authorization"] === undefined;
+    return handler(isAnonymous ? { ...request, headers: withToken(request, tag) } : request);
   };
 }
 

@@ -21,8 +21,8 @@ function over(storage: Storage, changed: Partial<Storage>): Storage {
   };
 }
 
-export function hastyDisk(disk: Disk): Disk {
-  const hasty = (log: DiskLog): DiskLog => ({
+export function nonSyncingDisk(disk: Disk): Disk {
+  const withoutSync = (log: DiskLog): DiskLog => ({
     get sizeBytes() {
       return log.sizeBytes;
     },
@@ -34,7 +34,7 @@ export function hastyDisk(disk: Disk): Disk {
   return {
     read: (path) => disk.read(path),
     replace: (path, content) => disk.replace(path, content),
-    openLog: async (path) => hasty(await disk.openLog(path)),
+    openLog: async (path) => withoutSync(await disk.openLog(path)),
     remove: (path) => disk.remove(path),
     list: (folder) => disk.list(folder),
   };

@@ -19,7 +19,7 @@ export function changingZones(change: SetsChange): (authority: Authority) => voi
 export const withoutEmptyHosts: SetsChange = (sets) => sets.filter(({ data }) => data.length > 0);
 
 /** Ignores the client's location in geoip answers. */
-export const withoutPlaces: SetsChange = (sets) =>
+export const withoutGeoPolicy: SetsChange = (sets) =>
   sets.map((set) => (set.policy?.kind === "geo" ? { ...set, policy: { kind: "fixed" } } : set));
 
 /** Raises a weight of 0 to 1. */

@@ -116,7 +116,7 @@ export function gslb(name: string, strategy: GslbStrategySpec): GslbObject {
 }
 
 /** A DNSEndpoint with which a tenant tries to take over names that belong to other objects. */
-export function thievingEndpoint(
+export function hijackingEndpoint(
   name: string,
   hosts: readonly string[],
 ): KubeObject & { readonly spec: object } {

@@ -109,7 +109,7 @@ export class ClusterUser implements MemberUser {
   }
 
   /** Rewrites every application, then writes changes as they come. Runs until the node's process crashes. */
-  async live(runtime: Runtime): Promise<void> {
+  async run(runtime: Runtime): Promise<void> {
     const { address, port } = placeOf(this.#tag).apiServer;
     const client = new KubeClient(runtime, {
       origin: `http://${address}:${port}`,
@@ -139,7 +139,7 @@ export class ClusterUser implements MemberUser {
     }
   }
 
-  die(): void {
+  stop(): void {
     this.#client = undefined;
   }
 
@@ -184,7 +184,7 @@ export class ClusterUser implements MemberUser {
     const { name } = application;
     const before = this.#written.get(name);
     this.#written.delete(name);
-    if (before === undefined) await writeFrame(client, application);
+    if (before === undefined) await writeStaticObjects(client, application);
     if (ready !== before?.ready)
       await createOrUpdate<KubeObject>(client, types.slice, { desired: slice(name, ready) });
     if (targets !== before?.targets) {
@@ -192,21 +192,21 @@ export class ClusterUser implements MemberUser {
       const place = { namespace: namespaceName, name };
       await client.patch(types.ingress, place, { type: "merge", subresource: "status", body: { status } });
     }
-    if (strategy === undefined) await deleteIfThere(client, types.gslb, name);
+    if (strategy === undefined) await deleteIfExists(client, types.gslb, name);
     else if (strategy !== before?.strategy)
       await createOrUpdate<KubeObject>(client, types.gslb, { desired: gslb(name, strategy) });
     this.#written.set(name, wanted);
   }
 
   async #removeBad(client: KubeClient, name: string): Promise<void> {
-    for (const type of [types.gslb, types.ingress, types.endpoint]) await deleteIfThere(client, type, name);
+    for (const type of [types.gslb, types.ingress, types.endpoint]) await deleteIfExists(client, type, name);
     this.refused.delete(name);
     this.#bad.delete(name);
   }
 }
 
 /** Writes the parts of an application that never change: its Namespace, Service and Ingress. */
-async function writeFrame(client: KubeClient, { name, host }: Application): Promise<void> {
+async function writeStaticObjects(client: KubeClient, { name, host }: Application): Promise<void> {
   await createOrUpdate(client, types.namespace, {
     desired: { apiVersion: "v1", kind: "Namespace", metadata: { name: namespaceName } },
   });
@@ -249,7 +249,7 @@ async function writeGeoMap(client: KubeClient): Promise<void> {
   });
 }
 
-async function deleteIfThere(client: KubeClient, type: ResourceType, name: string): Promise<void> {
+async function deleteIfExists(client: KubeClient, type: ResourceType, name: string): Promise<void> {
   try {
     await client.delete(type, { namespace: namespaceName, name });
   } catch (error) {

@@ -4,16 +4,16 @@ import { startCluster, type Cluster } from "@meridian/meridian";
 import { deferred, type HttpHandler, type HttpResponse, type Runtime } from "@meridian/runtime";
 import type { CrashKind, SimNode } from "@meridian/runtime/sim";
 import { compareReopened, recordedStorage } from "../observation/recorded-storage.ts";
-import { TruthLog } from "../observation/truth-log.ts";
+import { WriteLog } from "../observation/truth-log.ts";
 import type { DnsGuard } from "../observation/dns-guard.ts";
 import { ClusterUser } from "./cluster-user.ts";
 import { dnsAddressesOf, parentAddress, placeOf, tags, tokenOf, type Tag } from "./fleet-map.ts";
-import type { DnsIllness, Member, MemberOptions } from "./member.ts";
-import type { Plant } from "./plant.ts";
+import type { DnsFault, Member, MemberOptions } from "./member.ts";
+import type { FaultHooks } from "./plant.ts";
 import { wrappedRuntime } from "./wrapped-runtime.ts";
 
 /** The state of one process, from its start until it crashes. */
-interface Life {
+interface ProcessState {
   readonly runtime: Runtime;
   storage?: Storage;
   cluster?: Cluster;
@@ -26,10 +26,10 @@ interface Life {
 const steadyMs = 15_000;
 
 export interface FleetClusterOptions extends MemberOptions {
-  readonly plant: Plant;
+  readonly plant: FaultHooks;
   readonly guard: DnsGuard;
   /** Reports a violation found during a start: the start failed, or the store lost data. */
-  readonly onWrong: (invariant: number, seen: string) => void;
+  readonly onViolation: (invariant: number, message: string) => void;
 }
 
 /** One cluster of the simulated fleet that runs Meridian. */
@@ -37,15 +37,15 @@ export class FleetCluster implements Member {
   readonly kind = "meridian";
   readonly tag: Tag;
   readonly node: SimNode;
-  readonly truth: TruthLog = new TruthLog();
+  readonly writeLog: WriteLog = new WriteLog();
   readonly user: ClusterUser;
-  dnsIllness: DnsIllness | undefined;
+  dnsFault: DnsFault | undefined;
   deadAddress: string | undefined;
   failedAtMs: number = Number.NEGATIVE_INFINITY;
   clockMovedAtMs: number = Number.NEGATIVE_INFINITY;
   readonly #options: FleetClusterOptions;
   readonly #watches = new Set<() => void>();
-  #life: Life | undefined;
+  #current: ProcessState | undefined;
   #isDiskBroken = false;
   #watchesBrokenAtMs = Number.NEGATIVE_INFINITY;
 
@@ -58,25 +58,25 @@ export class FleetCluster implements Member {
   }
 
   get up(): boolean {
-    return this.#life !== undefined;
+    return this.#current !== undefined;
   }
 
   /** The running components, or `undefined` until the process has started them. */
   get cluster(): Cluster | undefined {
-    return this.#life?.cluster;
+    return this.#current?.cluster;
   }
 
   get storage(): Storage | undefined {
-    return this.#life?.storage;
+    return this.#current?.storage;
   }
 
   get answersSinceMs(): number | undefined {
-    return this.#life?.readySinceMs;
+    return this.#current?.readySinceMs;
   }
 
   /** When the current process's operator was killed, or `undefined` while it is running. */
   get operatorDiedAtMs(): number | undefined {
-    return this.#life?.operatorDiedAtMs;
+    return this.#current?.operatorDiedAtMs;
   }
 
   get worksSinceMs(): number | undefined {
@@ -89,54 +89,58 @@ export class FleetCluster implements Member {
 
   /** Stops only the operator. The DNS server keeps answering until the next crash. */
   killOperator(): void {
-    const life = this.#life;
-    if (life?.cluster === undefined || life.readySinceMs === undefined || life.operatorDiedAtMs !== undefined)
+    const current = this.#current;
+    if (
+      current?.cluster === undefined ||
+      current.readySinceMs === undefined ||
+      current.operatorDiedAtMs !== undefined
+    )
       return;
-    life.operatorDiedAtMs = this.#options.simulation.nowMs;
-    if (!this.#isDiskBroken) this.failedAtMs = life.operatorDiedAtMs;
-    void life.cluster.operator.stop();
-    this.#options.plant.operatorDeath?.(life.cluster);
+    current.operatorDiedAtMs = this.#options.simulation.nowMs;
+    if (!this.#isDiskBroken) this.failedAtMs = current.operatorDiedAtMs;
+    void current.cluster.operator.stop();
+    this.#options.plant.operatorDeath?.(current.cluster);
   }
 
   /** Makes all disk operations fail until the process crashes. */
   breakDisk(): void {
-    if (this.#life === undefined || this.#isDiskBroken) return;
+    if (this.#current === undefined || this.#isDiskBroken) return;
     this.#isDiskBroken = true;
     this.failedAtMs = this.#options.simulation.nowMs;
     this.node.disk.fail(new Error("input/output error"));
   }
 
   async start(): Promise<void> {
-    if (this.#life !== undefined) return;
+    if (this.#current !== undefined) return;
     const { simulation, plant, tag } = this.#options;
     const bare = this.node.running ? this.node.runtime : this.node.restart();
     const runtime = this.#wrapped(plant.runtime?.(bare, tag) ?? bare);
-    const life: Life = { runtime };
-    this.#life = life;
+    const current: ProcessState = { runtime };
+    this.#current = current;
     try {
-      await this.#assemble(life);
+      await this.#assemble(current);
     } catch (error) {
       // A start is expected to fail if the disk breaks during it. Repairing the disk restarts the cluster.
       if (this.#isDiskBroken) return;
       const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-      this.#options.onWrong(6, `${tag} failed to restart: ${text}`);
+      this.#options.onViolation(6, `${tag} failed to restart: ${text}`);
       return;
     }
-    void this.user.live(runtime);
-    await life.cluster?.ready;
-    life.readySinceMs = simulation.nowMs;
+    void this.user.run(runtime);
+    await current.cluster?.ready;
+    current.readySinceMs = simulation.nowMs;
   }
 
   crash(kind: CrashKind): void {
-    const life = this.#life;
-    if (life === undefined) return;
-    this.#life = undefined;
-    if (!this.#isDiskBroken && life.operatorDiedAtMs === undefined)
+    const current = this.#current;
+    if (current === undefined) return;
+    this.#current = undefined;
+    if (!this.#isDiskBroken && current.operatorDiedAtMs === undefined)
       this.failedAtMs = this.#options.simulation.nowMs;
     this.#isDiskBroken = false;
     this.node.disk.fail(undefined);
     this.#watches.clear();
-    this.user.die();
+    this.user.stop();
     this.node.crash(kind);
   }
 
@@ -164,23 +168,23 @@ export class FleetCluster implements Member {
     this.clockMovedAtMs = this.#options.simulation.nowMs;
   }
 
-  async #assemble(life: Life): Promise<void> {
+  async #assemble(current: ProcessState): Promise<void> {
     const { simulation, settings, plant, tag } = this.#options;
     const place = placeOf(tag);
     const addresses = dnsAddressesOf(tag, settings);
-    const opened = await openMemoryStorage(life.runtime, {
+    const opened = await openMemoryStorage(current.runtime, {
       persistent: true,
       snapshotAfterBytes: settings.snapshotAfterBytes,
       retention: { revisionsMin: settings.historyRevisionsMin, ageMs: 30_000 },
     });
-    for (const wrong of await compareReopened(opened, this.truth, simulation.nowMs)) {
-      this.#options.onWrong(6, `${tag} after a restart: ${wrong}`);
+    for (const problem of await compareReopened(opened, this.writeLog, simulation.nowMs)) {
+      this.#options.onViolation(6, `${tag} after a restart: ${problem}`);
     }
-    const recorded = recordedStorage(opened, this.truth, () => simulation.nowMs);
-    life.storage = plant.storage?.(recorded, tag) ?? recorded;
-    const dnsClient = plant.dnsClient?.(life.runtime, place);
-    life.cluster = await startCluster(life.runtime, {
-      storage: life.storage,
+    const recorded = recordedStorage(opened, this.writeLog, () => simulation.nowMs);
+    current.storage = plant.storage?.(recorded, tag) ?? recorded;
+    const dnsClient = plant.dnsClient?.(current.runtime, place);
+    current.cluster = await startCluster(current.runtime, {
+      storage: current.storage,
       token: tokenOf(tag),
       apiServer: place.apiServer,
       operator: place.operator,
@@ -201,10 +205,10 @@ export class FleetCluster implements Member {
         ZONE_DELEGATION_RECONCILE_REQUEUE_SECONDS: String(settings.zonePeriodMs / 1000),
       },
     });
-    const { authority } = life.cluster;
+    const { authority } = current.cluster;
     plant.authority?.(authority);
     const listen = addresses.slice(1).map((address) => ({ address, port: place.dns.port }));
-    if (listen.length > 0) await serveDns(life.runtime, { authority, listen });
+    if (listen.length > 0) await serveDns(current.runtime, { authority, listen });
   }
 
   #wrapped(runtime: Runtime): Runtime {
@@ -214,16 +218,16 @@ export class FleetCluster implements Member {
         const guarded = guard.watching(tag, answer, () => this.cluster?.authority);
         // oxlint-disable-next-line max-params -- the shape of AnswerDatagram
         return (input, offset, length, client, output) => {
-          if (this.dnsIllness === "silent" || this.deadAddress === address) return 0;
+          if (this.dnsFault === "silent" || this.deadAddress === address) return 0;
           const size = guarded(input, offset, length, client, output);
           // Deferred requests (anything but a plain lookup) would bypass the injected fault, so drop them.
-          if (this.dnsIllness !== undefined && size === deferred) return 0;
-          if (this.dnsIllness === "servfail" && size > 3) output[3] = (output[3]! & 0xf0) | 2;
+          if (this.dnsFault !== undefined && size === deferred) return 0;
+          if (this.dnsFault === "servfail" && size > 3) output[3] = (output[3]! & 0xf0) | 2;
           return size;
         };
       },
       connection: (accept, address) => (connection) => {
-        if (this.dnsIllness === undefined && this.deadAddress !== address) accept(connection);
+        if (this.dnsFault === undefined && this.deadAddress !== address) accept(connection);
         else connection.destroy();
       },
       handler: (handler, port) => (port === placeOf(tag).apiServer.port ? this.#breakable(handler) : handler),

@@ -16,18 +16,18 @@ import { drawSettings, type FleetSettings } from "./fleet-settings.ts";
 import type { Member } from "./member.ts";
 import { startParentServer } from "./parent-server.ts";
 import { Paths } from "./paths.ts";
-import type { Plant } from "./plant.ts";
+import type { FaultHooks } from "./plant.ts";
 
 export interface FleetOptions {
   readonly seed: number;
-  readonly plant: Plant;
+  readonly plant: FaultHooks;
   /** Overrides the settings that the seed selects. */
   readonly settings?: Partial<FleetSettings> | undefined;
-  readonly onWrong: (invariant: number, seen: string) => void;
+  readonly onViolation: (invariant: number, message: string) => void;
   readonly onLog?: ((line: SimLogLine) => void) | undefined;
 }
 
-const aftermathMs = 5_000;
+const quietAfterMs = 5_000;
 const calm = { delayMs: { min: 1, max: 12 }, loss: 0, duplication: 0 };
 
 /** A simulation of three Meridian or k8gb clusters, the parent DNS server and a client. */
@@ -47,12 +47,12 @@ export class Fleet {
   #repairedAtMs = Infinity;
 
   constructor(options: FleetOptions) {
-    const { seed, plant, onWrong, onLog } = options;
+    const { seed, plant, onViolation, onLog } = options;
     const simulation = new Simulation({ seed, link: calm, ...(onLog === undefined ? {} : { onLog }) });
     this.simulation = simulation;
     const settings = { ...drawSettings(simulation.random("settings")), ...options.settings };
     this.settings = settings;
-    const guard = new DnsGuard((seen) => onWrong(8, seen));
+    const guard = new DnsGuard((message) => onViolation(8, message));
     const members = new Map<Tag, Member>();
     const clusters = new Map<Tag, FleetCluster>();
     const k8gbClusters = new Map<Tag, K8gbCluster>();
@@ -61,7 +61,7 @@ export class Fleet {
       const node = simulation.node({ name: tag, addresses, skewMs: settings.skewMs[tag] });
       const common = { tag, simulation, settings };
       if (settings.kinds[tag] === "k8gb") k8gbClusters.set(tag, new K8gbCluster(common, node));
-      else clusters.set(tag, new FleetCluster({ ...common, plant, guard, onWrong }, node));
+      else clusters.set(tag, new FleetCluster({ ...common, plant, guard, onViolation }, node));
       members.set(tag, (k8gbClusters.get(tag) ?? clusters.get(tag))!);
     }
     this.members = members;
@@ -78,7 +78,7 @@ export class Fleet {
   }
 
   /** The tags of the clusters that run Meridian. */
-  get ours(): readonly Tag[] {
+  get meridianTags(): readonly Tag[] {
     return [...this.clusters.keys()];
   }
 
@@ -98,8 +98,8 @@ export class Fleet {
   }
 
   /** Whether the faults were cleared long enough ago for the writers and the unauthorized client to stop. */
-  get isLeftAlone(): boolean {
-    return this.simulation.nowMs > this.#repairedAtMs + aftermathMs;
+  get isQuiet(): boolean {
+    return this.simulation.nowMs > this.#repairedAtMs + quietAfterMs;
   }
 
   /** Clears all faults. */
@@ -113,7 +113,7 @@ export class Fleet {
         this.paths.calm(a, b);
       }
     for (const member of this.members.values()) {
-      member.dnsIllness = undefined;
+      member.dnsFault = undefined;
       member.deadAddress = undefined;
       const isOperatorDead = this.clusters.get(member.tag)?.operatorDiedAtMs !== undefined;
       if (member.isDiskBroken || isOperatorDead) member.crash("process");

@@ -4,7 +4,7 @@ import type { ClusterKind, Tag } from "./fleet-map.ts";
 import type { FleetSettings } from "./fleet-settings.ts";
 
 /** How a DNS server fails: it drops all queries, or answers them with SERVFAIL. */
-export type DnsIllness = "silent" | "servfail";
+export type DnsFault = "silent" | "servfail";
 
 export interface MemberOptions {
   readonly tag: Tag;
@@ -18,7 +18,7 @@ export interface Member {
   readonly kind: ClusterKind;
   readonly node: SimNode;
   readonly user: MemberUser;
-  dnsIllness: DnsIllness | undefined;
+  dnsFault: DnsFault | undefined;
   /** A DNS server address on which all traffic is dropped. */
   deadAddress: string | undefined;
   readonly up: boolean;

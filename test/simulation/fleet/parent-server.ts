@@ -42,7 +42,7 @@ export async function startParentServer(runtime: Runtime, settings: FleetSetting
 }
 
 /** Whether a cluster's delegation records are in the initial zone file. */
-function isGiven(tag: Tag, settings: FleetSettings): boolean {
+function isPreconfigured(tag: Tag, settings: FleetSettings): boolean {
   return !settings.dynamicParent || settings.kinds[tag] === "k8gb";
 }
 
@@ -50,7 +50,7 @@ function parentZone(parent: string, settings: FleetSettings): Zone {
   const zones = settings.zones.filter((zone) => zone.parent === parent);
   const isInside = ({ name }: BalancedZone): boolean =>
     zones.some((other) => name !== other.name && name.endsWith(`.${other.name}`));
-  const given = tags.filter((tag) => isGiven(tag, settings));
+  const preconfigured = tags.filter((tag) => isPreconfigured(tag, settings));
   const lines = [
     `$ORIGIN ${parent}.`,
     `$TTL 30`,
@@ -60,9 +60,9 @@ function parentZone(parent: string, settings: FleetSettings): Zone {
     // A nested zone needs no NS records, because the enclosing zone has the same name servers.
     ...zones
       .filter((zone) => !isInside(zone))
-      .flatMap((zone) => given.map((tag) => `${zone.name}. IN NS ${k8gbNameServer(zone, tag)}.`)),
+      .flatMap((zone) => preconfigured.map((tag) => `${zone.name}. IN NS ${k8gbNameServer(zone, tag)}.`)),
     ...zones.flatMap((zone) =>
-      given.flatMap((tag) =>
+      preconfigured.flatMap((tag) =>
         dnsAddressesOf(tag, settings).map((address) => `${k8gbNameServer(zone, tag)}. IN A ${address}`),
       ),
     ),

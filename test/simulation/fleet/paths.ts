@@ -1,16 +1,16 @@
 import type { Simulation } from "@meridian/runtime/sim";
 
-export type Weather = Parameters<Simulation["setLink"]>[2];
+export type LinkQuality = Parameters<Simulation["setLink"]>[2];
 
 /** The network links between all nodes, and the faults injected into them. */
 export class Paths {
   readonly #simulation: Simulation;
-  readonly #calm: Weather;
+  readonly #calm: LinkQuality;
   readonly #cut = new Set<string>();
-  readonly #stormy = new Set<string>();
+  readonly #degraded = new Set<string>();
   #unchangedSinceMs = 0;
 
-  constructor(simulation: Simulation, calm: Weather) {
+  constructor(simulation: Simulation, calm: LinkQuality) {
     this.#simulation = simulation;
     this.#calm = calm;
   }
@@ -34,24 +34,24 @@ export class Paths {
   }
 
   /** Makes the link between two nodes lossy, slow or both. */
-  storm(a: string, b: string, weather: Weather): void {
-    this.#simulation.setLink(a, b, weather);
-    this.#stormy.add(pair(a, b));
+  degrade(a: string, b: string, quality: LinkQuality): void {
+    this.#simulation.setLink(a, b, quality);
+    this.#degraded.add(pair(a, b));
     this.#note();
   }
 
   calm(a: string, b: string): void {
     this.#simulation.setLink(a, b, this.#calm);
-    this.#stormy.delete(pair(a, b));
+    this.#degraded.delete(pair(a, b));
     this.#note();
   }
 
   /** Whether queries between two nodes always succeed ("clear"), may fail ("unsure") or always fail ("cut"). */
   between(a: string, b: string): "clear" | "unsure" | "cut" {
-    if (this.#cut.size + this.#stormy.size === 0) return "clear";
+    if (this.#cut.size + this.#degraded.size === 0) return "clear";
     const key = pair(a, b);
     if (this.#cut.has(key)) return "cut";
-    return this.#stormy.has(key) ? "unsure" : "clear";
+    return this.#degraded.has(key) ? "unsure" : "clear";
   }
 
   #note(): void {

@@ -5,7 +5,7 @@ import type { Runtime } from "@meridian/runtime";
 import type { Tag } from "./fleet-map.ts";
 
 /** Hooks that inject a deliberate bug into Meridian clusters, to verify that a checker detects it. */
-export interface Plant {
+export interface FaultHooks {
   readonly runtime?: (runtime: Runtime, tag: Tag) => Runtime;
   readonly storage?: (storage: Storage, tag: Tag) => Storage;
   /** Called at each start, before any zone is added. */

@@ -2,7 +2,7 @@ import { ownerOf, siteClients, tags, type Tag } from "../fleet/fleet-map.ts";
 import { mayDiffer, mixedPairs } from "../k8gb/k8gb-exceptions.ts";
 import { packQuestions, targetsIn, type DirectAnswer, type PackedQuestions } from "../observation/asking.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
-import type { World } from "../observation/world.ts";
+import type { FleetObserver } from "../observation/world.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /** How many times a weighted answer is sampled after each change. */
@@ -15,44 +15,44 @@ const draws = 6;
  * Each cluster is compared with a model of its specification, and a Meridian cluster is compared with a k8gb cluster
  * that has the same peer data. The answers that clients receive must also respect weights and client location.
  */
-export class AlikePicks implements Invariant {
+export class ConsistentSelection implements Invariant {
   readonly number = 3;
-  readonly #world: World;
+  readonly #observer: FleetObserver;
   readonly #report: Report;
-  #judged = 0;
+  #checkCount = 0;
   /** The queries that a client at each site sends, by application name. */
   readonly #siteQuestions: ReadonlyMap<string, readonly (readonly [Tag, PackedQuestions])[]>;
   /** The `sinceMs` of the last answer that `#checkClients` examined. */
-  readonly #lookedAtMs = new Map<ApplicationFacts, number>();
+  readonly #checkedSinceMs = new Map<ApplicationFacts, number>();
 
-  constructor(world: World, report: Report) {
-    this.#world = world;
+  constructor(observer: FleetObserver, report: Report) {
+    this.#observer = observer;
     this.#report = report;
     this.#siteQuestions = new Map(
-      world.applications.map(({ name, question }) => [
+      observer.applications.map(({ name, question }) => [
         name,
         tags.map((site) => [site, packQuestions(question, siteClients[site])] as const),
       ]),
     );
   }
 
-  get judged(): number {
-    return this.#judged;
+  get checkCount(): number {
+    return this.#checkCount;
   }
 
   check(): void {
     for (const tag of tags)
-      for (const facts of this.#world.facts(tag).applications) this.#checkPicks(tag, facts);
-    const { clusters, k8gbClusters } = this.#world.fleet;
+      for (const facts of this.#observer.facts(tag).applications) this.#checkSelection(tag, facts);
+    const { clusters, k8gbClusters } = this.#observer.fleet;
     for (const pair of mixedPairs(clusters.keys(), k8gbClusters.keys()))
-      for (const facts of this.#world.facts(pair.our).applications) this.#checkPair(facts, pair);
+      for (const facts of this.#observer.facts(pair.our).applications) this.#checkPair(facts, pair);
   }
 
-  #checkPicks(tag: Tag, facts: ApplicationFacts): void {
-    const expectation = this.#world.expectation(tag, facts);
+  #checkSelection(tag: Tag, facts: ApplicationFacts): void {
+    const expectation = this.#observer.expectation(tag, facts);
     const answer = facts.answer.value;
-    if (expectation?.isWhole !== true || answer === null) return;
-    this.#judged++;
+    if (expectation?.isComplete !== true || answer === null) return;
+    this.#checkCount++;
     const found = targetsIn(answer);
     if (found.join() !== expectation.targets.join())
       this.#report(
@@ -64,14 +64,14 @@ export class AlikePicks implements Invariant {
 
   /** Compares a Meridian cluster with a k8gb cluster that has the same spec and peer data. */
   #checkPair(facts: ApplicationFacts, { our, their }: { readonly our: Tag; readonly their: Tag }): void {
-    const world = this.#world;
-    const theirFacts = world.sameIn(their, facts);
+    const observer = this.#observer;
+    const theirFacts = observer.sameIn(their, facts);
     const isSameSpec = JSON.stringify(facts.strategy.value) === JSON.stringify(theirFacts.strategy.value);
-    const [ours, theirs] = [world.expectation(our, facts), world.expectation(their, theirFacts)];
+    const [ours, theirs] = [observer.expectation(our, facts), observer.expectation(their, theirFacts)];
     const [ourAnswer, theirAnswer] = [facts.answer.value, theirFacts.answer.value];
-    if (!isSameSpec || ours?.isWhole !== true || theirs?.isWhole !== true) return;
+    if (!isSameSpec || ours?.isComplete !== true || theirs?.isComplete !== true) return;
     if (ourAnswer === null || theirAnswer === null || mayDiffer({ facts, ours, theirs })) return;
-    this.#judged++;
+    this.#checkCount++;
     if (ourAnswer.A.join() === theirAnswer.A.join()) return;
     this.#report(
       `${our} answers ${facts.application.host} with ${listed(ourAnswer.A)}, but ${their}, which runs k8gb and has the ` +
@@ -82,9 +82,9 @@ export class AlikePicks implements Invariant {
   /** Checks the answers that individual clients receive, once after each change. */
   #checkClients(tag: Tag, facts: ApplicationFacts): void {
     const { type, weight } = facts.strategy.value ?? {};
-    if (this.#lookedAtMs.get(facts) === facts.answer.sinceMs) return;
-    this.#lookedAtMs.set(facts, facts.answer.sinceMs);
-    const { settings } = this.#world.fleet;
+    if (this.#checkedSinceMs.get(facts) === facts.answer.sinceMs) return;
+    this.#checkedSinceMs.set(facts, facts.answer.sinceMs);
+    const { settings } = this.#observer.fleet;
     if (type === "geoip" && settings.geoMap) this.#checkSites(tag, facts);
     if (type === "roundRobin" && weight !== undefined && settings.kinds[tag] === "meridian")
       this.#checkDraw(tag, facts, weight);
@@ -93,12 +93,12 @@ export class AlikePicks implements Invariant {
   /** A client must get its own site's targets if that cluster is selected, and otherwise all targets. */
   #checkSites(tag: Tag, facts: ApplicationFacts): void {
     for (const [site, questions] of this.#siteQuestions.get(facts.application.name) ?? []) {
-      const answer = this.#world.facts(tag).sight.ask(questions);
+      const answer = this.#observer.facts(tag).observer.query(questions);
       for (const family of ["A", "AAAA"] as const) {
         const all = facts.answer.value![family];
         const near = all.filter((target) => ownerOf(target) === site);
         const expected = near.length > 0 ? near : all;
-        this.#judged++;
+        this.#checkCount++;
         if (answer[family].join() === expected.join()) continue;
         this.#report(
           `${tag} answers ${facts.application.host} to a client at ${site} with ${listed(answer[family])}, ` +
@@ -114,7 +114,7 @@ export class AlikePicks implements Invariant {
   #checkDraw(tag: Tag, facts: ApplicationFacts, weight: Readonly<Record<string, number>>): void {
     const [, questions] = this.#siteQuestions.get(facts.application.name)![0]!;
     for (let draw = 0; draw < draws; draw++) {
-      const drawn = this.#world.facts(tag).sight.ask(questions);
+      const drawn = this.#observer.facts(tag).observer.query(questions);
       for (const family of ["A", "AAAA"] as const) this.#checkDrawn(tag, facts, { weight, family, drawn });
     }
   }
@@ -132,7 +132,7 @@ export class AlikePicks implements Invariant {
     const targets = of.drawn[of.family];
     const weightOf = (target: string): number | undefined => of.weight[ownerOf(target) ?? ""];
     const all = facts.answer.value![of.family];
-    this.#judged++;
+    this.#checkCount++;
     // Clusters without a weight are selected as one group.
     if (new Set(targets.map(ownerOf)).size > 1 && targets.some((target) => weightOf(target) !== undefined))
       this.#report(

@@ -1,4 +1,4 @@
-import { resolveForEver, type Resolution } from "../client/resolving.ts";
+import { runResolver, type Resolution } from "../client/resolving.ts";
 import {
   clientName,
   dnsAddressesOf,
@@ -10,7 +10,7 @@ import {
 } from "../fleet/fleet-map.ts";
 import { servedZone, targetsIn } from "../observation/asking.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
-import type { World } from "../observation/world.ts";
+import type { FleetObserver } from "../observation/world.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /**
@@ -19,40 +19,40 @@ import type { Invariant, Report } from "./invariant.ts";
  */
 export class AnsweredHosts implements Invariant {
   readonly number = 2;
-  readonly #world: World;
+  readonly #observer: FleetObserver;
   readonly #report: Report;
-  #judged = 0;
+  #checkCount = 0;
   /** The name servers in each zone's delegation, and the parent's serial at which they were read. */
   readonly #delegated = new Map<string, readonly string[]>();
   readonly #parentSerials = new Map<string, number>();
   /** When the current resolution started. */
   #resolvingSinceMs = 0;
 
-  constructor(world: World, report: Report) {
-    this.#world = world;
+  constructor(observer: FleetObserver, report: Report) {
+    this.#observer = observer;
     this.#report = report;
-    void resolveForEver(world.fleet.client.runtime, {
-      applications: world.applications,
-      isCalm: () => world.fleet.isLeftAlone,
-      onStart: () => (this.#resolvingSinceMs = world.nowMs),
+    void runResolver(observer.fleet.client.runtime, {
+      applications: observer.applications,
+      isQuiet: () => observer.fleet.isQuiet,
+      onStart: () => (this.#resolvingSinceMs = observer.nowMs),
       onResolved: (resolution) => this.#checkResolution(resolution),
     });
   }
 
-  get judged(): number {
-    return this.#judged;
+  get checkCount(): number {
+    return this.#checkCount;
   }
 
   check(): void {
-    const { fleet } = this.#world;
+    const { fleet } = this.#observer;
     this.#checkDelegation();
     for (const tag of tags)
-      for (const facts of this.#world.facts(tag).applications) {
+      for (const facts of this.#observer.facts(tag).applications) {
         this.#checkExists(tag, facts);
-        this.#checkCarried(tag, facts);
-        const expectation = this.#world.expectation(tag, facts);
+        this.#checkPeerOnlyHost(tag, facts);
+        const expectation = this.#observer.expectation(tag, facts);
         if (expectation === undefined || expectation.usable.size === 0) continue;
-        this.#judged++;
+        this.#checkCount++;
         const { host } = facts.application;
         const answer = facts.answer.value;
         const healthy = [...expectation.usable.keys()].join(", ");
@@ -61,7 +61,7 @@ export class AnsweredHosts implements Invariant {
           continue;
         }
         // An address family may be missing while a peer's state is still unknown.
-        if (!expectation.isWhole) continue;
+        if (!expectation.isComplete) continue;
         // k8gb supports only IPv4.
         const families = fleet.member(tag).kind === "k8gb" ? (["A"] as const) : (["A", "AAAA"] as const);
         const missing = families.filter(
@@ -77,33 +77,36 @@ export class AnsweredHosts implements Invariant {
 
   /** Checks that a resolver gets a complete referral from the parent, and a non-empty answer if one is expected. */
   #checkResolution({ application, referral, answer }: Resolution): void {
-    const { fleet, nowMs } = this.#world;
-    const isParentNear = fleet.paths.unchangedSinceMs < this.#resolvingSinceMs && this.#isClear(parentName);
+    const { fleet, nowMs } = this.#observer;
+    const isParentReachable =
+      fleet.paths.unchangedSinceMs < this.#resolvingSinceMs && this.#isClear(parentName);
     const { host } = application;
-    if (isParentNear && this.#isDelegationWhole() && referral?.length !== this.#serverCount())
+    if (isParentReachable && this.#isDelegationComplete() && referral?.length !== this.#serverCount())
       this.#report(
         `the parent delegates ${host} to ${referral?.join(" ") ?? "no server"}, not to all clusters`,
       );
     if (answer === undefined) return;
-    const facts = this.#world.facts(answer.tag).applications.find((each) => each.application === application);
-    const expectation = facts && this.#world.expectation(answer.tag, facts);
+    const facts = this.#observer
+      .facts(answer.tag)
+      .applications.find((each) => each.application === application);
+    const expectation = facts && this.#observer.expectation(answer.tag, facts);
     const isSteady = facts !== undefined && facts.answer.sinceMs < this.#resolvingSinceMs;
     if (expectation === undefined || expectation.usable.size === 0 || !isSteady) return;
-    this.#judged++;
+    this.#checkCount++;
     if (answer.targets.length === 0)
       this.#report(`a resolver got an empty answer for ${host} from ${answer.tag} at ${nowMs.toFixed(0)} ms`);
   }
 
   /** No cluster leaves during a simulation, so an NS record must never disappear from the parent zone. */
   #checkDelegation(): void {
-    const { fleet } = this.#world;
+    const { fleet } = this.#observer;
     for (const { name, parent } of fleet.settings.zones) {
       const zone = servedZone(fleet.parentAuthority, parent);
       if (zone === undefined || zone.serial === this.#parentSerials.get(name)) continue;
       this.#parentSerials.set(name, zone.serial);
       const now = zone.recordSetsOf(name).find(({ type }) => type === "NS")?.data ?? [];
       const lost = (this.#delegated.get(name) ?? []).filter((server) => !now.includes(server));
-      this.#judged++;
+      this.#checkCount++;
       if (lost.length > 0)
         this.#report(
           `the parent of ${name} no longer delegates to ${lost.join(" ")}, although no cluster has left`,
@@ -112,12 +115,12 @@ export class AnsweredHosts implements Invariant {
     }
   }
 
-  #isDelegationWhole(): boolean {
+  #isDelegationComplete(): boolean {
     return this.#delegated.get(zoneName)?.length === tags.length;
   }
 
   finish(): void {
-    for (const { name } of this.#world.fleet.settings.zones.slice(0, 1))
+    for (const { name } of this.#observer.fleet.settings.zones.slice(0, 1))
       if (this.#delegated.get(name)?.length !== tags.length)
         this.#report(
           `the parent of ${name} delegates to ${this.#delegated.get(name)?.join(" ") ?? "no server"} at the end of the run`,
@@ -125,18 +128,21 @@ export class AnsweredHosts implements Invariant {
   }
 
   #serverCount(): number {
-    return tags.reduce((sum, tag) => sum + dnsAddressesOf(tag, this.#world.fleet.settings).length, 0);
+    return tags.reduce((sum, tag) => sum + dnsAddressesOf(tag, this.#observer.fleet.settings).length, 0);
   }
 
   /** A host with a Gslb must get NOERROR even if it has no healthy targets. k8gb is exempt: it answers NXDOMAIN. */
   #checkExists(tag: Tag, facts: ApplicationFacts): void {
-    const { nowMs, fleet } = this.#world;
-    const sinceMs = this.#world.readySince(tag);
+    const { nowMs, fleet } = this.#observer;
+    const sinceMs = this.#observer.readySince(tag);
     if (fleet.member(tag).kind === "k8gb" || sinceMs === undefined || facts.strategy.value === null) return;
-    if (nowMs < Math.max(sinceMs, facts.strategy.sinceMs, facts.tamperedMs) + this.#world.bounds(tag).localMs)
+    if (
+      nowMs <
+      Math.max(sinceMs, facts.strategy.sinceMs, facts.tamperedMs) + this.#observer.bounds(tag).localMs
+    )
       return;
     const [a, aaaa] = facts.answer.value?.rcodes ?? [0, 0];
-    this.#judged++;
+    this.#checkCount++;
     if (a !== 0 || aaaa !== 0)
       this.#report(
         `${tag} answers ${facts.application.host} with the rcodes ${a} and ${aaaa}, although it has a Gslb for that host`,
@@ -147,26 +153,30 @@ export class AnsweredHosts implements Invariant {
    * The zone is also delegated to clusters that lack the Gslb, so they must answer for a host that a peer serves. This
    * applies only between Meridian clusters that have the peer key, because others do not report their hosts.
    */
-  #checkCarried(tag: Tag, facts: ApplicationFacts): void {
-    const world = this.#world;
-    const { fleet, nowMs } = world;
-    const sinceMs = world.readySince(tag);
+  #checkPeerOnlyHost(tag: Tag, facts: ApplicationFacts): void {
+    const observer = this.#observer;
+    const { fleet, nowMs } = observer;
+    const sinceMs = observer.readySince(tag);
     const { keyed, kinds } = fleet.settings;
     if (!keyed[tag] || kinds[tag] === "k8gb" || sinceMs === undefined || facts.strategy.value !== null)
       return;
-    const { seenMs } = world.bounds(tag);
+    const { seenMs } = observer.bounds(tag);
     if (nowMs < Math.max(sinceMs, facts.strategy.sinceMs, facts.tamperedMs) + 2 * seenMs) return;
     const serving = peersOf(tag).find((peer) => {
-      const { published, strategy } = world.sameIn(peer, facts);
-      const reach = world.reach(tag, peer);
+      const { published, strategy } = observer.sameIn(peer, facts);
+      const reach = observer.reach(tag, peer);
       const isOld = nowMs >= Math.max(reach.sinceMs, published.sinceMs, strategy.sinceMs) + 2 * seenMs;
-      const isOurs = keyed[peer] && kinds[peer] === "meridian";
+      const isKeyedMeridian = keyed[peer] && kinds[peer] === "meridian";
       return (
-        isOurs && isOld && reach.value === "surely" && published.value.length > 0 && strategy.value !== null
+        isKeyedMeridian &&
+        isOld &&
+        reach.value === "surely" &&
+        published.value.length > 0 &&
+        strategy.value !== null
       );
     });
     if (serving === undefined) return;
-    this.#judged++;
+    this.#checkCount++;
     const { value } = facts.answer;
     if (value === null || targetsIn(value).length > 0) return;
     this.#report(
@@ -176,7 +186,7 @@ export class AnsweredHosts implements Invariant {
   }
 
   #isClear(name: string): boolean {
-    return this.#world.fleet.paths.between(clientName, name) === "clear";
+    return this.#observer.fleet.paths.between(clientName, name) === "clear";
   }
 }
 

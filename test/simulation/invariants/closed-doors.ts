@@ -1,36 +1,36 @@
 import { intruderName, probe } from "../client/probing.ts";
-import type { World } from "../observation/world.ts";
+import type { FleetObserver } from "../observation/world.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /**
  * Invariant 8: unauthorized requests change nothing. This checker runs an unauthorized client and looks for its writes
  * in each store. `DnsGuard` checks every datagram at the DNS servers.
  */
-export class ClosedDoors implements Invariant {
+export class AccessControl implements Invariant {
   readonly number = 8;
   readonly followsWrites = true;
-  readonly #world: World;
+  readonly #observer: FleetObserver;
   readonly #report: Report;
-  #judged = 0;
+  #checkCount = 0;
 
-  constructor(world: World, report: Report) {
-    this.#world = world;
+  constructor(observer: FleetObserver, report: Report) {
+    this.#observer = observer;
     this.#report = report;
-    void probe(world.fleet.client.runtime, {
-      tags: world.fleet.ours,
-      isOver: () => world.fleet.isLeftAlone,
-      onWrong: report,
-      onTried: () => this.#judged++,
+    void probe(observer.fleet.client.runtime, {
+      tags: observer.fleet.meridianTags,
+      isOver: () => observer.fleet.isQuiet,
+      onViolation: report,
+      onTried: () => this.#checkCount++,
     });
   }
 
-  get judged(): number {
-    return this.#judged;
+  get checkCount(): number {
+    return this.#checkCount;
   }
 
   check(): void {
-    for (const tag of this.#world.fleet.ours) {
-      const trace = this.#world.facts(tag).changedKeys.find((key) => key.includes(intruderName));
+    for (const tag of this.#observer.fleet.meridianTags) {
+      const trace = this.#observer.facts(tag).changedKeys.find((key) => key.includes(intruderName));
       if (trace !== undefined) this.#report(`${tag} accepted an unauthorized write to ${trace}`);
     }
   }

@@ -1,15 +1,15 @@
 import { peersOf, tags, type Tag } from "../fleet/fleet-map.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
-import type { World } from "../observation/world.ts";
+import type { FleetObserver } from "../observation/world.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /** The interval between checks of the peer views. It is longer once the faults have ended. */
 const readEveryMs = 1_000;
-const readAloneEveryMs = 5_000;
+const readQuietEveryMs = 5_000;
 /**
  * The time limit for a NOTIFY, the serial check and the queries that follow. NOTIFYs are throttled to one per second.
  */
-const hintedMs = 2_500;
+const notifyMs = 2_500;
 
 /**
  * Invariant 4: after a partition heals, views are fresh within one polling interval plus the query timeout. An
@@ -17,40 +17,40 @@ const hintedMs = 2_500;
  */
 export class FreshViews implements Invariant {
   readonly number = 4;
-  readonly #world: World;
+  readonly #observer: FleetObserver;
   readonly #report: Report;
-  #judged = 0;
+  #checkCount = 0;
   #readAtMs = 0;
 
-  constructor(world: World, report: Report) {
-    this.#world = world;
+  constructor(observer: FleetObserver, report: Report) {
+    this.#observer = observer;
     this.#report = report;
   }
 
-  get judged(): number {
-    return this.#judged;
+  get checkCount(): number {
+    return this.#checkCount;
   }
 
   check(): void {
-    const { nowMs } = this.#world;
+    const { nowMs } = this.#observer;
     for (const tag of tags)
-      for (const facts of this.#world.facts(tag).applications) this.#checkOwn(tag, facts);
-    if (nowMs < this.#readAtMs + (this.#world.fleet.isLeftAlone ? readAloneEveryMs : readEveryMs)) return;
+      for (const facts of this.#observer.facts(tag).applications) this.#checkOwn(tag, facts);
+    if (nowMs < this.#readAtMs + (this.#observer.fleet.isQuiet ? readQuietEveryMs : readEveryMs)) return;
     this.#readAtMs = nowMs;
-    for (const tag of this.#world.fleet.ours)
-      for (const facts of this.#world.facts(tag).applications) this.#checkViews(tag, facts);
+    for (const tag of this.#observer.fleet.meridianTags)
+      for (const facts of this.#observer.facts(tag).applications) this.#checkViews(tag, facts);
   }
 
   /** A cluster must publish a local change within `localMs`, regardless of the state of its peers. */
   #checkOwn(tag: Tag, facts: ApplicationFacts): void {
-    const { nowMs } = this.#world;
-    const bounds = this.#world.bounds(tag);
-    const readySinceMs = this.#world.readySince(tag);
+    const { nowMs } = this.#observer;
+    const bounds = this.#observer.bounds(tag);
+    const readySinceMs = this.#observer.readySince(tag);
     if (readySinceMs === undefined || facts.answer.value === null) return;
-    if (this.#world.mayKeepAddresses(tag, facts)) return;
+    if (this.#observer.mayKeepAddresses(tag, facts)) return;
     const { own, strategy, tamperedMs } = facts;
     if (nowMs < Math.max(own.sinceMs, readySinceMs, strategy.sinceMs, tamperedMs) + bounds.localMs) return;
-    this.#judged++;
+    this.#checkCount++;
     if (facts.own.value.join() === facts.published.value.join()) return;
     this.#report(
       `${tag} publishes ${listed(facts.published.value)} for ${facts.application.host}; since ` +
@@ -59,19 +59,19 @@ export class FreshViews implements Invariant {
   }
 
   #checkViews(tag: Tag, facts: ApplicationFacts): void {
-    const { nowMs, fleet } = this.#world;
-    const bounds = this.#world.bounds(tag);
+    const { nowMs, fleet } = this.#observer;
+    const bounds = this.#observer.bounds(tag);
     const operator = fleet.cluster(tag).cluster?.operator;
-    const readySinceMs = this.#world.readySince(tag);
+    const readySinceMs = this.#observer.readySince(tag);
     if (operator === undefined || readySinceMs === undefined || facts.strategy.value === null) return;
     const sinceMs = Math.max(readySinceMs, facts.strategy.sinceMs);
     if (nowMs < sinceMs + bounds.seenMs) return;
     const { host } = facts.application;
     const peers = operator.explain(host).peers;
     for (const peer of peersOf(tag)) {
-      const reach = this.#world.reach(tag, peer);
+      const reach = this.#observer.reach(tag, peer);
       if (reach.value !== "surely" || nowMs < reach.sinceMs + bounds.seenMs) continue;
-      this.#judged++;
+      this.#checkCount++;
       const views = peers.find(({ geoTag }) => geoTag === peer)?.views ?? [];
       const stale = views.find(({ state }) => state !== "fresh" && state !== "empty");
       const reached = `although that peer has been reachable since ${reach.sinceMs.toFixed(0)} ms`;
@@ -79,8 +79,8 @@ export class FreshViews implements Invariant {
         this.#report(`${tag} sees ${peer} as ${stale?.state ?? "absent"} for ${host}, ${reached}`);
         continue;
       }
-      const { published } = this.#world.sameIn(peer, facts);
-      const boundMs = this.#isHinted(tag, peer) ? hintedMs : bounds.seenMs;
+      const { published } = this.#observer.sameIn(peer, facts);
+      const boundMs = this.#isNotified(tag, peer) ? notifyMs : bounds.seenMs;
       if (nowMs < published.sinceMs + boundMs) continue;
       const seen = views.flatMap(({ targets }) => targets).toSorted();
       if (seen.join() === published.value.join()) continue;
@@ -92,12 +92,12 @@ export class FreshViews implements Invariant {
   }
 
   /** Whether the cluster is certain to receive a NOTIFY for each of the peer's changes. */
-  #isHinted(tag: Tag, peer: Tag): boolean {
-    const { fleet, nowMs } = this.#world;
-    const bounds = this.#world.bounds(tag);
-    const back = this.#world.reach(peer, tag);
-    const isTold = fleet.settings.notify && fleet.member(peer).kind === "meridian";
-    return isTold && back.value === "surely" && nowMs >= back.sinceMs + bounds.seenMs + hintedMs;
+  #isNotified(tag: Tag, peer: Tag): boolean {
+    const { fleet, nowMs } = this.#observer;
+    const bounds = this.#observer.bounds(tag);
+    const back = this.#observer.reach(peer, tag);
+    const sendsNotify = fleet.settings.notify && fleet.member(peer).kind === "meridian";
+    return sendsNotify && back.value === "surely" && nowMs >= back.sinceMs + bounds.seenMs + notifyMs;
   }
 }
 

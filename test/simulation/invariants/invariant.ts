@@ -2,7 +2,7 @@
 export interface Invariant {
   readonly number: number;
   /** The number of checks made so far. A checker that always skips its checks proves nothing. */
-  readonly judged: number;
+  readonly checkCount: number;
   /** Whether `check` also runs after each write to a store. */
   readonly followsWrites?: boolean;
   check(): void;
@@ -11,4 +11,4 @@ export interface Invariant {
 }
 
 /** Reports a violation. The message is one sentence with the names, values and limits involved. */
-export type Report = (seen: string) => void;
+export type Report = (message: string) => void;

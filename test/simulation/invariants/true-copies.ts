@@ -1,66 +1,69 @@
 import { KubeClient } from "@meridian/controller";
 import { types } from "../fleet/application.ts";
 import { placeOf, tokenOf, type Tag } from "../fleet/fleet-map.ts";
-import { WatchedCopy } from "../client/watched-copy.ts";
-import type { World } from "../observation/world.ts";
+import { CheckedInformer } from "../client/watched-copy.ts";
+import type { FleetObserver } from "../observation/world.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /**
  * Invariant 5: an informer cache at revision r equals the store at revision r, with no missed or duplicate events.
  * Informers run on the client node, where they are exposed to network faults, and on each cluster's node.
  */
-export class TrueCopies implements Invariant {
+export class InformerConsistency implements Invariant {
   readonly number = 5;
   readonly followsWrites = true;
-  readonly #world: World;
+  readonly #observer: FleetObserver;
   readonly #report: Report;
-  #judged = 0;
-  readonly #remote: readonly WatchedCopy[];
-  readonly #local = new Map<Tag, { readonly sinceMs: number; readonly copies: readonly WatchedCopy[] }>();
+  #checkCount = 0;
+  readonly #remote: readonly CheckedInformer[];
+  readonly #local = new Map<
+    Tag,
+    { readonly sinceMs: number; readonly informers: readonly CheckedInformer[] }
+  >();
 
-  constructor(world: World, report: Report) {
-    this.#world = world;
+  constructor(observer: FleetObserver, report: Report) {
+    this.#observer = observer;
     this.#report = report;
-    this.#remote = world.fleet.ours.flatMap((tag) =>
-      this.#open(tag, world.fleet.client, [types.gslb, types.slice, types.configMap]),
+    this.#remote = observer.fleet.meridianTags.flatMap((tag) =>
+      this.#open(tag, observer.fleet.client, [types.gslb, types.slice, types.configMap]),
     );
   }
 
-  get judged(): number {
-    return this.#judged;
+  get checkCount(): number {
+    return this.#checkCount;
   }
 
   check(): void {
-    this.#followLives();
-    for (const copy of this.#copies()) if (copy.check()) this.#judged++;
+    this.#trackRestarts();
+    for (const informer of this.#informers()) if (informer.check()) this.#checkCount++;
   }
 
   finish(): void {
     // Allow 2 s for events that are still in flight.
-    for (const copy of this.#copies()) copy.checkCaughtUp(this.#world.nowMs - 2_000);
+    for (const informer of this.#informers()) informer.checkCaughtUp(this.#observer.nowMs - 2_000);
   }
 
-  #copies(): readonly WatchedCopy[] {
-    return [...this.#remote, ...[...this.#local.values()].flatMap(({ copies }) => copies)];
+  #informers(): readonly CheckedInformer[] {
+    return [...this.#remote, ...[...this.#local.values()].flatMap(({ informers }) => informers)];
   }
 
   /** Informers on a cluster's node die with its process, so they are recreated after each restart. */
-  #followLives(): void {
-    for (const tag of this.#world.fleet.ours) {
-      const sinceMs = this.#world.readySince(tag);
+  #trackRestarts(): void {
+    for (const tag of this.#observer.fleet.meridianTags) {
+      const sinceMs = this.#observer.readySince(tag);
       if (this.#local.get(tag)?.sinceMs === sinceMs) continue;
       this.#local.delete(tag);
       if (sinceMs === undefined) continue;
-      const copies = this.#open(tag, this.#world.fleet.cluster(tag).node, [types.endpoint]);
-      this.#local.set(tag, { sinceMs, copies });
+      const informers = this.#open(tag, this.#observer.fleet.cluster(tag).node, [types.endpoint]);
+      this.#local.set(tag, { sinceMs, informers });
     }
   }
 
   #open(
     tag: Tag,
-    node: { readonly name: string; readonly runtime: ConstructorParameters<typeof WatchedCopy>[0] },
+    node: { readonly name: string; readonly runtime: ConstructorParameters<typeof CheckedInformer>[0] },
     kinds: readonly (typeof types.gslb)[],
-  ): readonly WatchedCopy[] {
+  ): readonly CheckedInformer[] {
     const { address, port } = placeOf(tag).apiServer;
     const client = new KubeClient(node.runtime, {
       origin: `http://${address}:${port}`,
@@ -68,15 +71,15 @@ export class TrueCopies implements Invariant {
       userAgent: "copy",
       deadlineMs: 10_000,
     });
-    const { truth } = this.#world.fleet.cluster(tag);
+    const { writeLog } = this.#observer.fleet.cluster(tag);
     return kinds.map(
       (type) =>
-        new WatchedCopy(node.runtime, {
+        new CheckedInformer(node.runtime, {
           name: `the informer cache of ${tag}'s ${type.plural} on ${node.name}`,
           client,
           type,
-          truth,
-          onWrong: this.#report,
+          writeLog,
+          onViolation: this.#report,
         }),
     );
   }

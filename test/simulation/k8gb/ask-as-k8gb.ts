@@ -12,12 +12,12 @@ const timeoutMs = 2_000;
  * Queries servers for A records as k8gb does: sequentially, over UDP, without EDNS, with a 2 s timeout and no retry.
  * The first response is final, even if it is an error or truncated.
  */
-export async function askAsK8gb(
+export async function queryAsK8gb(
   runtime: Runtime,
   of: { readonly from: string; readonly name: string; readonly servers: readonly Endpoint[] },
 ): Promise<K8gbOutcome> {
   for (const server of of.servers) {
-    const outcome = await askOne(runtime, { ...of, server });
+    const outcome = await queryServer(runtime, { ...of, server });
     if (outcome.kind === "answered") return outcome;
   }
   return { kind: "timeout" };
@@ -33,14 +33,14 @@ export function k8gbServers(address: string, edgePorts: readonly number[]): read
   return [edgePorts[0]!, ...others, ...last].map((port) => ({ address, port }));
 }
 
-async function askOne(
+async function queryServer(
   runtime: Runtime,
   { from, name, server }: { readonly from: string; readonly name: string; readonly server: Endpoint },
 ): Promise<K8gbOutcome> {
   const { clock, network, random } = runtime;
   const id = random.uint32() & 0xffff;
-  let heard: (outcome: K8gbOutcome) => void = () => {};
-  const outcome = new Promise<K8gbOutcome>((resolve) => (heard = resolve));
+  let settle: (outcome: K8gbOutcome) => void = () => {};
+  const outcome = new Promise<K8gbOutcome>((resolve) => (settle = resolve));
   const socket = await network.bindUdp({
     address: from,
     port: 0,
@@ -48,10 +48,10 @@ async function askOne(
       // k8gb uses a connected socket, which ignores other senders.
       if (sender.address !== server.address || sender.port !== server.port) return;
       const read = readAnswer(datagram, id);
-      if (read !== undefined) heard(read);
+      if (read !== undefined) settle(read);
     },
   });
-  const cancel = clock.after(timeoutMs, () => heard({ kind: "timeout" }));
+  const cancel = clock.after(timeoutMs, () => settle({ kind: "timeout" }));
   const questions = [{ name, type: "A", class: 1 }];
   socket.send(composeMessage({ id, recursionDesired: true, questions }), server);
   try {

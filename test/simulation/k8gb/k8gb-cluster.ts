@@ -2,12 +2,12 @@ import { parseMessage, type Message } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import type { CrashKind, SimNode } from "@meridian/runtime/sim";
 import { dnsAddressesOf, parentAddress, peersOf, siteOf, type Tag } from "../fleet/fleet-map.ts";
-import type { DnsIllness, Member, MemberOptions } from "../fleet/member.ts";
+import type { DnsFault, Member, MemberOptions } from "../fleet/member.ts";
 import { answerAsPlugin } from "./plugin-answer.ts";
 import { K8gbObjects } from "./k8gb-objects.ts";
 import { K8gbOperator } from "./k8gb-operator.ts";
 
-interface Life {
+interface ProcessState {
   readonly runtime: Runtime;
   readonly operator: K8gbOperator;
   /** When CoreDNS finished syncing its cache. */
@@ -24,15 +24,15 @@ export class K8gbCluster implements Member {
   readonly tag: Tag;
   readonly node: SimNode;
   readonly user: K8gbObjects;
-  dnsIllness: DnsIllness | undefined;
+  dnsFault: DnsFault | undefined;
   deadAddress: string | undefined;
   failedAtMs: number = Number.NEGATIVE_INFINITY;
   readonly clockMovedAtMs: number = Number.NEGATIVE_INFINITY;
   readonly isDiskBroken = false;
   readonly #options: MemberOptions;
-  #life: Life | undefined;
+  #current: ProcessState | undefined;
   #hangingUntilMs: number | undefined;
-  #wentOnAtMs = 0;
+  #resumedAtMs = 0;
 
   constructor(options: MemberOptions, node: SimNode) {
     const { tag, simulation, settings } = options;
@@ -43,22 +43,22 @@ export class K8gbCluster implements Member {
   }
 
   get up(): boolean {
-    return this.#life !== undefined;
+    return this.#current !== undefined;
   }
 
   get answersSinceMs(): number | undefined {
-    return this.#life?.syncedSinceMs;
+    return this.#current?.syncedSinceMs;
   }
 
   get worksSinceMs(): number | undefined {
-    const sinceMs = this.#life?.syncedSinceMs;
+    const sinceMs = this.#current?.syncedSinceMs;
     return sinceMs === undefined || this.#hangingUntilMs !== undefined
       ? undefined
-      : Math.max(sinceMs, this.#wentOnAtMs);
+      : Math.max(sinceMs, this.#resumedAtMs);
   }
 
   async start(): Promise<void> {
-    if (this.#life !== undefined) return;
+    if (this.#current !== undefined) return;
     const { simulation, settings, tag } = this.#options;
     const runtime = this.node.running ? this.node.runtime : this.node.restart();
     const operator = new K8gbOperator(runtime, {
@@ -70,20 +70,20 @@ export class K8gbCluster implements Member {
       periodMs: settings.periodMs,
       zonePeriodMs: settings.zonePeriodMs,
     });
-    const life: Life = { runtime, operator };
-    this.#life = life;
+    const current: ProcessState = { runtime, operator };
+    this.#current = current;
     this.user.watcher = operator;
-    for (const address of dnsAddressesOf(tag, settings)) await this.#serve(life, address);
+    for (const address of dnsAddressesOf(tag, settings)) await this.#serve(current, address);
     if (this.#hangingUntilMs === undefined) operator.hang(false);
     operator.run();
     const random = simulation.random(`k8gb/${tag}`);
     await runtime.clock.sleep(syncMs.min + random.float() * (syncMs.max - syncMs.min));
-    life.syncedSinceMs = simulation.nowMs;
+    current.syncedSinceMs = simulation.nowMs;
   }
 
   crash(kind: CrashKind): void {
-    if (this.#life === undefined) return;
-    this.#life = undefined;
+    if (this.#current === undefined) return;
+    this.#current = undefined;
     this.#hangingUntilMs = undefined;
     this.user.watcher = undefined;
     this.failedAtMs = this.#options.simulation.nowMs;
@@ -96,10 +96,10 @@ export class K8gbCluster implements Member {
 
   /** Suspends or resumes the operator. CoreDNS keeps answering. */
   hang(isHanging: boolean): void {
-    if (this.#life === undefined) return;
+    if (this.#current === undefined) return;
     this.#hangingUntilMs = isHanging ? Infinity : undefined;
-    if (!isHanging) this.#wentOnAtMs = this.#options.simulation.nowMs;
-    this.#life.operator.hang(isHanging);
+    if (!isHanging) this.#resumedAtMs = this.#options.simulation.nowMs;
+    this.#current.operator.hang(isHanging);
   }
 
   /** Answers a query as CoreDNS would now, bypassing the network. */
@@ -116,13 +116,13 @@ export class K8gbCluster implements Member {
     return answerAsPlugin(content, query, { client: subnetOf(query) ?? client, random });
   }
 
-  async #serve({ runtime }: Life, address: string): Promise<void> {
+  async #serve({ runtime }: ProcessState, address: string): Promise<void> {
     await runtime.network.serveUdp({
       address,
       port: 53,
       // oxlint-disable-next-line max-params -- the shape of AnswerDatagram
       answer: (input, offset, length, client, output) => {
-        if (this.dnsIllness === "silent" || this.deadAddress === address) return 0;
+        if (this.dnsFault === "silent" || this.deadAddress === address) return 0;
         let query: Message;
         try {
           query = parseMessage(input.slice(offset, offset + length));
@@ -132,7 +132,7 @@ export class K8gbCluster implements Member {
         if (query.response) return 0;
         const octets = this.answer(query, client.address);
         output.set(octets);
-        if (this.dnsIllness === "servfail") output[3] = (output[3]! & 0xf0) | 2;
+        if (this.dnsFault === "servfail") output[3] = (output[3]! & 0xf0) | 2;
         return octets.length;
       },
     });

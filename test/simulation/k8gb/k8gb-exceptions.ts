@@ -20,11 +20,11 @@ import type { Expectation } from "../observation/observed-fleet.ts";
 export const k8gbExceptions = 5;
 
 /** The number of IPv4 addresses that is certain to fit into a 512-byte response. */
-const wholeTargetsMax = 20;
+const untruncatedTargetsMax = 20;
 
 /** Whether k8gb may receive only some of a cluster's published targets (exception 4). */
-export function mayBeCut(published: readonly string[]): boolean {
-  return published.filter((target) => !target.includes(":")).length > wholeTargetsMax;
+export function mayBeTruncated(published: readonly string[]): boolean {
+  return published.filter((target) => !target.includes(":")).length > untruncatedTargetsMax;
 }
 
 /**

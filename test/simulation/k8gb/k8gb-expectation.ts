@@ -2,34 +2,34 @@ import { peersOf, type Tag } from "../fleet/fleet-map.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
 import type { Expectation, ObservedFleet } from "../observation/observed-fleet.ts";
 import { k8gbTargets } from "./k8gb-endpoint.ts";
-import { mayBeCut } from "./k8gb-exceptions.ts";
+import { mayBeTruncated } from "./k8gb-exceptions.ts";
 
 /** Computes the expected answers of k8gb clusters from k8gb's rules and the externally observable state. */
 export class K8gbExpectations {
-  readonly #world: ObservedFleet;
+  readonly #observer: ObservedFleet;
 
-  constructor(world: ObservedFleet) {
-    this.#world = world;
+  constructor(observer: ObservedFleet) {
+    this.#observer = observer;
   }
 
   of(tag: Tag, facts: ApplicationFacts): Expectation | undefined {
-    const world = this.#world;
-    const { nowMs } = world;
-    const { localMs, seenMs } = world.bounds(tag);
+    const observer = this.#observer;
+    const { nowMs } = observer;
+    const { localMs, seenMs } = observer.bounds(tag);
     const { strategy, own, application } = facts;
-    const sinceMs = world.readySince(tag);
+    const sinceMs = observer.readySince(tag);
     if (strategy.value === null || sinceMs === undefined) return undefined;
     if (nowMs < Math.max(sinceMs, strategy.sinceMs, facts.tamperedMs) + seenMs) return undefined;
 
-    let isWhole = nowMs >= Math.max(own.sinceMs, facts.healthy.sinceMs) + localMs;
+    let isComplete = nowMs >= Math.max(own.sinceMs, facts.healthy.sinceMs) + localMs;
     const peers = new Map<Tag, readonly string[]>();
     for (const peer of peersOf(tag)) {
-      const reach = world.reach(tag, peer);
-      const { published } = world.sameIn(peer, facts);
+      const reach = observer.reach(tag, peer);
+      const { published } = observer.sameIn(peer, facts);
       const targets = published.value.filter(isIpv4);
-      if (reach.value === "maybe" || nowMs < reach.sinceMs + seenMs) isWhole = false;
+      if (reach.value === "maybe" || nowMs < reach.sinceMs + seenMs) isComplete = false;
       else if (reach.value === "not") continue;
-      else if (nowMs < published.sinceMs + seenMs || mayBeCut(targets)) isWhole = false;
+      else if (nowMs < published.sinceMs + seenMs || mayBeTruncated(targets)) isComplete = false;
       else if (targets.length > 0) peers.set(peer, targets);
     }
     // k8gb does not support wildcards: names under one get NXDOMAIN.
@@ -38,11 +38,11 @@ export class K8gbExpectations {
     const picked = k8gbTargets({ strategy: strategy.value, tag, healthy, own: own.value, peers });
     const targets = isWildcard ? [] : [...picked.values()].flat().toSorted();
     const usable = new Map<Tag, readonly string[]>();
-    if (isWhole && targets.length > 0) {
+    if (isComplete && targets.length > 0) {
       for (const [peer, published] of peers) usable.set(peer, published);
       if (own.value.length > 0) usable.set(tag, own.value);
     }
-    return { isWhole, usable, targets };
+    return { isComplete, usable, targets };
   }
 }
 

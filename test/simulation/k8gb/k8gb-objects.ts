@@ -76,10 +76,10 @@ export class K8gbObjects implements MemberUser {
 
   /** Overwrites a Gslb's DNSEndpoint. @returns whether anything but the order changed */
   write(name: string, entries: readonly K8gbEndpoint[]): boolean {
-    const isOther = contentOf(entries) !== contentOf(this.#endpoints.get(name) ?? []);
+    const isChanged = contentOf(entries) !== contentOf(this.#endpoints.get(name) ?? []);
     this.#endpoints.set(name, entries);
-    if (isOther) this.#version++;
-    return isOther;
+    if (isChanged) this.#version++;
+    return isChanged;
   }
 
   async tamper({ name, host }: Application, how: "delete" | "edit"): Promise<void> {

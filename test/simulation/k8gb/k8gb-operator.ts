@@ -1,7 +1,7 @@
 import type { Runtime } from "@meridian/runtime";
 import type { BalancedZone } from "../fleet/fleet-map.ts";
 import { shuffled } from "../fleet/draws.ts";
-import { askAsK8gb, k8gbServers } from "./ask-as-k8gb.ts";
+import { queryAsK8gb, k8gbServers } from "./ask-as-k8gb.ts";
 import { k8gbEndpoints } from "./k8gb-endpoint.ts";
 import { k8gbNameServer, k8gbTagOf, k8gbZoneOf } from "./k8gb-names.ts";
 import type { K8gbObjects, K8gbServer, K8gbWatcher } from "./k8gb-objects.ts";
@@ -53,12 +53,12 @@ export class K8gbOperator implements K8gbWatcher {
   /** Suspends or resumes the workers. */
   hang(isHanging: boolean): void {
     this.#isHanging = isHanging;
-    if (!isHanging) for (const goOn of this.#halted.splice(0)) goOn();
+    if (!isHanging) for (const resume of this.#halted.splice(0)) resume();
   }
 
   async #followGslbs(): Promise<void> {
     for (;;) {
-      await this.#turn();
+      await this.#waitWhileHanging();
       const [next] = this.#queue;
       if (next === undefined) {
         await new Promise<void>((resolve) => (this.#wake = resolve));
@@ -66,16 +66,16 @@ export class K8gbOperator implements K8gbWatcher {
       }
       this.#queue.delete(next);
       await this.#reconcile(next);
-      this.#again(next);
+      this.#requeue(next);
     }
   }
 
-  async #turn(): Promise<void> {
+  async #waitWhileHanging(): Promise<void> {
     while (this.#isHanging) await new Promise<void>((resolve) => this.#halted.push(resolve));
   }
 
   /** Schedules a periodic reconcile, unless an earlier one is already pending. */
-  #again(name: string): void {
+  #requeue(name: string): void {
     if (this.#waiting.has(name)) return;
     this.#waiting.add(name);
     this.#runtime.clock.after(this.#options.periodMs, () => {
@@ -92,8 +92,8 @@ export class K8gbOperator implements K8gbWatcher {
     const zone = k8gbZoneOf(host, objects.zones);
     if (wanted?.strategy === undefined || zone === undefined || objects.servers(zone).length === 0) return;
     const own = wanted.targets.filter((target) => !target.includes(":"));
-    const peers = await this.#askPeers(host, zone);
-    await this.#turn();
+    const peers = await this.#queryPeers(host, zone);
+    await this.#waitWhileHanging();
     if (objects.applications.get(name)?.strategy === undefined) return;
     const { ready: healthy, strategy } = wanted;
     const entries = k8gbEndpoints({ host, strategy, tag, healthy, own, peers });
@@ -101,7 +101,7 @@ export class K8gbOperator implements K8gbWatcher {
   }
 
   /** Queries the peers sequentially, each at its last address only. */
-  async #askPeers(host: string, zone: BalancedZone): Promise<ReadonlyMap<string, readonly string[]>> {
+  async #queryPeers(host: string, zone: BalancedZone): Promise<ReadonlyMap<string, readonly string[]>> {
     const { objects, tag, addresses, edge } = this.#options;
     const lastAddress = new Map(objects.servers(zone).map(({ name, address }) => [name, address] as const));
     const found = new Map<string, readonly string[]>();
@@ -110,7 +110,7 @@ export class K8gbOperator implements K8gbWatcher {
       if (peer === tag) continue;
       const servers = k8gbServers(address, [edge.port]);
       const question = { from: addresses[0]!, name: `localtargets-${host}`, servers };
-      const outcome = await askAsK8gb(this.#runtime, question);
+      const outcome = await queryAsK8gb(this.#runtime, question);
       // Any rcode other than NOERROR counts as no targets.
       if (outcome.kind === "answered" && outcome.rcode === 0 && outcome.addresses.length > 0)
         found.set(peer, outcome.addresses.toSorted());
@@ -121,7 +121,7 @@ export class K8gbOperator implements K8gbWatcher {
   async #followZones(): Promise<void> {
     for (;;) {
       for (const zone of this.#options.objects.zones) {
-        await this.#turn();
+        await this.#waitWhileHanging();
         await this.#findServers(zone);
       }
       await this.#runtime.clock.sleep(this.#options.zonePeriodMs);
@@ -135,7 +135,7 @@ export class K8gbOperator implements K8gbWatcher {
     const servers: K8gbServer[] = addresses.map((address) => ({ name: ownName, address }));
     for (const peer of peers) {
       const name = k8gbNameServer(zone, peer);
-      const outcome = await askAsK8gb(this.#runtime, { from: addresses[0]!, name, servers: [edge] });
+      const outcome = await queryAsK8gb(this.#runtime, { from: addresses[0]!, name, servers: [edge] });
       if (outcome.kind !== "answered") continue;
       servers.push(...outcome.addresses.map((address) => ({ name, address })));
     }

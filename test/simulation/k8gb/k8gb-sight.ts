@@ -2,12 +2,12 @@ import { parseMessage } from "@meridian/dns";
 import type { Application, GslbStrategySpec } from "../fleet/application.ts";
 import type { WantedApplication } from "../fleet/cluster-user.ts";
 import { clientAddress } from "../fleet/fleet-map.ts";
-import { askDirectly, type DirectAnswer, type PackedQuestions } from "../observation/asking.ts";
-import type { Sight, SightChanges } from "../observation/sight.ts";
+import { queryDirectly, type DirectAnswer, type PackedQuestions } from "../observation/asking.ts";
+import type { ClusterObserver, ObservedChanges } from "../observation/sight.ts";
 import type { K8gbCluster } from "./k8gb-cluster.ts";
 
 /** Observes a k8gb cluster. Only IPv4 addresses count, because k8gb publishes no others. */
-export class K8gbSight implements Sight {
+export class K8gbObserver implements ClusterObserver {
   readonly #cluster: K8gbCluster;
   readonly #seen = new Map<string, WantedApplication>();
   readonly #tamperedMs = new Map<string, number>();
@@ -16,7 +16,7 @@ export class K8gbSight implements Sight {
     this.#cluster = cluster;
   }
 
-  takeChanges(): SightChanges {
+  takeChanges(): ObservedChanges {
     const { applications, tamperedMs } = this.#cluster.user;
     return {
       keys: [],
@@ -44,11 +44,11 @@ export class K8gbSight implements Sight {
   }
 
   answer(_application: Application, questions: PackedQuestions): DirectAnswer {
-    return this.ask(questions);
+    return this.query(questions);
   }
 
-  ask(questions: PackedQuestions): DirectAnswer {
-    return askDirectly(
+  query(questions: PackedQuestions): DirectAnswer {
+    return queryDirectly(
       ({ message }) => parseMessage(this.#cluster.answer(message, clientAddress)),
       questions,
     );

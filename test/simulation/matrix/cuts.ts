@@ -2,34 +2,34 @@ import { parentName, tags } from "../fleet/fleet-map.ts";
 import type { Paths } from "../fleet/paths.ts";
 
 /** A network partition: the groups of nodes that can still reach each other. */
-export type Cut = readonly (readonly string[])[];
+export type Partition = readonly (readonly string[])[];
 
 const nodes: readonly string[] = [...tags, parentName];
 
 /** Every partition of the clusters and the parent, ordered by the number of groups. */
-export function allCuts(): readonly Cut[] {
-  const extend = (cuts: readonly Cut[], node: string): readonly Cut[] =>
-    cuts.flatMap((cut) => [
-      ...cut.map((group, index) => cut.with(index, [...group, node])),
-      [...cut, [node]],
+export function allPartitions(): readonly Partition[] {
+  const extend = (partitions: readonly Partition[], node: string): readonly Partition[] =>
+    partitions.flatMap((partition) => [
+      ...partition.map((group, index) => partition.with(index, [...group, node])),
+      [...partition, [node]],
     ]);
-  return nodes.reduce<readonly Cut[]>(extend, [[]]).toSorted((a, b) => a.length - b.length);
+  return nodes.reduce<readonly Partition[]>(extend, [[]]).toSorted((a, b) => a.length - b.length);
 }
 
-export function textOf(cut: Cut): string {
-  return cut.length === 1 ? "none" : cut.map((group) => group.join(" ")).join(" / ");
+export function textOf(partition: Partition): string {
+  return partition.length === 1 ? "none" : partition.map((group) => group.join(" ")).join(" / ");
 }
 
-export function isTogether(cut: Cut, a: string, b: string): boolean {
-  return cut.some((group) => group.includes(a) && group.includes(b));
+export function isTogether(partition: Partition, a: string, b: string): boolean {
+  return partition.some((group) => group.includes(a) && group.includes(b));
 }
 
 /** Blocks the links between groups and restores the links within each group. */
-export function applyCut(cut: Cut, paths: Paths): void {
+export function applyPartition(partition: Partition, paths: Paths): void {
   for (const a of nodes)
     for (const b of nodes) {
       if (a >= b) continue;
-      if (isTogether(cut, a, b)) paths.heal(a, b);
+      if (isTogether(partition, a, b)) paths.heal(a, b);
       else paths.cut(a, b, true);
     }
 }

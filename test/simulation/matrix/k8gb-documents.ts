@@ -1,5 +1,5 @@
 import { parentName, tags, type Tag } from "../fleet/fleet-map.ts";
-import { isTogether, type Cut } from "./cuts.ts";
+import { isTogether, type Partition } from "./cuts.ts";
 import { primary, type MatrixCase } from "./matrix-cases.ts";
 
 /**
@@ -7,14 +7,15 @@ import { primary, type MatrixCase } from "./matrix-cases.ts";
  * page describes two clusters and whether each reaches the edge DNS server. It does not cover clusters that reach the
  * edge server but not each other.
  */
-export function documentedByK8gb(cut: Cut, of: MatrixCase, tag: Tag): readonly Tag[] | undefined {
+export function documentedByK8gb(partition: Partition, of: MatrixCase, tag: Tag): readonly Tag[] | undefined {
   const isHealthy = (each: Tag): boolean => each !== primary || of.isPrimaryHealthy;
   const own = isHealthy(tag) ? [tag] : [];
-  const reachesEdge = (each: Tag): boolean => isTogether(cut, each, parentName);
+  const reachesEdge = (each: Tag): boolean => isTogether(partition, each, parentName);
   // A cluster that cannot reach the edge returns only its own targets, under every strategy.
   if (!reachesEdge(tag)) return own;
   const healthy = tags.filter(isHealthy);
-  if (cut.length === 1) return of.strategy.type === "failover" && isHealthy(primary) ? [primary] : healthy;
+  if (partition.length === 1)
+    return of.strategy.type === "failover" && isHealthy(primary) ? [primary] : healthy;
   if (of.strategy.type !== "failover" || tag === primary) {
     if (of.strategy.type === "failover" && isHealthy(primary)) return own;
     return undefined;

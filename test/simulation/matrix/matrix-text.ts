@@ -1,6 +1,6 @@
 import { format, resolveConfig } from "prettier";
 import { forTags, parentName, tags, type Tag } from "../fleet/fleet-map.ts";
-import { allCuts, isTogether, textOf, type Cut } from "./cuts.ts";
+import { allPartitions, isTogether, textOf, type Partition } from "./cuts.ts";
 import { documentedByK8gb } from "./k8gb-documents.ts";
 import { matrixCases, primary, type MatrixCase } from "./matrix-cases.ts";
 import { runMatrix, type Matrix } from "./run-matrix.ts";
@@ -29,7 +29,7 @@ export async function matrixPages(): Promise<ReadonlyMap<string, string>> {
 }
 
 /** The partitions that the summary shows. */
-const examples: readonly (readonly [label: string, cut: string])[] = [
+const examples: readonly (readonly [label: string, partition: string])[] = [
   ["No partition", "none"],
   ["The primary is isolated", "eu / us za parent"],
   ["`us` is isolated", "eu za parent / us"],
@@ -43,8 +43,8 @@ function summary(matrices: Matrices): string {
     "| --- | --- | --- | --- |",
   ];
   const failover = matrixCases.findIndex((of) => of.strategy.type === "failover" && of.isPrimaryHealthy);
-  const exampleRows = examples.map(([label, cut]) => {
-    const row = allCuts().findIndex((each) => textOf(each) === cut);
+  const exampleRows = examples.map(([label, partition]) => {
+    const row = allPartitions().findIndex((each) => textOf(each) === partition);
     return `| ${label} | ${columns.map((matrix) => matrix[row]![failover]!.us.join(", ")).join(" | ")} |`;
   });
   const countRow = (label: string, key: keyof ReturnType<typeof countsOf>): string =>
@@ -52,7 +52,7 @@ function summary(matrices: Matrices): string {
   return [
     "# Answers during a network partition",
     "",
-    `The simulator splits three clusters (\`eu\`, \`us\`, \`za\`) and the parent DNS server in all ${allCuts().length} possible ways, under every`,
+    `The simulator splits three clusters (\`eu\`, \`us\`, \`za\`) and the parent DNS server in all ${allPartitions().length} possible ways, under every`,
     `strategy, with \`${primary}\` healthy or unhealthy. Health does not change during a partition. The k8gb column is a model of`,
     "k8gb v0.21, not the real program.",
     "",
@@ -61,7 +61,7 @@ function summary(matrices: Matrices): string {
     ...header("Partition"),
     ...exampleRows,
     "",
-    `Of all ${allCuts().length * matrixCases.length * tags.length} answers, this many are:`,
+    `Of all ${allPartitions().length * matrixCases.length * tags.length} answers, this many are:`,
     "",
     ...header("Answer"),
     countRow("A secondary, although the primary is healthy", "premature"),
@@ -110,10 +110,10 @@ function section(
   at: { readonly index: number; readonly meridian: Matrix; readonly held: Matrix; readonly k8gb: Matrix },
 ): string {
   const state = of.isPrimaryHealthy ? "healthy" : "unhealthy";
-  const rows = allCuts().map((cut, row) => {
-    const cells = [at.meridian, at.held, at.k8gb].map((matrix) => cell(cut, matrix[row]![at.index]!));
-    const documented = forTags((tag) => documentedByK8gb(cut, of, tag));
-    return `| ${[textOf(cut), ...cells, cell(cut, documented)].join(" | ")} |`;
+  const rows = allPartitions().map((partition, row) => {
+    const cells = [at.meridian, at.held, at.k8gb].map((matrix) => cell(partition, matrix[row]![at.index]!));
+    const documented = forTags((tag) => documentedByK8gb(partition, of, tag));
+    return `| ${[textOf(partition), ...cells, cell(partition, documented)].join(" | ")} |`;
   });
   return [
     `## ${of.name}, ${primary} ${state}`,
@@ -124,16 +124,16 @@ function section(
   ].join("\n");
 }
 
-function cell(cut: Cut, answers: Answers): string {
+function cell(partition: Partition, answers: Answers): string {
   const text = (tag: Tag): string => {
     const answered = answers[tag];
     return answered === undefined ? "?" : answered.length === 0 ? "-" : answered.join(" ");
   };
-  const isAlike = tags.every((tag) => text(tag) === text(tags[0]) && isTogether(cut, tag, parentName));
+  const isAlike = tags.every((tag) => text(tag) === text(tags[0]) && isTogether(partition, tag, parentName));
   if (isAlike) return text(tags[0]);
   const parts = tags.map((tag) => {
     const part = `${tag}: ${text(tag)}`;
-    return isTogether(cut, tag, parentName) ? part : `(${part})`;
+    return isTogether(partition, tag, parentName) ? part : `(${part})`;
   });
   return parts.join(", ");
 }

@@ -1,11 +1,11 @@
 import { Fleet } from "../fleet/fleet.ts";
 import { balancedZones, forTags, ownerOf, tags, type ClusterKind, type Tag } from "../fleet/fleet-map.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
-import { K8gbSight } from "../k8gb/k8gb-sight.ts";
+import { K8gbObserver } from "../k8gb/k8gb-sight.ts";
 import { packQuestions, targetsIn } from "../observation/asking.ts";
-import { MeridianSight } from "../observation/meridian-sight.ts";
-import type { Sight } from "../observation/sight.ts";
-import { allCuts, applyCut } from "./cuts.ts";
+import { MeridianObserver } from "../observation/meridian-sight.ts";
+import type { ClusterObserver } from "../observation/sight.ts";
+import { allPartitions, applyPartition } from "./cuts.ts";
 import { applicationOf, matrixCases, primary } from "./matrix-cases.ts";
 
 /** The clusters in each answer, indexed by partition, case and queried cluster. */
@@ -17,11 +17,11 @@ export interface MatrixRun {
 }
 
 /** The wait after each partition and each repair. It exceeds all polling intervals and timeouts. */
-const restMs = { meridian: 25_000, k8gb: 90_000 };
+const settleMs = { meridian: 25_000, k8gb: 90_000 };
 
 /** Runs a fleet of one kind through every partition, and records each cluster's answers once they have settled. */
 export async function runMatrix(run: MatrixRun): Promise<Matrix> {
-  const fleet = new Fleet({ seed: 1, plant: {}, settings: settingsOf(run.kind), onWrong: fail });
+  const fleet = new Fleet({ seed: 1, plant: {}, settings: settingsOf(run.kind), onViolation: fail });
   const { simulation } = fleet;
   await simulation.complete(fleet.start());
   for (const tag of tags)
@@ -39,14 +39,14 @@ export async function runMatrix(run: MatrixRun): Promise<Matrix> {
         },
       });
     }
-  const rest = (): Promise<void> => simulation.run({ untilMs: simulation.nowMs + restMs[run.kind] });
+  const settle = (): Promise<void> => simulation.run({ untilMs: simulation.nowMs + settleMs[run.kind] });
   const rows: Readonly<Record<Tag, readonly Tag[]>>[][] = [];
-  for (const cut of allCuts()) {
-    await rest();
-    applyCut(cut, fleet.paths);
-    await rest();
+  for (const partition of allPartitions()) {
+    await settle();
+    applyPartition(partition, fleet.paths);
+    await settle();
     rows.push(answersOf(fleet));
-    applyCut(allCuts()[0]!, fleet.paths);
+    applyPartition(allPartitions()[0]!, fleet.paths);
   }
   return rows;
 }
@@ -55,7 +55,7 @@ function answersOf(fleet: Fleet): Readonly<Record<Tag, readonly Tag[]>>[] {
   const applications = matrixCases.map((_case, index) => applicationOf(index));
   return applications.map((application) => {
     const answered = (tag: Tag): readonly Tag[] => {
-      const answer = sightOf(fleet, tag).answer(application, packQuestions(application.question));
+      const answer = observerOf(fleet, tag).answer(application, packQuestions(application.question));
       const owners = new Set(targetsIn(answer).map(ownerOf));
       return tags.filter((each) => owners.has(each));
     };
@@ -63,10 +63,10 @@ function answersOf(fleet: Fleet): Readonly<Record<Tag, readonly Tag[]>>[] {
   });
 }
 
-function sightOf(fleet: Fleet, tag: Tag): Sight {
+function observerOf(fleet: Fleet, tag: Tag): ClusterObserver {
   const k8gb = fleet.k8gbClusters.get(tag);
-  if (k8gb !== undefined) return new K8gbSight(k8gb);
-  return new MeridianSight(fleet.cluster(tag), {
+  if (k8gb !== undefined) return new K8gbObserver(k8gb);
+  return new MeridianObserver(fleet.cluster(tag), {
     zones: fleet.settings.zones.map(({ name }) => name),
     applications: [],
   });
@@ -91,6 +91,6 @@ function settingsOf(kind: ClusterKind): Partial<FleetSettings> {
   };
 }
 
-function fail(invariant: number, seen: string): void {
-  throw new Error(`invariant ${invariant}: ${seen}`);
+function fail(invariant: number, message: string): void {
+  throw new Error(`invariant ${invariant}: ${message}`);
 }

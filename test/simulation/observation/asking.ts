@@ -43,7 +43,7 @@ export function packQuestions(name: string, subnet?: string): PackedQuestions {
 }
 
 /** Sends both queries. Targets are sorted, because their order depends on the strategy. */
-export function askDirectly(
+export function queryDirectly(
   answer: (question: PackedQuestion) => Message,
   [v4, v6]: PackedQuestions,
 ): DirectAnswer {
@@ -69,11 +69,11 @@ export function answerOf(authority: Authority): (question: PackedQuestion) => Me
  * Returns all targets of a weighted host. Each response contains only one cluster's targets, so the full set is read
  * from the zone. If the response is not a subset of that set, it is returned instead, so that the checkers see it.
  */
-export function askWhole(
+export function queryAllTargets(
   authority: Authority,
   of: { readonly host: string; readonly zone: string; readonly questions: PackedQuestions },
 ): DirectAnswer {
-  const drawn = askDirectly(answerOf(authority), of.questions);
+  const drawn = queryDirectly(answerOf(authority), of.questions);
   const sets = servedZone(authority, of.zone)?.recordSetsOf(of.host) ?? [];
   const whole = (type: "A" | "AAAA"): readonly string[] => {
     const data = sets.find((set) => set.type === type)?.data ?? [];

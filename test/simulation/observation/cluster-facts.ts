@@ -1,7 +1,7 @@
 import type { Application, GslbStrategySpec } from "../fleet/application.ts";
 import type { Member } from "../fleet/member.ts";
 import { packQuestions, targetsIn, type DirectAnswer, type PackedQuestions } from "./asking.ts";
-import type { Sight } from "./sight.ts";
+import type { ClusterObserver } from "./sight.ts";
 import { TargetHistory } from "./target-history.ts";
 import { Tracked } from "./tracked.ts";
 
@@ -30,7 +30,7 @@ export interface ApplicationFacts {
    * Whether the operator has been down since the tampering. After a start it serves stored records until it has queried
    * its peers.
    */
-  isTamperedUnseen: boolean;
+  isTamperingPending: boolean;
   /** The Gslb's split-brain thresholds and when each was replaced, oldest first. */
   readonly thresholds: { thresholdMs: number; untilMs: number }[];
 }
@@ -45,24 +45,24 @@ interface Questions {
 /** The observed state of one cluster, updated after each step. */
 export class ClusterFacts {
   readonly member: Member;
-  readonly sight: Sight;
+  readonly observer: ClusterObserver;
   readonly applications: readonly ApplicationFacts[];
   readonly #questions: ReadonlyMap<ApplicationFacts, Questions>;
   readonly #byName: ReadonlyMap<string, ApplicationFacts>;
   /** The time after a start by which every peer has answered or timed out. */
-  readonly #askedMs: number;
+  readonly #firstPollMs: number;
   #changedKeys: readonly string[] = [];
   #version: string | undefined;
 
   constructor(
     member: Member,
-    sight: Sight,
-    of: { readonly applications: readonly Application[]; readonly askedMs: number },
+    observer: ClusterObserver,
+    of: { readonly applications: readonly Application[]; readonly firstPollMs: number },
   ) {
     const { applications } = of;
     this.member = member;
-    this.sight = sight;
-    this.#askedMs = of.askedMs;
+    this.observer = observer;
+    this.#firstPollMs = of.firstPollMs;
     this.applications = applications.map((application) => ({
       application,
       strategy: new Tracked<GslbStrategySpec | null>(null, 0),
@@ -75,7 +75,7 @@ export class ClusterFacts {
       published: new Tracked<readonly string[]>([], 0),
       publishedHistory: new TargetHistory(),
       tamperedMs: Number.NEGATIVE_INFINITY,
-      isTamperedUnseen: false,
+      isTamperingPending: false,
       thresholds: [{ thresholdMs: 0, untilMs: Infinity }],
     }));
     this.#byName = new Map(this.applications.map((facts) => [facts.application.name, facts]));
@@ -100,72 +100,72 @@ export class ClusterFacts {
   /** Returns whether anything changed that the invariants depend on. */
   update(nowMs: number): boolean {
     let isChanged = false;
-    const { keys, applications, tampered } = this.sight.takeChanges();
+    const { keys, applications, tampered } = this.observer.takeChanges();
     this.#changedKeys = keys;
     for (const name of tampered) {
       const facts = this.about(name);
       facts.tamperedMs = nowMs;
-      facts.isTamperedUnseen = true;
+      facts.isTamperingPending = true;
     }
-    this.#seeTampered();
-    let isReadOtherwise = false;
+    this.#settleTampering();
+    let mustReread = false;
     for (const name of applications) {
       const facts = this.about(name);
-      isChanged = this.#readTruth(facts, nowMs) || isChanged;
+      isChanged = this.#readStoredState(facts, nowMs) || isChanged;
       // Weighted answers are read differently, so a strategy change needs a new read even if the zone is unchanged.
-      isReadOtherwise ||= facts.strategy.sinceMs === nowMs;
+      mustReread ||= facts.strategy.sinceMs === nowMs;
     }
-    return this.#readAnswers(nowMs, isReadOtherwise) || isChanged;
+    return this.#readAnswers(nowMs, mustReread) || isChanged;
   }
 
-  #seeTampered(): void {
+  #settleTampering(): void {
     const { worksSinceMs } = this.member;
     if (worksSinceMs === undefined) return;
     for (const facts of this.applications) {
-      if (!facts.isTamperedUnseen) continue;
-      facts.isTamperedUnseen = false;
-      facts.tamperedMs = Math.max(facts.tamperedMs, worksSinceMs + this.#askedMs);
+      if (!facts.isTamperingPending) continue;
+      facts.isTamperingPending = false;
+      facts.tamperedMs = Math.max(facts.tamperedMs, worksSinceMs + this.#firstPollMs);
     }
   }
 
-  #readTruth(facts: ApplicationFacts, nowMs: number): boolean {
+  #readStoredState(facts: ApplicationFacts, nowMs: number): boolean {
     const { name } = facts.application;
-    const strategy = this.sight.strategy(name);
-    const addresses = this.sight.addresses(name);
-    const healthy = this.sight.healthy(name);
+    const strategy = this.observer.strategy(name);
+    const addresses = this.observer.addresses(name);
+    const healthy = this.observer.healthy(name);
     const own = healthy ? addresses : [];
-    const hasOtherAddresses = facts.addresses.set(addresses, nowMs);
+    const addressesChanged = facts.addresses.set(addresses, nowMs);
     facts.addressHistory.set(addresses, nowMs);
-    const isOtherHealth = facts.healthy.set(healthy, nowMs);
-    const hasOtherOwn = facts.own.set(own, nowMs);
-    const hasOtherStrategy = facts.strategy.set(strategy, nowMs);
-    if (hasOtherStrategy) {
+    const healthChanged = facts.healthy.set(healthy, nowMs);
+    const ownChanged = facts.own.set(own, nowMs);
+    const strategyChanged = facts.strategy.set(strategy, nowMs);
+    if (strategyChanged) {
       facts.thresholds.at(-1)!.untilMs = nowMs;
       facts.thresholds.push({
         thresholdMs: this.member.kind === "k8gb" ? 0 : 1000 * (strategy?.splitBrainThresholdSeconds ?? 0),
         untilMs: Infinity,
       });
     }
-    return hasOtherAddresses || isOtherHealth || hasOtherOwn || hasOtherStrategy;
+    return addressesChanged || healthChanged || ownChanged || strategyChanged;
   }
 
-  #readAnswers(nowMs: number, isReadOtherwise: boolean): boolean {
-    const version = this.sight.version();
-    if (version === this.#version && !isReadOtherwise) return false;
+  #readAnswers(nowMs: number, mustReread: boolean): boolean {
+    const version = this.observer.version();
+    if (version === this.#version && !mustReread) return false;
     this.#version = version;
     const ready = version !== undefined;
     let isChanged = false;
     for (const facts of this.applications) {
       const { host, local } = this.#questions.get(facts)!;
-      const answer = ready ? this.sight.answer(facts.application, host) : null;
+      const answer = ready ? this.observer.answer(facts.application, host) : null;
       isChanged = facts.answer.set(answer, nowMs) || isChanged;
       facts.lastAnswer = answer ?? facts.lastAnswer;
-      const own = ready ? this.sight.ask(local) : undefined;
+      const own = ready ? this.observer.query(local) : undefined;
       // The server answers SERVFAIL once the operator's lease has expired.
-      const isSaid = own !== undefined && own.rcodes[0] !== servFail;
-      const published = isSaid ? targetsIn(own) : [];
+      const isPublished = own !== undefined && own.rcodes[0] !== servFail;
+      const published = isPublished ? targetsIn(own) : [];
       facts.publishedHistory.set(published, nowMs);
-      if (isSaid) isChanged = facts.published.set(published, nowMs) || isChanged;
+      if (isPublished) isChanged = facts.published.set(published, nowMs) || isChanged;
     }
     return isChanged;
   }

@@ -6,10 +6,10 @@ const udpOctetsPlain = 512;
 
 /** Checks every datagram that a DNS server receives, and its response. */
 export class DnsGuard {
-  readonly #onWrong: (seen: string) => void;
+  readonly #onViolation: (message: string) => void;
 
-  constructor(onWrong: (seen: string) => void) {
-    this.#onWrong = onWrong;
+  constructor(onViolation: (message: string) => void) {
+    this.#onViolation = onViolation;
   }
 
   /**
@@ -22,12 +22,12 @@ export class DnsGuard {
       const isAnswer = length > 2 && (input[offset + 2]! & 0x80) !== 0;
       const limit = Math.min(udpOctetsMax, payloadSize(input.subarray(offset, offset + length)));
       const size = answer(input, offset, length, client, output);
-      if (isAnswer && size > 0) this.#onWrong(`${name} replied to a DNS response with ${size} bytes`);
-      if (size > limit) this.#onWrong(`${name} sent ${size} bytes, but the limit is ${limit}`);
+      if (isAnswer && size > 0) this.#onViolation(`${name} replied to a DNS response with ${size} bytes`);
+      if (size > limit) this.#onViolation(`${name} sent ${size} bytes, but the limit is ${limit}`);
       if (length < 12 && size > 0)
-        this.#onWrong(`${name} replied to a datagram of ${length} bytes, shorter than a DNS header`);
+        this.#onViolation(`${name} replied to a datagram of ${length} bytes, shorter than a DNS header`);
       if (serialsOf(authority()) !== serials)
-        this.#onWrong(`a datagram from ${client.address} changed a zone of ${name}`);
+        this.#onViolation(`a datagram from ${client.address} changed a zone of ${name}`);
       return size;
     };
   }

@@ -10,16 +10,16 @@ import { tamperedTarget } from "../fleet/cluster-user.ts";
 import type { FleetCluster } from "../fleet/fleet-cluster.ts";
 import {
   answerOf,
-  askDirectly,
-  askWhole,
+  queryDirectly,
+  queryAllTargets,
   servedZone,
   type DirectAnswer,
   type PackedQuestions,
 } from "./asking.ts";
-import type { Sight, SightChanges } from "./sight.ts";
+import type { ClusterObserver, ObservedChanges } from "./sight.ts";
 
 /** Observes a Meridian cluster through its store's acknowledged writes and its DNS server's answers. */
-export class MeridianSight implements Sight {
+export class MeridianObserver implements ClusterObserver {
   readonly #cluster: FleetCluster;
   readonly #zones: readonly string[];
   readonly #serials: number[] = [];
@@ -43,8 +43,8 @@ export class MeridianSight implements Sight {
     }
   }
 
-  takeChanges(): SightChanges {
-    const keys = this.#cluster.truth.takeChanged();
+  takeChanges(): ObservedChanges {
+    const keys = this.#cluster.writeLog.takeChanged();
     if (keys.length === 0 && this.#tampered.size === 0) return { keys, applications: [], tampered: [] };
     return {
       keys,
@@ -54,20 +54,20 @@ export class MeridianSight implements Sight {
   }
 
   strategy(name: string): GslbStrategySpec | null {
-    return this.#cluster.truth.object<GslbObject>(storeKey(types.gslb, name))?.spec?.strategy ?? null;
+    return this.#cluster.writeLog.object<GslbObject>(storeKey(types.gslb, name))?.spec?.strategy ?? null;
   }
 
   healthy(name: string): boolean {
-    const { truth } = this.#cluster;
+    const { writeLog } = this.#cluster;
     return (
       this.strategy(name) !== null &&
-      truth.current(storeKey(types.service, name)) !== undefined &&
-      isReady(truth.object(storeKey(types.slice, name)))
+      writeLog.current(storeKey(types.service, name)) !== undefined &&
+      isReady(writeLog.object(storeKey(types.slice, name)))
     );
   }
 
   addresses(name: string): readonly string[] {
-    return addressesOf(this.#cluster.truth.object(storeKey(types.ingress, name)));
+    return addressesOf(this.#cluster.writeLog.object(storeKey(types.ingress, name)));
   }
 
   version(): string | undefined {
@@ -85,12 +85,12 @@ export class MeridianSight implements Sight {
   }
 
   answer({ host, zone, name }: Application, questions: PackedQuestions): DirectAnswer {
-    if (this.strategy(name)?.weight === undefined) return this.ask(questions);
-    return askWhole(this.#cluster.cluster!.authority, { host, zone, questions });
+    if (this.strategy(name)?.weight === undefined) return this.query(questions);
+    return queryAllTargets(this.#cluster.cluster!.authority, { host, zone, questions });
   }
 
-  ask(questions: PackedQuestions): DirectAnswer {
-    return askDirectly(answerOf(this.#cluster.cluster!.authority), questions);
+  query(questions: PackedQuestions): DirectAnswer {
+    return queryDirectly(answerOf(this.#cluster.cluster!.authority), questions);
   }
 
   /**
@@ -112,7 +112,7 @@ export class MeridianSight implements Sight {
 
   /** The operator never deletes a DNSEndpoint, and never writes the address that `ClusterUser.tamper` uses. */
   #isTampered(key: string): boolean {
-    const event = this.#cluster.truth.current(key);
+    const event = this.#cluster.writeLog.current(key);
     return event?.value === undefined || new TextDecoder().decode(event.value).includes(tamperedTarget);
   }
 }

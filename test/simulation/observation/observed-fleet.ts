@@ -17,14 +17,14 @@ export interface Bounds {
 /** The answer that a cluster must currently give for a host, as far as an outside observer can determine it. */
 export interface Expectation {
   /** Whether every cluster's contribution to the answer is known. */
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
   /** The targets of the clusters that are certain to be candidates, by geo tag. */
   readonly usable: ReadonlyMap<Tag, readonly string[]>;
-  /** The targets of the clusters that the strategy selects. Meaningful only if `isWhole` is true. */
+  /** The targets of the clusters that the strategy selects. Meaningful only if `isComplete` is true. */
   readonly targets: readonly string[];
 }
 
-/** The observations from which expected answers are computed. `World` implements and documents them. */
+/** The observations from which expected answers are computed. `FleetObserver` implements and documents them. */
 export interface ObservedFleet {
   readonly fleet: Fleet;
   readonly nowMs: number;

@@ -1,11 +1,11 @@
 import type { Storage } from "@meridian/apiserver";
-import type { TruthLog } from "./truth-log.ts";
+import type { WriteLog } from "./truth-log.ts";
 
 type WriteResult = Awaited<ReturnType<Storage["create"]>>;
 type Revision = ReturnType<Storage["revision"]>;
 
 /** Wraps a store so that every acknowledged write is recorded in `log`. */
-export function recordedStorage(storage: Storage, log: TruthLog, nowMs: () => number): Storage {
+export function recordedStorage(storage: Storage, log: WriteLog, nowMs: () => number): Storage {
   const note = async (
     write: Promise<WriteResult>,
     key: string,
@@ -37,41 +37,41 @@ export function recordedStorage(storage: Storage, log: TruthLog, nowMs: () => nu
  */
 export async function compareReopened(
   storage: Storage,
-  log: TruthLog,
+  log: WriteLog,
   nowMs: number,
 ): Promise<readonly string[]> {
-  const wrong: string[] = [];
+  const problems: string[] = [];
   const newest = storage.revision();
   if (newest < log.newest) {
-    wrong.push(`revision ${log.newest} was acknowledged, but the store recovered at revision ${newest}`);
-    return wrong;
+    problems.push(`revision ${log.newest} was acknowledged, but the store recovered at revision ${newest}`);
+    return problems;
   }
   const readable = Math.max(log.newest, storage.compactedRevision());
   for (let revision = readable; revision <= newest; revision++) {
-    wrong.push(...(await compareAt(storage, log, { revision: revision as Revision, nowMs })));
+    problems.push(...(await compareAt(storage, log, { revision: revision as Revision, nowMs })));
   }
-  return wrong;
+  return problems;
 }
 
 async function compareAt(
   storage: Storage,
-  log: TruthLog,
+  log: WriteLog,
   at: { readonly revision: Revision; readonly nowMs: number },
 ): Promise<readonly string[]> {
   const acknowledged = log.newest;
   const { records } = await storage.list({ prefix: "", revision: at.revision });
   const found = new Map(records.map((record) => [record.key, record]));
-  const wrong: string[] = [];
+  const problems: string[] = [];
   for (const [key, event] of log.at("", acknowledged)) {
     const record = found.get(key);
     if (record === undefined && at.revision === acknowledged) {
-      wrong.push(`${key} was acknowledged at revision ${event.revision}, but is missing`);
+      problems.push(`${key} was acknowledged at revision ${event.revision}, but is missing`);
     } else if (record === undefined) {
       log.record({ key, value: undefined, revision: at.revision, atMs: at.nowMs });
-    } else if (record.modRevision === event.revision && !sameOctets(record.value, event.value)) {
-      wrong.push(`${key} at revision ${event.revision} differs from the acknowledged value`);
+    } else if (record.modRevision === event.revision && !sameBytes(record.value, event.value)) {
+      problems.push(`${key} at revision ${event.revision} differs from the acknowledged value`);
     } else if (record.modRevision < event.revision) {
-      wrong.push(
+      problems.push(
         `${key} was acknowledged at revision ${event.revision}, but was recovered at ${record.modRevision}`,
       );
     }
@@ -80,14 +80,14 @@ async function compareAt(
     const known = log.current(record.key);
     if (known?.revision === record.modRevision) continue;
     if (record.modRevision <= acknowledged) {
-      wrong.push(
+      problems.push(
         `${record.key} was recovered at revision ${record.modRevision}, which was never acknowledged for it`,
       );
     } else log.record({ key: record.key, value: record.value, revision: record.modRevision, atMs: at.nowMs });
   }
-  return wrong;
+  return problems;
 }
 
-function sameOctets(a: Uint8Array, b: Uint8Array | undefined): boolean {
+function sameBytes(a: Uint8Array, b: Uint8Array | undefined): boolean {
   return b !== undefined && Buffer.compare(a, b) === 0;
 }

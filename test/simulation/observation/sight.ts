@@ -2,7 +2,7 @@ import type { Application, GslbStrategySpec } from "../fleet/application.ts";
 import type { DirectAnswer, PackedQuestions } from "./asking.ts";
 
 /** What changed in a cluster's objects. */
-export interface SightChanges {
+export interface ObservedChanges {
   /** The storage keys that were written. */
   readonly keys: readonly string[];
   /** The applications whose objects changed. */
@@ -12,9 +12,9 @@ export interface SightChanges {
 }
 
 /** Observes a Meridian or k8gb cluster from outside. `name` is always an application's name. */
-export interface Sight {
+export interface ClusterObserver {
   /** What changed since the last call. */
-  takeChanges(): SightChanges;
+  takeChanges(): ObservedChanges;
   /** The Gslb's strategy, or `null` if there is no Gslb. */
   strategy(name: string): GslbStrategySpec | null;
   /** Whether the application has a Gslb and a ready backend, regardless of its addresses. */
@@ -26,5 +26,5 @@ export interface Sight {
   /** The DNS server's answer for an application. For a weighted host, all targets that it can return. */
   answer(application: Application, questions: PackedQuestions): DirectAnswer;
   /** The DNS server's unmodified answer to the queries. */
-  ask(questions: PackedQuestions): DirectAnswer;
+  query(questions: PackedQuestions): DirectAnswer;
 }

@@ -3,7 +3,7 @@ import type { KubeObject } from "@meridian/kube";
 const decoder = new TextDecoder();
 
 /** An acknowledged write. `value` is `undefined` for a deletion. */
-export interface TruthEvent {
+export interface LoggedWrite {
   readonly key: string;
   readonly revision: number;
   readonly value: Uint8Array | undefined;
@@ -15,8 +15,8 @@ export interface TruthEvent {
  * Every write that one cluster's store has acknowledged. The log is kept outside the cluster and survives crashes and
  * compactions, so informer caches and reopened stores can be compared with it.
  */
-export class TruthLog {
-  readonly #byKey = new Map<string, TruthEvent[]>();
+export class WriteLog {
+  readonly #byKey = new Map<string, LoggedWrite[]>();
   readonly #decoded = new WeakMap<Uint8Array, KubeObject>();
   readonly #changed = new Set<string>();
   #newest = 0;
@@ -27,7 +27,7 @@ export class TruthLog {
   }
 
   /** Records a write. Throws unless the key's revision increases. */
-  record(event: TruthEvent): void {
+  record(event: LoggedWrite): void {
     const events = this.#byKey.get(event.key) ?? [];
     const last = events.at(-1);
     if (last !== undefined && last.revision >= event.revision) {
@@ -48,25 +48,25 @@ export class TruthLog {
   }
 
   /** All writes to a key, oldest first. */
-  history(key: string): readonly TruthEvent[] {
+  history(key: string): readonly LoggedWrite[] {
     return this.#byKey.get(key) ?? [];
   }
 
   /** The last write to a key, or `undefined` if the key does not exist. */
-  current(key: string): TruthEvent | undefined {
+  current(key: string): LoggedWrite | undefined {
     const last = this.#byKey.get(key)?.at(-1);
     return last?.value === undefined ? undefined : last;
   }
 
   /** Like `current`, but at the given revision. */
-  keyAt(key: string, revision: number): TruthEvent | undefined {
+  keyAt(key: string, revision: number): LoggedWrite | undefined {
     const found = this.#byKey.get(key)?.findLast((event) => event.revision <= revision);
     return found?.value === undefined ? undefined : found;
   }
 
   /** The state of a prefix at a revision. */
-  at(prefix: string, revision: number): ReadonlyMap<string, TruthEvent> {
-    const state = new Map<string, TruthEvent>();
+  at(prefix: string, revision: number): ReadonlyMap<string, LoggedWrite> {
+    const state = new Map<string, LoggedWrite>();
     for (const key of this.#byKey.keys()) {
       if (!key.startsWith(prefix)) continue;
       const event = this.keyAt(key, revision);
@@ -92,7 +92,7 @@ export class TruthLog {
     return event === undefined ? undefined : this.decode<T>(event);
   }
 
-  decode<T extends KubeObject>(event: TruthEvent): T | undefined {
+  decode<T extends KubeObject>(event: LoggedWrite): T | undefined {
     if (event.value === undefined) return undefined;
     const known = this.#decoded.get(event.value);
     if (known !== undefined) return known as T;

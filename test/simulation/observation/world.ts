@@ -5,10 +5,10 @@ import { dnsAddressesOf, forTags, parentName, peersOf, tags, type Tag } from "..
 import { k8gbBounds } from "../k8gb/k8gb-bounds.ts";
 import { K8gbExpectations } from "../k8gb/k8gb-expectation.ts";
 import { k8gbNameServer } from "../k8gb/k8gb-names.ts";
-import { K8gbSight } from "../k8gb/k8gb-sight.ts";
+import { K8gbObserver } from "../k8gb/k8gb-sight.ts";
 import { ClusterFacts, type ApplicationFacts } from "./cluster-facts.ts";
 import { Expectations } from "./expectation.ts";
-import { MeridianSight } from "./meridian-sight.ts";
+import { MeridianObserver } from "./meridian-sight.ts";
 import type { Bounds, Expectation, ObservedFleet, Reach } from "./observed-fleet.ts";
 import { Tracked } from "./tracked.ts";
 
@@ -17,7 +17,7 @@ interface ZoneObject extends KubeObject {
 }
 
 /** Observes the whole fleet from outside after each step, for the invariant checkers. */
-export class World implements ObservedFleet {
+export class FleetObserver implements ObservedFleet {
   readonly fleet: Fleet;
   readonly applications: readonly Application[];
   readonly clusters: ReadonlyMap<Tag, ClusterFacts>;
@@ -131,26 +131,26 @@ export class World implements ObservedFleet {
     const { fleet, applications } = this;
     const k8gb = fleet.k8gbClusters.get(tag);
     const zones = fleet.settings.zones.map(({ name }) => name);
-    const sight =
+    const observer =
       k8gb === undefined
-        ? new MeridianSight(fleet.cluster(tag), { zones, applications })
-        : new K8gbSight(k8gb);
-    const askedMs = 2 * fleet.settings.deadlineMs;
-    return new ClusterFacts(fleet.member(tag), sight, { applications, askedMs });
+        ? new MeridianObserver(fleet.cluster(tag), { zones, applications })
+        : new K8gbObserver(k8gb);
+    const firstPollMs = 2 * fleet.settings.deadlineMs;
+    return new ClusterFacts(fleet.member(tag), observer, { applications, firstPollMs });
   }
 
   #reachNow(tag: Tag, peer: Tag): Reach {
     const { fleet } = this;
     const there = fleet.member(peer);
-    if (!there.up || there.dnsIllness !== undefined) return "not";
+    if (!there.up || there.dnsFault !== undefined) return "not";
     const path = fleet.paths.between(tag, peer);
     if (path === "cut") return "not";
     const known =
-      fleet.member(tag).kind === "k8gb" ? this.#reachOfK8gb(tag, peer) : this.#reachOfOurs(tag, peer);
-    const vouched = this.#isVouched(peer);
-    if (known === "not" || vouched === "not") return "not";
+      fleet.member(tag).kind === "k8gb" ? this.#reachOfK8gb(tag, peer) : this.#reachOfMeridian(tag, peer);
+    const leaseHeld = this.#leaseHeld(peer);
+    if (known === "not" || leaseHeld === "not") return "not";
     return known === "surely" &&
-      vouched === "surely" &&
+      leaseHeld === "surely" &&
       path === "clear" &&
       there.answersSinceMs !== undefined
       ? "surely"
@@ -158,7 +158,7 @@ export class World implements ObservedFleet {
   }
 
   /** Whether the peer's operator still holds the lease on the targets that its DNS server publishes. */
-  #isVouched(peer: Tag): Reach {
+  #leaseHeld(peer: Tag): Reach {
     const { fleet, nowMs } = this;
     const diedAtMs = fleet.clusters.get(peer)?.operatorDiedAtMs;
     const { leaseMs } = fleet.settings;
@@ -167,7 +167,7 @@ export class World implements ObservedFleet {
   }
 
   /** Meridian uses all addresses of a peer once it has discovered them, and keeps the last known ones. */
-  #reachOfOurs(tag: Tag, peer: Tag): Reach {
+  #reachOfMeridian(tag: Tag, peer: Tag): Reach {
     const { settings } = this.fleet;
     const { deadAddress } = this.fleet.member(peer);
     if (deadAddress !== undefined && !settings.secondAddress[peer]) return "not";
@@ -182,10 +182,10 @@ export class World implements ObservedFleet {
   }
 
   #looksFound(tag: Tag, peer: Tag): boolean {
-    const { truth } = this.fleet.cluster(tag);
+    const { writeLog } = this.fleet.cluster(tag);
     return this.fleet.settings.zones.every((zone) => {
       const key = `${collectionKey(types.zone)}${zone.name.replaceAll(".", "-")}`;
-      const found = truth.object<ZoneObject>(key)?.status?.dnsServers ?? [];
+      const found = writeLog.object<ZoneObject>(key)?.status?.dnsServers ?? [];
       return found.some(({ name }) => name === k8gbNameServer(zone, peer));
     });
   }

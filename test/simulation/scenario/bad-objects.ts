@@ -4,7 +4,7 @@ import {
   ingress,
   service,
   slice,
-  thievingEndpoint,
+  hijackingEndpoint,
   types,
   type Application,
   type GslbStrategySpec,
@@ -50,7 +50,7 @@ export function drawBadObject(random: Random, name: string, applications: readon
       objects: [
         {
           type: types.endpoint,
-          object: thievingEndpoint(name, [pick(random, applications).host]),
+          object: hijackingEndpoint(name, [pick(random, applications).host]),
         },
       ],
     }),

@@ -30,8 +30,8 @@ export interface Scenario {
 const settlingMs = 12_000;
 
 /** The length of the period in which faults start. Short scenarios cover more configurations per hour. */
-const troubleMs = { long: { min: 60_000, max: 120_000 }, short: { min: 10_000, max: 40_000 } };
-export type ScenarioLength = keyof typeof troubleMs;
+const faultPeriodMs = { long: { min: 60_000, max: 120_000 }, short: { min: 10_000, max: 40_000 } };
+export type ScenarioLength = keyof typeof faultPeriodMs;
 
 const kinds = [
   "flip",
@@ -40,8 +40,8 @@ const kinds = [
   "recreate",
   "bad",
   "cut",
-  "storm",
-  "ill",
+  "degrade",
+  "dnsFault",
   "crash",
   "watches",
   "compact",
@@ -57,7 +57,7 @@ type Kind = (typeof kinds)[number];
 /** Generates a scenario. Each enables a random subset of fault kinds, which finds more bugs than enabling all. */
 export function drawScenario(random: Random, settings: FleetSettings, length: ScenarioLength): Scenario {
   const applications = drawApplications(random, settings);
-  return new ScenarioDraw(random, { settings, applications }).draw(length);
+  return new ScenarioGenerator(random, { settings, applications }).draw(length);
 }
 
 interface Wanted {
@@ -66,11 +66,11 @@ interface Wanted {
   strategy: GslbStrategySpec | undefined;
 }
 
-class ScenarioDraw {
+class ScenarioGenerator {
   readonly #random: Random;
   readonly #settings: FleetSettings;
-  readonly #ours: readonly Tag[];
-  readonly #k8gbs: readonly Tag[];
+  readonly #meridianTags: readonly Tag[];
+  readonly #k8gbTags: readonly Tag[];
   readonly #applications: readonly Application[];
   readonly #steps: Step[] = [];
   readonly #wanted = new Map<string, Wanted>();
@@ -85,8 +85,8 @@ class ScenarioDraw {
     this.#random = random;
     this.#settings = of.settings;
     this.#applications = of.applications;
-    this.#ours = tags.filter((tag) => of.settings.kinds[tag] === "meridian");
-    this.#k8gbs = tags.filter((tag) => of.settings.kinds[tag] === "k8gb");
+    this.#meridianTags = tags.filter((tag) => of.settings.kinds[tag] === "meridian");
+    this.#k8gbTags = tags.filter((tag) => of.settings.kinds[tag] === "k8gb");
     const enabled = kinds.filter((kind) => chance(random, 0.6) && this.#isPossible(kind));
     // Health changes give the checkers something to observe, so they are three times as likely.
     this.#enabled = ["flip", "flip", "flip", "edit", ...enabled];
@@ -94,9 +94,9 @@ class ScenarioDraw {
 
   /** Some faults apply only to Meridian, only to k8gb, or only to a server with two addresses. */
   #isPossible(kind: Kind): boolean {
-    const isOfOurs = ["bad", "watches", "compact", "clock", "disk", "operator"].includes(kind);
-    if (isOfOurs) return this.#ours.length > 0;
-    if (kind === "hang") return this.#k8gbs.length > 0;
+    const needsMeridian = ["bad", "watches", "compact", "clock", "disk", "operator"].includes(kind);
+    if (needsMeridian) return this.#meridianTags.length > 0;
+    if (kind === "hang") return this.#k8gbTags.length > 0;
     return kind !== "address" || tags.some((tag) => this.#settings.secondAddress[tag]);
   }
 
@@ -113,7 +113,7 @@ class ScenarioDraw {
         return this.#apply(0, tag, application);
       });
     });
-    const endMs = settlingMs + between(this.#random, troubleMs[length].min, troubleMs[length].max);
+    const endMs = settlingMs + between(this.#random, faultPeriodMs[length].min, faultPeriodMs[length].max);
     const pauseMsMax = pick(this.#random, [1_500, 3_000, 6_000]);
     for (let atMs = settlingMs; atMs < endMs; atMs += between(this.#random, 100, pauseMsMax)) {
       this.#add(pick(this.#random, this.#enabled), atMs);
@@ -138,10 +138,10 @@ class ScenarioDraw {
         return this.#bad(atMs);
       case "cut":
         return this.#cut(atMs);
-      case "storm":
-        return this.#storm(atMs);
-      case "ill":
-        return this.#ill(atMs);
+      case "degrade":
+        return this.#degrade(atMs);
+      case "dnsFault":
+        return this.#dnsFault(atMs);
       case "crash":
         return this.#crash(atMs);
       case "watches":
@@ -224,7 +224,7 @@ class ScenarioDraw {
   }
 
   #bad(atMs: number): void {
-    const tag = pick(this.#random, this.#ours);
+    const tag = pick(this.#random, this.#meridianTags);
     const bad = drawBadObject(this.#random, `bad-${this.#badCount++}`, this.#applications.slice(0, 1));
     this.#steps.push({
       atMs,
@@ -253,9 +253,9 @@ class ScenarioDraw {
     );
   }
 
-  #storm(atMs: number): void {
+  #degrade(atMs: number): void {
     const [a, b] = this.#pair();
-    const weather = {
+    const quality = {
       delayMs: { min: 1, max: pick(this.#random, [20, 200, 900]) },
       loss: pick(this.#random, [0, 0.05, 0.3]),
       duplication: pick(this.#random, [0, 0.3]),
@@ -264,22 +264,26 @@ class ScenarioDraw {
     this.#steps.push(
       {
         atMs,
-        text: `degrade the link between ${a} and ${b}: ${JSON.stringify(weather)}`,
-        act: ({ paths }) => paths.storm(a, b, weather),
+        text: `degrade the link between ${a} and ${b}: ${JSON.stringify(quality)}`,
+        act: ({ paths }) => paths.degrade(a, b, quality),
       },
       { atMs: untilMs, text: `restore the link between ${a} and ${b}`, act: ({ paths }) => paths.calm(a, b) },
     );
   }
 
-  #ill(atMs: number): void {
+  #dnsFault(atMs: number): void {
     const tag = pick(this.#random, tags);
-    const illness = pick(this.#random, ["silent", "servfail"] as const);
-    const turn = (value: typeof illness | undefined) => (fleet: Fleet) => {
-      fleet.member(tag).dnsIllness = value;
+    const fault = pick(this.#random, ["silent", "servfail"] as const);
+    const setFault = (value: typeof fault | undefined) => (fleet: Fleet) => {
+      fleet.member(tag).dnsFault = value;
     };
     this.#steps.push(
-      { atMs, text: `the DNS server of ${tag} fails (${illness})`, act: turn(illness) },
-      { atMs: atMs + this.#durationMs(), text: `the DNS server of ${tag} recovers`, act: turn(undefined) },
+      { atMs, text: `the DNS server of ${tag} fails (${fault})`, act: setFault(fault) },
+      {
+        atMs: atMs + this.#durationMs(),
+        text: `the DNS server of ${tag} recovers`,
+        act: setFault(undefined),
+      },
     );
   }
 
@@ -298,11 +302,11 @@ class ScenarioDraw {
   }
 
   #clock(atMs: number): void {
-    const tag = pick(this.#random, this.#ours);
+    const tag = pick(this.#random, this.#meridianTags);
     const before = this.#clockMovedMs.get(tag) ?? 0;
     // The older Gslb wins a host conflict, so the clock must not go back far enough to backdate a conflicting one.
-    const hasRivals = this.#enabled.includes("bad");
-    const byMs = Math.max(integer(this.#random, -60_000, 60_000), hasRivals ? -8_000 - before : -Infinity);
+    const hasConflicts = this.#enabled.includes("bad");
+    const byMs = Math.max(integer(this.#random, -60_000, 60_000), hasConflicts ? -8_000 - before : -Infinity);
     this.#clockMovedMs.set(tag, before + byMs);
     this.#steps.push({
       atMs,
@@ -312,7 +316,7 @@ class ScenarioDraw {
   }
 
   #disk(atMs: number): void {
-    const tag = pick(this.#random, this.#ours);
+    const tag = pick(this.#random, this.#meridianTags);
     const endMs = atMs + between(this.#random, 100, 20_000);
     this.#steps.push(
       { atMs, text: `the disk of ${tag} fails`, act: (fleet) => fleet.cluster(tag).breakDisk() },
@@ -358,7 +362,7 @@ class ScenarioDraw {
 
   /** Suspends a k8gb operator while its DNS server keeps answering. */
   #hang(atMs: number): void {
-    const tag = pick(this.#random, this.#k8gbs);
+    const tag = pick(this.#random, this.#k8gbTags);
     const hang = (isHanging: boolean) => (fleet: Fleet) => fleet.k8gbClusters.get(tag)?.hang(isHanging);
     this.#steps.push(
       { atMs, text: `the operator of ${tag} hangs`, act: hang(true) },
@@ -368,7 +372,7 @@ class ScenarioDraw {
 
   /** Kills a Meridian operator while its DNS server keeps answering, and restarts the cluster later. */
   #operator(atMs: number): void {
-    const tag = pick(this.#random, this.#ours);
+    const tag = pick(this.#random, this.#meridianTags);
     this.#steps.push(
       { atMs, text: `the operator of ${tag} dies`, act: (fleet) => fleet.cluster(tag).killOperator() },
       {
@@ -385,7 +389,7 @@ class ScenarioDraw {
   }
 
   #onCluster(atMs: number, what: string, act: (fleet: Fleet, tag: Tag) => void): void {
-    const tag = pick(this.#random, this.#ours);
+    const tag = pick(this.#random, this.#meridianTags);
     this.#steps.push({ atMs, text: `${what} ${tag}`, act: (fleet) => act(fleet, tag) });
   }
 
