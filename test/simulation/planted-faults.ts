@@ -1,5 +1,5 @@
 import type { FleetSettings } from "./fleet/fleet-settings.ts";
-import type { FaultHooks } from "./fleet/plant.ts";
+import type { FaultHooks } from "./fleet/fault-hooks.ts";
 import { wrappedRuntime } from "./fleet/wrapped-runtime.ts";
 import { replyingToResponses, answeringOnlyEdns } from "./faults/wrong-answers.ts";
 import {

@@ -4,12 +4,12 @@ import { startCluster, type Cluster } from "@meridian/meridian";
 import { deferred, type HttpHandler, type HttpResponse, type Runtime } from "@meridian/runtime";
 import type { CrashKind, SimNode } from "@meridian/runtime/sim";
 import { compareReopened, recordedStorage } from "../observation/recorded-storage.ts";
-import { WriteLog } from "../observation/truth-log.ts";
+import { WriteLog } from "../observation/write-log.ts";
 import type { DnsGuard } from "../observation/dns-guard.ts";
 import { ClusterUser } from "./cluster-user.ts";
 import { dnsAddressesOf, parentAddress, placeOf, tags, tokenOf, type Tag } from "./fleet-map.ts";
 import type { DnsFault, Member, MemberOptions } from "./member.ts";
-import type { FaultHooks } from "./plant.ts";
+import type { FaultHooks } from "./fault-hooks.ts";
 import { wrappedRuntime } from "./wrapped-runtime.ts";
 
 /** The state of one process, from its start until it crashes. */

@@ -16,7 +16,7 @@ import { drawSettings, type FleetSettings } from "./fleet-settings.ts";
 import type { Member } from "./member.ts";
 import { startParentServer } from "./parent-server.ts";
 import { Paths } from "./paths.ts";
-import type { FaultHooks } from "./plant.ts";
+import type { FaultHooks } from "./fault-hooks.ts";
 
 export interface FleetOptions {
   readonly seed: number;

@@ -1,4 +1,4 @@
-import { runResolver, type Resolution } from "../client/resolving.ts";
+import { runResolver, type Resolution } from "../client/resolver.ts";
 import {
   clientName,
   dnsAddressesOf,
@@ -8,9 +8,9 @@ import {
   zoneName,
   type Tag,
 } from "../fleet/fleet-map.ts";
-import { servedZone, targetsIn } from "../observation/asking.ts";
+import { servedZone, targetsIn } from "../observation/direct-query.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
-import type { FleetObserver } from "../observation/world.ts";
+import type { FleetObserver } from "../observation/fleet-observer.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { peersOf, tags, type Tag } from "../fleet/fleet-map.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
-import type { FleetObserver } from "../observation/world.ts";
+import type { FleetObserver } from "../observation/fleet-observer.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /** The interval between checks of the peer views. It is longer once the faults have ended. */

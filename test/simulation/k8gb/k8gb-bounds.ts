@@ -1,7 +1,7 @@
 import { tags } from "../fleet/fleet-map.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
 import type { Bounds } from "../observation/observed-fleet.ts";
-import { k8gbServers } from "./ask-as-k8gb.ts";
+import { k8gbServers } from "./k8gb-query.ts";
 
 const secondsPerServer = 2;
 

@@ -1,7 +1,7 @@
 import type { Runtime } from "@meridian/runtime";
 import type { BalancedZone } from "../fleet/fleet-map.ts";
 import { shuffled } from "../fleet/draws.ts";
-import { queryAsK8gb, k8gbServers } from "./ask-as-k8gb.ts";
+import { queryAsK8gb, k8gbServers } from "./k8gb-query.ts";
 import { k8gbEndpoints } from "./k8gb-endpoint.ts";
 import { k8gbNameServer, k8gbTagOf, k8gbZoneOf } from "./k8gb-names.ts";
 import type { K8gbObjects, K8gbServer, K8gbWatcher } from "./k8gb-objects.ts";

@@ -1,5 +1,5 @@
 import { parentName, tags, type Tag } from "../fleet/fleet-map.ts";
-import { isTogether, type Partition } from "./cuts.ts";
+import { isTogether, type Partition } from "./partitions.ts";
 import { primary, type MatrixCase } from "./matrix-cases.ts";
 
 /**

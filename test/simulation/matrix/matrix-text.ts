@@ -1,6 +1,6 @@
 import { format, resolveConfig } from "prettier";
 import { forTags, parentName, tags, type Tag } from "../fleet/fleet-map.ts";
-import { allPartitions, isTogether, textOf, type Partition } from "./cuts.ts";
+import { allPartitions, isTogether, textOf, type Partition } from "./partitions.ts";
 import { documentedByK8gb } from "./k8gb-documents.ts";
 import { matrixCases, primary, type MatrixCase } from "./matrix-cases.ts";
 import { runMatrix, type Matrix } from "./run-matrix.ts";

@@ -1,11 +1,11 @@
 import { Fleet } from "../fleet/fleet.ts";
 import { balancedZones, forTags, ownerOf, tags, type ClusterKind, type Tag } from "../fleet/fleet-map.ts";
 import type { FleetSettings } from "../fleet/fleet-settings.ts";
-import { K8gbObserver } from "../k8gb/k8gb-sight.ts";
-import { packQuestions, targetsIn } from "../observation/asking.ts";
-import { MeridianObserver } from "../observation/meridian-sight.ts";
-import type { ClusterObserver } from "../observation/sight.ts";
-import { allPartitions, applyPartition } from "./cuts.ts";
+import { K8gbObserver } from "../k8gb/k8gb-observer.ts";
+import { packQuestions, targetsIn } from "../observation/direct-query.ts";
+import { MeridianObserver } from "../observation/meridian-observer.ts";
+import type { ClusterObserver } from "../observation/cluster-observer.ts";
+import { allPartitions, applyPartition } from "./partitions.ts";
 import { applicationOf, matrixCases, primary } from "./matrix-cases.ts";
 
 /** The clusters in each answer, indexed by partition, case and queried cluster. */

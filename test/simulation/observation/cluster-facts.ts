@@ -1,7 +1,7 @@
 import type { Application, GslbStrategySpec } from "../fleet/application.ts";
 import type { Member } from "../fleet/member.ts";
-import { packQuestions, targetsIn, type DirectAnswer, type PackedQuestions } from "./asking.ts";
-import type { ClusterObserver } from "./sight.ts";
+import { packQuestions, targetsIn, type DirectAnswer, type PackedQuestions } from "./direct-query.ts";
+import type { ClusterObserver } from "./cluster-observer.ts";
 import { TargetHistory } from "./target-history.ts";
 import { Tracked } from "./tracked.ts";
 

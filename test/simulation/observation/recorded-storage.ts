@@ -1,5 +1,5 @@
 import type { Storage } from "@meridian/apiserver";
-import type { WriteLog } from "./truth-log.ts";
+import type { WriteLog } from "./write-log.ts";
 
 type WriteResult = Awaited<ReturnType<Storage["create"]>>;
 type Revision = ReturnType<Storage["revision"]>;

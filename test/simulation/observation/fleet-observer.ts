@@ -5,10 +5,10 @@ import { dnsAddressesOf, forTags, parentName, peersOf, tags, type Tag } from "..
 import { k8gbBounds } from "../k8gb/k8gb-bounds.ts";
 import { K8gbExpectations } from "../k8gb/k8gb-expectation.ts";
 import { k8gbNameServer } from "../k8gb/k8gb-names.ts";
-import { K8gbObserver } from "../k8gb/k8gb-sight.ts";
+import { K8gbObserver } from "../k8gb/k8gb-observer.ts";
 import { ClusterFacts, type ApplicationFacts } from "./cluster-facts.ts";
 import { Expectations } from "./expectation.ts";
-import { MeridianObserver } from "./meridian-sight.ts";
+import { MeridianObserver } from "./meridian-observer.ts";
 import type { Bounds, Expectation, ObservedFleet, Reach } from "./observed-fleet.ts";
 import { Tracked } from "./tracked.ts";
 

@@ -1,5 +1,5 @@
 import type { Application, GslbStrategySpec } from "../fleet/application.ts";
-import type { DirectAnswer, PackedQuestions } from "./asking.ts";
+import type { DirectAnswer, PackedQuestions } from "./direct-query.ts";
 
 /** What changed in a cluster's objects. */
 export interface ObservedChanges {

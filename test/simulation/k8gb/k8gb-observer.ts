@@ -2,8 +2,8 @@ import { parseMessage } from "@meridian/dns";
 import type { Application, GslbStrategySpec } from "../fleet/application.ts";
 import type { WantedApplication } from "../fleet/cluster-user.ts";
 import { clientAddress } from "../fleet/fleet-map.ts";
-import { queryDirectly, type DirectAnswer, type PackedQuestions } from "../observation/asking.ts";
-import type { ClusterObserver, ObservedChanges } from "../observation/sight.ts";
+import { queryDirectly, type DirectAnswer, type PackedQuestions } from "../observation/direct-query.ts";
+import type { ClusterObserver, ObservedChanges } from "../observation/cluster-observer.ts";
 import type { K8gbCluster } from "./k8gb-cluster.ts";
 
 /** Observes a k8gb cluster. Only IPv4 addresses count, because k8gb publishes no others. */

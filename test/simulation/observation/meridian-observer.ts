@@ -15,8 +15,8 @@ import {
   servedZone,
   type DirectAnswer,
   type PackedQuestions,
-} from "./asking.ts";
-import type { ClusterObserver, ObservedChanges } from "./sight.ts";
+} from "./direct-query.ts";
+import type { ClusterObserver, ObservedChanges } from "./cluster-observer.ts";
 
 /** Observes a Meridian cluster through its store's acknowledged writes and its DNS server's answers. */
 export class MeridianObserver implements ClusterObserver {

@@ -1,8 +1,13 @@
 import { ownerOf, siteClients, tags, type Tag } from "../fleet/fleet-map.ts";
 import { mayDiffer, mixedPairs } from "../k8gb/k8gb-exceptions.ts";
-import { packQuestions, targetsIn, type DirectAnswer, type PackedQuestions } from "../observation/asking.ts";
+import {
+  packQuestions,
+  targetsIn,
+  type DirectAnswer,
+  type PackedQuestions,
+} from "../observation/direct-query.ts";
 import type { ApplicationFacts } from "../observation/cluster-facts.ts";
-import type { FleetObserver } from "../observation/world.ts";
+import type { FleetObserver } from "../observation/fleet-observer.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /** How many times a weighted answer is sampled after each change. */

@@ -2,7 +2,7 @@ import { Informer, type KubeClient } from "@meridian/controller";
 import { deepEqual, objectKey, type KubeObject, type ResourceType } from "@meridian/kube";
 import type { Runtime } from "@meridian/runtime";
 import { collectionKey } from "../fleet/application.ts";
-import type { WriteLog } from "../observation/truth-log.ts";
+import type { WriteLog } from "../observation/write-log.ts";
 
 export interface CheckedInformerOptions {
   /** Identifies the informer in violation messages. */

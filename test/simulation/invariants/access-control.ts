@@ -1,5 +1,5 @@
-import { intruderName, probe } from "../client/probing.ts";
-import type { FleetObserver } from "../observation/world.ts";
+import { intruderName, probe } from "../client/unauthorized-client.ts";
+import type { FleetObserver } from "../observation/fleet-observer.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /**

@@ -1,8 +1,8 @@
 import type { ConfigMap } from "@meridian/kube";
-import { count, counterName, type CountingLedger } from "../client/counting.ts";
+import { count, counterName, type CountingLedger } from "../client/counter-writer.ts";
 import { storeKey, types } from "../fleet/application.ts";
 import type { Tag } from "../fleet/fleet-map.ts";
-import type { FleetObserver } from "../observation/world.ts";
+import type { FleetObserver } from "../observation/fleet-observer.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 const writersPerCluster = 2;

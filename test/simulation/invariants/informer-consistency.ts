@@ -1,8 +1,8 @@
 import { KubeClient } from "@meridian/controller";
 import { types } from "../fleet/application.ts";
 import { placeOf, tokenOf, type Tag } from "../fleet/fleet-map.ts";
-import { CheckedInformer } from "../client/watched-copy.ts";
-import type { FleetObserver } from "../observation/world.ts";
+import { CheckedInformer } from "../client/checked-informer.ts";
+import type { FleetObserver } from "../observation/fleet-observer.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /**

@@ -1,7 +1,7 @@
 import { storeKey, types, type GslbObject } from "../fleet/application.ts";
 import type { BadObject } from "../fleet/cluster-user.ts";
 import type { Tag } from "../fleet/fleet-map.ts";
-import type { FleetObserver } from "../observation/world.ts";
+import type { FleetObserver } from "../observation/fleet-observer.ts";
 import type { Invariant, Report } from "./invariant.ts";
 
 /** The time limit from the creation of a bad object to the condition that reports it. */
