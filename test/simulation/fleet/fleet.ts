@@ -23,7 +23,7 @@ export interface FleetOptions {
   readonly plant: FaultHooks;
   /** Overrides the settings that the seed selects. */
   readonly settings?: Partial<FleetSettings> | undefined;
-  readonly onViolation: (invariant: number, message: string) => void;
+  readonly onViolation: (invariant: number, violation: string) => void;
   readonly onLog?: ((line: SimLogLine) => void) | undefined;
 }
 
@@ -52,7 +52,7 @@ export class Fleet {
     this.simulation = simulation;
     const settings = { ...drawSettings(simulation.random("settings")), ...options.settings };
     this.settings = settings;
-    const guard = new DnsGuard((message) => onViolation(8, message));
+    const guard = new DnsGuard((violation) => onViolation(8, violation));
     const members = new Map<Tag, Member>();
     const clusters = new Map<Tag, FleetCluster>();
     const k8gbClusters = new Map<Tag, K8gbCluster>();

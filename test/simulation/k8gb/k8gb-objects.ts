@@ -1,7 +1,6 @@
 import type { Application } from "../fleet/application.ts";
-import { tamperedTarget, type WantedApplication } from "../fleet/cluster-user.ts";
+import { tamperedTarget, type MemberUser, type WantedApplication } from "../fleet/cluster-user.ts";
 import type { BalancedZone } from "../fleet/fleet-map.ts";
-import type { MemberUser } from "../fleet/member.ts";
 import type { K8gbEndpoint } from "./k8gb-endpoint.ts";
 
 /** One address of one cluster's DNS server in the status of a ZoneDelegation. */
