@@ -10,22 +10,22 @@ import { Registry } from "prom-client";
 import { output } from "./harness/command.ts";
 import { withCommands } from "./harness/with-commands.ts";
 
-type Trouble =
-  | "a silent peer"
-  | "a host that nobody serves"
+type Fault =
+  | "an unreachable peer"
+  | "a host without healthy targets"
   | "a failover"
   | "a host outside the zones"
-  | "a parent that refuses"
+  | "a parent that rejects updates"
   | "a dead operator"
   | "slow answers";
 
-/** Each trouble lasts from minute 20 to 60; its alert, and no other, fires at these minutes. */
-const cases: readonly (readonly [trouble: Trouble, alert: string, minutes: readonly number[]])[] = [
-  ["a silent peer", "MeridianPeerDown", [23, 59]],
-  ["a host that nobody serves", "MeridianHostUnanswered", [22, 59]],
+/** Each fault lasts from minute 20 to minute 60. Its alert, and no other, must be firing at the listed minutes. */
+const cases: readonly (readonly [fault: Fault, alert: string, minutes: readonly number[]])[] = [
+  ["an unreachable peer", "MeridianPeerDown", [23, 59]],
+  ["a host without healthy targets", "MeridianHostUnanswered", [22, 59]],
   ["a failover", "MeridianFailover", [21, 28]],
   ["a host outside the zones", "MeridianGslbBroken", [26, 59]],
-  ["a parent that refuses", "MeridianDelegationFails", [41, 59]],
+  ["a parent that rejects updates", "MeridianDelegationFails", [41, 59]],
   ["a dead operator", "MeridianOperatorDead", [21, 59]],
   ["slow answers", "MeridianSlowConvergence", [40, 59]],
 ];
@@ -46,8 +46,8 @@ test("Alerts: each rule has a case", async () => {
 await withCommands(["promtool"], {
   subject: "Alerts",
   define() {
-    for (const [trouble, alert, minutes] of cases)
-      test(`Alerts: ${alert} fires for ${trouble}, not before, and clears`, async (t) => {
+    for (const [fault, alert, minutes] of cases)
+      test(`Alerts: ${alert} fires for ${fault}, not before, and clears`, async (t) => {
         const folder = await mkdtemp(join(tmpdir(), "meridian-alerts-"));
         t.after(() => rm(folder, { recursive: true }));
         const checks = [beginMinute - 1, ...minutes, lastMinute].map((minute) => ({
@@ -56,7 +56,7 @@ await withCommands(["promtool"], {
           exp_samples: minutes.includes(minute) ? [{ labels: `{alertname="${alert}"}`, value: 1 }] : [],
         }));
         const tests = [
-          { interval: "1m", input_series: seriesOf(await scrapesOf(trouble)), promql_expr_test: checks },
+          { interval: "1m", input_series: seriesOf(await scrapesOf(fault)), promql_expr_test: checks },
         ];
         const file = join(folder, "test.json");
         await writeFile(file, JSON.stringify({ rule_files: [rules], tests }));
@@ -65,19 +65,23 @@ await withCommands(["promtool"], {
   },
 });
 
-/** What the operator's own metrics print, minute by minute. */
-async function scrapesOf(trouble: Trouble): Promise<readonly string[]> {
-  let present: Trouble | undefined;
+/** One scrape of the operator's metrics per minute. */
+async function scrapesOf(fault: Fault): Promise<readonly string[]> {
+  let present: Fault | undefined;
   let converge: Parameters<BalancerReadings["onConverged"]>[0] = () => {};
   const counts = { ...metadata, passes: 1, errors: 0, changes: new Map<"failover", number>() };
   const delegation = { zone, provider: "Infoblox", ensured: 0, failed: 0, withdrawn: 0 };
   const readings: BalancerReadings = {
-    ...{ geoTag: "eu", namespace: "k8gb", isLeading: true, counts: [counts], delegations: [delegation] },
+    geoTag: "eu",
+    namespace: "k8gb",
+    isLeading: true,
+    counts: [counts],
+    delegations: [delegation],
     get plans() {
       return [["demo/app", { plan: planWith(present), exposed, at: 0 }] as const];
     },
     get peers() {
-      const isUp = present !== "a silent peer";
+      const isUp = present !== "an unreachable peer";
       return [{ zone, geoTag: "us", isUp, mode: "copy", serial: 1, ageSeconds: 1 } as const];
     },
     get isVouching() {
@@ -98,21 +102,26 @@ async function scrapesOf(trouble: Trouble): Promise<readonly string[]> {
 
   const scrapes: string[] = [];
   for (let minute = 0; minute <= lastMinute; minute += 1) {
-    present = minute >= beginMinute && minute < endMinute ? trouble : undefined;
+    present = minute >= beginMinute && minute < endMinute ? fault : undefined;
     if (present === "a failover") counts.changes.set("failover", 1);
     if (present === "a host outside the zones") counts.errors = 1;
-    delegation[present === "a parent that refuses" ? "failed" : "ensured"] += 1;
+    delegation[present === "a parent that rejects updates" ? "failed" : "ensured"] += 1;
     converge("endpoints", present === "slow answers" ? 4 : 0.01);
     scrapes.push(await registry.metrics());
   }
   return scrapes;
 }
 
-function planWith(trouble: Trouble | undefined): GslbPlan {
-  const host = trouble === "a host outside the zones" ? "app.example.net" : `app.${zone}`;
-  const isServed = trouble !== "a host that nobody serves";
+function planWith(fault: Fault | undefined): GslbPlan {
+  const host = fault === "a host outside the zones" ? "app.example.net" : `app.${zone}`;
+  const isServed = fault !== "a host without healthy targets";
   return planGslb({
-    ...{ geoTag: "eu", geoTags: ["eu", "us"], zones: [zone], exposed, stored: undefined, now: 0 },
+    geoTag: "eu",
+    geoTags: ["eu", "us"],
+    zones: [zone],
+    exposed,
+    stored: undefined,
+    now: 0,
     gslb: {
       apiVersion: "k8gb.io/v1beta1",
       kind: "Gslb",
@@ -126,7 +135,9 @@ function planWith(trouble: Trouble | undefined): GslbPlan {
   });
 }
 
-/** Scrapes in promtool's notation: a series that one lacks is stale then, as in Prometheus. */
+/**
+ * Converts scrapes to promtool's series notation. A series that is missing from a scrape is stale, as in Prometheus.
+ */
 function seriesOf(
   scrapes: readonly string[],
 ): readonly { readonly series: string; readonly values: string }[] {

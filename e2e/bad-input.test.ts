@@ -4,7 +4,7 @@ import { deploy, exposedAddress, setReady } from "./harness/application.ts";
 import { eventually } from "./harness/eventually.ts";
 import { Fleet } from "./harness/fleet.ts";
 
-// What a person gets wrong is refused at admission, or told on the object and in an event; the others go on.
+// An invalid object is rejected at admission, or reported in a condition and an event. Other Gslbs keep working.
 
 const good = { name: "good", strategy: "{ type: roundRobin, dnsTtlSeconds: 5 }" };
 let fleet: Fleet;
@@ -23,56 +23,56 @@ const cases: readonly {
   readonly name: string;
   readonly host?: string;
   readonly strategy: string;
-  readonly says: RegExp;
+  readonly expectedMessage: RegExp;
 }[] = [
   {
     name: "unknown-strategy",
     strategy: "{ type: fastest }",
-    says: /spec\.strategy\.type.*"?fastest"?.*roundRobin.*failover.*geoip/s,
+    expectedMessage: /spec\.strategy\.type.*"?fastest"?.*roundRobin.*failover.*geoip/s,
   },
   {
     name: "negative-ttl",
     strategy: "{ type: roundRobin, dnsTtlSeconds: -5 }",
-    says: /spec\.strategy\.dnsTtlSeconds.*-5/s,
+    expectedMessage: /spec\.strategy\.dnsTtlSeconds.*-5/s,
   },
   {
     name: "foreign-host",
     host: "app.other.example.org",
     strategy: "{ type: roundRobin }",
-    says: /app\.other\.example\.org.*cloud\.example\.com/s,
+    expectedMessage: /app\.other\.example\.org.*cloud\.example\.com/s,
   },
   {
     name: "lookalike-host",
     host: "mycloud.example.com",
     strategy: "{ type: roundRobin }",
-    says: /mycloud\.example\.com/,
+    expectedMessage: /mycloud\.example\.com/,
   },
   {
     name: "unknown-region",
     strategy: "{ type: roundRobin, weight: { eu: 1, mars: 5 } }",
-    says: /spec\.strategy\.weight.*mars/s,
+    expectedMessage: /spec\.strategy\.weight.*mars/s,
   },
   {
     name: "heavy",
     strategy: "{ type: roundRobin, weight: { eu: 10010 } }",
-    says: /spec\.strategy\.weight.*10010.*1000/s,
+    expectedMessage: /spec\.strategy\.weight.*10010.*1000/s,
   },
   {
     name: "long-host",
     host: `${long}.cloud.example.com`,
     strategy: "{ type: roundRobin }",
-    says: /localtargets-.*63/s,
+    expectedMessage: /localtargets-.*63/s,
   },
 ];
 
 for (const bad of cases) {
-  test(`${bad.name} is told clearly, and the good Gslb goes on`, async () => {
+  test(`${bad.name} gets a clear error, and the valid Gslb keeps working`, async () => {
     const applied = await deploy(fleet, bad, ["eu"]).then(
       () => undefined,
       (error: unknown) => String(error),
     );
     if (applied !== undefined) {
-      assert.match(applied, bad.says, "refused at admission with a clear error");
+      assert.match(applied, bad.expectedMessage, "refused at admission with a clear error");
     } else {
       await eventually(`${bad.name} has a condition and an event`, async () => {
         const object = JSON.parse(
@@ -82,7 +82,7 @@ for (const bad of cases) {
         };
         const accepted = object.status?.conditions?.find((condition) => condition.type === "Accepted");
         assert.equal(accepted?.status, "False");
-        assert.match(accepted.message, bad.says);
+        assert.match(accepted.message, bad.expectedMessage);
         const described = await fleet.kubectl("eu", ["-n", "e2e", "describe", "gslb", bad.name]);
         assert.match(described, /Warning\s+\w+/);
       });
@@ -94,20 +94,20 @@ for (const bad of cases) {
   });
 }
 
-test("D46: a second Gslb on the same host is told so, and the first keeps it", async () => {
+test("a second Gslb for a host reports the conflict, and the first keeps the host", async () => {
   await deploy(
     fleet,
     { name: "thief", host: "good.cloud.example.com", strategy: "{ type: failover, primaryGeoTag: us }" },
     ["eu"],
   );
-  await eventually("the younger one has a condition", async () => {
+  await eventually("the newer Gslb reports the conflict", async () => {
     const text = await fleet.kubectl("eu", ["-n", "e2e", "get", "gslb", "thief", "-o", "json"]);
     assert.match(text, /good\.cloud\.example\.com[^"]*e2e\/good|e2e\/good[^"]*good\.cloud\.example\.com/);
   });
   await fleet.answers("good.cloud.example.com", Object.values(exposedAddress));
 });
 
-test("D46: a stranger's DNSEndpoint cannot take over localtargets names", async () => {
+test("another tenant's DNSEndpoint cannot take over localtargets names", async () => {
   await fleet.kubectl("eu", ["apply", "-f", "-"], {
     stdin: `
 apiVersion: externaldns.k8s.io/v1alpha1
@@ -124,7 +124,7 @@ spec:
   await fleet.answers("good.cloud.example.com", Object.values(exposedAddress));
 });
 
-test("a ZoneDelegation whose zone is no subdomain of its parent is refused", async () => {
+test("a ZoneDelegation is rejected if its zone is not a subdomain of its parent", async () => {
   const result = await fleet.tryKubectl("eu", ["apply", "-f", "-"], {
     stdin: `
 apiVersion: k8gb.io/v1beta1

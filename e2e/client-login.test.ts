@@ -16,15 +16,21 @@ import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
 import { realControlPlaneAbsence, startRealControlPlane } from "./harness/real-control-plane.ts";
 import type { RealControlPlane } from "./harness/real-control-plane.ts";
 
-// How clients log in to a real kube-apiserver: as a Pod whose token is replaced and revoked, and by an exec plugin.
+// Authentication against a real kube-apiserver: in-cluster with a rotated and revoked token, and with an exec plugin.
 
 const serviceAccountType: ResourceType = {
-  ...{ group: "", version: "v1", plural: "serviceaccounts" },
-  ...{ kind: "ServiceAccount", namespaced: true },
+  group: "",
+  version: "v1",
+  plural: "serviceaccounts",
+  kind: "ServiceAccount",
+  namespaced: true,
 };
 const selfReviewType: ResourceType<SelfReview> = {
-  ...{ group: "authentication.k8s.io", version: "v1", plural: "selfsubjectreviews" },
-  ...{ kind: "SelfSubjectReview", namespaced: false },
+  group: "authentication.k8s.io",
+  version: "v1",
+  plural: "selfsubjectreviews",
+  kind: "SelfSubjectReview",
+  namespaced: false,
 };
 interface SelfReview extends KubeObject {
   readonly status?: {
@@ -42,7 +48,7 @@ interface TokenRequest extends KubeObject {
 const namespace = "default";
 const absence = await realControlPlaneAbsence();
 
-/** As whom a client counts, and by which of its credentials. */
+/** The username and credential ID with which the server authenticates a client. */
 async function whoAmI(
   client: KubeClient,
 ): Promise<{ readonly username: string; readonly credential: string }> {
@@ -73,7 +79,7 @@ describe("logging in to a kube-apiserver", { skip: absence ?? false }, () => {
     await rm(folder, { recursive: true, force: true });
   });
 
-  /** A token of the service account that is good as long as a Secret is there. */
+  /** Requests a ServiceAccount token that is bound to a new Secret. Deleting the Secret revokes it. */
   async function boundToken(name: string): Promise<string> {
     const metadata = { namespace, name };
     const secret = await admin.create<Secret>(secretType, { apiVersion: "v1", kind: "Secret", metadata });
@@ -87,7 +93,7 @@ describe("logging in to a kube-apiserver", { skip: absence ?? false }, () => {
     return made.status?.token ?? "";
   }
 
-  it("a Pod goes on without a failed request when its token is replaced and the old one revoked", async () => {
+  it("no request fails when a Pod's token is rotated and the old one is revoked", async () => {
     const metadata = { namespace, name: "pod" };
     await admin.create(serviceAccountType, { apiVersion: "v1", kind: "ServiceAccount", metadata });
     const file = (name: string): string => path.join(folder, name);
@@ -96,7 +102,7 @@ describe("logging in to a kube-apiserver", { skip: absence ?? false }, () => {
     await writeFile(file("token"), await boundToken("first"));
     const { hostname, port } = new URL(plane.url);
     const machine = nodeLocalSystem({ KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: port });
-    // kubelet's folder, elsewhere.
+    // Redirect reads of the kubelet's ServiceAccount mount to the test folder.
     const account = "/var/run/secrets/kubernetes.io/serviceaccount/";
     const system: LocalSystem = {
       ...machine,
@@ -113,7 +119,7 @@ describe("logging in to a kube-apiserver", { skip: absence ?? false }, () => {
 
     await writeFile(file("token"), await boundToken("second"));
     await admin.delete(secretType, { namespace, name: "first" });
-    // The server believes in a token that it has seen for some seconds more.
+    // The server caches a successful authentication for a few seconds.
     const endsAtMs = runtime.clock.monotonicMs() + 60_000;
     let last = first;
     while (last.credential === first.credential) {
@@ -124,7 +130,7 @@ describe("logging in to a kube-apiserver", { skip: absence ?? false }, () => {
     assert.equal(last.username, first.username);
   });
 
-  it("an exec plugin's certificate and token log in", async () => {
+  it("a client authenticates with a certificate or a token from an exec plugin", async () => {
     const config = JSON.parse(plane.kubeconfig()) as {
       readonly users: { user: Record<string, unknown> }[];
     };

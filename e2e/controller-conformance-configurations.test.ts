@@ -15,8 +15,8 @@ import { writeSome } from "../test/conformance/controller/write-some.ts";
 import { realControlPlaneAbsence } from "./harness/real-control-plane.ts";
 import { RealServer } from "./harness/real-server.ts";
 
-// kube-apiserver as others configure it: what goes through its caches and connections has other paths there. Whole by
-// `npm run proof`; else with what follows collections, where the paths differ most.
+// Runs the conformance suite against non-default kube-apiserver configurations, which use other cache and connection
+// code paths. `npm run proof` runs all relevant groups. Other runs cover mainly informers, which differ most.
 
 const absence = await realControlPlaneAbsence();
 const whole = process.env["MERIDIAN_CONFIGURATIONS"] === "1";
@@ -41,7 +41,7 @@ describeConformance(
 
 describeConformance(
   {
-    name: "kube-apiserver that sends clients elsewhere now and then (GOAWAY)",
+    name: "kube-apiserver that occasionally sends GOAWAY",
     open: () => RealServer.start({ apiserverArgs: ["--goaway-chance=0.02"] }),
     skips: {},
     absence,
@@ -52,7 +52,7 @@ describeConformance(
 if (whole) {
   describeConformance(
     {
-      name: "kube-apiserver that takes few streams on a connection",
+      name: "kube-apiserver with a low limit on streams per connection",
       open: () => RealServer.start({ apiserverArgs: ["--http2-max-streams-per-connection=8"] }),
       skips: {
         "watches: many watches share a connection and do not disturb each other": "eight share one",
@@ -65,7 +65,7 @@ if (whole) {
 
 describeConformance(
   {
-    name: "kube-apiserver that speaks HTTP/1.1 alone",
+    name: "kube-apiserver with HTTP/1.1 only",
     open: () => RealServer.start({ apiserverArgs: ["--disable-http2-serving"] }),
     skips: whole
       ? { "watches: many watches share a connection and do not disturb each other": "each has its own" }
@@ -77,7 +77,7 @@ describeConformance(
 
 describeConformance(
   {
-    name: "kube-apiserver whose objects come as protobuf",
+    name: "kube-apiserver with protobuf responses",
     open: () => RealServer.start({ copies: { wireFormat: protobuf } }),
     skips: {},
     absence,
@@ -85,11 +85,11 @@ describeConformance(
   whole ? controllerSuite : [informers, controllers],
 );
 
-/** What only a server with a store of its own can show. */
+/** Cases that need a server with an external store. */
 const storeOutages: ConformanceGroup = {
   subject: "outages of etcd",
   cases: {
-    "an etcd that is killed in the middle of writes is followed on": async (world) => {
+    "an informer catches up after etcd is killed during writes": async (world) => {
       const { plane } = world.server as RealServer;
       const copy = world.follow();
       await copy.informer.synced;
@@ -98,14 +98,12 @@ const storeOutages: ConformanceGroup = {
         await plane.restartEtcd();
         await writing;
       }
-      // The API server finds its store again at a time of its own.
-      await world.eventually("writes are taken again", () => writeSome(world.client, world.namespace, 99));
+      // The API server takes an unpredictable time to reconnect to etcd.
+      await world.eventually("writes succeed again", () => writeSome(world.client, world.namespace, 99));
       await copy.catchUp();
     },
 
-    "a version that etcd has compacted is expired, and a copy that watches is none the wiser": async (
-      world,
-    ) => {
+    "a compacted version is expired, and an open watch is unaffected": async (world) => {
       const { client, namespace } = world;
       const { plane } = world.server as RealServer;
       const copy = world.follow();

@@ -3,7 +3,7 @@ import { controllerSuite } from "../test/conformance/controller/suite.ts";
 import { realControlPlaneAbsence } from "./harness/real-control-plane.ts";
 import { RealServer } from "./harness/real-server.ts";
 
-// The whole suite, without exceptions: what this library does with a real kube-apiserver.
+// Runs the controller library's full conformance suite against a real kube-apiserver, with no skips.
 describeConformance(
   {
     name: "kube-apiserver",

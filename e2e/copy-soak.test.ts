@@ -13,17 +13,17 @@ import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
 import { ChildServer, freePort, meridianCommand } from "../test/conformance/child-server.ts";
 import { TcpProxy } from "../test/conformance/tcp-proxy.ts";
+import { eventually } from "./harness/eventually.ts";
 
-// Copies whose connections are cut every five seconds, for as long as MERIDIAN_SOAK_SECONDS says: `npm run proof` lets it
-// be an hour.
+// Breaks the connections of informers every five seconds for MERIDIAN_SOAK_SECONDS. `npm run proof` sets it to an hour.
 
 const soakMs = Number(process.env["MERIDIAN_SOAK_SECONDS"] ?? 120) * 1000;
 const cutEveryMs = 5_000;
-/** At rest everything is compared and counted. */
-const restEveryMs = Math.max(20_000, soakMs / 30);
+/** How often the writer pauses, so that the caches can be compared and resource usage sampled. */
+const pauseEveryMs = Math.max(20_000, soakMs / 30);
 const objects = 200;
 const namespace = "default";
-/** What a heap may grow by and still not leak: an hour has 720 cuts, so that some kilobytes for each would be more. */
+/** The allowed heap growth. An hour has 720 disconnects, so a leak of a few kilobytes each would exceed it. */
 const heapSlackBytes = 3 * 1024 * 1024;
 
 const runtime = nodeRuntime({ dataFolder: tmpdir(), log: silentLogger });
@@ -32,7 +32,7 @@ const { clock } = runtime;
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc") as () => void;
 
-/** What is in use while everything rests. */
+/** Resource usage during a pause. */
 interface Sample {
   readonly heapBytes: number;
   readonly files: number;
@@ -40,16 +40,12 @@ interface Sample {
   readonly serverFiles: number;
 }
 
-async function eventually(what: string, holds: () => boolean): Promise<void> {
-  const startedMs = clock.monotonicMs();
-  while (!holds()) {
-    if (clock.monotonicMs() - startedMs > 120_000) assert.fail(`it never came: ${what}`);
-    await clock.sleep(20);
-  }
+function until(what: string, holds: () => boolean): Promise<void> {
+  return eventually(what, () => assert.ok(holds(), what), { withinMs: 120_000, everyMs: 20 });
 }
 
-/** A copy through the proxy, and a handler that checks what it is told. */
-class FollowedCopy implements AsyncDisposable {
+/** An informer that connects through the proxy, with a handler that checks its events. */
+class CheckedInformer implements AsyncDisposable {
   readonly informer: Informer<ConfigMap>;
   readonly history: HandlerHistory<ConfigMap> = new HandlerHistory();
   readonly selects: (object: ConfigMap) => boolean;
@@ -73,10 +69,10 @@ class FollowedCopy implements AsyncDisposable {
   }
 }
 
-/** Changes objects at random until it is told to rest. */
+/** Writes and deletes random objects until it is paused. */
 class Writer {
   readonly #client: KubeClient;
-  #resting = false;
+  #paused = false;
   #writing: Promise<void> = Promise.resolve();
   #writes = 0;
 
@@ -89,17 +85,17 @@ class Writer {
   }
 
   start(): void {
-    this.#resting = false;
+    this.#paused = false;
     this.#writing = this.#write();
   }
 
-  async rest(): Promise<void> {
-    this.#resting = true;
+  async pause(): Promise<void> {
+    this.#paused = true;
     await this.#writing;
   }
 
   async #write(): Promise<void> {
-    while (!this.#resting) {
+    while (!this.#paused) {
       const number = ++this.#writes;
       const name = `soak-${runtime.random.uint32() % objects}`;
       if (number % 5 === 0) await this.#remove(name);
@@ -138,7 +134,7 @@ const cuts: readonly ((proxy: TcpProxy) => void)[] = [
 ];
 
 async function sample(server: ChildServer): Promise<Sample> {
-  // What has ended is closed in the turns of the event loop that follow.
+  // Let the event loop finish closing connections.
   for (let turn = 0; turn < 3; turn++) {
     await clock.sleep(100);
     collectGarbage();
@@ -152,7 +148,7 @@ async function sample(server: ChildServer): Promise<Sample> {
   };
 }
 
-test(`copies that are cut off every 5 s for ${soakMs / 1000} s stay right, and cost no more than at first`, async () => {
+test(`informers that are disconnected every 5 s for ${soakMs / 1000} s stay correct and do not leak`, async () => {
   const folder = await mkdtemp(path.join(tmpdir(), "meridian-soak-"));
   const port = await freePort(runtime);
   const args = ["apiserver", "--data", path.join(folder, "data"), "--port", String(port)];
@@ -162,8 +158,8 @@ test(`copies that are cut off every 5 s for ${soakMs / 1000} s stay right, and c
     await using proxy = await TcpProxy.start(port);
     const through = (): KubeClient =>
       new KubeClient(runtime, { ...direct, origin: `https://127.0.0.1:${proxy.port}` });
-    await using whole = new FollowedCopy(through(), {});
-    await using part = new FollowedCopy(through(), { labelSelector: "shown=yes", watchList: false });
+    await using whole = new CheckedInformer(through(), {});
+    await using part = new CheckedInformer(through(), { labelSelector: "shown=yes", watchList: false });
     await using reader = new KubeClient(runtime, direct);
     const copies = [whole, part];
     const writer = new Writer(reader);
@@ -173,23 +169,23 @@ test(`copies that are cut off every 5 s for ${soakMs / 1000} s stay right, and c
     const startedMs = clock.monotonicMs();
     while (clock.monotonicMs() - startedMs < soakMs || samples.length < 4) {
       writer.start();
-      const restAtMs = clock.monotonicMs() + restEveryMs;
-      while (clock.monotonicMs() < restAtMs) {
+      const pauseAtMs = clock.monotonicMs() + pauseEveryMs;
+      while (clock.monotonicMs() < pauseAtMs) {
         cuts[cutCount++ % cuts.length]?.(proxy);
         await clock.sleep(cutEveryMs / 2);
         proxy.restore();
         await clock.sleep(cutEveryMs / 2);
       }
-      await writer.rest();
-      // What is silent now would be noticed by PING only after a while.
+      await writer.pause();
+      // Close stalled connections now, instead of waiting for the HTTP/2 PING timeout.
       proxy.cut();
       const { items } = await reader.list<ConfigMap>(configMapType, { namespace });
       for (const { informer, history, selects } of copies) {
         const expected = textOf(items.filter(selects));
-        await eventually("a copy equals the truth", () => textOf(informer.lister.list()) === expected);
-        await eventually("its watch is open", () => informer.connected);
-        await eventually(
-          "its handler has been told",
+        await until("the cache equals the server's state", () => textOf(informer.lister.list()) === expected);
+        await until("its watch is open", () => informer.connected);
+        await until(
+          "its handler has received every event",
           () => textOf([...history.objects.values()]) === expected,
         );
         assert.deepEqual([history.problems, informer.status.handlerErrors], [[], 0]);
@@ -197,7 +193,7 @@ test(`copies that are cut off every 5 s for ${soakMs / 1000} s stay right, and c
       samples.push(await sample(server));
     }
 
-    // The first rest still has what is made once and kept.
+    // Skip the first sample, which is affected by one-time initialization.
     const [, first, ...later] = samples as [Sample, Sample, ...Sample[]];
     const last = later.at(-1) as Sample;
     const lowest = Math.min(...later.slice(-3).map(({ heapBytes }) => heapBytes));

@@ -16,7 +16,7 @@ import { cut, enterNamespace, heal } from "./harness/namespace.ts";
 import { validatingResolvers } from "./harness/validating-resolvers.ts";
 import { withCommands } from "./harness/with-commands.ts";
 
-// Three clusters of `meridian up`, each with a signing key of its own in a Secret, and validating resolvers that ask them.
+// Validating resolvers query three `meridian up` clusters, each with its own signing key in a Secret.
 
 const zone = "cloud.example.com";
 const app = { name: "signed", strategy: "{ type: roundRobin, dnsTtlSeconds: 1 }" };
@@ -39,16 +39,17 @@ function define(): void {
       env: { RECONCILE_REQUEUE_SECONDS: "2" },
     });
     await deploy(fleet, app);
-    // They ask each other for their keys by the TSIG key that the clusters of a playground share.
+    // The clusters exchange public keys, authenticated with the playground's shared TSIG key.
     for (const cluster of clusters)
-      await keep(cluster, { name: "zone-key", kind: "dnssec", entries: await makeKey() });
+      await applySecret(cluster, { name: "zone-key", kind: "dnssec", entries: await makeKey() });
     await fleet.answers(host, Object.values(exposedAddress));
     const { parent } = await fleet.file();
     for (const resolver of validatingResolvers) {
       const own = path.join(folder, resolver.command);
       await mkdir(own);
       const args = await resolver.configure(own, {
-        ...{ zone: "example.com", server: parent.dns.address },
+        zone: "example.com",
+        server: parent.dns.address,
         anchor: { zone, ds },
       });
       resolverCommands.push([resolver.command, ...args]);
@@ -59,7 +60,7 @@ function define(): void {
     await rm(folder, { recursive: true, force: true });
   });
 
-  /** A key pair as entries of a Secret; its DS record goes to what resolvers trust. */
+  /** Generates a key pair as Secret entries, and adds its DS record to the resolvers' trust anchors. */
   async function makeKey(): Promise<Record<string, string>> {
     const args = [meridianMain, "dns", "keygen", "--zone", zone, "--folder", folder];
     const base = (await output(process.execPath, args)).trim();
@@ -69,7 +70,7 @@ function define(): void {
     return { "zone.key": publicText, "zone.private": privateText };
   }
 
-  async function keep(
+  async function applySecret(
     cluster: string,
     secret: { readonly name: string; readonly kind: string; readonly entries: Record<string, string> },
   ): Promise<void> {
@@ -84,8 +85,8 @@ function define(): void {
     return answer.length;
   }
 
-  /** Asks resolvers with empty caches for many names, each answered by one cluster or another. */
-  async function askFreshResolvers(): Promise<void> {
+  /** Starts each resolver with an empty cache and queries many names, so that answers come from different clusters. */
+  async function queryFreshResolvers(): Promise<void> {
     const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
     for (const [index, command] of resolverCommands.entries()) {
       await using resolver = await ChildServer.start(command, /start of service| running\n/);
@@ -93,7 +94,7 @@ function define(): void {
         address: validatingResolvers[index]!.address,
         port: 53,
       });
-      const ask = (name: string): Promise<Message> =>
+      const query = (name: string): Promise<Message> =>
         exchange.overUdp({
           recursionDesired: true,
           questions: [{ name, type: "A", class: 1 }],
@@ -101,7 +102,7 @@ function define(): void {
         });
       for (let count = 0; count < 100; count++) {
         const name = count % 2 === 0 ? `n${count}.${zone}` : host;
-        const reply = await ask(name);
+        const reply = await query(name);
         assert.notEqual(reply.rcode, 2, `${command[0]}: ${name} is SERVFAIL at question ${count}`);
         assert.equal(reply.authenticData, true, `${command[0]}: ${name} was validated`);
       }
@@ -109,13 +110,13 @@ function define(): void {
     }
   }
 
-  test("every cluster publishes the keys of all, and every answer is validated", async () => {
+  test("every cluster publishes all clusters' keys, and every answer validates", async () => {
     for (const cluster of clusters)
       await eventually(`${cluster} has the keys of all`, async () => assert.equal(await keysAt(cluster), 3));
-    await askFreshResolvers();
+    await queryFreshResolvers();
   });
 
-  test("a cluster that restarts while it cannot reach another publishes that one's keys, and no answer fails", async () => {
+  test("a restarted cluster still publishes an unreachable peer's keys, and every answer validates", async () => {
     const [eu, us, za] = await Promise.all(
       clusters.map(async (name) => (await fleet.cluster(name)).dns.address),
     );
@@ -128,8 +129,8 @@ function define(): void {
     await eventually("eu is gone", () => assert.throws(() => process.kill(pid, 0)));
     fleet.startStopped();
     const first = await eventually("eu answers with its key set", () => keysAt("eu"), { everyMs: 5 });
-    assert.equal(first, 3, "the first set that it answers with is whole");
-    await askFreshResolvers();
+    assert.equal(first, 3, "its first DNSKEY answer is complete");
+    await queryFreshResolvers();
     assert.equal(await keysAt("eu"), 3);
     await heal();
   });

@@ -30,14 +30,14 @@ import { SignedParent } from "./harness/signed-parent.ts";
 import { validatingResolvers } from "./harness/validating-resolvers.ts";
 import { withCommands } from "./harness/with-commands.ts";
 
-// Three clusters answer one signed zone behind one delegation of a signed parent, and real validating resolvers ask them.
+// Three clusters serve the same signed zones under a signed parent, and real validating resolvers query them.
 
 const parentZone = "example.test";
-/** Each cluster has keys of its own, and publishes those of all (RFC 8901 model 2). */
+/** Each cluster has its own keys, and publishes the keys of all clusters (RFC 8901 model 2). */
 const ownKeysZone = `cloud.${parentZone}`;
 /** All clusters have the same keys. */
 const sharedKeysZone = `shared.${parentZone}`;
-/** Its DS in the parent is of another key. */
+/** The parent's DS record for this zone does not match its key. */
 const brokenZone = `broken.${parentZone}`;
 const needed = ["unbound", "named", "dnssec-cds", "dnssec-signzone", "dig"];
 const delays = { dnskeyTtl: 2, recordTtlMax: 4, dsTtl: 1, propagation: 1 };
@@ -81,14 +81,14 @@ function define(): void {
   let exchanges: readonly KeyExchange[];
   const resolvers: DnsExchange[] = [];
   const names = validatingResolvers.map(({ command }) => command);
-  let asked = 0;
+  let queryCount = 0;
 
   before(async () => {
     folder = await mkdtemp(path.join(tmpdir(), "meridian-dnssec-"));
     const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
     const key = (secureEntryPoint: boolean): SigningKey =>
       generateKey(runtime.random, { secureEntryPoint, times: { publish: 0, activate: 0 } });
-    // One cluster with a CSK, two with KSK and ZSK: they need not agree.
+    // One cluster uses a CSK and two use a KSK and a ZSK. Clusters need not use the same scheme.
     const own = [[key(true)], [key(true), key(false)], [key(true), key(false)]];
     const shared = { own: [key(true), key(false)], foreign: [] };
     const broken = { own: [key(true)], foreign: [] };
@@ -97,7 +97,7 @@ function define(): void {
     servers = await Promise.all(
       clusters.map(({ address }, index) => {
         const others = own.filter((_, other) => other !== index).flat();
-        // Every other one answers by threads: resolvers meet both datapaths, in one zone.
+        // Alternate the datapaths, so that resolvers see both within one zone.
         const datapath = datapaths[index % datapaths.length]!;
         return SignedCluster.start(runtime, { address, datapath }, [
           {
@@ -133,7 +133,8 @@ function define(): void {
       const own = path.join(folder, resolver.command);
       await mkdir(own);
       const args = await resolver.configure(own, {
-        ...{ zone: parentZone, server: parentAddress },
+        zone: parentZone,
+        server: parentAddress,
         anchor: { zone: parentZone, ds: [parent.ds] },
       });
       running.push(await ChildServer.start([resolver.command, ...args], /start of service| running\n/));
@@ -169,8 +170,8 @@ function define(): void {
     await rm(folder, { recursive: true, force: true });
   });
 
-  /** What every resolver says to a question, which must be validated unless `insecure`. */
-  async function ask(name: string, type: string, insecure = false): Promise<readonly Message[]> {
+  /** Queries every resolver. Each response must be NOERROR, with the AD flag set unless `insecure` is true. */
+  async function query(name: string, type: string, insecure = false): Promise<readonly Message[]> {
     const replies = await Promise.all(
       resolvers.map((resolver) =>
         resolver.overUdp({
@@ -180,7 +181,7 @@ function define(): void {
         }),
       ),
     );
-    asked += replies.length;
+    queryCount += replies.length;
     for (const [index, reply] of replies.entries()) {
       assert.equal(reply.rcode, 0, `${names[index]}: ${name} ${type} has rcode ${reply.rcode}`);
       assert.equal(reply.authenticData, !insecure, `${names[index]}: ${name} ${type} validated`);
@@ -188,20 +189,20 @@ function define(): void {
     return replies;
   }
 
-  /** One of each kind of question about a zone, under names that no cache has. */
-  async function askAll(zone: string): Promise<void> {
-    const fresh = `n${asked}`;
-    const addresses = await ask(`www.${zone}`, "A");
+  /** Sends one query of each kind for a zone. Wildcard and negative queries use fresh names to bypass the caches. */
+  async function queryAll(zone: string): Promise<void> {
+    const fresh = `n${queryCount}`;
+    const addresses = await query(`www.${zone}`, "A");
     for (const { answers } of addresses) assert.equal(answers.filter(({ type }) => type === "A").length, 3);
-    await ask(`${fresh}.wild.${zone}`, "A");
-    await ask(`${fresh}.wild.${zone}`, "MX");
-    await ask(`${fresh}.${zone}`, "A");
-    await ask(`alias.${zone}`, "A");
-    await ask(`deep.old.${zone}`, "A");
-    await ask(`${zone}`, "SOA");
+    await query(`${fresh}.wild.${zone}`, "A");
+    await query(`${fresh}.wild.${zone}`, "MX");
+    await query(`${fresh}.${zone}`, "A");
+    await query(`alias.${zone}`, "A");
+    await query(`deep.old.${zone}`, "A");
+    await query(`${zone}`, "SOA");
   }
 
-  /** Every cluster asks the others for their keys; then the parent takes CDS from the first. */
+  /** Every cluster fetches its peers' keys. Then the parent fetches the CDS records from the first cluster. */
   async function exchangeKeys(): Promise<void> {
     for (const exchange of exchanges) {
       const { unknown } = await exchange.round();
@@ -210,7 +211,9 @@ function define(): void {
     await parent.takeCds(ownKeysZone, clusters[0]!.address);
   }
 
-  /** Rolls one kind of key of one cluster over, asking all the time; which states the old and the new key were seen in. */
+  /**
+   * Rolls over one of a cluster's keys under continuous queries. Returns the observed states of the old and new key.
+   */
   async function rollOver(server: SignedCluster, secureEntryPoint: boolean): Promise<readonly string[]> {
     const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
     const keys = server.keysOf(ownKeysZone);
@@ -226,17 +229,17 @@ function define(): void {
     keys.set(introduceKey(keys.keys, fresh, now()));
     while (stateOf(old) !== "removed") {
       seen.add(`${stateOf(old)} ${stateOf(fresh)}`);
-      await askAll(ownKeysZone);
+      await queryAll(ownKeysZone);
       await exchangeKeys();
     }
     await exchangeKeys();
-    await askAll(ownKeysZone);
+    await queryAll(ownKeysZone);
     return [...seen];
   }
 
-  test("every kind of answer is validated, whichever of the clusters gives it", async () => {
+  test("every kind of answer validates, from any cluster", async () => {
     for (const zone of [ownKeysZone, sharedKeysZone]) {
-      await eventually(`resolvers find ${zone}`, () => ask(`www.${zone}`, "A"));
+      await eventually(`resolvers find ${zone}`, () => query(`www.${zone}`, "A"));
       for (const [name, type] of [
         ["www", "AAAA"],
         ["WwW", "A"],
@@ -250,31 +253,31 @@ function define(): void {
         ["plain", "DS"],
         ["*.wild", "A"],
       ] as const) {
-        await ask(`${name}.${zone}`, type);
+        await query(`${name}.${zone}`, type);
       }
-      for (const type of ["DNSKEY", "CDS", "CDNSKEY", "NS", "NSEC3PARAM", "DS"]) await ask(zone, type);
+      for (const type of ["DNSKEY", "CDS", "CDNSKEY", "NS", "NSEC3PARAM", "DS"]) await query(zone, type);
     }
   });
 
-  test("several hundred answers of mixed clusters are validated, and none fails", async () => {
+  test("several hundred answers from different clusters all validate", async () => {
     const before = servers.map(({ queries }) => queries);
     for (let round = 0; round < 25; round++) {
-      await askAll(ownKeysZone);
-      await askAll(sharedKeysZone);
+      await queryAll(ownKeysZone);
+      await queryAll(sharedKeysZone);
     }
-    assert.ok(asked > 700, `${asked} answers`);
+    assert.ok(queryCount > 700, `${queryCount} answers`);
     for (const [index, { queries }] of servers.entries())
       assert.ok(queries > before[index]! + 20, `cluster ${index}`);
   });
 
   test("a delegation below the zone is secure with a DS record, and insecure without", async () => {
-    await ask(`www.signed.${ownKeysZone}`, "A");
-    await ask(`nx.signed.${ownKeysZone}`, "A");
-    await ask(`signed.${ownKeysZone}`, "DS");
-    await ask(`www.plain.${ownKeysZone}`, "A", true);
+    await query(`www.signed.${ownKeysZone}`, "A");
+    await query(`nx.signed.${ownKeysZone}`, "A");
+    await query(`signed.${ownKeysZone}`, "DS");
+    await query(`www.plain.${ownKeysZone}`, "A", true);
   });
 
-  test("a zone whose DS is of another key is bogus", async () => {
+  test("a zone whose DS record does not match its key is bogus", async () => {
     for (const [index, resolver] of resolvers.entries()) {
       const reply = await resolver.overUdp({
         recursionDesired: true,
@@ -284,7 +287,7 @@ function define(): void {
     }
   });
 
-  test("no answer fails while the one key of a cluster rolls over", async () => {
+  test("no answer fails while a cluster's combined signing key rolls over", async () => {
     const seen = await rollOver(servers[0]!, true);
     assert.deepEqual(seen, ["active published", "retired active"]);
     assert.equal(parent.dsOf(ownKeysZone).length, 3);

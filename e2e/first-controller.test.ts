@@ -10,7 +10,7 @@ import { TutorialReader } from "./harness/tutorial-reader.ts";
 import { shownPattern, tutorialSteps } from "./harness/tutorial-steps.ts";
 import type { TutorialStep } from "./harness/tutorial-steps.ts";
 
-// docs/your-first-controller.md, done as a reader does it: each file written, each command run, all that it shows compared.
+// Follows docs/your-first-controller.md: writes each file, runs each command and compares its output with the page.
 
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
 const inCi = process.env["CI"] === "true";
@@ -21,7 +21,7 @@ const missing: string[] = [];
 for (const command of needed) if (!(await installed(command))) missing.push(command);
 
 test(
-  "a reader gets from an empty folder to a running controller by the tutorial alone",
+  "the tutorial leads from an empty folder to a running controller",
   { skip: missing.length > 0 && `not installed: ${missing.join(", ")}`, timeout: 900_000 },
   async () => {
     const folder = await mkdtemp(path.join(tmpdir(), "first-controller-"));
@@ -37,7 +37,7 @@ test(
   },
 );
 
-test("shown output matches with its gaps only", () => {
+test("documented output must match exactly, except at an ellipsis", () => {
   const pattern = shownPattern("a … c\n…\nend");
   assert.match("a b c\nx\ny\nend\n", pattern);
   assert.match("a b c  \nend\n", pattern);
@@ -45,7 +45,7 @@ test("shown output matches with its gaps only", () => {
   assert.doesNotMatch("a b c\nend of it\n", pattern);
 });
 
-/** In CI what a clone has, and nothing that was built; elsewhere the packages of this checkout, which are built already. */
+/** In CI, copies the sources as an unbuilt clone. Elsewhere, links to this checkout's built packages. */
 async function makeClone(clone: string): Promise<void> {
   await mkdir(clone);
   if (!inCi) return symlink(path.join(root, "packages"), path.join(clone, "packages"));

@@ -14,15 +14,15 @@ import { nodeRuntime } from "@meridian/runtime/node";
 import { cut, enterNamespace, heal } from "./harness/namespace.ts";
 import { TestAuthority } from "./harness/test-authority.ts";
 
-// A watch whose packets vanish, without FIN or RST, as behind a firewall that has forgotten it
-// (kubernetes-client/javascript#596): it is noticed within 30 s, over HTTP/2 by PING and over HTTP/1.1 by the kernel.
+// A watch whose packets are dropped without FIN or RST, as when a firewall expires the connection, must be detected
+// within 30 s: by PING over HTTP/2, and by TCP keepalive over HTTP/1.1. See kubernetes-client/javascript#596.
 
 const client = "127.0.0.1";
 const server = "127.0.0.2";
 const noticedMsMax = 30_000;
 
 if (await enterNamespace()) {
-  describe("a watch whose packets vanish", () => {
+  describe("a half-open watch", () => {
     let folder: string;
     let authority: TestAuthority;
     const runtime = nodeRuntime({ dataFolder: tmpdir(), log: silentLogger });
@@ -66,7 +66,7 @@ if (await enterNamespace()) {
       return (listener.address() as AddressInfo).port;
     }
 
-    it("is noticed within 30 s over HTTP/2 and over HTTP/1.1, and the copies go on", async () => {
+    it("is detected within 30 s over HTTP/2 and HTTP/1.1, and the informers reconnect", async () => {
       const stopping = new AbortController();
       await using http2 = await clientOf("HTTP/2");
       await using http1 = await clientOf("HTTP/1.1");
@@ -80,7 +80,7 @@ if (await enterNamespace()) {
       };
       await all(true);
       await cut([[client, server]]);
-      await all(false, AbortSignal.timeout(noticedMsMax)); // the bound is the claim itself
+      await all(false, AbortSignal.timeout(noticedMsMax)); // this timeout is the assertion
       await heal();
       await all(true);
       for (const { lister } of informers) assert.equal(lister.list().length, 1);

@@ -5,8 +5,8 @@ import { backendManifest, ingressRules } from "./harness/application.ts";
 import { eventually } from "./harness/eventually.ts";
 import { Fleet } from "./harness/fleet.ts";
 
-// The legacy group as users see it: k8gb's scenarios of the move to the present one, by kubectl and dig, in a cluster that runs
-// already when the legacy definition comes.
+// k8gb's scenarios for migrating from the legacy API group, run with kubectl and dig. The legacy CRD is installed while
+// the cluster is already running.
 
 const address = "192.0.2.21";
 const legacyGslb = "gslbs.k8gb.absa.oss";
@@ -54,7 +54,7 @@ spec:
   ${fields.spec ?? `ingress: { ingressClassName: nginx, ${ingressRules(name)} }`}
 ---`;
 
-/** An object's status gets the address that a controller of its class would write. */
+/** Writes a load balancer address into an object's status, as its controller would. */
 async function exposed(kind: string, name: string): Promise<void> {
   await eventually(`${kind} ${name} is there`, async () => assert.ok(await exists(kind, name)));
   const status = JSON.stringify({ status: { loadBalancer: { ingress: [{ ip: address }] } } });
@@ -76,7 +76,7 @@ const migrated = (name: string): Promise<void> =>
     await assertOwner(name, canonicalGslb);
   });
 
-/** Deletes the legacy Gslb; its successor and all that it needs are left. */
+/** Deletes the legacy Gslb, and checks that the migrated Gslb, its Ingress and its DNSEndpoint remain. */
 async function deleteLegacy(name: string): Promise<void> {
   const uids = async (): Promise<readonly string[]> =>
     Promise.all(["ingress", "dnsendpoint", canonicalGslb].map((kind) => read(kind, name, "{.metadata.uid}")));
@@ -148,14 +148,14 @@ test("legacy-service-annotation", async () => {
   await assertOwner(name, legacyGslb);
   await kubectl("label", legacyGslb, name, `${request}=true`);
   await migrated(name);
-  await eventually("the successor has all of it", async () => {
+  await eventually("the migrated Gslb has the annotation, reference and status", async () => {
     const query = "{.metadata.annotations.k8gb\\.io/hostname} {.spec.resourceRef.name} {.status.hosts}";
     assert.equal(await read(canonicalGslb, name, query), `${hostOf(name)} ${name} ${hostOf(name)}`);
   });
 });
 
 for (const cascade of ["foreground", "background"])
-  test(`D39: a legacy Gslb that was never migrated takes its DNSEndpoint and Ingress along (--cascade=${cascade})`, async () => {
+  test(`deleting an unmigrated legacy Gslb deletes its DNSEndpoint and Ingress (--cascade=${cascade})`, async () => {
     const name = `never-${cascade}`;
     await apply(backendManifest(name) + legacy(name));
     await exposed("ingress", name);
@@ -169,7 +169,7 @@ for (const cascade of ["foreground", "background"])
     });
   });
 
-test("a namespace with legacy Gslbs, migrated and not, goes as a whole", async () => {
+test("a namespace with migrated and unmigrated legacy Gslbs can be deleted", async () => {
   const name = "left-in-namespace";
   await apply(backendManifest(name) + legacy(name));
   await exposed("ingress", name);

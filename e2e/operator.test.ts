@@ -11,8 +11,7 @@ import { publishedDefinitions } from "./harness/published-definitions.ts";
 import { realControlPlaneAbsence, startRealControlPlane } from "./harness/real-control-plane.ts";
 import type { RealControlPlane } from "./harness/real-control-plane.ts";
 
-// The Gslb operator on a real kube-apiserver, as a user with no more rights than it needs; applied and watched by kubectl,
-// asked by dig.
+// Runs the operator against a real kube-apiserver with only the chart's RBAC permissions, using kubectl and dig.
 
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../..");
 const examples = path.join(root, "examples");
@@ -34,7 +33,7 @@ async function grantChartPermissions(): Promise<void> {
     ]);
 }
 
-/** A route on a Gateway, with a Service of its own example, and an Ingress that nobody refers to yet. */
+/** A Gateway, an HTTPRoute to the example's Service and its Gslb, plus an Ingress that no Gslb refers to yet. */
 const routed = `
 apiVersion: gateway.networking.k8s.io/v1
 kind: Gateway
@@ -65,7 +64,7 @@ spec:
       http: { paths: [{ path: /, pathType: Prefix, backend: { service: { name: roundrobin, port: { number: 80 } } } }] }
 `;
 
-/** A Service on ports of two nodes, with an endpoint on one of them. */
+/** A NodePort Service, two nodes, and an endpoint on one of them. */
 const onNodes = `
 ${[1, 2].map(nodeManifest).join("")}
 apiVersion: v1
@@ -99,7 +98,7 @@ status:
 ---`;
 }
 
-/** A Gslb of the legacy group with an Ingress of its own. */
+/** A Gslb of the legacy API group with an embedded Ingress. */
 const legacy = `
 apiVersion: k8gb.absa.oss/v1beta1
 kind: Gslb
@@ -118,7 +117,7 @@ let running: OperatorOnCluster;
 
 const kubectl = (args: readonly string[], stdin?: string): Promise<string> =>
   output("kubectl", ["--kubeconfig", kubeconfig, "--request-timeout=15s", ...args], {
-    ...(stdin === undefined ? {} : { stdin }),
+    stdin,
     env: { ...process.env, HOME: plane.folder },
   });
 
@@ -148,7 +147,7 @@ describe("the Gslb operator on kube-apiserver", { skip }, () => {
     await plane[Symbol.asyncDispose]();
   });
 
-  test("the definitions are accepted whole and served", async () => {
+  test("the CRDs are accepted and established", async () => {
     await kubectl(
       ["apply", "-f", "-"],
       JSON.stringify({ apiVersion: "v1", kind: "List", items: customResourceDefinitions }),
@@ -162,7 +161,7 @@ describe("the Gslb operator on kube-apiserver", { skip }, () => {
         };
       };
       const { conditions } = stored.status;
-      // One that is not true, such as `NonStructuralSchema` where it is there at all, names what is wrong.
+      // Any condition that is not True indicates a problem with the CRD.
       const wrong = conditions.filter(({ status }) => status !== "True");
       assert.deepEqual(wrong, [], name);
       const types = conditions.map(({ type }) => type);
@@ -170,7 +169,7 @@ describe("the Gslb operator on kube-apiserver", { skip }, () => {
     }
   });
 
-  test("dig is answered with what the examples say", async () => {
+  test("the example's host resolves to its addresses", async () => {
     await kubectl(["apply", "-f", path.join(examples, "every-cluster")]);
     await kubectl([
       "apply",
@@ -188,7 +187,7 @@ describe("the Gslb operator on kube-apiserver", { skip }, () => {
     await eventually("the example is answered", () => answers(addresses));
   });
 
-  test("the Gslb has a status and a DNSEndpoint of its own", async () => {
+  test("the Gslb gets a status and owns a DNSEndpoint", async () => {
     await eventually("the status is written", async () => {
       const gslb = JSON.parse(
         await kubectl(["-n", "demo", "get", "gslbs.k8gb.io", "roundrobin", "-o", "json"]),
@@ -211,14 +210,14 @@ describe("the Gslb operator on kube-apiserver", { skip }, () => {
     assert.deepEqual(owners, ["Gslb roundrobin"]);
   });
 
-  test("an application that goes down leaves the answer, and comes back", async () => {
+  test("an application is withdrawn while it is unhealthy, and returns when it recovers", async () => {
     await setReady(false);
     await eventually("nothing is answered", () => answers([]));
     await setReady(true);
     await eventually("it is answered again", () => answers(addresses));
   });
 
-  test("a kind of the Gateway API that is installed now is followed, and an annotated Ingress makes a Gslb", async () => {
+  test("Gateway API CRDs installed at runtime are watched, and an annotated Ingress gets a Gslb", async () => {
     const { gatewayApi } = await publishedDefinitions();
     const files = gatewayApi.filter((file) => /_(gateways|httproutes)\.yaml$/.test(file));
     await kubectl(["apply", "--server-side", ...files.flatMap((file) => ["-f", file])]);
@@ -248,13 +247,13 @@ describe("the Gslb operator on kube-apiserver", { skip }, () => {
       assert.equal(made, "Ingress roundRobin");
     });
     await kubectl(["-n", "demo", "annotate", "ingress", "roundrobin-2", "k8gb.io/strategy-"]);
-    await eventually("it goes with the annotation", async () => {
+    await eventually("the Gslb is deleted with the annotation", async () => {
       const found = await kubectl(["-n", "demo", "get", "gslbs.k8gb.io", "-o", "name"]);
       assert.doesNotMatch(found, /roundrobin-2/);
     });
   });
 
-  test("F-04: a Service of type NodePort is answered with the nodes that serve it", async () => {
+  test("a Service of type NodePort is answered with the nodes that serve it", async () => {
     await kubectl(["create", "-f", "-"], onNodes);
     const served = (...expected: readonly string[]): Promise<void> =>
       eventually(`it is answered at ${expected.join(" and ")}`, async () => {
@@ -271,7 +270,7 @@ describe("the Gslb operator on kube-apiserver", { skip }, () => {
     await served("192.0.2.201");
   });
 
-  test("M-01: a legacy Gslb is migrated and deleted: its DNSEndpoint changes hands, its Ingress and its answer stay", async () => {
+  test("migrating and deleting a legacy Gslb transfers its DNSEndpoint and keeps its Ingress and its answer", async () => {
     const name = "legacy.cloud.example.com";
     const served = async (): Promise<void> =>
       assert.deepEqual((await running.dig(name)).addresses, ["192.0.2.8"]);
@@ -286,7 +285,7 @@ describe("the Gslb operator on kube-apiserver", { skip }, () => {
     const ingress = await ownersOf("ingress");
     assert.match(endpoint, / k8gb\.absa\.oss\/v1beta1$/);
     await kubectl(["-n", "demo", "label", legacyGslb, "legacy", "k8gb.io/migration-requested=true"]);
-    await eventually("the DNSEndpoint is the successor's, the Ingress nobody's", async () => {
+    await eventually("the migrated Gslb owns the DNSEndpoint, and the Ingress has no owner", async () => {
       const labels = ["-n", "demo", "get", legacyGslb, "legacy", "-o", "jsonpath={.metadata.labels}"];
       assert.match(await kubectl(labels), /"k8gb\.io\/migrated-to-k8gb-io":"true"/);
       const [uid] = endpoint.split(" ");
@@ -297,8 +296,8 @@ describe("the Gslb operator on kube-apiserver", { skip }, () => {
     await throughout("it is answered", served, { forMs: 1_000 });
   });
 
-  test("it was never refused anything, and is at rest", async () => {
-    const refused = running.complaints.filter(({ fields }) =>
+  test("no request was forbidden, and the operator stops writing once it has converged", async () => {
+    const refused = running.problems.filter(({ fields }) =>
       /orbidden|cannot (list|watch|get|create|update|patch) resource/.test(String(fields["error"])),
     );
     assert.deepEqual(refused, []);
@@ -311,7 +310,7 @@ describe("the Gslb operator on kube-apiserver", { skip }, () => {
         "jsonpath={.items[*].metadata.resourceVersion}",
       ]);
     let before = await versions();
-    // What was still to be written may be written; then nothing more is.
+    // Allow pending writes to finish. After that, nothing may be written.
     await eventually("two readings a second apart are the same", async () => {
       await new Promise((resolve) => setTimeout(resolve, 1_000));
       const now = await versions();
@@ -321,7 +320,7 @@ describe("the Gslb operator on kube-apiserver", { skip }, () => {
     });
   });
 
-  test("while kube-apiserver is down the answer stays, and what is changed after that counts", async () => {
+  test("the answer is kept while kube-apiserver is down, and later changes take effect", async () => {
     await plane.stop("killed");
     await throughout("the answer stays", () => answers(addresses), { forMs: 3_000 });
     await plane.compact();

@@ -5,14 +5,14 @@ import { eventually, throughout } from "./harness/eventually.ts";
 import { Fleet } from "./harness/fleet.ts";
 import { cut, enterNamespace, heal, silence } from "./harness/namespace.ts";
 
-// Clusters that die, come back and cannot see each other. A network namespace of its own, so that pairs can be cut.
+// Clusters crash, restart and are partitioned. The test uses its own network namespace so that it can drop packets.
 
 const eu = exposedAddress["eu"]!;
 const us = exposedAddress["us"]!;
 const za = exposedAddress["za"]!;
 const periodSeconds = 2;
 
-/** Longer than noticing an unreachable peer takes: one period, the query's deadline, and the reconcile. */
+/** Exceeds the time to detect an unreachable peer: one polling interval, the query timeout and the reconcile. */
 const noticedMs = (periodSeconds + 2 + 6) * 1000;
 
 const withoutThreshold = { name: "nothreshold", strategy: "{ type: roundRobin, dnsTtlSeconds: 5 }" };
@@ -49,7 +49,7 @@ if (await enterNamespace()) {
       assert.deepEqual(answer.addresses, addresses.toSorted(), `${host} at ${cluster}`);
     }
   };
-  /** A killed cluster starts from its DNSEndpoints, which are written behind the answers (ADR 22). */
+  /** Waits for the DNSEndpoint, which is written after the answers change and which a restart reads (ADR 22). */
   const storesAll = (cluster: string, app: { readonly name: string }): Promise<void> =>
     eventually(`${cluster} has stored the targets of all for ${app.name}`, async () => {
       const query = `jsonpath={.spec.endpoints[?(@.dnsName=="${hostOf(app)}")].targets[*]}`;
@@ -71,7 +71,7 @@ if (await enterNamespace()) {
     await fleet.stop();
   });
 
-  test("D56: a killed cluster leaves the answers without a threshold, stays with one, and loses no acknowledged object", async () => {
+  test("a killed cluster is withdrawn unless a threshold is set, and loses no acknowledged write", async () => {
     await storesAll("za", withThreshold);
     let acknowledged = 0;
     let writing = true;
@@ -107,7 +107,7 @@ if (await enterNamespace()) {
       assert.ok(names.includes(`configmap/written-${n}`), `written-${n} is lost`);
   });
 
-  test("H-07: only the killed cluster's own targets leave and return; the restarted one withdraws no peer", async () => {
+  test("only a killed cluster's own targets are withdrawn, and its restart withdraws no peer", async () => {
     await fleet.answers(dropHost, [eu, us, za]);
     await storesAll("us", withoutThreshold);
     let watching = true;
@@ -133,7 +133,7 @@ if (await enterNamespace()) {
     assert.deepEqual(seen.get("us"), new Set([full]), "a restart is never a failover");
   });
 
-  test("two clusters cut from each other while a third sees both", async () => {
+  test("two partitioned clusters withdraw each other, while a third keeps both", async () => {
     const a = (await fleet.cluster("eu")).dns.address;
     const b = (await fleet.cluster("us")).dns.address;
     await cut([[a, b]]);
@@ -147,7 +147,7 @@ if (await enterNamespace()) {
     await fleet.answers(dropHost, [eu, us, za], { withinMs: noticedMs });
   });
 
-  test("a restart neither ends nor renews the time that an unreachable peer is believed", async () => {
+  test("a restart keeps an unreachable peer's targets while the threshold lasts", async () => {
     const a = (await fleet.cluster("eu")).dns.address;
     const b = (await fleet.cluster("za")).dns.address;
     await cut([[a, b]]);
@@ -160,14 +160,14 @@ if (await enterNamespace()) {
     await storesAll("za", withThreshold);
     await kill("za");
     await restart("za");
-    await throughout("za still believes eu", () => answersNow(["za"], keepHost, [eu, us, za]), {
+    await throughout("za keeps eu's targets", () => answersNow(["za"], keepHost, [eu, us, za]), {
       forMs: noticedMs,
     });
     await heal();
     await fleet.answers(dropHost, [eu, us, za], { withinMs: noticedMs });
   });
 
-  test("D20: a silent peer delays no failover of the others", async () => {
+  test("an unreachable peer does not delay a failover among the others", async () => {
     const { dns } = await fleet.cluster("za");
     await silence(dns.address, dns.port);
     await setReady(fleet, "eu", { ...withThreshold, ready: false });

@@ -90,8 +90,8 @@ for (const [index, { name, scope, sources }] of routes.entries()) {
     test("the playground starts, and the failover demo runs as it is printed", async () => {
       await using up = start("up");
       await up.read(/meridian demo failover.*\n/, 120_000);
-      await output("sh", ["-c", /^.*meridian demo failover.*$/m.exec(up.said)![0]], inProject);
-      assert.equal(await up.interrupt(), 0, up.said);
+      await output("sh", ["-c", /^.*meridian demo failover.*$/m.exec(up.output)![0]], inProject);
+      assert.equal(await up.interrupt(), 0, up.output);
     });
 
     if (scope === "meridian")
@@ -108,7 +108,7 @@ for (const [index, { name, scope, sources }] of routes.entries()) {
     test("the lab serves its page and script", async () => {
       await using lab = start("lab --listen 127.0.0.1:0");
       await lab.read(/http:\S+\n/);
-      const url = /http:\S+/.exec(lab.said)![0];
+      const url = /http:\S+/.exec(lab.output)![0];
       const script = /src="([^"]+\.js)"/.exec(await (await fetch(url)).text())![1]!;
       const response = await fetch(new URL(script, url));
       assert.equal(response.status, 200, await response.text());

@@ -7,7 +7,7 @@ import {
   balancedZone,
   DelegatedFleet,
   fleetTags,
-  furtherZone,
+  secondZone,
   nameServerOf,
 } from "./harness/delegated-fleet.ts";
 import { eventually, throughout } from "./harness/eventually.ts";
@@ -16,12 +16,12 @@ import { enterNamespace } from "./harness/namespace.ts";
 import { peerAbsence, peerProgram } from "./harness/peer-programs.ts";
 import { withCommands } from "./harness/with-commands.ts";
 
-// external-dns' own packages, one program for each cluster, publish the delegations that stand in our DNSEndpoints into BIND.
+// One external-dns per cluster, built from its upstream packages, publishes the delegation DNSEndpoints to BIND.
 
 const app = { name: "external", strategy: "{ type: roundRobin, dnsTtlSeconds: 1 }" };
 const tags = ["eu", "us"];
-/** A cluster of both families; nobody reaches it there in this test. */
-const ofUs = "2001:db8::53";
+/** The IPv6 address that makes `us` dual-stack. The test never sends to it. */
+const usIpv6 = "2001:db8::53";
 const everywhere = tags.map((tag) => exposedAddress[tag]!);
 
 interface Endpoint {
@@ -58,7 +58,7 @@ function define(): void {
 
   const publish = (tag: string): void => {
     const secret = /secret "([^"]+)"/.exec(fleet.parent.keyText(`${tag}-key`))![1]!;
-    const words = [
+    const args = [
       `--kubeconfig=${fleet.cluster(tag).kubeconfig}`,
       `--rfc2136-host=${fleet.parent.address}`,
       `--rfc2136-zone=${fleet.parent.zone}`,
@@ -69,7 +69,7 @@ function define(): void {
       "--interval=500ms",
     ];
     const log = path.join(fleet.folder, `external-dns-${tag}.log`);
-    publishers.set(tag, LoggedProcess.start(boundCommand([program, ...words]), log));
+    publishers.set(tag, LoggedProcess.start(boundCommand([program, ...args]), log));
   };
   const endpointsOf = async (tag: string, zone: string): Promise<readonly string[]> => {
     const { spec } = await fleet
@@ -85,7 +85,7 @@ function define(): void {
   const endpointLines = (tag: string, zone: string, names: readonly string[]): readonly string[] => [
     nsLine(zone, names),
     `${nameServerOf(tag, zone)} 2 A ${fleet.cluster(tag).address}`,
-    ...(tag === "us" ? [`${nameServerOf(tag, zone)} 2 AAAA ${ofUs}`] : []),
+    ...(tag === "us" ? [`${nameServerOf(tag, zone)} 2 AAAA ${usIpv6}`] : []),
   ];
   const glue = async (tag: string, zone: string): Promise<readonly string[]> =>
     (await fleet.parent.dig(nameServerOf(tag, zone), "A")).addresses;
@@ -111,7 +111,7 @@ function define(): void {
       settings: [`allow-transfer { ${tags.map((tag) => `key "${tag}-key";`).join(" ")} };`],
     });
     for (const tag of tags) {
-      const addresses = tag === "us" ? { MERIDIAN_DNS_ADDRESSES: `10.53.0.2,${ofUs}` } : {};
+      const addresses = tag === "us" ? { MERIDIAN_DNS_ADDRESSES: `10.53.0.2,${usIpv6}` } : {};
       await fleet.join(tag, { settings: { EXTDNS_ENABLED: "true", ...addresses } });
       publish(tag);
     }
@@ -121,7 +121,7 @@ function define(): void {
     await fleet[Symbol.asyncDispose]();
   });
 
-  test("zone-delegation-lifecycle 1/5: both clusters say the same NS set and their own address, and BIND delegates so", async () => {
+  test("zone-delegation-lifecycle 1/5: both clusters publish the same NS set and their own glue, and BIND serves them", async () => {
     await fleet.delegates(tags);
     for (const tag of tags) {
       await endpointIs(tag, balancedZone, endpointLines(tag, balancedZone, tags));
@@ -136,12 +136,12 @@ function define(): void {
         tags.map((other) => nameServerOf(other)),
       );
     }
-    assert.deepEqual((await fleet.parent.dig(nameServerOf("us"), "AAAA")).addresses, [ofUs]);
+    assert.deepEqual((await fleet.parent.dig(nameServerOf("us"), "AAAA")).addresses, [usIpv6]);
     const owners = await ownersOf(balancedZone);
     assert.equal(owners.length, 1, `external-dns has one owner of a name: ${owners.join(", ")}`);
   });
 
-  test("external-dns has taken every DNSEndpoint, and what it wrote is resolved", async () => {
+  test("external-dns observes every DNSEndpoint, and the clusters find each other through its records", async () => {
     for (const tag of tags)
       await eventually(`external-dns at ${tag} has seen the DNSEndpoint`, async () => {
         const { metadata, status } = await fleet
@@ -153,7 +153,7 @@ function define(): void {
     await fleet.answers(app, everywhere);
   });
 
-  test("P-08: at rest nobody writes, neither we into the DNSEndpoints nor external-dns into the parent", async () => {
+  test("in the steady state, neither the operator nor external-dns writes", async () => {
     const state = async (): Promise<string> => {
       const versions = await Promise.all(
         tags.map((tag) =>
@@ -179,7 +179,7 @@ function define(): void {
     await throughout("nobody writes", async () => assert.equal(await state(), before), { forMs: 4_000 });
   });
 
-  test("D3: a parent that is down takes nobody out of the NS set", async () => {
+  test("a parent outage removes no cluster from the NS set", async () => {
     await fleet.parent.kill();
     await throughout(
       "the DNSEndpoints stay",
@@ -193,60 +193,60 @@ function define(): void {
     await fleet.delegates(tags);
   });
 
-  test("zone-delegation-lifecycle 2/5 and 3/5: a zone comes to one cluster, and then to the other", async () => {
-    await fleet.serveFurther({ doFinalize: true }, ["eu"]);
-    await fleet.delegates(["eu"], furtherZone);
-    await endpointIs("eu", furtherZone, endpointLines("eu", furtherZone, ["eu"]));
+  test("zone-delegation-lifecycle 2/5 and 3/5: a zone is added to one cluster, then to the other", async () => {
+    await fleet.serveSecondZone({ doFinalize: true }, ["eu"]);
+    await fleet.delegates(["eu"], secondZone);
+    await endpointIs("eu", secondZone, endpointLines("eu", secondZone, ["eu"]));
     const { code } = await fleet.cluster("us").tryKubectl(["get", "zonedelegation/cloud2-example-com"]);
-    assert.notEqual(code, 0, "nothing comes to us by itself");
-    await fleet.serveFurther({ doFinalize: true }, ["us"]);
-    await fleet.delegates(tags, furtherZone);
-    for (const tag of tags) await endpointIs(tag, furtherZone, endpointLines(tag, furtherZone, tags));
-    assert.deepEqual(await ownersOf(furtherZone), ["k8gb-eu"]);
+    assert.notEqual(code, 0, "the ZoneDelegation is not created in us");
+    await fleet.serveSecondZone({ doFinalize: true }, ["us"]);
+    await fleet.delegates(tags, secondZone);
+    for (const tag of tags) await endpointIs(tag, secondZone, endpointLines(tag, secondZone, tags));
+    assert.deepEqual(await ownersOf(secondZone), ["k8gb-eu"]);
   });
 
-  test("zone-delegation-lifecycle 4/5, D30: a cluster leaves without waiting for the other", async () => {
+  test("zone-delegation-lifecycle 4/5: a cluster leaves without waiting for the other", async () => {
     await fleet.cluster("us").kubectl(["delete", "zonedelegation/cloud2-example-com", "--timeout=60s"]);
-    await fleet.delegates(["eu"], furtherZone);
+    await fleet.delegates(["eu"], secondZone);
     await eventually("the address of us is gone", async () =>
-      assert.deepEqual(await glue("us", furtherZone), []),
+      assert.deepEqual(await glue("us", secondZone), []),
     );
-    await endpointIs("eu", furtherZone, endpointLines("eu", furtherZone, ["eu"]));
+    await endpointIs("eu", secondZone, endpointLines("eu", secondZone, ["eu"]));
   });
 
-  test("P-14: the cluster whose external-dns owns the NS set leaves, and the delegation of the other stays", async () => {
-    await fleet.serveFurther({ doFinalize: true }, ["us"]);
-    await fleet.delegates(tags, furtherZone);
-    assert.deepEqual(await ownersOf(furtherZone), ["k8gb-eu"]);
+  test("a cluster stays delegated when the one whose external-dns owns the NS set leaves", async () => {
+    await fleet.serveSecondZone({ doFinalize: true }, ["us"]);
+    await fleet.delegates(tags, secondZone);
+    assert.deepEqual(await ownersOf(secondZone), ["k8gb-eu"]);
     let isOver = false;
     const watching = (async () => {
       while (!isOver) {
-        const found = await fleet.parent.delegation(furtherZone);
-        assert.ok(found.includes(nameServerOf("us", furtherZone)), `us is delegated to: ${found.join(", ")}`);
+        const found = await fleet.parent.delegation(secondZone);
+        assert.ok(found.includes(nameServerOf("us", secondZone)), `us is delegated to: ${found.join(", ")}`);
       }
     })();
     watching.catch(() => {}); // awaited below
     await fleet.cluster("eu").kubectl(["delete", "zonedelegation/cloud2-example-com", "--timeout=60s"]);
-    await fleet.delegates(["us"], furtherZone);
+    await fleet.delegates(["us"], secondZone);
     isOver = true;
     await watching;
-    assert.deepEqual(await glue("eu", furtherZone), []);
-    assert.deepEqual(await glue("us", furtherZone), [fleet.cluster("us").address]);
+    assert.deepEqual(await glue("eu", secondZone), []);
+    assert.deepEqual(await glue("us", secondZone), [fleet.cluster("us").address]);
   });
 
-  test("zone-delegation-lifecycle 5/5: the last one leaves no trace of the zone", async () => {
+  test("zone-delegation-lifecycle 5/5: the last cluster to leave removes all of the zone's records", async () => {
     await fleet.cluster("us").kubectl(["delete", "zonedelegation/cloud2-example-com", "--timeout=60s"]);
-    for (const tag of tags) await isGone(tag, furtherZone);
+    for (const tag of tags) await isGone(tag, secondZone);
     await eventually("the parent knows nothing of the zone", async () => {
-      assert.equal((await fleet.parent.dig(furtherZone, "NS")).status, "NXDOMAIN");
+      assert.equal((await fleet.parent.dig(secondZone, "NS")).status, "NXDOMAIN");
       for (const tag of tags)
-        assert.equal((await fleet.parent.dig(nameServerOf(tag, furtherZone), "A")).status, "NXDOMAIN");
-      assert.deepEqual(await ownersOf(furtherZone), []);
+        assert.equal((await fleet.parent.dig(nameServerOf(tag, secondZone), "A")).status, "NXDOMAIN");
+      assert.deepEqual(await ownersOf(secondZone), []);
     });
     await fleet.delegatesNow(tags);
   });
 
-  test("P-14: beside clusters of external-dns one that writes by updates joins, and all are at rest", async () => {
+  test("a cluster that uses RFC 2136 joins clusters that use external-dns, and all stop writing", async () => {
     await fleet.join("za", {
       settings: {
         MERIDIAN_RFC2136_SERVERS: fleet.parent.address,
@@ -262,30 +262,30 @@ function define(): void {
       return first;
     });
     await throughout(
-      "nobody takes the other's records for wrong",
+      "no cluster rewrites another's records",
       async () => assert.equal(await fleet.parent.serial(), serial),
       { forMs: 4_000 },
     );
   });
 
-  test("P-14: of two that write by different means either may leave a zone first", async () => {
+  test("either of two clusters with different providers can leave a zone first", async () => {
     const leave = (tag: string): Promise<string> =>
       fleet.cluster(tag).kubectl(["delete", "zonedelegation/cloud2-example-com", "--timeout=60s"]);
-    // external-dns adds nothing to a set that it did not begin.
-    await fleet.serveFurther({ doFinalize: true }, ["eu"]);
-    await fleet.delegates(["eu"], furtherZone);
-    await fleet.serveFurther({ doFinalize: true }, ["za"]);
-    await fleet.delegates(["eu", "za"], furtherZone);
+    // external-dns does not add to a record set that it did not create.
+    await fleet.serveSecondZone({ doFinalize: true }, ["eu"]);
+    await fleet.delegates(["eu"], secondZone);
+    await fleet.serveSecondZone({ doFinalize: true }, ["za"]);
+    await fleet.delegates(["eu", "za"], secondZone);
     await leave("za");
-    await fleet.delegates(["eu"], furtherZone);
-    await fleet.serveFurther({ doFinalize: true }, ["za"]);
-    await fleet.delegates(["eu", "za"], furtherZone);
+    await fleet.delegates(["eu"], secondZone);
+    await fleet.serveSecondZone({ doFinalize: true }, ["za"]);
+    await fleet.delegates(["eu", "za"], secondZone);
     await leave("eu");
-    await fleet.delegates(["za"], furtherZone);
+    await fleet.delegates(["za"], secondZone);
     await leave("za");
-    await isGone("eu", furtherZone);
+    await isGone("eu", secondZone);
     await eventually("the parent knows nothing of the zone", async () =>
-      assert.equal((await fleet.parent.dig(furtherZone, "NS")).status, "NXDOMAIN"),
+      assert.equal((await fleet.parent.dig(secondZone, "NS")).status, "NXDOMAIN"),
     );
   });
 }

@@ -6,7 +6,7 @@ import { eventually } from "./harness/eventually.ts";
 import { enterNamespace } from "./harness/namespace.ts";
 import { withCommands } from "./harness/with-commands.ts";
 
-// Nobody tells the clusters of each other: they write themselves into a parent zone in BIND, and find each other there.
+// The clusters have no configured peers. They register in a parent zone in BIND and discover each other there.
 
 const app = { name: "found", strategy: "{ type: roundRobin, dnsTtlSeconds: 1 }" };
 const [eu, us, za] = [exposedAddress["eu"]!, exposedAddress["us"]!, exposedAddress["za"]!];
@@ -47,7 +47,7 @@ function define(): void {
     await fleet[Symbol.asyncDispose]();
   });
 
-  test("P-07, D59: clusters that join later are found by those that were there, without a word or a restart", async () => {
+  test("existing clusters discover new ones without reconfiguration or a restart", async () => {
     await join("eu");
     await fleet.delegates(["eu"]);
     await fleet.answers(app, [eu]);
@@ -60,7 +60,7 @@ function define(): void {
     assert.equal(answer.length, 3, "the apex names all that were found");
   });
 
-  test("P-07: silence is no evidence that a cluster left", async () => {
+  test("an unreachable cluster remains a member", async () => {
     await fleet.cluster("za").kill();
     await fleet.answers(app, [eu, us], ["eu", "us"]);
     await knows("eu", ["eu", "us", "za"]);
@@ -68,7 +68,7 @@ function define(): void {
     await fleet.answers(app, [eu, us, za]);
   });
 
-  test("P-07: a cluster that is gone for good, and taken out of the parent by hand, is forgotten", async () => {
+  test("a dead cluster is forgotten once its records are removed from the parent by hand", async () => {
     await fleet.cluster("za").kill();
     const name = nameServerOf("za");
     const { code, stderr } = await fleet.parent.update("za-key", [

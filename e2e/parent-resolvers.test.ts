@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { exposedAddress, hostOf, type ApplicationOptions } from "./harness/application.ts";
-import { DelegatedFleet, fleetTags, furtherZone, ownRecordsOnly } from "./harness/delegated-fleet.ts";
+import { DelegatedFleet, fleetTags, secondZone, ownRecordsOnly } from "./harness/delegated-fleet.ts";
 import { eventually, throughout } from "./harness/eventually.ts";
 import { enterNamespace, heal, silence } from "./harness/namespace.ts";
 import { rootResolvers, RunningResolver } from "./harness/root-resolvers.ts";
 import { withCommands } from "./harness/with-commands.ts";
 
-// Resolvers that know a root server only: from there over a parent zone in BIND, which the clusters have written themselves into,
-// to the clusters, one of which is dead, silent or refuses.
+// Resolvers start at a root server and follow the delegation that the clusters wrote to a parent zone in BIND,
+// including while one cluster is down, drops packets or refuses queries.
 
 const app = { name: "resolved", strategy: "{ type: roundRobin, dnsTtlSeconds: 1 }" };
 const dual = { name: "dual", strategy: "{ type: failover, primaryGeoTag: eu, dnsTtlSeconds: 1 }" };
 const below = { ...app, name: "deep", host: "a.b.cloud.example.com" };
-const further = { ...app, name: "further", host: `further.${furtherZone}` };
+const second = { ...app, name: "further", host: `further.${secondZone}` };
 const [eu, us, za] = [exposedAddress["eu"]!, exposedAddress["us"]!, exposedAddress["za"]!];
 const all = [eu, us, za].toSorted();
 
-/** How long a resolver's wits are tried: over several lives of its cached answer. */
+/** How long an answer must stay correct. This spans several TTLs. */
 const tryMs = 4_000;
 
 if (await enterNamespace()) {
@@ -40,14 +40,14 @@ function define(): void {
         try {
           await check(resolver, command);
         } catch (error) {
-          throw new Error(`${textOf(error)}; ${command} said:\n${await resolver.lastWords()}`, {
+          throw new Error(`${textOf(error)}; ${command} logged:\n${await resolver.logTail()}`, {
             cause: error,
           });
         }
       }),
     );
   };
-  /** Once the named clusters agree, each resolver answers so and goes on to, whomever it asks. */
+  /** Waits for the named clusters to agree, then checks that every resolver returns that answer and keeps doing so. */
   const resolves = async (
     application: ApplicationOptions,
     wanted: readonly string[],
@@ -56,7 +56,7 @@ function define(): void {
     await fleet.answers(application, wanted, names);
     await each(async (resolver, command) => {
       const check = async (): Promise<void> => {
-        const { status, addresses } = await resolver.ask(hostOf(application));
+        const { status, addresses } = await resolver.query(hostOf(application));
         assert.equal(status, "NOERROR");
         assert.deepEqual(addresses, wanted.toSorted());
       };
@@ -91,83 +91,83 @@ function define(): void {
     await fleet[Symbol.asyncDispose]();
   });
 
-  test("all clusters are well: the union is answered", () => resolves(app, all, fleetTags));
+  test("the addresses of all healthy clusters are returned", () => resolves(app, all, fleetTags));
 
-  test("N-01: a name with only A answers AAAA with no data, and A goes on to resolve", () =>
+  test("an IPv4-only name gets NODATA for AAAA and still resolves for A", () =>
     each(async (resolver) => {
       for (let round = 0; round < 3; round++) {
-        const absent = await resolver.ask(hostOf(app), "AAAA");
+        const absent = await resolver.query(hostOf(app), "AAAA");
         assert.deepEqual([absent.status, absent.addresses], ["NOERROR", []]);
-        assert.deepEqual((await resolver.ask(hostOf(app))).addresses, all);
+        assert.deepEqual((await resolver.query(hostOf(app))).addresses, all);
       }
     }));
 
-  test("N-02: an empty non-terminal has no data, and a name that is not there takes nothing with it", () =>
+  test("an empty non-terminal gets NODATA, and an NXDOMAIN does not affect other names", () =>
     each(async (resolver) => {
-      assert.equal((await resolver.ask("b.cloud.example.com")).status, "NOERROR");
-      assert.deepEqual((await resolver.ask(hostOf(below))).addresses, all);
-      assert.equal((await resolver.ask("nosuch.cloud.example.com")).status, "NXDOMAIN");
-      assert.equal((await resolver.ask(`x.${hostOf(app)}`)).status, "NXDOMAIN");
-      assert.deepEqual((await resolver.ask(hostOf(app))).addresses, all);
+      assert.equal((await resolver.query("b.cloud.example.com")).status, "NOERROR");
+      assert.deepEqual((await resolver.query(hostOf(below))).addresses, all);
+      assert.equal((await resolver.query("nosuch.cloud.example.com")).status, "NXDOMAIN");
+      assert.equal((await resolver.query(`x.${hostOf(app)}`)).status, "NXDOMAIN");
+      assert.deepEqual((await resolver.query(hostOf(app))).addresses, all);
     }));
 
-  test("N-02: a host whose targets are all gone has no data, and what stands beneath it resolves on", async () => {
+  test("a host without targets gets NODATA, and other hosts still resolve", async () => {
     for (const tag of fleetTags) await fleet.setReady(tag, app.name, false);
     await each((resolver, command) =>
       eventually(`${command} has no data`, async () => {
-        const { status, addresses } = await resolver.ask(hostOf(app));
+        const { status, addresses } = await resolver.query(hostOf(app));
         assert.deepEqual([status, addresses], ["NOERROR", []]);
       }),
     );
-    await each(async (resolver) => assert.deepEqual((await resolver.ask(hostOf(below))).addresses, all));
+    await each(async (resolver) => assert.deepEqual((await resolver.query(hostOf(below))).addresses, all));
     for (const tag of fleetTags) await fleet.setReady(tag, app.name, true);
     await resolves(app, all, fleetTags);
   });
 
-  test("V-01: A and AAAA are answered each for itself, of the cluster that was picked over both", async () => {
+  test("A and AAAA answers come from the same selected clusters", async () => {
     const answered = (a: readonly string[], aaaa: readonly string[]): Promise<void> =>
       each((resolver, command) =>
         eventually(`${command} answers ${[...a, ...aaaa].join(" ")}`, async () => {
-          assert.deepEqual((await resolver.ask(hostOf(dual))).addresses, a);
-          assert.deepEqual((await resolver.ask(hostOf(dual), "AAAA")).addresses, aaaa);
+          assert.deepEqual((await resolver.query(hostOf(dual))).addresses, a);
+          assert.deepEqual((await resolver.query(hostOf(dual), "AAAA")).addresses, aaaa);
         }),
       );
     await fleet.expose("eu", dual.name, [eu, "2001:db8::1"]);
     await fleet.expose("us", dual.name, [us, "2001:db8::2"]);
     await answered([eu], ["2001:db8::1"]);
-    // An IPv4-only primary is not left for another's IPv6.
+    // An IPv4-only primary does not fail over to another cluster for IPv6.
     await fleet.expose("eu", dual.name, [eu]);
     await answered([eu], []);
     await fleet.setReady("eu", dual.name, false);
     await answered([us, za].toSorted(), ["2001:db8::2"]);
   });
 
-  test("one cluster is dead: its port is closed, and every question is answered by the others", async () => {
+  test("the other clusters answer every query while one cluster's port is closed", async () => {
     await fleet.cluster("za").kill();
     await resolves(app, [eu, us], ["eu", "us"]);
     await fleet.cluster("za").restart();
     await resolves(app, all, fleetTags);
   });
 
-  test("one cluster is silent: every question is answered by the others", async () => {
+  test("the other clusters answer every query while one cluster drops packets", async () => {
     await silence(fleet.cluster("za").address, 53);
     await resolves(app, [eu, us], ["eu", "us"]);
     await heal();
     await resolves(app, all, fleetTags);
   });
 
-  test("one cluster refuses, as its ZoneDelegation went and the delegation stayed: the others answer", async () => {
-    await fleet.serveFurther({ doFinalize: false });
-    await fleet.delegates(fleetTags, furtherZone);
-    await fleet.deploy(further);
-    await fleet.answers(further, all);
+  test("the other clusters answer while one is still delegated but refuses the zone", async () => {
+    await fleet.serveSecondZone({ doFinalize: false });
+    await fleet.delegates(fleetTags, secondZone);
+    await fleet.deploy(second);
+    await fleet.answers(second, all);
     const refusing = fleet.cluster("za");
     await refusing.kubectl(["delete", "zonedelegation/cloud2-example-com", "--timeout=60s"]);
     await eventually("za refuses", async () => {
-      assert.equal((await refusing.dig(further.host)).status, "REFUSED");
+      assert.equal((await refusing.dig(second.host)).status, "REFUSED");
     });
-    await fleet.delegatesNow(fleetTags, furtherZone);
-    await resolves(further, [eu, us], ["eu", "us"]);
+    await fleet.delegatesNow(fleetTags, secondZone);
+    await resolves(second, [eu, us], ["eu", "us"]);
   });
 }
 

@@ -5,7 +5,7 @@ import {
   balancedZone,
   DelegatedFleet,
   fleetTags,
-  furtherZone,
+  secondZone,
   nameServerOf,
   ownRecordsOnly,
 } from "./harness/delegated-fleet.ts";
@@ -13,11 +13,10 @@ import { eventually, throughout } from "./harness/eventually.ts";
 import { enterNamespace } from "./harness/namespace.ts";
 import { withCommands } from "./harness/with-commands.ts";
 
-// A parent zone in BIND that the clusters write their delegation into by themselves, each with a key of its own. Transfers of it
-// are refused to all.
+// Each cluster writes its delegation to a parent zone in BIND with its own TSIG key. BIND refuses all zone transfers.
 
 const app = { name: "written", strategy: "{ type: roundRobin, dnsTtlSeconds: 1 }" };
-const leaving = { ...app, name: "leaving", host: `leaving.${furtherZone}` };
+const leaving = { ...app, name: "leaving", host: `leaving.${secondZone}` };
 const [eu, us, za] = [exposedAddress["eu"]!, exposedAddress["us"]!, exposedAddress["za"]!];
 
 interface ZoneObject {
@@ -33,7 +32,7 @@ interface ZoneObject {
 }
 
 const zoneObject = "zonedelegation/cloud-example-com";
-const furtherObject = "zonedelegation/cloud2-example-com";
+const secondZoneObject = "zonedelegation/cloud2-example-com";
 
 if (await enterNamespace()) {
   await withCommands(["named", "nsupdate", "tsig-keygen", "dig", "kubectl", "openssl"], {
@@ -46,12 +45,16 @@ function define(): void {
   let fleet: DelegatedFleet;
   const settings = { MERIDIAN_RFC2136_SERVERS: "10.53.0.53" };
 
-  const programmed = async (name: string, status: "True" | "False", says: RegExp): Promise<void> => {
+  const programmed = async (
+    name: string,
+    status: "True" | "False",
+    expectedMessage: RegExp,
+  ): Promise<void> => {
     await eventually(`Programmed is ${status} at ${name}`, async () => {
       const zone = await fleet.cluster(name).get<ZoneObject>(zoneObject);
       const found = zone.status?.conditions?.find(({ type }) => type === "Programmed");
       assert.equal(found?.status, status, JSON.stringify(zone.status?.conditions));
-      assert.match(found.message, says);
+      assert.match(found.message, expectedMessage);
     });
   };
   const giveKey = async (name: string, text = fleet.parent.keyText(`${name}-key`)): Promise<void> => {
@@ -77,7 +80,7 @@ function define(): void {
     await fleet[Symbol.asyncDispose]();
   });
 
-  test("without a key nothing is written, and the condition says where to put one; with it the delegation is there at once", async () => {
+  test("a missing key is reported in the condition, and adding it writes the delegation immediately", async () => {
     await fleet.join("eu", { settings });
     await programmed(
       "eu",
@@ -91,7 +94,7 @@ function define(): void {
     assert.deepEqual(await glueOf("eu"), ["10.53.0.1"]);
   });
 
-  test("a key with another secret is told and changes nothing, and the right one counts as soon as it is there", async () => {
+  test("a wrong key is reported and changes nothing, and the correct key takes effect immediately", async () => {
     const serial = await fleet.parent.serial();
     const secret = Buffer.from("quite another secret of 32 bytes").toString("base64");
     await giveKey("eu", `key "eu-key" { algorithm hmac-sha256; secret "${secret}"; };`);
@@ -102,7 +105,7 @@ function define(): void {
     assert.equal(await fleet.parent.serial(), serial, "nothing was to be written");
   });
 
-  test("P-14, P-07, V-02: clusters that come later add themselves, by both families, and touch nothing of the others", async () => {
+  test("new clusters add their NS, A and AAAA records without touching those of others", async () => {
     await joined("us", { MERIDIAN_DNS_ADDRESSES: "10.53.0.2,2001:db8::53" });
     await fleet.delegates(["eu", "us"]);
     await joined("za");
@@ -114,7 +117,7 @@ function define(): void {
     await fleet.answers(app, [eu, us, za]);
   });
 
-  test("P-08: at rest nothing is written, whatever the period", async () => {
+  test("nothing is written in the steady state", async () => {
     await Promise.all(["eu", "us", "za"].map((tag) => programmed(tag, "True", /./)));
     const serial = await fleet.parent.serial();
     await throughout(
@@ -124,13 +127,13 @@ function define(): void {
     );
   });
 
-  test("X-03: a cluster's key cannot touch the addresses of another", async () => {
+  test("a cluster's key cannot change another cluster's glue", async () => {
     const deleted = await fleet.parent.update("eu-key", [`update delete ${nameServerOf("us")} A`]);
     assert.match(deleted.stderr, /REFUSED/);
     assert.deepEqual(await glueOf("us"), ["10.53.0.2"]);
   });
 
-  test("D3, D-10: a parent that is down takes no cluster out, neither of the answers nor of the delegation", async () => {
+  test("a parent outage removes no cluster from the answers or the delegation", async () => {
     await fleet.parent.kill();
     await programmed("eu", "False", /failed to query .* in parent zone example\.com/);
     const known = async (): Promise<void> => {
@@ -140,8 +143,8 @@ function define(): void {
         assert.equal(status?.dnsServers?.length, 4, `${tag} still knows all, us by both families`);
       }
     };
-    await throughout("everybody knows everybody", known, { forMs: 5_000 });
-    // What was decided meanwhile reaches everybody without the parent.
+    await throughout("every cluster keeps all its peers", known, { forMs: 5_000 });
+    // Health changes still propagate while the parent is down.
     await fleet.setReady("eu", app.name, false);
     await fleet.answers(app, [us, za]);
     await fleet.setReady("eu", app.name, true);
@@ -151,7 +154,7 @@ function define(): void {
     await programmed("eu", "True", /./);
   });
 
-  test("P-14: what a dead cluster wrote stays, and the others go on", async () => {
+  test("a dead cluster's records stay in the parent, and the others keep working", async () => {
     await fleet.cluster("za").kill();
     await fleet.answers(app, [eu, us], ["eu", "us"]);
     await throughout("the delegation stays", () => fleet.delegatesNow(fleetTags), { forMs: 3_000 });
@@ -159,41 +162,41 @@ function define(): void {
     await fleet.answers(app, [eu, us, za]);
   });
 
-  test("D29, D30: a cluster that leaves a zone answers until nobody is sent to it, and waits for no other", async () => {
-    await fleet.serveFurther({ doFinalize: true });
-    await fleet.delegates(fleetTags, furtherZone);
+  test("a cluster that leaves a zone answers until its delegation is removed, and waits for no peer", async () => {
+    await fleet.serveSecondZone({ doFinalize: true });
+    await fleet.delegates(fleetTags, secondZone);
     await fleet.deploy(leaving);
     await fleet.answers(leaving, [eu, us, za]);
     const cluster = fleet.cluster("za");
     let isOver = false;
     const answering = (async () => {
       while (!isOver) {
-        const isSentHere = (await fleet.parent.delegation(furtherZone)).includes(
-          nameServerOf("za", furtherZone),
+        const isSentHere = (await fleet.parent.delegation(secondZone)).includes(
+          nameServerOf("za", secondZone),
         );
         const { status } = await cluster.dig(leaving.host);
         if (isSentHere) assert.equal(status, "NOERROR");
       }
     })();
     answering.catch(() => {}); // awaited below
-    await cluster.kubectl(["delete", furtherObject, "--timeout=60s"]);
+    await cluster.kubectl(["delete", secondZoneObject, "--timeout=60s"]);
     isOver = true;
     await answering;
-    await fleet.delegatesNow(["eu", "us"], furtherZone);
-    assert.deepEqual([await glueOf("za", furtherZone), await glueOf("us", furtherZone)], [[], ["10.53.0.2"]]);
-    await eventually("za serves the zone no more", async () => {
+    await fleet.delegatesNow(["eu", "us"], secondZone);
+    assert.deepEqual([await glueOf("za", secondZone), await glueOf("us", secondZone)], [[], ["10.53.0.2"]]);
+    await eventually("za no longer serves the zone", async () => {
       assert.equal((await cluster.dig(leaving.host)).status, "REFUSED");
     });
     await fleet.answers(leaving, [eu, us], ["eu", "us"]);
     await fleet.delegatesNow(fleetTags);
   });
 
-  test("D-13: the last one leaves no trace of the zone in the parent, though nobody may transfer it", async () => {
+  test("the last cluster to leave removes all of the zone's records, without a zone transfer", async () => {
     for (const tag of ["us", "eu"])
-      await fleet.cluster(tag).kubectl(["delete", furtherObject, "--timeout=60s"]);
-    assert.equal((await fleet.parent.dig(furtherZone, "NS")).status, "NXDOMAIN");
+      await fleet.cluster(tag).kubectl(["delete", secondZoneObject, "--timeout=60s"]);
+    assert.equal((await fleet.parent.dig(secondZone, "NS")).status, "NXDOMAIN");
     for (const tag of fleetTags)
-      assert.equal((await fleet.parent.dig(nameServerOf(tag, furtherZone), "A")).status, "NXDOMAIN");
+      assert.equal((await fleet.parent.dig(nameServerOf(tag, secondZone), "A")).status, "NXDOMAIN");
     await fleet.delegatesNow(fleetTags);
   });
 }

@@ -17,12 +17,12 @@ import type { RealControlPlane } from "./harness/real-control-plane.ts";
 import { SchemaObjects } from "./harness/schema-objects.ts";
 import type { Fullness } from "./harness/schema-objects.ts";
 
-// Objects of a real kube-apiserver, as JSON and as protobuf: they must be the same. They are put into etcd, where nobody asks
-// whether they make sense, so that each field of each kind can be there.
+// Checks that a real kube-apiserver's objects decode identically from JSON and protobuf. The objects are written
+// directly to etcd, which bypasses validation, so every field of every kind can be set.
 
 const absence = (await peerAbsence("protobuf-schema")) ?? (await realControlPlaneAbsence());
 const fullness: readonly Fullness[] = ["all fields", "no fields", ...Array<Fullness>(6).fill("some fields")];
-/** Where kube-apiserver keeps what it does not keep under the name of the resource. */
+/** The etcd key prefixes that differ from the resource name. */
 const storedAt: Readonly<Record<string, string>> = {
   endpoints: "services/endpoints",
   ingresses: "ingress",
@@ -30,8 +30,8 @@ const storedAt: Readonly<Record<string, string>> = {
   replicationcontrollers: "controllers",
   services: "services/specs",
 };
-/** The server obeys these, so that what makes no sense would hit all requests. It has some of its own. */
-const obeyed: ReadonlySet<string> = new Set(["FlowSchema", "PriorityLevelConfiguration"]);
+/** These kinds configure the server, so nonsense values would affect every request. Its defaults cover them. */
+const serverConfigKinds: ReadonlySet<string> = new Set(["FlowSchema", "PriorityLevelConfiguration"]);
 
 describe("built-in kinds as protobuf", { skip: absence ?? false }, () => {
   let plane: RealControlPlane;
@@ -51,7 +51,7 @@ describe("built-in kinds as protobuf", { skip: absence ?? false }, () => {
     await plane?.[Symbol.asyncDispose]();
   });
 
-  it("the schema is that of k8s.io/api", async () => {
+  it("the schema matches k8s.io/api", async () => {
     assert.equal(await readFile(schemaFile, "utf8"), await schemaModule());
   });
 
@@ -60,17 +60,17 @@ describe("built-in kinds as protobuf", { skip: absence ?? false }, () => {
     assert.deepEqual(served.sort(), [...protobuf.kinds].sort());
   });
 
-  it("what a new server has is the same as in JSON", async () => {
+  it("a new server's objects decode the same as in JSON", async () => {
     let objects = 0;
     for (const resource of resources) objects += await compare(client, resource);
     assert.ok(objects > 100, `${objects} objects`);
   });
 
-  it("objects with all, no and some of their fields are the same as in JSON", async () => {
+  it("objects with all, none or some of their fields decode the same as in JSON", async () => {
     const schema = new SchemaObjects(await output(await peerProgram("protobuf-schema"), []), 1);
     for (const [at, schemaKind] of schema.kinds.entries()) {
       const { apiVersion, kind } = schemaKind;
-      if (obeyed.has(kind)) continue;
+      if (serverConfigKinds.has(kind)) continue;
       const resource = resources.find((type) => type.kind === kind && apiVersionOf(type) === apiVersion);
       assert.ok(resource !== undefined, kind);
       const { plural, namespaced } = resource;
@@ -87,7 +87,7 @@ describe("built-in kinds as protobuf", { skip: absence ?? false }, () => {
   });
 });
 
-/** Holds all objects of a resource against each other; returns how many there are. */
+/** Compares the JSON and protobuf forms of every object of a resource. Returns the number of objects. */
 async function compare(client: KubeClient, type: ApiResource): Promise<number> {
   const { items, metadata } = await client.list(type);
   const { resourceVersion = "" } = metadata;

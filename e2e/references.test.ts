@@ -11,8 +11,8 @@ import {
   type PublishedDefinitions,
 } from "./harness/published-definitions.ts";
 
-// References through the published kinds of the Gateway API and of Istio, as users write them: applied by kubectl, asked by
-// dig, in two clusters. k8gb's playground scenarios.
+// Runs k8gb's playground scenarios in two clusters with the published Gateway API and Istio CRDs, using kubectl and
+// dig.
 
 const examples = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../../examples/other-kinds");
 const exposed: Readonly<Record<string, string>> = { eu: "192.0.2.11", us: "198.51.100.11" };
@@ -40,7 +40,7 @@ metadata: { name: ${name}, namespace: e2e, labels: { app: ${name} }, annotations
 spec: { ingressClassName: nginx, ${ingressRules(name)} }
 ---`;
 
-/** A route or VirtualService of a name, which serves the Service of that name. */
+/** A route or VirtualService whose backend is the Service of the same name. */
 function served(kind: string, apiVersion: string, name: string): string {
   const header = `
 apiVersion: ${apiVersion}
@@ -60,7 +60,7 @@ spec:`;
 ---`;
 }
 
-/** What gives addresses: a Gateway each, and the Service of Istio's. */
+/** The sources of addresses: a Gateway for each API, and Istio's ingress gateway Service. */
 const edges = `
 apiVersion: v1
 kind: Namespace
@@ -114,7 +114,7 @@ async function jsonPath(cluster: string, object: readonly string[], query: strin
   return fleet.kubectl(cluster, ["-n", "e2e", "get", ...object, "-o", `jsonpath=${query}`]);
 }
 
-/** k8gb's check of a playground: the primary answers, the other cluster while it is down, and the primary again. */
+/** k8gb's playground check: the host fails over from the primary to the other cluster, and back. */
 async function failsOver(name: string): Promise<void> {
   const eu = exposed["eu"]!;
   const us = exposed["us"]!;
@@ -134,7 +134,7 @@ async function failsOver(name: string): Promise<void> {
   await fleet.answers(hostOf(name), [eu]);
 }
 
-describe("references to published kinds", { skip: (await definitionsAbsence()) ?? false }, () => {
+describe("references to Gateway API and Istio kinds", { skip: (await definitionsAbsence()) ?? false }, () => {
   before(async () => {
     definitions = await publishedDefinitions();
     fleet = await Fleet.start({ args: ["--ephemeral", "--no-examples", "--no-lab", "--clusters", "2"] });
@@ -246,7 +246,7 @@ describe("references to published kinds", { skip: (await definitionsAbsence()) ?
       }
     });
 
-  test("F-05: a backend in another namespace is served once a ReferenceGrant of either version lets it", async () => {
+  test("a backend in another namespace is served once a ReferenceGrant of either version allows it", async () => {
     const name = "granted";
     const ref = `resourceRef: { apiVersion: ${gatewayApi}/v1, kind: HTTPRoute, name: ${name} }`;
     const far = backendManifest(name).replaceAll("namespace: e2e", "namespace: backends");
@@ -263,7 +263,7 @@ spec:
   from: [{ group: ${gatewayApi}, kind: HTTPRoute, namespace: e2e }]
   to: [{ group: "", kind: Service, name: ${name} }]`;
     for (const cluster of clusters) await apply(cluster, `${namespace}\n---${far}${route}${gslb(name, ref)}`);
-    await eventually("the Gslb says why", async () => {
+    await eventually("the Gslb reports the reason", async () => {
       const query = '{.status.conditions[?(@.type=="ResolvedRefs")].reason}';
       assert.equal(await jsonPath("eu", ["gslb", name], query), "RefNotPermitted");
     });
@@ -274,13 +274,13 @@ spec:
     await fleet.answers(hostOf(name), [exposed["eu"]!]);
   });
 
-  test("the examples of other kinds are answered, with the addresses that an annotation states", async () => {
-    const told = {
+  test("the examples for other kinds resolve to their annotated addresses", async () => {
+    const objectByExample = {
       "http-route": "gslb/route",
       "virtual-service": "gslb/mesh",
       "annotated-ingress": "ingress/annotated",
     };
-    for (const [file, object] of Object.entries(told)) {
+    for (const [file, object] of Object.entries(objectByExample)) {
       for (const cluster of clusters) {
         await apply(cluster, "{ apiVersion: v1, kind: Namespace, metadata: { name: demo } }");
         await fleet.kubectl(cluster, ["apply", "-f", path.join(examples, `${file}.yaml`)]);
@@ -291,7 +291,7 @@ spec:
     }
   });
 
-  test("the definitions go and come while everything runs", async () => {
+  test("a CRD can be deleted and reinstalled while the operator runs", async () => {
     const name = "comes-and-goes";
     const ref = `resourceRef: { apiVersion: ${gatewayApi}/v1, kind: GRPCRoute, name: ${name} }`;
     const route = served("GRPCRoute", `${gatewayApi}/v1`, name);
@@ -300,7 +300,7 @@ spec:
     const file = definitions.gatewayApi.filter((each) => each.includes("grpcroutes"));
     await fleet.kubectl("eu", ["delete", "-f", file[0]!]);
     await fleet.answers(hostOf(name), [exposed["us"]!]);
-    await eventually("the Gslb says why", async () => {
+    await eventually("the Gslb reports the reason", async () => {
       const query = '{.status.conditions[?(@.type=="ResolvedRefs")].reason}';
       assert.equal(await jsonPath("eu", ["gslb", name], query), "KindNotServed");
     });

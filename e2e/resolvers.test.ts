@@ -12,7 +12,7 @@ import { Fleet } from "./harness/fleet.ts";
 import { enterNamespace } from "./harness/namespace.ts";
 import { namedConfig, unboundConfig } from "./harness/resolver-config.ts";
 
-// Real resolvers, told only where the parent zone is, follow the delegation to the clusters: all on port 53.
+// Real resolvers that know only the parent zone's server follow the delegation to the clusters, all on port 53.
 
 const eu = exposedAddress["eu"]!;
 const us = exposedAddress["us"]!;
@@ -48,7 +48,7 @@ const resolvers: readonly Resolver[] = [
     command: "named",
     address: "127.0.99.2",
     async configure(folder, parent) {
-      await output("ip", ["address", "add", `${this.address}/32`, "dev", "lo"]); // named listens on known addresses only
+      await output("ip", ["address", "add", `${this.address}/32`, "dev", "lo"]); // named listens only on assigned addresses
       const file = path.join(folder, "named.conf");
       const config = namedConfig(
         { folder, address: this.address, port: 53 },
@@ -92,7 +92,7 @@ if (await enterNamespace()) {
     assert.deepEqual(glue, file.clusters.map((cluster) => cluster.dns.address).toSorted());
   });
 
-  test("D7, D8: each cluster's apex NS set is the parent's, with AA, and the parent gives its addresses", async () => {
+  test("each cluster authoritatively serves the same NS set as the parent, which serves the glue", async () => {
     const wanted = ["eu", "us", "za"].map((tag) => `gslb-ns-${tag}-cloud.example.com.`);
     for (const cluster of ["eu", "us", "za"]) {
       const answer = await fleet.dig(cluster, "cloud.example.com", { type: "NS" });
@@ -107,7 +107,7 @@ if (await enterNamespace()) {
   });
 
   for (const resolver of resolvers) {
-    test(`${resolver.command} resolves through the parent, negative answers, the apex and a failover included`, async (t) => {
+    test(`${resolver.command} resolves hosts, negative answers and the apex through the parent, and sees a failover`, async (t) => {
       if (!(await installed(resolver.command))) {
         assert.notEqual(process.env["CI"], "true", `${resolver.command} is not installed`);
         t.skip(`${resolver.command} is not installed`);
@@ -121,28 +121,28 @@ if (await enterNamespace()) {
       let printed = "";
       child.stdout.on("data", (chunk: Buffer) => (printed += chunk.toString()));
       child.stderr.on("data", (chunk: Buffer) => (printed += chunk.toString()));
-      const ask = (name: string, type: string): ReturnType<typeof dig> =>
+      const query = (name: string, type: string): ReturnType<typeof dig> =>
         dig({ server: resolver.address, port: 53, name, type, options: ["+recurse", "+time=5"] });
       try {
         await eventually(`${resolver.command} resolves`, async () => {
-          assert.deepEqual((await ask(host, "A")).addresses, [eu, us, za].toSorted());
+          assert.deepEqual((await query(host, "A")).addresses, [eu, us, za].toSorted());
         });
-        const negative = await ask(host, "AAAA");
+        const negative = await query(host, "AAAA");
         assert.equal(negative.status, "NOERROR");
-        assert.equal((await ask("nosuch.cloud.example.com", "A")).status, "NXDOMAIN");
-        const apex = await ask("cloud.example.com", "NS");
+        assert.equal((await query("nosuch.cloud.example.com", "A")).status, "NXDOMAIN");
+        const apex = await query("cloud.example.com", "NS");
         assert.equal(apex.status, "NOERROR", "the apex NS set resolves, so that the resolver keeps the zone");
         assert.equal(apex.answer.length, 3);
         await eventually("names still resolve after the apex was asked", async () => {
-          assert.deepEqual((await ask(host, "A")).addresses, [eu, us, za].toSorted());
+          assert.deepEqual((await query(host, "A")).addresses, [eu, us, za].toSorted());
         });
         await setReady(fleet, "eu", { ...app, ready: false });
         await eventually("the resolver answers without eu", async () => {
-          assert.deepEqual((await ask(host, "A")).addresses, [us, za].toSorted());
+          assert.deepEqual((await query(host, "A")).addresses, [us, za].toSorted());
         });
         await setReady(fleet, "eu", { ...app, ready: true });
         await eventually("the resolver answers with eu again", async () => {
-          assert.deepEqual((await ask(host, "A")).addresses, [eu, us, za].toSorted());
+          assert.deepEqual((await query(host, "A")).addresses, [eu, us, za].toSorted());
         });
       } catch (error) {
         throw new Error(`${resolver.command} printed:\n${printed.slice(-4000)}`, { cause: error });

@@ -7,7 +7,7 @@ import { deploy, exposedAddress } from "./harness/application.ts";
 import { run } from "./harness/command.ts";
 import { Fleet } from "./harness/fleet.ts";
 
-// Nobody who is not entitled changes anything, seen on real processes.
+// Checks against real processes that unauthorized requests change nothing.
 
 const app = { name: "safe", strategy: "{ type: roundRobin, dnsTtlSeconds: 5 }" };
 const host = "safe.cloud.example.com";
@@ -24,7 +24,7 @@ after(async () => {
 
 const request = async (
   url: string,
-  options: { readonly method?: string; readonly token?: string; readonly body?: string } = {},
+  options: { readonly method?: string; readonly token?: string | undefined; readonly body?: string } = {},
 ): Promise<{ readonly status: number; readonly body: string }> => {
   return new Promise((resolve, reject) => {
     const headers = options.token === undefined ? {} : { authorization: `Bearer ${options.token}` };
@@ -48,7 +48,7 @@ test("the API answers 401 without a token and with a wrong one, for reads and fo
     for (const method of ["GET", "POST", "PUT", "PATCH", "DELETE"]) {
       const answer = await request(`${apiServer}/api/v1/namespaces/default/configmaps`, {
         method,
-        ...(token === undefined ? {} : { token }),
+        token,
       }).catch(() => ({ status: 431, body: "" }));
       assert.ok(
         [401, 431].includes(answer.status),
@@ -60,7 +60,7 @@ test("the API answers 401 without a token and with a wrong one, for reads and fo
   assert.equal((JSON.parse(body) as { reason: string }).reason, "Unauthorized");
 });
 
-test("one cluster's token opens no other cluster", async () => {
+test("one cluster's token is rejected by another cluster", async () => {
   const token = /token:\s*(\S+)/.exec(await readFile((await fleet.cluster("eu")).kubeconfig, "utf8"))?.[1];
   assert.ok(token !== undefined);
   const own = await request(`${(await fleet.cluster("eu")).apiServer}/api/v1/namespaces`, { token });
@@ -69,7 +69,7 @@ test("one cluster's token opens no other cluster", async () => {
   assert.equal(other.status, 401);
 });
 
-test("kubeconfigs and keys are readable by their owner only, and no token stands in a log", async () => {
+test("kubeconfigs and keys are readable by their owner only, and no token appears in a log", async () => {
   for (const cluster of (await fleet.file()).clusters) {
     assert.equal((await stat(cluster.kubeconfig)).mode & 0o077, 0, cluster.kubeconfig);
     const token = /token:\s*(\S+)/.exec(await readFile(cluster.kubeconfig, "utf8"))![1]!;
@@ -81,13 +81,13 @@ test("kubeconfigs and keys are readable by their owner only, and no token stands
       path.join(fleet.dataFolder, cluster.name),
     ]);
     for (const file of found.stdout.split("\n").filter((name) => name !== "")) {
-      assert.doesNotMatch(file, /log/, `the token stands in ${file}`);
+      assert.doesNotMatch(file, /log/, `the token appears in ${file}`);
     }
     assert.ok(!fleet.printed.includes(token));
   }
 });
 
-test("N-15: UPDATE and transfers are refused, and change nothing", async () => {
+test("UPDATE and transfers are refused, and change nothing", async () => {
   const { dns } = await fleet.cluster("eu");
   const update = await run("nsupdate", ["-v"], {
     stdin: `server ${dns.address} ${dns.port}\nzone cloud.example.com\nupdate delete ${host}\nupdate add ${host} 60 A 203.0.113.99\nsend\n`,
@@ -99,7 +99,7 @@ test("N-15: UPDATE and transfers are refused, and change nothing", async () => {
   await fleet.answers(host, Object.values(exposedAddress));
 });
 
-test("an unsigned NOTIFY for the peers' zone makes nobody believe anything", async () => {
+test("an unsigned NOTIFY for the peer zone changes no answer", async () => {
   const { dns } = await fleet.cluster("us");
   const notify = await run("dig", [
     ...[`@${dns.address}`, "-p", String(dns.port), "+opcode=NOTIFY", "+norecurse", "+tries=1"],
@@ -109,7 +109,7 @@ test("an unsigned NOTIFY for the peers' zone makes nobody believe anything", asy
   await fleet.answers(host, Object.values(exposedAddress));
 });
 
-test("no UDP answer is much larger than a resolver allows, and none larger than its question says it takes", async () => {
+test("a UDP response does not exceed the query's EDNS payload size", async () => {
   const { dns } = await fleet.cluster("eu");
   const answer = await run("dig", [
     `@${dns.address}`,
@@ -121,5 +121,5 @@ test("no UDP answer is much larger than a resolver allows, and none larger than 
     "ANY",
   ]);
   const size = Number(/MSG SIZE\s+rcvd: (\d+)/.exec(answer.stdout)?.[1]);
-  assert.ok(size > 0 && size <= 512, `${size} octets`);
+  assert.ok(size > 0 && size <= 512, `${size} bytes`);
 });

@@ -4,7 +4,7 @@ import { deploy, exposedAddress, setReady } from "./harness/application.ts";
 import { eventually } from "./harness/eventually.ts";
 import { Fleet } from "./harness/fleet.ts";
 
-// Every strategy, seen by dig at each of the three clusters, while services become unhealthy, vanish and return.
+// Checks every strategy with dig at all three clusters, while Services become unhealthy, are deleted and return.
 
 const eu = exposedAddress["eu"]!;
 const us = exposedAddress["us"]!;
@@ -19,7 +19,7 @@ after(async () => {
   await fleet.stop();
 });
 
-test("roundRobin answers all healthy clusters everywhere, through unhealthy, absent and none", async () => {
+test("roundRobin returns all healthy clusters as Services become unhealthy, are deleted and return", async () => {
   const app = { name: "rr", strategy: "{ type: roundRobin, dnsTtlSeconds: 5 }" };
   const host = "rr.cloud.example.com";
   await deploy(fleet, app);
@@ -53,7 +53,7 @@ test("roundRobin answers all healthy clusters everywhere, through unhealthy, abs
   await fleet.answers(host, [eu, us, za]);
 });
 
-test("S-01: failover answers the primary only, the others while it is down, and the primary again", async () => {
+test("failover returns only the primary, or the other clusters while the primary is down", async () => {
   const app = { name: "fo", strategy: "{ type: failover, primaryGeoTag: eu, dnsTtlSeconds: 5 }" };
   const host = "fo.cloud.example.com";
   await deploy(fleet, app);
@@ -66,7 +66,7 @@ test("S-01: failover answers the primary only, the others while it is down, and 
   await fleet.answers(host, [eu]);
 });
 
-test("W-01: weights choose what is in the answer: a weight of 0 never appears, the others in their share", async () => {
+test("clusters are selected in proportion to their weights, and never with weight 0", async () => {
   const app = {
     name: "weighted",
     strategy: "{ type: roundRobin, weight: { eu: 75, us: 25, za: 0 }, dnsTtlSeconds: 5 }",
@@ -100,13 +100,13 @@ test("W-01: weights choose what is in the answer: a weight of 0 never appears, t
   }
 
   const seen = new Map<string, number>();
-  for (let asked = 0; asked < 200; asked++) {
-    const { addresses } = await fleet.dig(all[asked % 3]!, host);
+  for (let queryCount = 0; queryCount < 200; queryCount++) {
+    const { addresses } = await fleet.dig(all[queryCount % 3]!, host);
     assert.equal(addresses.length, 1, "one group per answer");
     seen.set(addresses[0]!, (seen.get(addresses[0]!) ?? 0) + 1);
   }
   assert.equal(seen.get(za), undefined);
-  // 150 are expected; three deviations of the binomial are 18, five are 31.
+  // The expected count is 150. Three standard deviations of the binomial distribution are 18, and five are 31.
   assert.ok(Math.abs(seen.get(eu)! - 150) < 40, `eu was answered ${seen.get(eu)} of 200 times`);
 });
 
@@ -123,7 +123,7 @@ data:
     networks: { 192.0.2.0/24: eu, 198.51.100.0/24: us, 203.0.113.0/24: za, ${networks} }
 `;
 
-test("G-01: geoip answers all where nothing is known, then what is near the client, by a map that changes while it serves", async () => {
+test("geoip returns all clusters without a map, and the nearest one as the map is added and changed", async () => {
   const host = "geo.cloud.example.com";
   await deploy(fleet, { name: "geo", strategy: "{ type: geoip, dnsTtlSeconds: 5 }" });
   await fleet.answers(host, [eu, us, za]);
@@ -132,7 +132,7 @@ test("G-01: geoip answers all where nothing is known, then what is near the clie
       ...["-n", "e2e", "get", "gslb", "geo", "-o"],
       'jsonpath={.status.conditions[?(@.type=="GeoReady")].reason}',
     ]);
-  await eventually("the Gslb says that nothing is known", async () =>
+  await eventually("the Gslb reports missing geo data", async () =>
     assert.equal(await reasonOf(), "NoGeoData"),
   );
 
@@ -149,26 +149,26 @@ test("G-01: geoip answers all where nothing is known, then what is near the clie
   await near("10.1.7.0/24", [eu], 16);
   await near("10.2.7.0/24", [za], 16);
   await near("10.9.0.0/24", [eu, us, za], 13);
-  await eventually("the Gslb says that places are known", async () =>
-    assert.equal(await reasonOf(), "GeoReady"),
-  );
+  await eventually("the Gslb reports GeoReady", async () => assert.equal(await reasonOf(), "GeoReady"));
 
   await setReady(fleet, "za", { name: "geo", ready: false });
   await near("10.2.7.0/24", [us], 16);
   await fleet.apply(geoMap("10.1.0.0/16: us"));
   await near("10.1.7.0/24", [us], 16);
   await fleet.apply(geoMap("10.1.0.0/99: us"));
-  await eventually("the Gslb says what is wrong", async () => assert.equal(await reasonOf(), "MapUnusable"));
+  await eventually("the Gslb reports the invalid map", async () =>
+    assert.equal(await reasonOf(), "MapUnusable"),
+  );
   await near("10.1.7.0/24", [us], 16);
 });
 
-test("S-04: a cluster without the Gslb answers as the others do", async () => {
+test("a cluster without the Gslb answers as the others do", async () => {
   const app = { name: "partial", strategy: "{ type: roundRobin, dnsTtlSeconds: 5 }" };
   await deploy(fleet, app, ["eu", "us"]);
   await fleet.answers("partial.cloud.example.com", [eu, us]);
 });
 
-test("a wildcard host publishes its local targets under the literal label and answers any name below", async () => {
+test("a wildcard host publishes local targets under the literal label, and answers for any name below it", async () => {
   const app = {
     name: "wild",
     host: '"*.wild.cloud.example.com"',

@@ -8,7 +8,7 @@ import { eventually } from "./harness/eventually.ts";
 import { enterNamespace } from "./harness/namespace.ts";
 import { withCommands } from "./harness/with-commands.ts";
 
-// ZoneDelegations whose delegation external-dns writes, from their creation to their end.
+// The lifecycle of ZoneDelegations whose records external-dns writes.
 
 interface ZoneObject {
   readonly metadata: { readonly finalizers?: readonly string[]; readonly deletionTimestamp?: string };
@@ -39,20 +39,20 @@ interface EndpointObject {
   };
 }
 
-const further = "cloud2.example.com";
-const furtherServer = (tag: string): string => `gslb-ns-${tag}-cloud2.example.com`;
-const furtherObject = JSON.stringify({
+const secondZone = "cloud2.example.com";
+const secondZoneServer = (tag: string): string => `gslb-ns-${tag}-cloud2.example.com`;
+const secondZoneObject = JSON.stringify({
   apiVersion: "k8gb.io/v1beta1",
   kind: "ZoneDelegation",
   metadata: { name: "cloud2-example-com" },
-  spec: { loadBalancedZone: further, parentZone: "example.com", dnsZoneNegTTL: 10, doFinalize: true },
+  spec: { loadBalancedZone: secondZone, parentZone: "example.com", dnsZoneNegTTL: 10, doFinalize: true },
 });
 const app = { name: "exposed", strategy: "{ type: roundRobin, dnsTtlSeconds: 1 }" };
 const settings = { EXTDNS_ENABLED: "true", ZONE_DELEGATION_RECONCILE_REQUEUE_SECONDS: "1" };
 
 if (await enterNamespace()) {
   await withCommands(["named", "nsupdate", "tsig-keygen", "dig", "kubectl", "openssl"], {
-    subject: "zone delegations from their creation to their end",
+    subject: "the ZoneDelegation lifecycle",
     define,
   });
 }
@@ -67,7 +67,7 @@ function define(): void {
 
   const zone = (cluster: ClusterProcess, name: string): Promise<ZoneObject> =>
     cluster.get<ZoneObject>("zonedelegation", name);
-  const isThere = async (cluster: ClusterProcess, ...args: readonly string[]): Promise<boolean> =>
+  const exists = async (cluster: ClusterProcess, ...args: readonly string[]): Promise<boolean> =>
     (await cluster.kubectl([...["get", "--ignore-not-found", "-o", "name"], ...args])).trim() !== "";
   const endpoint = (cluster: ClusterProcess, name: string): Promise<EndpointObject> =>
     cluster.get<EndpointObject>("-n", "k8gb", "dnsendpoint", `k8gb-ns-extdns-${name}`);
@@ -125,11 +125,15 @@ function define(): void {
         assert.equal(metadata.labels["k8gb.absa.oss/dnstype"], "extdns");
         assert.deepEqual(spec.endpoints, [
           {
-            ...{ dnsName: "cloud.example.com", recordType: "NS", recordTTL: 2 },
+            dnsName: "cloud.example.com",
+            recordType: "NS",
+            recordTTL: 2,
             targets: [nameServerOf("eu"), nameServerOf("us")],
           },
           {
-            ...{ dnsName: nameServerOf(cluster.name), recordType: "A", recordTTL: 2 },
+            dnsName: nameServerOf(cluster.name),
+            recordType: "A",
+            recordTTL: 2,
             targets: [cluster.address],
           },
         ]);
@@ -145,24 +149,24 @@ function define(): void {
     await fleet.delegates(["eu", "us"]);
   });
 
-  test("zone-delegation-lifecycle 2/5: a further zone at one cluster concerns that one only", async () => {
-    await eu!.kubectl(["apply", "-f", "-"], furtherObject);
+  test("zone-delegation-lifecycle 2/5: a zone added to one cluster affects only that cluster", async () => {
+    await eu!.kubectl(["apply", "-f", "-"], secondZoneObject);
     await eventually("eu delegates it", async () => {
       await write();
       assert.deepEqual(await configured(eu!), ["cloud-example-com.conf", "cloud2-example-com.conf"]);
-      assert.deepEqual(await servers(eu!, "cloud2-example-com"), [furtherServer("eu")]);
+      assert.deepEqual(await servers(eu!, "cloud2-example-com"), [secondZoneServer("eu")]);
       assert.deepEqual((await endpoint(eu!, "cloud2-example-com")).spec.endpoints[0]?.targets, [
-        furtherServer("eu"),
+        secondZoneServer("eu"),
       ]);
     });
     assert.deepEqual(await configured(us!), ["cloud-example-com.conf"]);
-    assert.equal(await isThere(us!, "zonedelegation", "cloud2-example-com"), false);
-    assert.equal(await isThere(us!, "-n", "k8gb", "dnsendpoint", "k8gb-ns-extdns-cloud2-example-com"), false);
+    assert.equal(await exists(us!, "zonedelegation", "cloud2-example-com"), false);
+    assert.equal(await exists(us!, "-n", "k8gb", "dnsendpoint", "k8gb-ns-extdns-cloud2-example-com"), false);
   });
 
-  test("zone-delegation-lifecycle 3/5: at the other cluster, too, it is delegated to both", async () => {
-    await us!.kubectl(["apply", "-f", "-"], furtherObject);
-    const names = [furtherServer("eu"), furtherServer("us")];
+  test("zone-delegation-lifecycle 3/5: a zone added to the other cluster too is delegated to both", async () => {
+    await us!.kubectl(["apply", "-f", "-"], secondZoneObject);
+    const names = [secondZoneServer("eu"), secondZoneServer("us")];
     await eventually("both delegate it to both", async () => {
       await write();
       for (const cluster of both()) {
@@ -170,11 +174,11 @@ function define(): void {
         assert.deepEqual(await servers(cluster, "cloud2-example-com"), names);
         assert.deepEqual((await endpoint(cluster, "cloud2-example-com")).spec.endpoints[0]?.targets, names);
       }
-      assert.deepEqual(await fleet.parent.delegation(further), names);
+      assert.deepEqual(await fleet.parent.delegation(secondZone), names);
     });
   });
 
-  test("a delegation and a ConfigMap that somebody deletes come back", async () => {
+  test("a deleted DNSEndpoint and ConfigMap are recreated", async () => {
     await us!.kubectl(["-n", "k8gb", "delete", "dnsendpoint", "k8gb-ns-extdns-cloud2-example-com"]);
     await us!.kubectl(["-n", "k8gb", "delete", "configmap", "k8gb-zone-delegation"]);
     await eventually("both are back", async () => {
@@ -183,63 +187,63 @@ function define(): void {
     });
   });
 
-  test("zone-delegation-lifecycle 4/5, D29: the delegation goes first, and the zone is answered until it is forgotten", async () => {
+  test("zone-delegation-lifecycle 4/5: a deleted zone is served until the parent stops delegating it", async () => {
     await us!.kubectl(["delete", "zonedelegation", "cloud2-example-com", "--wait=false"]);
     await eventually("us has taken itself out", async () => {
       const { spec } = await endpoint(us!, "cloud2-example-com");
       assert.deepEqual(
         spec.endpoints.map(({ recordType, targets }) => [recordType, ...targets]),
-        [["NS", furtherServer("eu")]],
+        [["NS", secondZoneServer("eu")]],
       );
     });
-    // external-dns has not come around: the parent still sends resolvers here.
+    // external-dns has not synced yet, so the parent still refers resolvers to this cluster.
     const { metadata, status } = await zone(us!, "cloud2-example-com");
     assert.deepEqual(metadata.finalizers, ["k8gb.io/finalizer"]);
     assert.notEqual(status?.dnsServers?.length, 0);
-    assert.ok((await fleet.parent.delegation(further)).includes(furtherServer("us")));
-    assert.ok(await serves(us!, further));
+    assert.ok((await fleet.parent.delegation(secondZone)).includes(secondZoneServer("us")));
+    assert.ok(await serves(us!, secondZone));
     assert.ok((await configured(us!)).includes("cloud2-example-com.conf"));
 
-    // As by a power cut in the middle: it begins again.
+    // Crash during finalization, which must start again after the restart.
     await us!.kill();
     await us!.restart();
     await eventually("the parent delegates to eu only", async () => {
       await write();
-      assert.deepEqual(await fleet.parent.delegation(further), [furtherServer("eu")]);
+      assert.deepEqual(await fleet.parent.delegation(secondZone), [secondZoneServer("eu")]);
     });
-    await eventually("D30: the object is gone at us, while eu lives on", async () => {
-      assert.equal(await isThere(us!, "zonedelegation", "cloud2-example-com"), false);
+    await eventually("the object is gone at us, while eu lives on", async () => {
+      assert.equal(await exists(us!, "zonedelegation", "cloud2-example-com"), false);
       assert.deepEqual(await configured(us!), ["cloud-example-com.conf"]);
-      assert.equal(await serves(us!, further), false);
+      assert.equal(await serves(us!, secondZone), false);
     });
     assert.deepEqual((await endpoint(eu!, "cloud2-example-com")).spec.endpoints[0]?.targets, [
-      furtherServer("eu"),
+      secondZoneServer("eu"),
     ]);
     assert.deepEqual(await configured(eu!), ["cloud-example-com.conf", "cloud2-example-com.conf"]);
   });
 
-  test("zone-delegation-lifecycle 5/5: after the last cluster nothing is left", async () => {
+  test("zone-delegation-lifecycle 5/5: nothing remains after the last cluster leaves", async () => {
     await eu!.kubectl(["delete", "zonedelegation", "cloud2-example-com", "--wait=false"]);
     await eventually("nothing is left", async () => {
       await write();
       for (const cluster of both()) {
-        assert.equal(await isThere(cluster, "zonedelegation", "cloud2-example-com"), false);
+        assert.equal(await exists(cluster, "zonedelegation", "cloud2-example-com"), false);
         assert.equal(
-          await isThere(cluster, "-n", "k8gb", "dnsendpoint", "k8gb-ns-extdns-cloud2-example-com"),
+          await exists(cluster, "-n", "k8gb", "dnsendpoint", "k8gb-ns-extdns-cloud2-example-com"),
           false,
         );
         assert.deepEqual(await configured(cluster), ["cloud-example-com.conf"]);
       }
-      assert.deepEqual(await fleet.parent.delegation(further), []);
+      assert.deepEqual(await fleet.parent.delegation(secondZone), []);
     });
     await fleet.delegates(["eu", "us"]);
   });
 
-  test("D31: an object whose DNSEndpoint was deleted by hand goes all the same", async () => {
-    await us!.kubectl(["apply", "-f", "-"], furtherObject);
+  test("a ZoneDelegation is finalized even if its DNSEndpoint was deleted by hand", async () => {
+    await us!.kubectl(["apply", "-f", "-"], secondZoneObject);
     await eventually("it is delegated", async () => {
       await write();
-      assert.deepEqual(await fleet.parent.delegation(further), [furtherServer("us")]);
+      assert.deepEqual(await fleet.parent.delegation(secondZone), [secondZoneServer("us")]);
     });
     await us!.kubectl(["delete", "zonedelegation", "cloud2-example-com", "--wait=false"]);
     await us!.kubectl([
@@ -252,11 +256,11 @@ function define(): void {
     ]);
     await eventually("it is gone", async () => {
       await write();
-      assert.equal(await isThere(us!, "zonedelegation", "cloud2-example-com"), false);
+      assert.equal(await exists(us!, "zonedelegation", "cloud2-example-com"), false);
     });
   });
 
-  test("cluster-exposed-ips: the override is the glue, and goes with the setting", async () => {
+  test("cluster-exposed-ips: the override becomes the glue until the setting is removed", async () => {
     const override = {
       ...settings,
       MERIDIAN_DNS_ADDRESSES: "",
@@ -304,14 +308,14 @@ function define(): void {
     const [, glue] = (await endpoint(eu!, "cloud-example-com")).spec.endpoints;
     assert.deepEqual(glue?.targets, ["10.53.0.1"], "the glue keeps the override");
     await write();
-    await eventually("D22: the peer learns both", async () => {
+    await eventually("the peer learns both", async () => {
       const found = (await zone(us!, "cloud-example-com")).status?.dnsServers ?? [];
       const addresses = found.filter(({ name }) => name === nameServerOf("eu")).map(({ address }) => address);
       assert.deepEqual(addresses, ["10.53.0.1", "2001:db8:53::1"]);
     });
     await eu!.kill();
     await eu!.restart({ ...fast, ...settings });
-    await eventually("the glue is what it was", async () => {
+    await eventually("the original glue is restored", async () => {
       await write();
       const { spec } = await endpoint(eu!, "cloud-example-com");
       assert.deepEqual(
@@ -321,12 +325,13 @@ function define(): void {
     });
   });
 
-  test("D36: another address of a labelled Ingress is glue at once, not after a period", async () => {
+  test("a labelled Ingress's new address becomes glue immediately, without a periodic reconcile", async () => {
     const found = { MERIDIAN_DNS_ADDRESSES: "", ZONE_DELEGATION_RECONCILE_REQUEUE_SECONDS: "0" };
     await eu!.kill();
     await eu!.restart({ RECONCILE_REQUEUE_SECONDS: "1", NS_RECORD_TTL: "2", ...settings, ...found });
     const ingress = {
-      ...{ apiVersion: "networking.k8s.io/v1", kind: "Ingress" },
+      apiVersion: "networking.k8s.io/v1",
+      kind: "Ingress",
       metadata: { name: "dns-address", namespace: "k8gb", labels: { "k8gb.io/ip-source": "true" } },
       spec: { defaultBackend: { service: { name: "dns", port: { number: 53 } } } },
     };
@@ -347,7 +352,7 @@ function define(): void {
     }
     await eu!.kill();
     await eu!.restart({ RECONCILE_REQUEUE_SECONDS: "1", NS_RECORD_TTL: "2", ...settings });
-    await eventually("the glue is what it was", async () => {
+    await eventually("the original glue is restored", async () => {
       const { spec } = await endpoint(eu!, "cloud-example-com");
       assert.deepEqual(
         spec.endpoints.slice(1).map(({ targets }) => targets),
@@ -356,7 +361,7 @@ function define(): void {
     });
   });
 
-  test("D3: an edge server that does not answer takes no cluster out of the delegation", async () => {
+  test("an unreachable edge server removes no cluster from the delegation", async () => {
     await fleet.parent.kill();
     await eventually("us has noticed", async () => {
       const { status } = await zone(us!, "cloud-example-com");
@@ -379,25 +384,27 @@ function define(): void {
     await fleet.parent.restart();
   });
 
-  test("D35, D37: a changed DNS_ZONES reaches the object that was made from it, and negative answers", async () => {
+  test("a change to DNS_ZONES updates the generated ZoneDelegation and the negative TTL", async () => {
     await us!.kill();
     await us!.restart({
-      ...{ RECONCILE_REQUEUE_SECONDS: "1", NS_RECORD_TTL: "2", ...settings },
+      RECONCILE_REQUEUE_SECONDS: "1",
+      NS_RECORD_TTL: "2",
+      ...settings,
       DNS_ZONES: "example.com:cloud.example.com:77",
     });
     await eventually("the negative TTL is the new one", async () => {
       assert.equal((await zone(us!, "cloud-example-com")).spec.dnsZoneNegTTL, 77);
     });
     const { authority } = await us!.dig("nobody.cloud.example.com");
-    assert.match(authority.join("\n"), /^cloud\.example\.com\.\s+77\s/, "it is what negative answers say");
+    assert.match(authority.join("\n"), /^cloud\.example\.com\.\s+77\s/, "negative answers use the new TTL");
   });
 
-  test("D-05: what is no zone of the server is refused, so that stub resolvers move on", async () => {
+  test("a name outside the served zones gets REFUSED, so that stub resolvers try the next server", async () => {
     const answer = await dig({ server: us!.address, port: 53, name: "registry.example.org", type: "A" });
     assert.equal(answer.status, "REFUSED");
   });
 
-  test("P-07, D59: a cluster joins without any change at the others", async () => {
+  test("a cluster joins without any change at the others", async () => {
     const dynamic = {
       ...settings,
       MERIDIAN_GEO_TAGS: "dynamic",
@@ -422,17 +429,17 @@ function define(): void {
     );
   });
 
-  test("D30: three clusters leave a zone one after the other, and nothing is left of it", async () => {
+  test("three clusters leave a zone one after the other, and nothing is left of it", async () => {
     const tags = ["eu", "us", "za"];
-    // The one that external-dns let write the NS set leaves first, and last.
+    // The cluster whose external-dns owns the NS set leaves first in one order, and last in the other.
     const orders = [tags, tags.toReversed()];
     for (const order of orders) {
-      for (const tag of order) await at(tag).kubectl(["apply", "-f", "-"], furtherObject);
+      for (const tag of order) await at(tag).kubectl(["apply", "-f", "-"], secondZoneObject);
       await eventually(
         `all take part before ${order.join(", ")} leave`,
         async () => {
           await write();
-          assert.deepEqual(await fleet.parent.delegation(further), tags.map(furtherServer));
+          assert.deepEqual(await fleet.parent.delegation(secondZone), tags.map(secondZoneServer));
         },
         { withinMs: 60_000 },
       );
@@ -443,19 +450,19 @@ function define(): void {
           `${tag} leaves of ${order.join(", ")}`,
           async () => {
             await write();
-            assert.equal(await isThere(at(tag), "zonedelegation", "cloud2-example-com"), false);
-            assert.deepEqual(await fleet.parent.delegation(further), left.map(furtherServer));
+            assert.equal(await exists(at(tag), "zonedelegation", "cloud2-example-com"), false);
+            assert.deepEqual(await fleet.parent.delegation(secondZone), left.map(secondZoneServer));
           },
           { withinMs: 60_000 },
         );
-        for (const other of left) assert.ok(await serves(at(other), further), `${other} serves on`);
+        for (const other of left) assert.ok(await serves(at(other), secondZone), `${other} serves on`);
       }
       await eventually(`nothing is left after ${order.join(", ")}`, async () => {
         await write();
         for (const tag of tags) {
           const object = "k8gb-ns-extdns-cloud2-example-com";
-          assert.equal(await isThere(at(tag), "-n", "k8gb", "dnsendpoint", object), false);
-          assert.deepEqual((await fleet.parent.dig(furtherServer(tag), "A")).addresses, []);
+          assert.equal(await exists(at(tag), "-n", "k8gb", "dnsendpoint", object), false);
+          assert.deepEqual((await fleet.parent.dig(secondZoneServer(tag), "A")).addresses, []);
         }
       });
     }

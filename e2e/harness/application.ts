@@ -11,7 +11,7 @@ export interface ApplicationOptions {
   readonly name: string;
   readonly namespace?: string;
   readonly host?: string;
-  /** `spec.strategy` of the Gslb, as YAML's flow form. */
+  /** The Gslb's `spec.strategy`, in YAML flow style. */
   readonly strategy: string;
 }
 
@@ -55,7 +55,7 @@ spec:
   strategy: ${options.strategy}
 `;
 
-/** The Service of a name and its one ready endpoint, for applications that are reached in other ways, as YAML. */
+/** YAML for a Service and its one ready endpoint, for tests that supply their own Ingress or route. */
 export const backendManifest = (name: string, type = "ClusterIP"): string => `
 apiVersion: v1
 kind: Service
@@ -70,11 +70,11 @@ ports: [{ name: http, port: 9898 }]
 endpoints: [{ addresses: ["10.0.0.1"], conditions: { ready: true } }]
 ---`;
 
-/** The rules of an Ingress that leads the host of a Service's name to it, in YAML's flow form. */
+/** Ingress rules, in YAML flow style, that route an application's default host to its Service. */
 export const ingressRules = (name: string): string =>
   `rules: [{ host: ${hostOf({ name })}, http: { paths: [{ path: /, pathType: Prefix, backend: { service: { name: ${name}, port: { name: http } } } }] } }]`;
 
-/** The host of an application, unless it names another. */
+/** An application's host, which defaults to `<name>.cloud.example.com`. */
 export const hostOf = (options: Pick<ApplicationOptions, "name" | "host">): string =>
   options.host ?? `${options.name}.cloud.example.com`;
 

@@ -1,4 +1,4 @@
-/** A command whose process ends with this one, however this one ends; on Linux, elsewhere it is as it was. */
+/** Wraps a command so that it is killed when this process exits, for any reason. Has no effect outside Linux. */
 export function boundCommand(command: readonly string[]): readonly string[] {
   return process.platform === "linux" ? ["setpriv", "--pdeathsig", "KILL", "--", ...command] : command;
 }

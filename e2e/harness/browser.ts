@@ -3,7 +3,7 @@ import { chromium, type Browser } from "playwright-core";
 
 const program = "/usr/bin/chromium";
 
-/** Why there is no browser to try a page in; `undefined` where there is one. */
+/** Why no browser is available, or `undefined` if one is. */
 export async function browserAbsence(): Promise<string | undefined> {
   try {
     await access(program);
@@ -13,7 +13,7 @@ export async function browserAbsence(): Promise<string | undefined> {
   }
 }
 
-/** Starts a browser that asks for nothing but what it is told, with a new profile. */
+/** Starts Chromium with a fresh profile and without background network requests. */
 export async function startBrowser(): Promise<Browser> {
   return chromium.launch({
     executablePath: program,

@@ -9,14 +9,13 @@ import { meridianMain } from "./fleet.ts";
 import { kubeconfigText } from "./kubeconfig-text.ts";
 import type { TestAuthority } from "./test-authority.ts";
 
-/** One cluster as a process of its own, at an address of its own. */
 export interface ClusterProcessOptions {
-  /** Its geo tag as well. */
+  /** Also the cluster's geo tag. */
   readonly name: string;
   readonly peers: readonly string[];
-  /** Of all its servers; the DNS server is on port 53. */
+  /** The address of all its servers. The DNS server listens on port 53. */
   readonly address: string;
-  /** Where everything of the test is. */
+  /** The test's scratch folder. */
   readonly folder: string;
   readonly authority: TestAuthority;
   /** The edge DNS server, on port 53. */
@@ -27,7 +26,7 @@ export interface ClusterProcessOptions {
 
 const apiPort = 6443;
 
-/** What `meridian up` starts for each cluster, started alone: with settings of its own, and on addresses that are no loopback's. */
+/** Runs the process that `meridian up` starts for one cluster, with custom settings and a non-loopback address. */
 export class ClusterProcess implements AsyncDisposable {
   readonly name: string;
   readonly address: string;
@@ -46,7 +45,7 @@ export class ClusterProcess implements AsyncDisposable {
     this.kubeconfig = path.join(this.#folder, "kubeconfig");
   }
 
-  /** Starts it, and resolves when its DNS server answers. Runs inside a network namespace, whose loopback gets the address. */
+  /** Adds the address to `lo` and starts the cluster. Resolves once it is ready. Requires a network namespace. */
   static async start(options: ClusterProcessOptions): Promise<ClusterProcess> {
     const { name, address, authority } = options;
     const cluster = new ClusterProcess(options);
@@ -72,7 +71,7 @@ export class ClusterProcess implements AsyncDisposable {
     return cluster;
   }
 
-  /** Starts it again after it was killed, with other settings where they are given. */
+  /** Starts the process again after `kill`, optionally with new settings. */
   async restart(settings: Readonly<Record<string, string>> = this.#settings): Promise<void> {
     const { name, address, peers, edge } = this.#options;
     this.#settings = settings;
@@ -86,16 +85,26 @@ export class ClusterProcess implements AsyncDisposable {
     });
     const at = (port: number): { address: string; port: number } => ({ address, port });
     child.send({
-      ...{ kind: "cluster", name, geoTag: name, peerGeoTags: peers, folder: this.#folder, storage: "lmdb" },
-      ...{ apiServer: at(apiPort), operator: at(6444), dns: at(53), parentDns: { address: edge, port: 53 } },
-      ...{ datapath: "auto", operatorSettings: settings, logLevel: "info" },
+      kind: "cluster",
+      name,
+      geoTag: name,
+      peerGeoTags: peers,
+      folder: this.#folder,
+      storage: "lmdb",
+      apiServer: at(apiPort),
+      operator: at(6444),
+      dns: at(53),
+      parentDns: { address: edge, port: 53 },
+      datapath: "auto",
+      operatorSettings: settings,
+      logLevel: "info",
     });
-    const said = await report;
-    if (!said.includes('"ready"'))
-      throw new Error(`cluster ${name} did not start: ${said}\n${await this.lastWords()}`);
+    const reported = await report;
+    if (!reported.includes('"ready"'))
+      throw new Error(`cluster ${name} did not start: ${reported}\n${await this.logTail()}`);
   }
 
-  /** As by a power cut. */
+  /** Kills the process with SIGKILL. */
   async kill(): Promise<void> {
     const child = this.#child;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
@@ -104,7 +113,7 @@ export class ClusterProcess implements AsyncDisposable {
     await gone;
   }
 
-  /** Asks its DNS server. */
+  /** Queries the cluster's DNS server. */
   dig(name: string, type = "A"): Promise<DigAnswer> {
     return dig({ server: this.address, port: 53, name, type });
   }
@@ -117,18 +126,18 @@ export class ClusterProcess implements AsyncDisposable {
 
   tryKubectl(args: readonly string[], stdin?: string): Promise<CommandResult> {
     return run("kubectl", ["--kubeconfig", this.kubeconfig, "--request-timeout=15s", ...args], {
-      ...(stdin === undefined ? {} : { stdin }),
+      stdin,
       env: { ...process.env, HOME: this.#options.folder },
     });
   }
 
-  /** An object of its API server. */
+  /** Runs `kubectl get` and parses the result. */
   async get<T>(...args: readonly string[]): Promise<T> {
     return JSON.parse(await this.kubectl(["get", ...args, "-o", "json"])) as T;
   }
 
-  /** The last of what it logged. */
-  async lastWords(): Promise<string> {
+  /** The last 4,000 characters of the log. */
+  async logTail(): Promise<string> {
     return (await readFile(this.#logFile, "utf8").catch(() => "")).slice(-4_000);
   }
 

@@ -1,18 +1,17 @@
 import { spawn } from "node:child_process";
 
-/** What a finished command left behind. */
 export interface CommandResult {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** Runs a command to its end, killing it after `timeoutMs`; never rejects for what the command did. */
+/** Runs a command to completion, killing it after `timeoutMs`. A non-zero exit code does not reject. */
 export async function run(
   command: string,
   args: readonly string[],
   options: {
-    readonly stdin?: string;
+    readonly stdin?: string | undefined;
     readonly timeoutMs?: number;
     readonly env?: NodeJS.ProcessEnv;
     readonly cwd?: string;

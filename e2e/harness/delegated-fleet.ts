@@ -7,25 +7,25 @@ import { DynamicParent, type DynamicParentOptions } from "./dynamic-parent.ts";
 import { eventually } from "./eventually.ts";
 import { TestAuthority } from "./test-authority.ts";
 
-/** Addresses that are no loopback's: Knot Resolver takes no glue that is one. */
+/** These are not loopback addresses, because Knot Resolver ignores loopback glue. */
 const addresses: Readonly<Record<string, string>> = { eu: "10.53.0.1", us: "10.53.0.2", za: "10.53.0.3" };
 
-/** The clusters that there may be. */
+/** The geo tags of all clusters that can join. */
 export const fleetTags: readonly string[] = Object.keys(addresses);
 
-/** The zone that they balance from their start on, and another that ZoneDelegations may name. */
+/** The zone that the clusters serve from the start, and a second one that tests add with a ZoneDelegation. */
 export const balancedZone = "cloud.example.com";
-export const furtherZone = "cloud2.example.com";
+export const secondZone = "cloud2.example.com";
 const parentZone = "example.com";
 
 /** The name of a cluster's DNS server for a zone; it is in the parent zone. */
 export const nameServerOf = (tag: string, zone: string = balancedZone): string => `gslb-ns-${tag}-${zone}`;
 
-/** What BIND lets each cluster's key change: the NS records of the zones, and its own addresses. */
+/** BIND `update-policy` rules that let each cluster's key change the zones' NS records and its own glue. */
 export const ownRecordsOnly: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
   fleetTags.map((tag) => [
     `${tag}-key`,
-    [balancedZone, furtherZone].flatMap((zone) => [
+    [balancedZone, secondZone].flatMap((zone) => [
       `name ${zone} NS`,
       `name ${nameServerOf(tag, zone)} A`,
       `name ${nameServerOf(tag, zone)} AAAA`,
@@ -46,7 +46,7 @@ export class DelegatedFleet implements AsyncDisposable {
     this.#authority = parts.authority;
   }
 
-  /** Starts the parent; clusters are started by `join`. */
+  /** Starts the parent. Use `join` to start clusters. */
   static async start(options: Pick<DynamicParentOptions, "grants" | "settings">): Promise<DelegatedFleet> {
     const folder = await mkdtemp(path.join(tmpdir(), "meridian-parent-"));
     const authority = await TestAuthority.create(folder);
@@ -60,13 +60,16 @@ export class DelegatedFleet implements AsyncDisposable {
     return new DelegatedFleet({ folder, parent, authority });
   }
 
-  /** Starts a cluster that knows all others of the fleet, unless `peers` names them. */
+  /** Starts a cluster. Its peers default to all other clusters. */
   async join(
     name: string,
     options: { readonly settings: Readonly<Record<string, string>>; readonly peers?: readonly string[] },
   ): Promise<ClusterProcess> {
     const cluster = await ClusterProcess.start({
-      ...{ name, address: addresses[name]!, folder: this.folder, authority: this.#authority },
+      name,
+      address: addresses[name]!,
+      folder: this.folder,
+      authority: this.#authority,
       peers: options.peers ?? fleetTags.filter((tag) => tag !== name),
       edge: this.parent.address,
       settings: {
@@ -86,7 +89,7 @@ export class DelegatedFleet implements AsyncDisposable {
     return found;
   }
 
-  /** Gives each named cluster, or all, the same application at an address of its own. */
+  /** Deploys an application to the named clusters (all by default), each with its own exposed address. */
   async deploy(
     application: ApplicationOptions,
     names: Iterable<string> = this.clusters.keys(),
@@ -100,7 +103,7 @@ export class DelegatedFleet implements AsyncDisposable {
     );
   }
 
-  /** Does what an ingress controller does: writes where the application is reached. */
+  /** Writes addresses into the Ingress's status, as an ingress controller would. */
   async expose(name: string, application: string, found: readonly string[]): Promise<void> {
     const ingress = found.map((ip) => ({ ip }));
     await this.cluster(name).kubectl([
@@ -135,16 +138,16 @@ export class DelegatedFleet implements AsyncDisposable {
     );
   }
 
-  /** Gives the named clusters, or all, a ZoneDelegation of the further zone. */
-  async serveFurther(
+  /** Creates a ZoneDelegation for the second zone in the named clusters (all by default). */
+  async serveSecondZone(
     { doFinalize }: { readonly doFinalize: boolean },
     names: Iterable<string> = this.clusters.keys(),
   ): Promise<void> {
     const zone = {
       apiVersion: "k8gb.io/v1beta1",
       kind: "ZoneDelegation",
-      metadata: { name: furtherZone.replaceAll(".", "-") },
-      spec: { loadBalancedZone: furtherZone, parentZone, dnsZoneNegTTL: 1, doFinalize },
+      metadata: { name: secondZone.replaceAll(".", "-") },
+      spec: { loadBalancedZone: secondZone, parentZone, dnsZoneNegTTL: 1, doFinalize },
     };
     for (const name of names) await this.cluster(name).kubectl(["apply", "-f", "-"], JSON.stringify(zone));
   }

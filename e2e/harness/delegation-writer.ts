@@ -13,14 +13,14 @@ interface EndpointList {
 }
 
 /**
- * Does to a parent zone what the external-dns of every cluster does with policy `sync`: writes what the cluster's DNSEndpoints
- * say, where no other cluster's has written that name, and deletes what it wrote and is not told any more. A round is made
- * when it is asked for, so a test knows when the parent has seen what.
+ * Models one external-dns per cluster with `--policy=sync`. Each writes its cluster's DNSEndpoints to the parent zone,
+ * skips records that another cluster owns, and deletes its own records that are no longer wanted. It syncs only when
+ * `round` is called, so tests control when the parent changes.
  */
 export class DelegationWriter {
   readonly #parent: DynamicParent;
   readonly #key: string;
-  /** Which cluster's wrote each name and type, and what. */
+  /** The owning cluster and the last written content, by name and type. */
   readonly #owners = new Map<string, { readonly owner: string; readonly text: string }>();
 
   constructor(parent: DynamicParent, key: string) {
@@ -28,7 +28,7 @@ export class DelegationWriter {
     this.#key = key;
   }
 
-  /** One round for each of the clusters, in this order. */
+  /** Syncs each cluster once, in order. */
   async round(clusters: Iterable<ClusterProcess>): Promise<void> {
     for (const cluster of clusters) {
       const wanted = await this.#wanted(cluster);

@@ -17,11 +17,11 @@ export interface Question {
   readonly port: number;
   readonly name: string;
   readonly type?: string;
-  /** More words for dig, such as `+tcp`, `-b address`. */
+  /** Additional arguments for dig, such as `+tcp` or `-b address`. */
   readonly options?: readonly string[];
 }
 
-/** Asks one server once with `dig`. Throws where dig got no answer. */
+/** Sends one query with `dig`, without retries. Throws if there is no response. */
 export async function dig(question: Question): Promise<DigAnswer> {
   const raw = await output("dig", [
     `@${question.server}`,

@@ -5,23 +5,22 @@ import { boundCommand } from "./bound-command.ts";
 import { output, run, type CommandResult } from "./command.ts";
 import { dig, type DigAnswer } from "./dig.ts";
 
-/** A parent zone that BIND serves, and that changes by signed updates only. */
 export interface DynamicParentOptions {
   readonly zone: string;
-  /** Where it is served, on port 53. */
+  /** The address that serves the zone, on port 53. */
   readonly address: string;
-  /** Where the root is served that delegates it. */
+  /** The address that serves the root zone. */
   readonly root: string;
   readonly folder: string;
   /** What each key may change: rules of BIND's `update-policy`, without `grant` and the key. */
   readonly grants: Readonly<Record<string, readonly string[]>>;
-  /** Further lines of the zone's clause, such as who may transfer it. */
+  /** Additional lines for the `zone` clause, such as `allow-transfer`. */
   readonly settings?: readonly string[];
 }
 
 /**
- * BIND with a parent zone, empty but for itself, that takes updates by RFC 2136. It also serves a root that delegates the
- * zone, so that resolvers need no more than a root hint.
+ * Runs BIND with an initially empty parent zone that accepts TSIG-signed RFC 2136 updates. BIND also serves a root zone
+ * that delegates the parent, so resolvers need only a root hint.
  */
 export class DynamicParent implements AsyncDisposable {
   readonly zone: string;
@@ -70,14 +69,14 @@ view "parent" { zone "${zone}" { type primary; file "parent.zone"; ${settings.jo
       path.join(folder, "parent.zone"),
       `$TTL 5\n@ ${soa}\n@ NS ns.${zone}.\nns A ${address}\n`,
     );
-    // named listens on known addresses only
+    // named listens only on addresses that are assigned to an interface.
     for (const each of [address, root]) await output("ip", ["address", "add", `${each}/32`, "dev", "lo"]);
     const parent = new DynamicParent(options, keys);
     await parent.restart();
     return parent;
   }
 
-  /** A key in the form that BIND and we read. */
+  /** A key in BIND's key file format. */
   keyText(name: string): string {
     const text = this.#keys.get(name);
     if (text === undefined) throw new Error(`the parent has no key ${name}`);
@@ -89,7 +88,7 @@ view "parent" { zone "${zone}" { type primary; file "parent.zone"; ${settings.jo
     return path.join(this.#folder, `${name}.key`);
   }
 
-  /** Starts the server, again after it was ended: with the zone as it was. */
+  /** Starts the server. After `kill`, the zone keeps its content. */
   async restart(): Promise<void> {
     this.#named = await ChildServer.start(
       boundCommand(["named", "-g", "-n", "1", "-c", path.join(this.#folder, "parent.conf")]),
@@ -97,7 +96,7 @@ view "parent" { zone "${zone}" { type primary; file "parent.zone"; ${settings.jo
     );
   }
 
-  /** Ends the server as a crash does. */
+  /** Kills the server to simulate a crash. */
   async kill(): Promise<void> {
     await this.#named?.kill();
     this.#named = undefined;
@@ -107,7 +106,7 @@ view "parent" { zone "${zone}" { type primary; file "parent.zone"; ${settings.jo
     return dig({ server: this.address, port: 53, name, type });
   }
 
-  /** Whom it delegates a zone to: the names of the servers, without the dot, sorted. */
+  /** The name servers that a zone is delegated to, sorted and without the trailing dot. */
   async delegation(zone: string): Promise<readonly string[]> {
     const { authority } = await this.dig(zone, "NS");
     return authority
@@ -117,13 +116,13 @@ view "parent" { zone "${zone}" { type primary; file "parent.zone"; ${settings.jo
       .toSorted();
   }
 
-  /** The serial of the zone: it moves with every change. */
+  /** The zone's SOA serial, which increases with every change. */
   async serial(): Promise<number> {
     const { answer } = await this.dig(this.zone, "SOA");
     return Number(answer[0]?.split(/\s+/)[6]);
   }
 
-  /** Sends lines of nsupdate, signed by a key. */
+  /** Runs nsupdate commands, signed with the named key. */
   update(key: string, lines: readonly string[]): Promise<CommandResult> {
     const script = [`server ${this.address}`, `zone ${this.zone}`, ...lines, "send", ""].join("\n");
     return run("nsupdate", ["-k", this.keyFile(key)], { stdin: script });

@@ -1,8 +1,8 @@
-/** Asks again, a few times a second, until `check` returns without throwing; then returns its value. */
+/** Polls `check` until it returns without throwing, and returns its value. Defaults: every 100 ms, for up to 20 s. */
 export async function eventually<T>(
   what: string,
   check: () => Promise<T> | T,
-  options: { readonly withinMs?: number; readonly everyMs?: number } = {},
+  options: { readonly withinMs?: number | undefined; readonly everyMs?: number } = {},
 ): Promise<T> {
   const deadline = performance.now() + (options.withinMs ?? 20_000);
   for (;;) {
@@ -19,7 +19,7 @@ export async function eventually<T>(
   }
 }
 
-/** Asks for the whole of `forMs` and fails at the first time that `check` throws: for what must not change. */
+/** Polls `check` for `forMs` and fails as soon as it throws. Use it to assert that something does not change. */
 export async function throughout(
   what: string,
   check: () => Promise<void> | void,

@@ -35,8 +35,8 @@ export interface FleetFile {
 }
 
 /**
- * Every suite runs on both datapaths: of the clusters of a fleet every other one answers datagrams by threads with
- * `recvmmsg`, the others by the main thread, and what is asked of a fleet is asked of all of its clusters.
+ * Clusters alternate between the two datapaths: worker threads with `recvmmsg`, and the main thread. Tests query every
+ * cluster, so they cover both.
  */
 const datapaths = process.platform === "linux" ? "mmsg,dgram" : "dgram";
 
@@ -117,7 +117,7 @@ export class Fleet {
     return found;
   }
 
-  /** Asks the DNS server of a cluster, or of the `parent`. */
+  /** Queries the DNS server of a cluster, or of the parent if `cluster` is "parent". */
   async dig(
     cluster: string,
     name: string,
@@ -150,7 +150,7 @@ export class Fleet {
     });
   }
 
-  /** Another subcommand of `meridian` on this fleet's folder. */
+  /** Runs a `meridian` subcommand against this fleet's data folder. */
   async meridian(args: readonly string[]): Promise<CommandResult> {
     return run(process.execPath, [meridianMain, ...args, "--data", this.dataFolder], { timeoutMs: 120_000 });
   }
@@ -177,18 +177,18 @@ export class Fleet {
             const got = (await this.dig(name, host)).addresses.join(" ");
             if (got !== want) throw new Error(`got [${got}]`);
           },
-          options.withinMs === undefined ? {} : { withinMs: options.withinMs },
+          { withinMs: options.withinMs },
         ),
       ),
     );
   }
 
-  /** Has the clusters started again that were killed under `--no-restart`. */
+  /** Restarts the clusters that were killed while running with `--no-restart`. */
   startStopped(): void {
     this.#child.kill("SIGHUP");
   }
 
-  /** Ctrl-C, and what it ended with. */
+  /** Sends SIGINT and returns the exit code. */
   async stop(): Promise<number | null> {
     const code = await new Promise<number | null>((resolve) => {
       if (this.#child.exitCode !== null) return resolve(this.#child.exitCode);

@@ -1,4 +1,4 @@
-/** What a kubeconfig with one context says. */
+/** The content of a kubeconfig with one context. */
 export interface KubeconfigContent {
   /** `https://address:port` */
   readonly server: string;
@@ -17,7 +17,7 @@ export function kubeconfigText({ server, caPem, user, credential }: KubeconfigCo
           "client-certificate-data": base64(credential.certificatePem),
           "client-key-data": base64(credential.privateKeyPem),
         };
-  // JSON is YAML.
+  // JSON is valid YAML.
   return JSON.stringify({
     apiVersion: "v1",
     kind: "Config",

@@ -3,7 +3,7 @@ import { closeSync, openSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { boundCommand } from "./bound-command.ts";
 
-/** A process that a test owns, whose words go to a file. On Linux it ends with the test's process, however that ends. */
+/** A child process whose output goes to a log file. On Linux, it is killed when the test process exits. */
 export class LoggedProcess implements AsyncDisposable {
   readonly pid: number;
   readonly #child: ChildProcess;
@@ -20,7 +20,7 @@ export class LoggedProcess implements AsyncDisposable {
     });
   }
 
-  /** Starts a command; its output is added to `logFile`. */
+  /** Starts a command and appends its output to `logFile`. */
   static start(command: readonly string[], logFile: string): LoggedProcess {
     const log = openSync(logFile, "a");
     const [program = "", ...args] = boundCommand(command);
@@ -33,12 +33,12 @@ export class LoggedProcess implements AsyncDisposable {
     return this.pid !== 0 && this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** The last of what it said, for messages. */
-  async lastWords(): Promise<string> {
+  /** The last 4,000 characters of the log, for error messages. */
+  async logTail(): Promise<string> {
     return (await readFile(this.#logFile, "utf8").catch(() => "")).slice(-4_000);
   }
 
-  /** Sends a signal and resolves when the process is gone; what does not end within `withinMs` is killed. */
+  /** Sends a signal and waits for the process to exit. Sends SIGKILL after `withinMs`. */
   async end(signal: NodeJS.Signals, withinMs = 10_000): Promise<void> {
     this.#child.kill(signal);
     const timer = setTimeout(() => this.#child.kill("SIGKILL"), withinMs);

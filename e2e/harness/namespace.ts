@@ -2,8 +2,9 @@ import { spawn } from "node:child_process";
 import { run } from "./command.ts";
 
 /**
- * A network namespace of its own for the test process: loopback only, where the test is root and may use port 53,
- * drop packets between two addresses, and disturb nobody. Linux; needs unprivileged user namespaces or root.
+ * Set when the test runs in its own network namespace. That namespace has only a loopback interface, and the test is
+ * root in it, so it can bind port 53 and drop packets without affecting the host. Requires Linux, and either
+ * unprivileged user namespaces or root.
  */
 const marker = "MERIDIAN_E2E_NAMESPACE";
 
@@ -11,10 +12,10 @@ const marker = "MERIDIAN_E2E_NAMESPACE";
 export const inNamespace: boolean = process.env[marker] !== undefined;
 
 /**
- * Starts this test file again inside a new namespace and waits for it, unless this already is the second start.
- * Returns true in the inside process: only there the tests are defined.
+ * Runs this test file again in a new namespace, and exits with its exit code. Returns true in the inner process, which
+ * must then define the tests, and false if namespaces are unavailable.
  *
- * @param options.asRealRoot creates no user namespace, in which containers could not change their uid; needs root
+ * @param options.asRealRoot skips the user namespace, in which containers cannot change their uid; requires root
  */
 export async function enterNamespace(options: { readonly asRealRoot?: boolean } = {}): Promise<boolean> {
   if (inNamespace) return true;
@@ -54,7 +55,7 @@ const nft = async (ruleset: string): Promise<void> => {
   if (result.code !== 0) throw new Error(`nft: ${result.stderr}`);
 };
 
-/** Drops everything between each pair of addresses, both ways; `heal` ends all cuts. */
+/** Drops all packets between each pair of addresses, in both directions, until `heal` is called. */
 export async function cut(pairs: readonly (readonly [string, string])[]): Promise<void> {
   const rules = pairs.flatMap(([a, b]) => [
     `ip saddr ${a} ip daddr ${b} drop`,
@@ -65,7 +66,7 @@ export async function cut(pairs: readonly (readonly [string, string])[]): Promis
   );
 }
 
-/** Drops everything that goes to a UDP or TCP port of an address: a server that is silent. */
+/** Drops all UDP and TCP packets to an address and port, so that the server appears unreachable. */
 export async function silence(address: string, port: number): Promise<void> {
   await nft(
     `table inet cuts\ndelete table inet cuts\ntable inet cuts { chain out { type filter hook output priority 0;\n` +

@@ -7,8 +7,8 @@ import { dig, type DigAnswer } from "./dig.ts";
 
 const address = "127.0.0.1";
 
-/** What was logged at a level that asks for somebody's attention. */
-export interface Complaint {
+/** A log entry at level warn or error. */
+export interface LoggedProblem {
   readonly level: "warn" | "error";
   readonly message: string;
   readonly fields: Readonly<Record<string, unknown>>;
@@ -17,41 +17,41 @@ export interface Complaint {
 export interface OperatorOnClusterOptions {
   readonly kubeconfig: string;
   readonly dataFolder: string;
-  /** Settings under k8gb's names, beside those of a cluster `eu` that is alone for `cloud.example.com`. */
+  /** Operator environment variables. The defaults describe a single cluster `eu` that serves `cloud.example.com`. */
   readonly settings?: Readonly<Record<string, string>>;
 }
 
-/** The Gslb operator and its DNS server against any cluster that a kubeconfig leads to; in the process of the test. */
+/** Runs the operator and its DNS server in the test process, against the cluster in a kubeconfig. */
 export class OperatorOnCluster implements AsyncDisposable {
   readonly operator: Operator;
-  readonly complaints: Complaint[];
+  readonly problems: LoggedProblem[];
   readonly #dns: DnsServer;
   readonly #parts: readonly AsyncDisposable[];
 
   private constructor(parts: {
     operator: Operator;
-    complaints: Complaint[];
+    problems: LoggedProblem[];
     dns: DnsServer;
     others: readonly AsyncDisposable[];
   }) {
     this.operator = parts.operator;
-    this.complaints = parts.complaints;
+    this.problems = parts.problems;
     this.#dns = parts.dns;
     this.#parts = [parts.dns, ...parts.others];
   }
 
   static async start(options: OperatorOnClusterOptions): Promise<OperatorOnCluster> {
-    const complaints: Complaint[] = [];
-    const runtime = nodeRuntime({ dataFolder: options.dataFolder, log: complaintsTo(complaints) });
+    const problems: LoggedProblem[] = [];
+    const runtime = nodeRuntime({ dataFolder: options.dataFolder, log: loggerInto(problems) });
     const authority = new Authority({ random: runtime.random, clock: runtime.clock });
     const dns = await serveDns(runtime, { authority, listen: [{ address, port: 0 }] });
     const client = new KubeClient(runtime, connectionFromKubeconfig(runtime, options.kubeconfig));
     const dnsClient = new DnsClient(runtime, { from: address });
     const operator = startOperator(runtime, { client, authority, dnsClient, config: configOf(options) });
-    return new OperatorOnCluster({ operator, complaints, dns, others: [dnsClient, client] });
+    return new OperatorOnCluster({ operator, problems, dns, others: [dnsClient, client] });
   }
 
-  /** Asks the DNS server. */
+  /** Queries the DNS server. */
   dig(name: string, type = "A"): Promise<DigAnswer> {
     return dig({ server: address, port: this.#dns.local[0]!.port, name, type });
   }
@@ -62,11 +62,11 @@ export class OperatorOnCluster implements AsyncDisposable {
   }
 }
 
-function configOf({ settings = {} }: OperatorOnClusterOptions): ConfigOfOperator {
+function configOf({ settings = {} }: OperatorOnClusterOptions): OperatorConfig {
   const { config, problems } = parseOperatorConfig({
     CLUSTER_GEO_TAG: "eu",
     DNS_ZONES: "example.com:cloud.example.com:30",
-    // Nobody answers there: no parent is needed to answer for the zone.
+    // Nothing listens on this port. The operator does not need a parent to serve the zone.
     EDGE_DNS_SERVERS: `${address}:9`,
     MERIDIAN_DNS_ADDRESSES: address,
     ...settings,
@@ -75,15 +75,18 @@ function configOf({ settings = {} }: OperatorOnClusterOptions): ConfigOfOperator
   return config;
 }
 
-type ConfigOfOperator = Parameters<typeof startOperator>[1]["config"];
+type OperatorConfig = Parameters<typeof startOperator>[1]["config"];
 
-function complaintsTo(complaints: Complaint[]): Runtime["log"] {
+function loggerInto(problems: LoggedProblem[]): Runtime["log"] {
   const take =
-    (level: Complaint["level"]) =>
+    (level: LoggedProblem["level"]) =>
     (message: string, fields: Readonly<Record<string, unknown>> = {}): void =>
-      void complaints.push({ level, message, fields });
+      void problems.push({ level, message, fields });
   const log: Logger = {
-    ...{ error: take("error"), warn: take("warn"), info() {}, debug() {} },
+    error: take("error"),
+    warn: take("warn"),
+    info() {},
+    debug() {},
     child: () => log,
   };
   return log;

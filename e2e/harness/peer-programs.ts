@@ -7,13 +7,13 @@ import { installed, output } from "./command.ts";
 
 const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../../..");
 
-/** A program that tests and benches meet, built from a Go module of its own in `e2e/peers`. */
+/** A third-party program that tests and benchmarks use. Each is built from its own Go module in `e2e/peers`. */
 export type PeerName =
   "client-go-informer" | "coredns" | "etcd" | "external-dns" | "kube-apiserver" | "protobuf-schema";
 
 const kubernetesVersion = "k8s.io/component-base/version";
 
-/** The package to build, and what the linker is told: without a version kube-apiserver has none to serve. */
+/** The Go package and linker flags of each program. kube-apiserver needs a version to be linked in. */
 const peers: Readonly<Record<PeerName, { readonly package: string; readonly linker: string }>> = {
   "client-go-informer": { package: ".", linker: "-s -w" },
   coredns: { package: ".", linker: "" },
@@ -31,34 +31,33 @@ const peers: Readonly<Record<PeerName, { readonly package: string; readonly link
   "protobuf-schema": { package: ".", linker: "-s -w" },
 };
 
-/** All of them. */
 export const peerNames: readonly PeerName[] = Object.keys(peers) as PeerName[];
 
-// A cold build of the largest on a busy machine of two cores.
+// Allows for a cold build of the largest program on a busy two-core machine.
 const buildMinutesMax = 45;
 
 /**
- * Why the peer cannot be had here, or `undefined` where it can: built already, or Go is there to build it. In CI that
- * Go is missing is no excuse, and building will say so.
+ * Why the program is unavailable, or `undefined` if it is built or Go is installed. Always `undefined` in CI, so that a
+ * missing Go toolchain fails the test instead of skipping it.
  */
 export async function peerAbsence(name: PeerName): Promise<string | undefined> {
-  if (process.env["CI"] === "true" || existsSync(await placeOf(name)) || (await installed("go")))
+  if (process.env["CI"] === "true" || existsSync(await programPath(name)) || (await installed("go")))
     return undefined;
-  return `neither a built ${name} in .cache/peers nor Go to build it`;
+  return `${name} is not in .cache/peers, and Go is not installed`;
 }
 
 /**
- * The path of a peer's program, built first where these sources and flags have not been built yet, at the lowest
- * priority: minutes with empty caches of Go.
+ * Returns the path of a program, first building it at the lowest priority if necessary. The build takes minutes if Go's
+ * caches are empty.
  */
 export async function peerProgram(name: PeerName): Promise<string> {
-  const program = await placeOf(name);
+  const program = await programPath(name);
   if (existsSync(program)) return program;
   if (!(await installed("go"))) throw new Error(`${name} is not built, and there is no Go to build it`);
   const startedMs = performance.now();
-  console.error(`building ${name}: minutes with empty caches of Go`);
+  console.error(`building ${name}: this takes minutes if Go's caches are empty`);
   await mkdir(path.dirname(program), { recursive: true });
-  // Two may build at once; a program appears whole.
+  // Rename into place, so that concurrent builds never expose a partial file.
   const partial = `${program}.${process.pid}`;
   await output("nice", ["-n", "19", "go", "build", ...flagsOf(name), "-o", partial, peers[name].package], {
     timeoutMs: buildMinutesMax * 60_000,
@@ -69,15 +68,15 @@ export async function peerProgram(name: PeerName): Promise<string> {
   return program;
 }
 
-/** Named by all that it is made from, so that no stale build is ever used. */
-async function placeOf(name: PeerName): Promise<string> {
+/** The path contains a hash of the sources and flags, so a stale build is never used. */
+async function programPath(name: PeerName): Promise<string> {
   const hash = createHash("sha256").update(JSON.stringify(flagsOf(name)));
   for (const file of (await readdir(sourcesOf(name))).toSorted())
     hash.update(file).update(await readFile(path.join(sourcesOf(name), file)));
   return path.join(root, ".cache/peers", hash.digest("hex").slice(0, 16), name);
 }
 
-/** Always the same: Go's cache misses with others. */
+/** Keep these flags stable: different flags miss Go's build cache. */
 function flagsOf(name: PeerName): readonly string[] {
   return ["-buildvcs=false", `-ldflags=${peers[name].linker}`];
 }

@@ -5,20 +5,22 @@ import { installed, output } from "./command.ts";
 
 const module = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "../../../e2e/peers/definitions");
 
-/** Files with the CustomResourceDefinitions of others, as their projects publish them. */
+/** Paths of third-party CRD files, as their projects publish them. */
 export interface PublishedDefinitions {
-  /** Of the Gateway API, its experimental channel: the one that serves every version of every route. */
+  /** The Gateway API's experimental channel, which serves every version of every route. */
   readonly gatewayApi: readonly string[];
   readonly istio: string;
 }
 
-/** Why they cannot be had here, or `undefined` where they can. In CI that Go is missing is no excuse. */
+/**
+ * Why the CRDs cannot be fetched, or `undefined` if they can. In CI, a missing Go toolchain is a failure, not a skip.
+ */
 export async function definitionsAbsence(): Promise<string | undefined> {
   if (process.env["CI"] === "true" || (await installed("go"))) return undefined;
-  return "no Go to fetch the definitions of the Gateway API and of Istio";
+  return "needs Go to fetch the Gateway API and Istio CRDs";
 }
 
-/** Fetches the Go modules that hold them, in the versions of `e2e/peers/definitions`; a second time they are there. */
+/** Downloads the Go modules that contain the CRDs, at the versions in `e2e/peers/definitions`. Go caches them. */
 export async function publishedDefinitions(): Promise<PublishedDefinitions> {
   const [gatewayApi, istio] = await Promise.all(["sigs.k8s.io/gateway-api", "istio.io/api"].map(folderOf));
   const channel = path.join(gatewayApi!, "config/crd/experimental");

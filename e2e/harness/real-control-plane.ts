@@ -16,7 +16,7 @@ import { TestAuthority, type IssuedIdentity } from "./test-authority.ts";
 export type ControlPlaneUser = "admin" | "restricted";
 
 export interface RealControlPlaneOptions {
-  /** More flags for kube-apiserver; of two of one name the later counts. */
+  /** Additional kube-apiserver flags. They override default flags of the same name. */
   readonly apiserverArgs?: readonly string[];
   /**
    * For a cluster that runs Pods, inside a network namespace: the address at which they reach kube-apiserver. Enables
@@ -30,17 +30,17 @@ const startMsMax = 120_000;
 const startTriesMax = 3;
 const graceMs = 10_000;
 
-/** Why a real control plane cannot be started here; `undefined` where it can. In CI nothing is an excuse. */
+/** Why a real control plane cannot be started, or `undefined` if it can. Always `undefined` in CI. */
 export async function realControlPlaneAbsence(): Promise<string | undefined> {
   return (await peerAbsence("etcd")) ?? (await peerAbsence("kube-apiserver"));
 }
 
 /**
- * Starts etcd and kube-apiserver, each a process of its own on free ports of loopback, with data, keys and logs in a new
- * folder that goes with it. There are no controllers: nothing deletes namespaces, garbage or what they would hold, and
- * pods need no service account. The history is kept until `compact`, since the API server's own compaction is off.
+ * Starts etcd and kube-apiserver on free loopback ports. Data, keys and logs go into a temporary folder that is removed
+ * on disposal. No controllers run, so there is no namespace deletion or garbage collection, and Pods need no
+ * ServiceAccount. Automatic compaction is off: history is kept until `compact` is called.
  *
- * Takes 5 to 10 seconds on a machine of two cores, and minutes where the servers are not built yet.
+ * Takes 5 to 10 seconds on two cores, or minutes if the servers must be built first.
  */
 export async function startRealControlPlane(
   options: RealControlPlaneOptions = {},
@@ -59,7 +59,7 @@ export async function startRealControlPlane(
       return plane;
     } catch (error) {
       await plane[Symbol.asyncDispose]();
-      // Somebody else may have taken a port between finding and using it.
+      // Another process may have taken one of the ports after `freePorts` released it.
       if (tries === startTriesMax || !/address already in use/.test(String(error))) throw error;
     }
   }
@@ -87,7 +87,7 @@ export class RealControlPlane implements AsyncDisposable {
   readonly caPem: string;
   /** Bearer tokens of the users. */
   readonly tokens: Readonly<Record<ControlPlaneUser, string>>;
-  /** Data, keys, logs and kubeconfigs; goes with the control plane. */
+  /** Holds data, keys, logs and kubeconfigs. Removed on disposal. */
   readonly folder: string;
   readonly #parts: Prepared;
   readonly #proxies: TcpProxy[] = [];
@@ -102,7 +102,7 @@ export class RealControlPlane implements AsyncDisposable {
     this.folder = parts.folder;
   }
 
-  /** Makes keys and flags; nothing runs yet. */
+  /** Generates keys and flags without starting anything. */
   static async prepare(parts: Parts): Promise<RealControlPlane> {
     const { folder, addressForPods } = parts;
     const authority = await TestAuthority.create(folder);
@@ -140,18 +140,22 @@ export class RealControlPlane implements AsyncDisposable {
       ...parts.apiserverArgs,
     ];
     return new RealControlPlane({
-      ...{ ...parts, authority, clientCertificates, tokens, apiserverFlags },
+      ...parts,
+      authority,
+      clientCertificates,
+      tokens,
+      apiserverFlags,
       ports: { etcd, etcdPeers, apiserver },
     });
   }
 
-  /** Starts what does not run, and resolves when kube-apiserver says that it is ready. */
+  /** Starts whichever servers are not running, and resolves when kube-apiserver is ready. */
   async start(): Promise<void> {
     if (this.#etcd?.running !== true) await this.#startEtcd();
     if (this.#apiserver?.running !== true) await this.#startApiserver();
   }
 
-  /** A kubeconfig with data inline; `url` where it goes through a proxy, `by` how the user proves who it is. */
+  /** A kubeconfig with inline credentials. `url` overrides the server, and `by` selects the authentication method. */
   kubeconfig(
     user: ControlPlaneUser = "admin",
     options: { readonly url?: string; readonly by?: "certificate" | "token" } = {},
@@ -165,14 +169,14 @@ export class RealControlPlane implements AsyncDisposable {
     });
   }
 
-  /** The same in a file, for other programs. */
+  /** Writes the kubeconfig to a file and returns its path. */
   async kubeconfigFile(...args: Parameters<RealControlPlane["kubeconfig"]>): Promise<string> {
     const file = path.join(this.folder, `${randomBytes(4).toString("hex")}.kubeconfig`);
     await writeFile(file, this.kubeconfig(...args), { mode: 0o600 });
     return file;
   }
 
-  /** A proxy before kube-apiserver that does to its connections what networks do; `url` to go through it. */
+  /** Starts a TCP proxy in front of kube-apiserver, for injecting network faults. Connect to its `url`. */
   async proxy(): Promise<TcpProxy & { readonly url: string }> {
     const proxy = await TcpProxy.start(this.#parts.ports.apiserver);
     this.#proxies.push(proxy);
@@ -180,8 +184,8 @@ export class RealControlPlane implements AsyncDisposable {
   }
 
   /**
-   * Forgets the history in etcd up to now, and returns the revision. kube-apiserver may go on to serve old versions from its
-   * watch cache; where they must be gone, restart it.
+   * Compacts etcd up to the current revision, and returns that revision. kube-apiserver may keep serving old versions
+   * from its watch cache until it is restarted.
    */
   async compact(): Promise<number> {
     const { header } = (await this.#etcdCall("/v3/kv/range", { key: btoa("compact") })) as {
@@ -191,39 +195,39 @@ export class RealControlPlane implements AsyncDisposable {
     return Number(header.revision);
   }
 
-  /** Ends kube-apiserver, in order or as by kill -9, and starts it again at the same address. */
+  /** Stops kube-apiserver, gracefully or with SIGKILL, and starts it again at the same address. */
   async restart(how: "in order" | "killed" = "in order"): Promise<void> {
     await this.stop(how);
     await this.start();
   }
 
   /**
-   * Ends kube-apiserver; etcd goes on. In order it takes no connections any more and waits for those that watch; as long
-   * as whoever runs it lets it.
+   * Stops kube-apiserver but not etcd. In a graceful stop ("in order"), it refuses new connections and waits for open
+   * watches until it is killed after 10 s.
    */
   async stop(how: "in order" | "killed" = "in order"): Promise<void> {
     await this.#apiserver?.end(how === "killed" ? "SIGKILL" : "SIGTERM", graceMs);
   }
 
-  /** Ends etcd as by kill -9 and starts it again on its data; kube-apiserver goes on. */
+  /** Kills etcd with SIGKILL and restarts it on the same data. kube-apiserver keeps running. */
   async restartEtcd(): Promise<void> {
     await this.#etcd?.end("SIGKILL");
     await this.#startEtcd();
   }
 
-  /** `http://127.0.0.1:port` of etcd, for who puts more objects there than kube-apiserver would take in the time. */
+  /** etcd's client URL, for loading objects faster than kube-apiserver accepts them. */
   get etcdUrl(): string {
     return `http://${address}:${this.#parts.ports.etcd}`;
   }
 
-  /** The processes, for who measures them. */
+  /** The process IDs, for measuring resource usage. */
   get pids(): { readonly etcd: number; readonly apiserver: number } {
     return { etcd: this.#etcd?.pid ?? 0, apiserver: this.#apiserver?.pid ?? 0 };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const proxy of this.#proxies) await proxy[Symbol.asyncDispose]();
-    // Nothing of the data outlives this, so nobody needs to end in order.
+    // The data is deleted anyway, so a graceful shutdown is unnecessary.
     await this.#apiserver?.[Symbol.asyncDispose]();
     await this.#etcd?.[Symbol.asyncDispose]();
     await rm(this.folder, { recursive: true, force: true });
@@ -239,7 +243,7 @@ export class RealControlPlane implements AsyncDisposable {
       `--listen-peer-urls=${peers}`,
       `--initial-advertise-peer-urls=${peers}`,
       `--initial-cluster=default=${peers}`,
-      // Its process may be killed; the machine does not lose power in a test.
+      // Tests may kill etcd, but never simulate a power loss.
       "--unsafe-no-fsync",
       "--log-level=warn",
     ];
@@ -254,25 +258,25 @@ export class RealControlPlane implements AsyncDisposable {
     const { programs, apiserverFlags, folder } = this.#parts;
     const log = path.join(folder, "kube-apiserver.log");
     this.#apiserver = LoggedProcess.start([programs.apiserver, ...apiserverFlags], log);
-    await this.#ready("kube-apiserver", this.#apiserver, () => this.#askReady());
+    await this.#ready("kube-apiserver", this.#apiserver, () => this.#checkReady());
   }
 
   async #ready(name: string, child: LoggedProcess, check: () => Promise<void>): Promise<void> {
-    const lookAgain = async (): Promise<boolean> => {
+    const poll = async (): Promise<boolean> => {
       if (child.running) await check();
       return child.running;
     };
     try {
-      const runs = await eventually(`${name} is ready`, lookAgain, { withinMs: startMsMax, everyMs: 50 });
+      const runs = await eventually(`${name} is ready`, poll, { withinMs: startMsMax, everyMs: 50 });
       if (!runs) throw new Error(`${name} ended`);
     } catch (cause) {
-      throw new Error(`${name} did not start; it said: ${await child.lastWords()}`, { cause });
+      throw new Error(`${name} did not start; it logged: ${await child.logTail()}`, { cause });
     }
   }
 
-  #askReady(): Promise<void> {
+  #checkReady(): Promise<void> {
     return new Promise((resolve, reject) => {
-      const asking = request(
+      const probe = request(
         `${this.url}/readyz`,
         {
           ca: this.caPem,
@@ -286,9 +290,9 @@ export class RealControlPlane implements AsyncDisposable {
           else reject(new Error(`readyz answers ${response.statusCode}`));
         },
       );
-      asking.once("timeout", () => asking.destroy(new Error("readyz does not answer")));
-      asking.once("error", reject);
-      asking.end();
+      probe.once("timeout", () => probe.destroy(new Error("readyz does not answer")));
+      probe.once("error", reject);
+      probe.end();
     });
   }
 
@@ -307,7 +311,7 @@ function newToken(): string {
   return randomBytes(16).toString("hex");
 }
 
-/** Ports of loopback that are free now; all are held until all are found, so no two are the same. */
+/** Finds free loopback ports. All are held open at once, so that they are distinct. */
 async function freePorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer().listen(0, address));
   await Promise.all(servers.map((server) => once(server, "listening")));

@@ -26,7 +26,7 @@ interface RoleBinding extends KubeObject {
   readonly subjects: readonly object[];
 }
 
-/** A real kube-apiserver with etcd, for the suite of the controller library. */
+/** Adapts a real kube-apiserver and etcd to the controller library's conformance suite. */
 export class RealServer implements ServerUnderTest {
   readonly name = "kube-apiserver";
   readonly plane: RealControlPlane;
@@ -79,7 +79,7 @@ export class RealServer implements ServerUnderTest {
 
   async forgetHistory(): Promise<void> {
     await this.plane.compact();
-    // Its watch cache would go on to serve the past.
+    // Otherwise the watch cache would keep serving old versions.
     await this.plane.restart("killed");
   }
 

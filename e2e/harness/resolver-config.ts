@@ -5,14 +5,14 @@ export interface ResolverPlace {
   readonly port: number;
 }
 
-/** The configuration of an Unbound that asks one server for one zone. */
+/** An Unbound configuration with one stub zone. */
 export function unboundConfig(
   { folder, address, port }: ResolverPlace,
   of: {
     readonly zone: string;
     /** `ADDRESS` or `ADDRESS@PORT`. */
     readonly server: string;
-    /** Further lines of the clause `server`. */
+    /** Additional lines for the `server` clause. */
     readonly settings: readonly string[];
   },
 ): string {
@@ -38,7 +38,7 @@ stub-zone:
 `;
 }
 
-/** The configuration of a BIND that resolves, with further lines of its options and the statements behind them. */
+/** A configuration for BIND as a recursive resolver. `settings` go inside `options`, and `statements` after it. */
 export function namedConfig(
   { folder, address, port }: ResolverPlace,
   { settings, statements }: { readonly settings: readonly string[]; readonly statements: readonly string[] },

@@ -8,18 +8,18 @@ import { eventually } from "./eventually.ts";
 import { LoggedProcess } from "./logged-process.ts";
 import { namedConfig, unboundConfig, type ResolverPlace } from "./resolver-config.ts";
 
-/** A kind of resolver that is told nothing but the address of a root server. */
+/** A resolver implementation that is configured with only the address of a root server. */
 export interface RootResolver {
   readonly command: string;
   readonly address: string;
-  /** The texts of its files by name, and the words that run it in the foreground. */
+  /** Returns its configuration files by name, and the arguments that run it in the foreground. */
   readonly configure: (
     place: ResolverPlace,
     root: string,
   ) => { readonly files: Readonly<Record<string, string>>; readonly args: readonly string[] };
 }
 
-/** Three that follow delegations by code of their own: Unbound, BIND and Knot Resolver. */
+/** Three independent resolver implementations: Unbound, BIND and Knot Resolver. */
 export const rootResolvers: readonly RootResolver[] = [
   {
     command: "unbound",
@@ -70,7 +70,7 @@ cache.max_ttl(1)
   },
 ];
 
-/** A resolver that runs; inside a network namespace. */
+/** A running resolver. Requires a network namespace. */
 export class RunningResolver implements AsyncDisposable {
   readonly #resolver: RootResolver;
   readonly #folder: string;
@@ -82,39 +82,42 @@ export class RunningResolver implements AsyncDisposable {
     this.#process = parts.process;
   }
 
-  /** Starts it, and resolves when it answers for a name that only it can find. */
+  /** Starts the resolver, and waits until it resolves the name `options.known`. */
   static async start(
     resolver: RootResolver,
     options: { readonly root: string; readonly known: string },
   ): Promise<RunningResolver> {
     const folder = await mkdtemp(path.join(tmpdir(), "meridian-resolver-"));
     const { command, address } = resolver;
-    await output("ip", ["address", "add", `${address}/32`, "dev", "lo"]); // named listens on known addresses only
+    await output("ip", ["address", "add", `${address}/32`, "dev", "lo"]); // named listens only on assigned addresses
     const { files, args } = resolver.configure({ folder, address, port: 53 }, options.root);
     for (const [name, text] of Object.entries(files)) await writeFile(path.join(folder, name), text);
     const process = LoggedProcess.start(boundCommand([command, ...args]), path.join(folder, "log"));
     const running = new RunningResolver(resolver, { folder, process });
     try {
       await eventually(`${command} resolves`, async () => {
-        const { status } = await running.ask(options.known, "A");
+        const { status } = await running.query(options.known, "A");
         if (status !== "NOERROR") throw new Error(status);
       });
     } catch (error) {
-      throw new Error(`${command} said: ${await process.lastWords()}`, { cause: error });
+      throw new Error(`${command} logged: ${await process.logTail()}`, { cause: error });
     }
     return running;
   }
 
-  /** Asks it as a stub does; a server that is dead or silent is for it to get around. */
-  ask(name: string, type = "A"): Promise<DigAnswer> {
+  /** Sends a recursive query. The 8 s timeout lets the resolver work around unreachable name servers. */
+  query(name: string, type = "A"): Promise<DigAnswer> {
     return dig({
-      ...{ server: this.#resolver.address, port: 53, name, type },
+      server: this.#resolver.address,
+      port: 53,
+      name,
+      type,
       options: ["+recurse", "+time=8"],
     });
   }
 
-  lastWords(): Promise<string> {
-    return this.#process.lastWords();
+  logTail(): Promise<string> {
+    return this.#process.logTail();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

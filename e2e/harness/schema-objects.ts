@@ -1,13 +1,13 @@
 import type { KubeObject } from "@meridian/kube";
 
-/** A kind of the schema that the peer `protobuf-schema` prints. */
+/** A kind in the schema that the `protobuf-schema` program prints. */
 export interface SchemaKind {
   readonly apiVersion: string;
   readonly kind: string;
   readonly message: string;
 }
 
-/** How much of an object is there. */
+/** Which fields of a generated object are set. */
 export type Fullness = "all fields" | "no fields" | "some fields";
 
 interface Field {
@@ -17,7 +17,9 @@ interface Field {
   readonly type: string;
 }
 
-/** Makes objects of the built-in kinds with all that their schema lets them have, and no sense. The same seed, the same objects. */
+/**
+ * Generates objects of the built-in kinds that match the schema but are otherwise meaningless. Deterministic per seed.
+ */
 export class SchemaObjects {
   readonly kinds: readonly SchemaKind[];
   readonly #messages: ReadonlyMap<string, readonly Field[]>;
@@ -39,7 +41,7 @@ export class SchemaObjects {
     this.#seed = seed;
   }
 
-  /** One object, with this metadata in place of what it would have. */
+  /** Generates one object. `metadata` overrides the generated metadata fields. */
   make(
     { apiVersion, kind, message }: SchemaKind,
     metadata: KubeObject["metadata"],
@@ -61,7 +63,7 @@ export class SchemaObjects {
 
   #has({ rule, brackets }: Field): boolean {
     if (this.#fullness === "some fields") return this.#below(3) > 0;
-    // An empty list that is written by the API is none when it is read again, since it is stored as protobuf.
+    // Omit empty lists: kube-apiserver stores objects as protobuf, so they would read back as absent.
     return this.#fullness === "all fields" || (rule === "=" && brackets === "");
   }
 
@@ -75,7 +77,7 @@ export class SchemaObjects {
   #one(type: string): unknown {
     const values = scalars[type];
     if (values === undefined) return this.#message(type);
-    // Of no fields each is as empty as it can be.
+    // With "no fields", the remaining required fields get their zero value.
     return this.#fullness === "no fields" ? values[0] : this.#of(values);
   }
 
@@ -83,7 +85,7 @@ export class SchemaObjects {
     return values[this.#below(values.length)] as T;
   }
 
-  /** Numerical Recipes' generator: good enough, and the same everywhere. */
+  /** The linear congruential generator from Numerical Recipes, which gives the same sequence on every platform. */
   #below(limit: number): number {
     this.#seed = (Math.imul(this.#seed, 1_664_525) + 1_013_904_223) >>> 0;
     return Math.floor((this.#seed / 2 ** 32) * limit);
@@ -92,7 +94,7 @@ export class SchemaObjects {
 
 const mapKeys = ["a", "key.example.com/b", "__proto__", "größer"];
 
-/** Values of what is no message, the emptiest first. */
+/** Sample values of each scalar type, with the zero value first. */
 const scalars: Readonly<Record<string, readonly unknown[]>> = {
   string: ["", "text", "größer 🗼 東京", '"quoted"\n<&>\u2028'],
   int: [0, 1, -1, 8080, 2_147_483_647],

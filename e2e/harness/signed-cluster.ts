@@ -12,7 +12,7 @@ import {
 import type { Runtime } from "@meridian/runtime";
 import { threadsFor, type Datapath } from "../../test/conformance/datapath.ts";
 
-/** One of several servers that answer the same zones, each as its cluster would. */
+/** A DNS server that stands in for one cluster. Several of them serve the same zones. */
 export class SignedCluster implements AsyncDisposable {
   readonly address: string;
   readonly #server: DnsServer;
@@ -33,7 +33,7 @@ export class SignedCluster implements AsyncDisposable {
     this.#keys = parts.keys;
   }
 
-  /** Serves zones on port 53 of an address, those with keys signed. */
+  /** Serves zones on port 53, and signs those that have keys. */
   static async start(
     runtime: Runtime,
     { address, datapath }: { readonly address: string; readonly datapath: Datapath },
@@ -48,18 +48,19 @@ export class SignedCluster implements AsyncDisposable {
       authority.setZone(zone);
       if (given.keys === undefined) continue;
       const options = { keys: given.keys, keyTtl: 2, ownKeysLabel: "_own-dnskey" };
-      const told =
+      const hooks =
         threads === undefined ? {} : { onSigning: (signing: ZoneSigning) => threads.sign(signing) };
-      keys.set(zone.origin, new ZoneKeys(zone, options, { ...runtime, answers, ...told }));
+      keys.set(zone.origin, new ZoneKeys(zone, options, { ...runtime, answers, ...hooks }));
     }
     const server = await serveDns(runtime, {
-      ...{ authority, listen: [{ address, port: 53 }] },
+      authority,
+      listen: [{ address, port: 53 }],
       ...(threads === undefined ? {} : { serveUdp: threads.serveUdp }),
     });
     return new SignedCluster(address, { server, authority, keys });
   }
 
-  /** How many messages it has answered. */
+  /** The number of queries received. */
   get queries(): number {
     return this.#authority.counters.queries;
   }

@@ -15,11 +15,11 @@ export interface Delegation {
   readonly servers: readonly Delegated[];
 }
 
-/** A parent zone signed and served by BIND, which changes its DS records as the children's CDS records say (RFC 7344). */
+/** A parent zone that BIND signs and serves. Its DS records follow the children's CDS records (RFC 7344). */
 export class SignedParent implements AsyncDisposable {
   readonly zone: string;
   readonly address: string;
-  /** The DS record of its own key, for resolvers to trust. */
+  /** The DS record of the parent's KSK, for use as a trust anchor. */
   readonly ds: string;
   readonly #folder: string;
   readonly #delegations: readonly Delegation[];
@@ -46,7 +46,7 @@ export class SignedParent implements AsyncDisposable {
     readonly address: string;
     readonly folder: string;
     readonly delegations: readonly Delegation[];
-    /** The first DS records by zone, in presentation form; later ones come by CDS. */
+    /** The initial DS records by zone, in presentation format. `takeCds` updates them. */
     readonly ds: ReadonlyMap<string, readonly string[]>;
   }): Promise<SignedParent> {
     const { zone, address, folder } = options;
@@ -66,7 +66,7 @@ controls { };
 zone "${zone}" { type primary; file "${folder}/parent.zone.signed"; };
 `,
     );
-    await output("ip", ["address", "add", `${address}/32`, "dev", "lo"]); // named listens on known addresses only
+    await output("ip", ["address", "add", `${address}/32`, "dev", "lo"]); // named listens only on assigned addresses
     await parent.#sign();
     parent.#named = await ChildServer.start(
       ["named", "-g", "-n", "1", "-c", path.join(folder, "parent.conf")],
@@ -75,14 +75,14 @@ zone "${zone}" { type primary; file "${folder}/parent.zone.signed"; };
     return parent;
   }
 
-  /** The DS records of a zone as they are. */
+  /** A child zone's current DS records. */
   dsOf(zone: string): readonly string[] {
     return this.#dsSets.get(zone) ?? [];
   }
 
   /**
-   * Takes a child's CDS from one of its servers: `dnssec-cds` checks it by the DS records that are there, as a registry
-   * does. True when the DS set changed by it.
+   * Fetches a child's CDS records from one of its servers, and validates them against the current DS records with
+   * `dnssec-cds`, as a registry would. Returns whether the DS set changed.
    */
   async takeCds(zone: string, server: string): Promise<boolean> {
     const records = await Promise.all(

@@ -1,13 +1,13 @@
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 
-/** A terminal of a person who follows instructions: a shell, and what it has said. */
+/** A bash shell whose output is captured, for tests that follow documented commands. */
 export class Terminal implements AsyncDisposable {
   readonly #shell: ChildProcessWithoutNullStreams;
   readonly #closed: Promise<number | null>;
-  #said = "";
+  #output = "";
   #readUpTo = 0;
 
-  /** Opens a terminal in which commands follow each other, or with `command` one in which that goes on running. */
+  /** Opens a shell for `run`, or starts `command` as a long-running process. */
   constructor(options: {
     readonly folder: string;
     readonly environment: NodeJS.ProcessEnv;
@@ -15,37 +15,37 @@ export class Terminal implements AsyncDisposable {
   }) {
     const { folder, environment, command } = options;
     const args = command === undefined ? ["-s"] : ["-c", command];
-    // A process group of its own, as a terminal gives to what runs in it: Ctrl-C is for all of that.
+    // Use a separate process group, as a terminal does, so that Ctrl-C reaches every child.
     this.#shell = spawn("bash", args, { cwd: folder, env: environment, detached: true });
     this.#closed = new Promise((resolve) => this.#shell.once("close", resolve));
     for (const stream of [this.#shell.stdout, this.#shell.stderr])
-      stream.on("data", (chunk: Buffer) => (this.#said += chunk.toString()));
+      stream.on("data", (chunk: Buffer) => (this.#output += chunk.toString()));
     this.#shell.stdin.on("error", () => undefined); // the shell may have ended
   }
 
-  /** Everything that was said, for messages. */
-  get said(): string {
-    return this.#said;
+  /** All output so far. */
+  get output(): string {
+    return this.#output;
   }
 
   /** Runs a command and returns its exit code and output. @throws Error if it does not end in time */
   async run(command: string, withinMs = 300_000): Promise<{ code: number; output: string }> {
-    const mark = `ended-${this.#said.length}`;
+    const mark = `ended-${this.#output.length}`;
     // The braces keep the command from reading the shell's own input, and order its stderr before the mark.
     this.#shell.stdin.write(`{ ${command}\n} </dev/null 2>&1\necho "${mark} $?"\n`);
     const end = await this.#until(new RegExp(`${mark} (\\d+)\\n`), withinMs);
-    const output = this.#said.slice(this.#readUpTo, end.index);
+    const output = this.#output.slice(this.#readUpTo, end.index);
     this.#readUpTo = end.index + end[0].length;
     return { code: Number(end[1]), output: output.replace(/(?<=[^\n])$/, "\n") };
   }
 
-  /** Waits until it says something that was not read yet. @throws Error where it does not in time */
+  /** Waits for unread output that matches the pattern. Throws on timeout. */
   async read(pattern: RegExp, withinMs = 60_000): Promise<void> {
     const found = await this.#until(pattern, withinMs);
     this.#readUpTo = found.index + found[0].length;
   }
 
-  /** Presses Ctrl-C, and waits for the end. @returns its exit code */
+  /** Sends SIGINT, waits for the process to exit, and returns its exit code. */
   async interrupt(withinMs = 20_000): Promise<number | null> {
     this.#signal("SIGINT");
     const timer = setTimeout(() => this.#signal("SIGKILL"), withinMs);
@@ -64,20 +64,20 @@ export class Terminal implements AsyncDisposable {
     try {
       process.kill(-this.#shell.pid, signal);
     } catch {
-      // all of it has ended
+      // The process group has already exited.
     }
   }
 
   async #until(pattern: RegExp, withinMs: number): Promise<RegExpExecArray> {
     const endsAt = Date.now() + withinMs;
     for (;;) {
-      const found = pattern.exec(this.#said.slice(this.#readUpTo));
+      const found = pattern.exec(this.#output.slice(this.#readUpTo));
       if (found !== null) {
         found.index += this.#readUpTo;
         return found;
       }
       if (Date.now() > endsAt || this.#shell.exitCode !== null || this.#shell.signalCode !== null)
-        throw new Error(`nothing like ${pattern} was said:\n${this.#said.slice(this.#readUpTo)}`);
+        throw new Error(`no output matched ${pattern}:\n${this.#output.slice(this.#readUpTo)}`);
       await new Promise((resolve) => setTimeout(resolve, 50));
     }
   }

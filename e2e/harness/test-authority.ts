@@ -12,7 +12,7 @@ export interface IssuedIdentity {
 
 const newKey = ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes"];
 
-/** A certificate authority of a test's own, made by `openssl`; everything is in one folder, and ends after a few days. */
+/** A test CA, created with `openssl`. All files are in one folder, and certificates are valid for 7 days. */
 export class TestAuthority {
   readonly certificateFile: string;
   readonly certificatePem: string;
@@ -33,7 +33,7 @@ export class TestAuthority {
     return new TestAuthority(folder, await readFile(certificate, "utf8"));
   }
 
-  /** For a server that is asked by these addresses. */
+  /** Issues a server certificate for these IP addresses and localhost. */
   issueServer(name: string, addresses: readonly string[]): Promise<IssuedIdentity> {
     const names = [...addresses.map((address) => `IP:${address}`), "DNS:localhost"].join(",");
     return this.#issue(name, {
@@ -43,7 +43,7 @@ export class TestAuthority {
     });
   }
 
-  /** For a client: to Kubernetes the common name is the user, each organisation a group. */
+  /** Issues a client certificate. Kubernetes takes the common name as the user and each organisation as a group. */
   issueClient(name: string, groups: readonly string[]): Promise<IssuedIdentity> {
     const subject = [`/CN=${name}`, ...groups.map((group) => `/O=${group}`)].join("");
     return this.#issue(name, { subject, usage: "clientAuth" });
@@ -70,7 +70,7 @@ export class TestAuthority {
     };
   }
 
-  /** A pair of keys for signing, as the tokens of service accounts need it. */
+  /** Generates a key pair for signing ServiceAccount tokens. */
   async signingKeys(
     name: string,
   ): Promise<{ readonly privateKeyFile: string; readonly publicKeyFile: string }> {

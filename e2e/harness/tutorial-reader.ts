@@ -69,7 +69,7 @@ export class TutorialReader implements AsyncDisposable {
     const terminal = this.#named.get(name);
     assert.ok(terminal !== undefined, `nothing runs in terminal ${name}`);
     if (step.do === "interrupt") {
-      assert.equal(await terminal.interrupt(), 0, terminal.said);
+      assert.equal(await terminal.interrupt(), 0, terminal.output);
       this.#named.delete(name);
     }
     if (shown !== "") await terminal.read(shownPattern(shown));

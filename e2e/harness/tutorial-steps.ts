@@ -1,20 +1,20 @@
-/** One thing that a reader of a tutorial does: writes a file, or does something in a terminal and looks at what it says. */
+/** One step of a tutorial: write a file, or act in a terminal and check its output. */
 export type TutorialStep =
   | { readonly do: "write"; readonly file: string; readonly text: string }
   | {
       readonly do: "run" | "interrupt" | "read";
-      /** Named after `terminal=` of the block; absent where commands end by themselves. */
+      /** The block's `terminal=` name, or `undefined` for commands that run to completion. */
       readonly terminal: string | undefined;
-      /** Empty but for `run`. */
+      /** Empty unless `do` is "run". */
       readonly command: string;
-      /** What is shown below it; empty: nothing is. */
+      /** The output that the page shows, or an empty string. */
       readonly shown: string;
     };
 
 /**
- * The steps of a tutorial in Markdown. A block below a line with nothing but a file name in backticks is that file. In a block
- * `console`, lines that begin with `$ ` are commands and what follows them is their output; `^C` is that key. One marked
- * `console terminal=NAME` is about a terminal in which a command goes on running.
+ * Parses a Markdown tutorial into steps. A code block that follows a line with only a file name in backticks is that
+ * file's content. In a `console` block, lines that start with `$ ` are commands, the lines after them are output, and
+ * `^C` is Ctrl-C. `console terminal=NAME` refers to a terminal with a long-running command.
  */
 export function tutorialSteps(markdown: string): TutorialStep[] {
   const steps: TutorialStep[] = [];
@@ -38,7 +38,9 @@ function consoleSteps(text: string, terminal: string | undefined): TutorialStep[
   });
 }
 
-/** What matches output that is shown with `…`: a line of it alone stands for any lines, within a line it is part of that. */
+/**
+ * Converts documented output to a pattern. A line with only `…` matches any lines, and an inline `…` matches any text.
+ */
 export function shownPattern(shown: string): RegExp {
   const lines = shown.split("\n").map((line) =>
     line === "…"

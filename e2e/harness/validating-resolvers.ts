@@ -3,15 +3,15 @@ import path from "node:path";
 import { output } from "./command.ts";
 import { namedConfig, unboundConfig } from "./resolver-config.ts";
 
-/** Where a resolver finds a zone and those below, and what it trusts there. */
+/** A stub zone, its server, and the trust anchor for validating it. */
 export interface TrustedZone {
   readonly zone: string;
   readonly server: string;
-  /** The zone that is trusted by these DS records of its keys in presentation form; `zone`, or one below. */
+  /** The trust anchor: `zone` or a zone below it, with its DS records in presentation format. */
   readonly anchor: { readonly zone: string; readonly ds: readonly string[] };
 }
 
-/** A validating resolver on port 53 of an address of loopback. */
+/** A validating resolver on port 53 of a loopback address. */
 export interface ValidatingResolver {
   readonly command: string;
   readonly address: string;
@@ -19,7 +19,7 @@ export interface ValidatingResolver {
   configure(folder: string, trusted: TrustedZone): Promise<readonly string[]>;
 }
 
-/** Unbound and BIND, which validate by code of their own. */
+/** Two independent DNSSEC validators: Unbound and BIND. */
 export const validatingResolvers: readonly ValidatingResolver[] = [
   {
     command: "unbound",
@@ -42,7 +42,7 @@ export const validatingResolvers: readonly ValidatingResolver[] = [
     command: "named",
     address: "127.0.98.2",
     async configure(folder, { zone, server, anchor }) {
-      await output("ip", ["address", "add", `${this.address}/32`, "dev", "lo"]); // named listens on known addresses only
+      await output("ip", ["address", "add", `${this.address}/32`, "dev", "lo"]); // named listens only on assigned addresses
       const file = path.join(folder, "named.conf");
       const anchors = anchor.ds.map((ds) => {
         const [tag, algorithm, digestType, digest] = ds.split(" ");

@@ -2,7 +2,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { installed } from "./command.ts";
 
-/** Defines tests where all commands that they need are installed; else one that is skipped, and fails with CI=true. */
+/**
+ * Defines the tests if all needed commands are installed. Otherwise defines one test that skips, or fails if CI=true.
+ */
 export async function withCommands(
   needed: readonly string[],
   { subject, define }: { readonly subject: string; readonly define: () => void },

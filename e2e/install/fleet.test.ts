@@ -63,7 +63,7 @@ function untilResolved(address: string): Promise<void> {
         hosts.map((name) => ({ server: `${sandbox.address}:5353`, name, answer: address })),
       );
     await assertAnswers([...answersAt(eu, address), ...answersAt(us, address)]);
-    assert.deepEqual((await unbound.ask(hosts[0]!)).addresses, [address]);
+    assert.deepEqual((await unbound.query(hosts[0]!)).addresses, [address]);
   });
 }
 

@@ -8,7 +8,7 @@ import { labInBrowser } from "./lab-in-browser.ts";
 import { LabProcess } from "./lab-process.ts";
 import { LabVisit, reads } from "./lab-visit.ts";
 
-// What a machine can find of accessibility, in each state that looks different.
+// Automated accessibility checks for each visually distinct state of the page.
 
 interface Finding {
   readonly id: string;
@@ -20,15 +20,15 @@ interface Finding {
 }
 
 /**
- * What axe leaves to people: the contrast of signs that are no letters; of text on the hatched ground of what is stale, which is made of
- * two colours that are the ground of other text as well; and of lines of the log that are scrolled out of sight.
+ * Contrast checks that axe cannot decide: symbols, text on the hatched background of stale items (both of its colours
+ * are checked behind other text), and log lines that are scrolled out of view.
  */
-const leftToPeople = ["nonBmp", "bgGradient", "elmPartiallyObscured"];
+const needsManualReview = ["nonBmp", "bgGradient", "elmPartiallyObscured"];
 
 const axe = await readFile(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const rules = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"];
 
-/** Everything that axe has to say against the page, what it is not sure of as well. */
+/** axe's violations and inconclusive results. */
 async function findings(visit: LabVisit): Promise<string[]> {
   await visit.page.evaluate(axe);
   const found = await visit.page.evaluate<{
@@ -37,7 +37,7 @@ async function findings(visit: LabVisit): Promise<string[]> {
   }>(`axe.run(document, { runOnly: ${JSON.stringify(rules)} })`);
   return [...found.violations, ...found.incomplete].flatMap(({ id, nodes }) =>
     nodes
-      .filter(({ any }) => !any.every(({ data }) => leftToPeople.includes(data?.messageKey ?? "")))
+      .filter(({ any }) => !any.every(({ data }) => needsManualReview.includes(data?.messageKey ?? "")))
       .map(({ failureSummary, html }) => `${id}: ${html}\n${failureSummary ?? ""}`),
   );
 }
@@ -51,7 +51,7 @@ const states: readonly {
 }[] = [
   { name: "fresh", commands: [], signs: { en: "Up to date", ja: "真実と同じ" } },
   {
-    name: "cut and stale, with a controller that trusts it",
+    name: "disconnected and stale, with a controller that reads the cache",
     commands: [
       { do: "addCopy" },
       { do: "startController", copy, desired: 2 },
@@ -66,7 +66,7 @@ const states: readonly {
     signs: { en: "outdated", ja: "前の姿" },
   },
   {
-    name: "silent, with an event held back and another armed",
+    name: "stalled, with one event held back and a drop pending",
     commands: [
       { do: "cut", copy, how: "silence" },
       { do: "loseEvent", copy },
@@ -76,7 +76,7 @@ const states: readonly {
     signs: { en: "1 event held back", ja: "1 件が止められている" },
   },
   {
-    name: "without a Pod, with the story told",
+    name: "without Pods, during the tour",
     commands: [
       { do: "delete", name: "web-1" },
       { do: "delete", name: "web-2" },
@@ -86,7 +86,7 @@ const states: readonly {
   },
 ];
 
-describe("axe finds nothing", { skip: (await browserAbsence()) ?? false }, () => {
+describe("axe finds no violations", { skip: (await browserAbsence()) ?? false }, () => {
   const here = labInBrowser();
 
   const widths = [
@@ -107,7 +107,7 @@ describe("axe finds nothing", { skip: (await browserAbsence()) ?? false }, () =>
             reducedMotion: "reduce",
           });
           await visit.elsewhere({ do: "reset" });
-          // The story has the lab begin anew: what is asked of it before that is done is undone.
+          // Starting the tour resets the lab, so wait for that before sending commands.
           if (story === true) {
             const begun = visit.page.waitForResponse((response) => response.url().endsWith("/lab/commands"));
             await visit.page.locator("[data-action=story]").click();
@@ -115,17 +115,17 @@ describe("axe finds nothing", { skip: (await browserAbsence()) ?? false }, () =>
           }
           await visit.elsewhere(...commands);
           await reads(visit.copy(), signs[language === "ja-JP" ? "ja" : "en"]);
-          // As high as the page is, so that nothing lies behind the newest line at the foot of the window.
+          // Fit the viewport to the page, so that the sticky log line at the bottom covers nothing.
           const height = await visit.page.evaluate<number>("document.documentElement.scrollHeight");
           await visit.page.setViewportSize({ width, height });
           assert.deepEqual(await findings(visit), []);
-          visit.assertQuiet();
+          visit.assertNoErrors();
         });
       }
     }
   }
 
-  test("the server is away", async () => {
+  test("with the server unreachable", async () => {
     await using away = await LabProcess.start();
     await using visit = await LabVisit.open(here.browser, away.url, { reducedMotion: "reduce" });
     await away[Symbol.asyncDispose]();
@@ -133,7 +133,7 @@ describe("axe finds nothing", { skip: (await browserAbsence()) ?? false }, () =>
     assert.deepEqual(await findings(visit), []);
   });
 
-  test("at any width nothing sticks out of the page or of a panel", async () => {
+  test("nothing overflows the page or a panel at any width", async () => {
     await using visit = await LabVisit.open(here.browser, here.lab.url);
     await visit.elsewhere({ do: "reset" }, { do: "addCopy" }, { do: "cut", copy }, { do: "create" });
     for (const language of ["English", "日本語"]) {

@@ -6,12 +6,13 @@ import { eventually } from "../harness/eventually.ts";
 import { labInBrowser } from "./lab-in-browser.ts";
 import { LabVisit, reads } from "./lab-visit.ts";
 
-// The guided way: each button of each step, in the order in which they stand, until the page tells what was to be seen.
+// The guided tour: presses each step's buttons in order, until the page shows the step's conclusion.
 
 const guides = [
   {
     language: "en-GB",
-    ...{ width: 1280, height: 800 },
+    width: 1280,
+    height: 800,
     begin: "Start the tour",
     next: "Next",
     close: "Close the tour",
@@ -28,7 +29,8 @@ const guides = [
   },
   {
     language: "ja-JP",
-    ...{ width: 390, height: 844 },
+    width: 390,
+    height: 844,
     begin: "順番に試す",
     next: "次へ",
     close: "案内を閉じる",
@@ -45,11 +47,11 @@ const guides = [
   },
 ] as const;
 
-/** What the log says where the history did not reach back. */
+/** The log message for a watch from a compacted version. */
 const gone = /410 Gone/;
 
 for (const guide of guides) {
-  describe(`the guided story in ${guide.language}`, { skip: (await browserAbsence()) ?? false }, () => {
+  describe(`the guided tour in ${guide.language}`, { skip: (await browserAbsence()) ?? false }, () => {
     const here = labInBrowser();
     let visit: LabVisit;
 
@@ -57,7 +59,7 @@ for (const guide of guides) {
       visit = await LabVisit.open(here.browser, here.lab.url, guide);
     });
 
-    test("each of its eight steps comes to what it is about", async () => {
+    test("each of the eight steps reaches its conclusion", async () => {
       await visit.elsewhere({ do: "create" }, { do: "setHistory", records: 9 });
       await visit.press(guide.begin);
       const step = visit.page.locator(".step");
@@ -70,12 +72,9 @@ for (const guide of guides) {
           await assertOnlyDue(moves, move);
           await moves.nth(move).getByRole("button").click();
           await reads(moves.nth(move), guide.done);
-          assert.ok(
-            await isInSight(step.locator(".evidence")),
-            `step ${number}: what it is about is in sight`,
-          );
+          assert.ok(await isVisible(step.locator(".evidence")), `step ${number}: the evidence is visible`);
           if (number === 8 && move === 2) await reads(step, guide.late);
-          // The controller and the wire take their time; the next move is about what they did.
+          // Wait for the controller and for event delivery, because the next action depends on them.
           if (number >= 7) await settled();
         }
         await reads(step.getByRole("status"), guide.seen);
@@ -86,10 +85,10 @@ for (const guide of guides) {
       await reads(visit.copy(), guide.fresh);
       await visit.press(guide.close);
       await visit.page.getByRole("button", { name: guide.begin }).waitFor();
-      visit.assertQuiet();
+      visit.assertNoErrors();
     });
 
-    test("a step into which something else came is begun again, and then comes to what it is about", async () => {
+    test("a step that another action disrupted can be restarted and completed", async () => {
       await visit.press(guide.begin);
       await visit.press(guide.fifth);
       const step = visit.page.locator(".step");
@@ -113,7 +112,7 @@ for (const guide of guides) {
 
       await visit.press(guide.again);
       await reads(step, guide.stepOf(5));
-      await eventually("nothing of the step is done any more", async () => assertOnlyDue(moves, 0));
+      await eventually("the step is reset", async () => assertOnlyDue(moves, 0));
       assert.doesNotMatch(await step.innerText(), new RegExp(guide.waiting));
       const title = await step.getByRole("heading", { level: 3 }).innerText();
       assert.equal(await visit.page.evaluate("document.activeElement.textContent"), title);
@@ -122,10 +121,10 @@ for (const guide of guides) {
       await reads(step, guide.seen);
       await reads(visit.log, gone);
       await visit.press(guide.close);
-      visit.assertQuiet();
+      visit.assertNoErrors();
     });
 
-    /** The buttons after this one wait for it. */
+    /** Asserts that exactly the buttons after index `due` are disabled. */
     async function assertOnlyDue(moves: Locator, due: number): Promise<void> {
       const blocked = await moves
         .getByRole("button")
@@ -136,7 +135,7 @@ for (const guide of guides) {
       );
     }
 
-    async function isInSight(evidence: Locator): Promise<boolean> {
+    async function isVisible(evidence: Locator): Promise<boolean> {
       const box = await evidence.boundingBox();
       return box !== null && box.y >= 0 && box.y + box.height <= guide.height;
     }
@@ -148,7 +147,7 @@ for (const guide of guides) {
       await reads(step, guide.seen);
     }
 
-    /** Waits until the copy that is not cut off has all, and three Pods are there. */
+    /** Unless the watch is cut, waits until there are three Pods and the cache is up to date. */
     async function settled(): Promise<void> {
       const isCut = (await visit.copy().getAttribute("data-wire")) === "cut";
       if (isCut) return;

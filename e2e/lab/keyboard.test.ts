@@ -5,7 +5,7 @@ import { eventually } from "../harness/eventually.ts";
 import { labInBrowser } from "./lab-in-browser.ts";
 import { LabVisit, reads } from "./lab-visit.ts";
 
-// Everything by keyboard alone, and what a screen reader is told.
+// Keyboard operation and screen reader announcements.
 
 describe("without a pointer", { skip: (await browserAbsence()) ?? false }, () => {
   const here = labInBrowser();
@@ -18,28 +18,28 @@ describe("without a pointer", { skip: (await browserAbsence()) ?? false }, () =>
     await reads(visit.copy(), "version 2");
   });
 
-  /** The accessible name of what has the focus. */
+  /** The accessible name of the focused element. */
   const focused = (): Promise<string> =>
     visit.page.evaluate<string>(
       `(document.activeElement?.getAttribute("aria-label") ?? document.activeElement?.textContent ?? "").trim()`,
     );
-  /** Presses Tab until something has the focus, from wherever it is. */
+  /** Presses Tab until the element with this name has the focus. */
   const tabTo = async (name: string): Promise<void> => {
     for (let presses = 0; presses < 80; presses++) {
       await visit.page.keyboard.press("Tab");
       if ((await focused()) === name) return;
     }
-    assert.fail(`80 times Tab do not lead to “${name}”`);
+    assert.fail(`80 presses of Tab did not reach “${name}”`);
   };
 
-  test("the first thing that Tab leads to skips to the lab", async () => {
+  test("the first tab stop is the skip link", async () => {
     await visit.page.keyboard.press("Tab");
     assert.equal(await focused(), "Skip to the lab");
     await visit.page.keyboard.press("Enter");
     await tabTo("Start over");
   });
 
-  test("a copy is cut off, left behind, and connected again, all from the keyboard", async () => {
+  test("a watch can be cut and reconnected with the keyboard", async () => {
     const { keyboard } = visit.page;
     await tabTo("Create a Pod");
     await keyboard.press("Enter");
@@ -58,10 +58,10 @@ describe("without a pointer", { skip: (await browserAbsence()) ?? false }, () =>
     await tabTo("Reconnect: copy-1");
     await keyboard.press("Enter");
     await reads(visit.copy(), "Up to date");
-    visit.assertQuiet();
+    visit.assertNoErrors();
   });
 
-  test("when the row with the focus goes, the focus goes to the next one, and at last to what is left", async () => {
+  test("when the focused row is removed, the focus moves to the next row or to a remaining button", async () => {
     const { keyboard } = visit.page;
     const expectFocus = (name: string): Promise<void> =>
       eventually(`“${name}” has the focus`, async () => assert.equal(await focused(), name));
@@ -81,14 +81,14 @@ describe("without a pointer", { skip: (await browserAbsence()) ?? false }, () =>
     await reads(visit.copy(), "version");
   });
 
-  test("what others do takes the focus from nobody", async () => {
+  test("changes by other users do not move the focus", async () => {
     await tabTo("Delete web-2");
     await visit.elsewhere({ do: "create" }, { do: "delete", name: "web-1" }, { do: "change", name: "web-2" });
     await reads(visit.truth, "version 5");
     assert.equal(await focused(), "Delete web-2");
   });
 
-  test("the history's length, the trusted copy and the wanted number are chosen from the keyboard", async () => {
+  test("the history length, the controller's cache and the replica count can be set with the keyboard", async () => {
     const { keyboard } = visit.page;
     await visit.truth.getByLabel("Writes kept").focus();
     await keyboard.press("Control+A");
@@ -113,7 +113,7 @@ describe("without a pointer", { skip: (await browserAbsence()) ?? false }, () =>
     await reads(visit.copy("copy-1"), "web-4");
   });
 
-  test("what has the focus shows it", async () => {
+  test("the focused element has a visible outline", async () => {
     for (const name of ["Create a Pod", "Delete web-1", "Cut the watch: copy-1"]) {
       await tabTo(name);
       const outline = await visit.page.evaluate<string>(
@@ -123,7 +123,7 @@ describe("without a pointer", { skip: (await browserAbsence()) ?? false }, () =>
     }
   });
 
-  test("the announcer tells what happened, politely, together, and not what was there before", async () => {
+  test("the live region announces new events politely and in batches, but not earlier ones", async () => {
     const announcer = visit.page.locator("[data-announcer]");
     assert.equal(await announcer.getAttribute("role"), "status");
     await visit.elsewhere(
@@ -132,7 +132,7 @@ describe("without a pointer", { skip: (await browserAbsence()) ?? false }, () =>
       { do: "create" },
       { do: "create" },
     );
-    // A copy that is slow to find out tells of more than the cut.
+    // The announcer may also report the disconnect, so the number of other lines varies.
     await reads(
       announcer,
       /^\d+ other lines in the log\. You created web-4: version 4\. You created web-5: version 5\.$/,

@@ -3,14 +3,14 @@ import type { Browser } from "playwright-core";
 import { startBrowser } from "../harness/browser.ts";
 import { LabProcess } from "./lab-process.ts";
 
-/** A lab, and a browser to look at it. */
+/** A lab server and a browser. */
 export interface LabInBrowser {
-  /** A test that ends it puts another one here. */
+  /** A test that stops the lab must replace it. */
   lab: LabProcess;
   readonly browser: Browser;
 }
 
-/** Has both started before the tests of this `describe` and ended after them, with all visits. */
+/** Starts both before the tests of the enclosing `describe`, and stops them afterwards, closing all pages. */
 export function labInBrowser(): LabInBrowser {
   const both: { lab?: LabProcess; browser?: Browser } = {};
   before(async () => {

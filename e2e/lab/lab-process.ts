@@ -27,11 +27,11 @@ export class LabProcess implements AsyncDisposable {
     const command = [process.execPath, program, "lab", "--listen", `127.0.0.1:${port}`];
     const running = LoggedProcess.start(command, log);
     const url = await eventually(
-      "the lab says where it is",
+      "the lab prints its URL",
       async () => {
-        const said = await readFile(log, "utf8");
-        const found = /at (http:\/\/\S+)/.exec(said)?.[1];
-        if (found === undefined) throw new Error(said || "it has said nothing");
+        const output = await readFile(log, "utf8");
+        const found = /at (http:\/\/\S+)/.exec(output)?.[1];
+        if (found === undefined) throw new Error(output || "no output");
         return found;
       },
       { withinMs: 30_000 },

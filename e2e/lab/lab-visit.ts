@@ -3,7 +3,7 @@ import type { Browser, BrowserContext, Locator, Page } from "playwright-core";
 import type { LabCommand } from "@meridian/console";
 import { eventually } from "../harness/eventually.ts";
 
-/** How the visitor's browser is; by default English, light and wide. */
+/** Browser settings. The defaults are English, the light theme and a wide viewport. */
 export interface VisitOptions {
   readonly language?: "en-GB" | "ja-JP" | "de-DE";
   readonly theme?: "light" | "dark";
@@ -12,7 +12,7 @@ export interface VisitOptions {
   readonly reducedMotion?: "reduce";
 }
 
-/** The words by which a test finds its way, as the page has them. */
+/** The headings by which tests locate the page's regions. */
 export interface Words {
   readonly truth: string;
   readonly copies: string;
@@ -31,28 +31,28 @@ export const words: Readonly<Record<"en" | "ja", Words>> = {
   ja: { truth: "真実", copies: "写し", controller: "小さなコントローラー", log: "起きたこと" },
 };
 
-/** Somebody who looks at the lab in a browser, and notes whatever the page should not have done. */
+/** A browser session on the lab's page that records requests and errors. */
 export class LabVisit implements AsyncDisposable {
   readonly page: Page;
   readonly words: Words;
-  /** What the console said, and what the policy of the page kept from happening. */
-  readonly complaints: string[] = [];
-  /** Everything that was asked for. */
-  readonly asked: string[] = [];
+  /** Console warnings and errors, uncaught exceptions and Content Security Policy violations. */
+  readonly problems: string[] = [];
+  /** The URL of every request. */
+  readonly requests: string[] = [];
   readonly #context: BrowserContext;
 
   private constructor(context: BrowserContext, page: Page, language: "en" | "ja") {
     this.#context = context;
     this.page = page;
     this.words = words[language];
-    page.on("request", (request) => this.asked.push(request.url()));
+    page.on("request", (request) => this.requests.push(request.url()));
     page.on("console", (message) => {
-      if (message.type() === "error" || message.type() === "warning") this.complaints.push(message.text());
+      if (message.type() === "error" || message.type() === "warning") this.problems.push(message.text());
     });
-    page.on("pageerror", (error) => this.complaints.push(String(error)));
+    page.on("pageerror", (error) => this.problems.push(String(error)));
   }
 
-  /** Opens the page as a new visitor, and waits until it shows a state. */
+  /** Opens the page in a new browser context, and waits until it has rendered. */
   static async open(browser: Browser, url: string, options: VisitOptions = {}): Promise<LabVisit> {
     const { height = 900, language = "en-GB", reducedMotion, theme = "light", width = 1440 } = options;
     const context = await browser.newContext({
@@ -92,12 +92,12 @@ export class LabVisit implements AsyncDisposable {
     return this.page.getByRole("article", { name, exact: true });
   }
 
-  /** Presses a button by its whole name. */
+  /** Clicks the button with exactly this name. */
   async press(name: string, within: Locator | Page = this.page): Promise<void> {
     await within.getByRole("button", { name, exact: true }).click();
   }
 
-  /** Does to the lab what somebody else with another page would do. */
+  /** Sends commands directly to the server, as another user's page would. */
   async elsewhere(...commands: readonly LabCommand[]): Promise<void> {
     for (const command of commands) {
       const response = await fetch(new URL("/lab/commands", this.page.url()), {
@@ -109,14 +109,14 @@ export class LabVisit implements AsyncDisposable {
     }
   }
 
-  /** Fails if the page asked anybody else, or if its policy or its console had anything to say. */
-  assertQuiet(): void {
+  /** Fails if the page made a cross-origin request or recorded an error. */
+  assertNoErrors(): void {
     const { origin } = new URL(this.page.url());
     assert.deepEqual(
-      this.asked.filter((url) => new URL(url).origin !== origin),
+      this.requests.filter((url) => new URL(url).origin !== origin),
       [],
     );
-    assert.deepEqual(this.complaints, []);
+    assert.deepEqual(this.problems, []);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -124,7 +124,7 @@ export class LabVisit implements AsyncDisposable {
   }
 }
 
-/** Waits until something on the page reads so; the words are taken as they are seen, with single spaces. */
+/** Waits until an element's visible text, with whitespace collapsed, contains the string or matches the pattern. */
 export async function reads(locator: Locator, pattern: RegExp | string): Promise<void> {
   await eventually(
     `the page reads ${String(pattern)}`,
@@ -137,7 +137,7 @@ export async function reads(locator: Locator, pattern: RegExp | string): Promise
   );
 }
 
-/** The number that stands under a name in a list of counters. */
+/** The value of the named counter. */
 export async function counter(within: Locator, name: string): Promise<number> {
   const entry = within.locator("dl div").filter({ has: within.page().getByText(name, { exact: true }) });
   return Number(await entry.locator("dd").innerText());

@@ -6,15 +6,15 @@ import { labInBrowser } from "./lab-in-browser.ts";
 import { LabProcess } from "./lab-process.ts";
 import { LabVisit, counter, reads } from "./lab-visit.ts";
 
-// The page around the story: language, appearance, the stream, several copies, and what it may not do.
+// The rest of the page: language, theme, the event stream, multiple caches and security restrictions.
 
-describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () => {
+describe("the lab page", { skip: (await browserAbsence()) ?? false }, () => {
   const here = labInBrowser();
 
   const languageOf = (visit: LabVisit): Promise<string | null> =>
     visit.page.locator("html").getAttribute("lang");
 
-  test("it speaks the browser's language at first, and the chosen one from then on", async () => {
+  test("it defaults to the browser's language and remembers the user's choice", async () => {
     {
       await using german = await LabVisit.open(here.browser, here.lab.url, { language: "de-DE" });
       assert.equal(await languageOf(german), "en");
@@ -29,10 +29,10 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
     await visit.page.reload();
     await visit.region("The truth").waitFor();
     assert.equal(await languageOf(visit), "en");
-    visit.assertQuiet();
+    visit.assertNoErrors();
   });
 
-  test("it is as light as the system, or as one wishes, and remembers the wish", async () => {
+  test("it defaults to the system theme and remembers the user's choice", async () => {
     await using visit = await LabVisit.open(here.browser, here.lab.url, { theme: "dark" });
     const lightness = (): Promise<number> =>
       visit.page.evaluate<number>(`Number(/\\d+/.exec(getComputedStyle(document.body).backgroundColor)[0])`);
@@ -48,14 +48,14 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
     assert.ok((await lightness()) > 192);
   });
 
-  test("nothing moves for who does not want it", async () => {
+  test("nothing is animated with prefers-reduced-motion", async () => {
     await using visit = await LabVisit.open(here.browser, here.lab.url, { reducedMotion: "reduce" });
     await visit.elsewhere({ do: "create" });
     const moving = await visit.page.evaluate<number>("document.getAnimations().length");
     assert.equal(moving, 0);
   });
 
-  test("several copies stand beside each other, each as far as it has come", async () => {
+  test("several copies appear side by side, each with its own state", async () => {
     await using visit = await LabVisit.open(here.browser, here.lab.url);
     await visit.press("Start over");
     await reads(visit.truth, "version 2");
@@ -86,13 +86,13 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
     await visit.press("Remove: copy-2");
     await visit.copy("copy-2").waitFor({ state: "detached" });
     assert.equal(await counter(visit.truth, "lists"), 3);
-    visit.assertQuiet();
+    visit.assertNoErrors();
   });
 
-  test("on a phone the copies stand below the truth", async () => {
+  test("on a phone, the copies appear below the server's state", async () => {
     await using visit = await LabVisit.open(here.browser, here.lab.url, { width: 360, height: 780 });
     await visit.elsewhere({ do: "reset" });
-    // Asked one after the other, while the page may still be drawing the new start.
+    // The two boxes are measured separately, and the page may still be rendering the reset.
     await eventually("the copy is below the truth, and as wide as the screen", async () => {
       const truth = await visit.truth.boundingBox();
       const copy = await visit.copy().boundingBox();
@@ -101,7 +101,7 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
     });
   });
 
-  test("what the lab refuses is said, and can be put away", async () => {
+  test("a rejected command shows a notice that can be dismissed", async () => {
     await using visit = await LabVisit.open(here.browser, here.lab.url);
     await visit.elsewhere({ do: "reset" });
     for (let copies = 2; copies <= 6; copies++) await visit.elsewhere({ do: "addCopy" });
@@ -114,17 +114,17 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
     await visit.elsewhere({ do: "reset" });
   });
 
-  test("a name that could be markup is text", async () => {
+  test("markup in a name is shown as text", async () => {
     await using visit = await LabVisit.open(here.browser, here.lab.url);
     await visit.page.route("**/lab/commands", (route) =>
       route.fulfill({ json: { refusal: { code: "NoSuchCopy", about: "<img src=x onerror=alert(1)>" } } }),
     );
     await visit.press("Create a Pod");
     await reads(visit.page.locator(".notices"), "<img src=x onerror=alert(1)> no longer exists.");
-    visit.assertQuiet();
+    visit.assertNoErrors();
   });
 
-  test("when the server goes away the page says so, and it goes on by itself when the server is back", async () => {
+  test("the page reports an unreachable server and reconnects automatically", async () => {
     await using visit = await LabVisit.open(here.browser, here.lab.url);
     const { port } = here.lab;
     await here.lab[Symbol.asyncDispose]();
@@ -138,12 +138,10 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
     );
     await visit.press("Create a Pod");
     await reads(visit.copy(), "web-3");
-    await eventually("nothing is complained of any more", async () =>
-      assert.equal(await notices.innerText(), ""),
-    );
+    await eventually("no notice remains", async () => assert.equal(await notices.innerText(), ""));
   });
 
-  test("the answer of an error in place of a stream does not end it", async () => {
+  test("the page retries the event stream after an error response", async () => {
     await using visit = await LabVisit.open(here.browser, here.lab.url);
     let refused = 0;
     await visit.page.route("**/lab/events", async (route) => {
@@ -155,7 +153,7 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
     assert.equal(refused, 2);
   });
 
-  test("a tab that nobody sees has no stream, and the newest state as soon as it is seen", async () => {
+  test("a hidden tab closes its stream, and catches up when it becomes visible", async () => {
     await using visit = await LabVisit.open(here.browser, here.lab.url);
     await visit.elsewhere({ do: "reset" });
     await reads(visit.truth, "version 2");
@@ -164,7 +162,7 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
         `Object.defineProperty(document, "hidden", { value: ${hidden}, configurable: true });
          document.dispatchEvent(new Event("visibilitychange"));`,
       );
-    const streams = (): number => visit.asked.filter((url) => url.endsWith("/lab/events")).length;
+    const streams = (): number => visit.requests.filter((url) => url.endsWith("/lab/events")).length;
     const before = streams();
     await turn(true);
     await visit.elsewhere({ do: "create" });
@@ -175,12 +173,12 @@ describe("the page of the lab", { skip: (await browserAbsence()) ?? false }, () 
     assert.equal(await visit.page.locator(".notices").innerText(), "");
   });
 
-  test("there is neither a style attribute nor a script in the document", async () => {
+  test("the document has no inline styles or scripts", async () => {
     await using visit = await LabVisit.open(here.browser, here.lab.url);
     const found = await visit.page.evaluate<number>(
       `document.querySelectorAll("[style], style, script:not([src]), [onclick]").length`,
     );
     assert.equal(found, 0);
-    visit.assertQuiet();
+    visit.assertNoErrors();
   });
 });

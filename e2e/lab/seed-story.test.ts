@@ -5,7 +5,7 @@ import { eventually } from "../harness/eventually.ts";
 import { labInBrowser } from "./lab-in-browser.ts";
 import { LabVisit, counter, counts, reads } from "./lab-visit.ts";
 
-// The whole story of an API server and a copy of its state, by the buttons of the page and in the words of the page.
+// Walks through informer behaviour with the page's buttons, and checks the page's text in each language.
 
 const english = {
   language: "en-GB",
@@ -42,7 +42,7 @@ const english = {
   compact: "Compact the history",
   differs: "differs from the server",
   cannotKnow: "An event was dropped silently",
-  told: {
+  logged: {
     began: "The lab created web-2: version 2.",
     first: "copy-1 listed 2 Pods at version 2 and opened a watch from there.",
     cut: "The watch for copy-1 was cut at version 3.",
@@ -98,7 +98,7 @@ const japanese: Phrases = {
   compact: "履歴を捨てる",
   differs: "真実と食い違う",
   cannotKnow: "途中でイベントが抜き取られました",
-  told: {
+  logged: {
     began: "実験室が web-2 を作りました（版 2）。",
     first: "copy-1 は最初の一度だけ全件（版 2 の 2 個）を読み、そこから watch を始めました。",
     cut: "copy-1 の watch を切りました（版 3）。",
@@ -130,20 +130,20 @@ type Phrases = Omit<Widened<typeof english>, "language"> & { readonly language: 
 const absence = await browserAbsence();
 
 for (const phrases of [english, japanese] as readonly Phrases[]) {
-  describe(`the story of the copies, in ${phrases.language}`, { skip: absence ?? false }, () => {
+  describe(`informer behaviour, in ${phrases.language}`, { skip: absence ?? false }, () => {
     const here = labInBrowser();
     let visit: LabVisit;
-    const { told } = phrases;
-    /** What the controller made it end at, since it may create a Pod of another name. */
+    const { logged } = phrases;
+    /** Reads the Pod names from the page, because the controller may pick a new name for a replacement. */
     const podNames = async (): Promise<string[]> => visit.truth.locator(".pods .pod-name").allInnerTexts();
 
     before(async () => {
       visit = await LabVisit.open(here.browser, here.lab.url, { language: phrases.language });
     });
 
-    test("a copy reads everything once, and then has the differences", async () => {
-      await reads(visit.log, told.began);
-      await reads(visit.log, told.first);
+    test("an informer lists once and then watches for changes", async () => {
+      await reads(visit.log, logged.began);
+      await reads(visit.log, logged.first);
       await reads(visit.copy(), phrases.watchOpen);
       await visit.press(phrases.create);
       await reads(visit.truth, phrases.version(3));
@@ -153,17 +153,17 @@ for (const phrases of [english, japanese] as readonly Phrases[]) {
       assert.equal(await counter(visit.truth, phrases.fullReads), 1);
     });
 
-    test("a hundred reads of the copy move no counter of the server", async () => {
+    test("100 cache reads send no request to the server", async () => {
       await visit.press(phrases.read);
       await reads(visit.copy(), phrases.readResult);
       assert.equal(await counter(visit.truth, phrases.fullReads), 1);
       assert.equal(await counter(visit.truth, phrases.watches), 1);
     });
 
-    test("cut off, the copy stays as it was: what is gone still stands in it, what is new does not", async () => {
+    test("a disconnected cache keeps deleted Pods and lacks new ones", async () => {
       await visit.press(phrases.cut);
       await reads(visit.copy(), phrases.watchCut);
-      await reads(visit.log, told.cut);
+      await reads(visit.log, logged.cut);
       await visit.press(phrases.delete("web-1"));
       await visit.press(phrases.create);
       await reads(visit.truth, phrases.version(5));
@@ -179,7 +179,7 @@ for (const phrases of [english, japanese] as readonly Phrases[]) {
       await eventually("the lag grows", async () => assert.ok((await lag()) > early));
     });
 
-    test("connected again it catches up by the differences, and ends at the last state of what changed twice", async () => {
+    test("after reconnecting, the watch resumes and reaches the latest state without a relist", async () => {
       await visit.press(phrases.change("web-2"));
       await reads(visit.truth, phrases.version(6));
       await visit.press(phrases.change("web-2"));
@@ -188,13 +188,13 @@ for (const phrases of [english, japanese] as readonly Phrases[]) {
       await reads(visit.copy(), phrases.fresh);
       await reads(visit.copy(), phrases.version(7));
       await reads(visit.copy().getByRole("listitem").filter({ hasText: "web-2" }), "web:3");
-      await reads(visit.log, told.caughtUp);
+      await reads(visit.log, logged.caughtUp);
       await counts(visit.copy(), phrases.fullReads, 1);
       await counts(visit.copy(), phrases.resyncs, 0);
       await counts(visit.copy(), phrases.watches, 2);
     });
 
-    test("after more writes than the history holds it has to read everything again", async () => {
+    test("the informer relists after more writes than the history holds", async () => {
       await visit.press(phrases.cut);
       await reads(visit.copy(), phrases.watchCut);
       for (let version = 8; version <= 12; version++) {
@@ -204,27 +204,27 @@ for (const phrases of [english, japanese] as readonly Phrases[]) {
       await reads(visit.copy(), phrases.willReadAll);
       await visit.press(phrases.connect);
       await reads(visit.copy(), phrases.fresh);
-      await reads(visit.log, told.tooOld);
-      await reads(visit.log, told.everything);
+      await reads(visit.log, logged.tooOld);
+      await reads(visit.log, logged.everything);
       await counts(visit.copy(), phrases.fullReads, 2);
       await counts(visit.copy(), phrases.resyncs, 1);
       await counts(visit.copy(), phrases.expired, 1);
       await counts(visit.truth, phrases.fullReads, 2);
     });
 
-    test("a change that is sent from a stale copy is refused with 409, and the log says why", async () => {
+    test("an update from a stale cache gets 409, and the log explains why", async () => {
       await visit.press(phrases.cut);
       await reads(visit.copy(), phrases.watchCut);
       await visit.press(phrases.change("web-2"));
       await reads(visit.truth, phrases.version(13));
       await visit.press(phrases.send("web-2"));
-      await reads(visit.log, told.refused);
+      await reads(visit.log, logged.refused);
       await reads(visit.truth, phrases.version(13));
       await visit.press(phrases.connect);
       await reads(visit.copy(), phrases.fresh);
     });
 
-    test("a controller believes its stale copy and does nothing; with a fresh one it counts again and is right", async () => {
+    test("a controller does nothing while its cache is stale, and corrects the count once it is fresh", async () => {
       await visit.press(phrases.start);
       await reads(visit.controller, /copy-1/);
       await visit.press(phrases.cut);
@@ -233,15 +233,15 @@ for (const phrases of [english, japanese] as readonly Phrases[]) {
       await reads(visit.controller, phrases.believes);
       assert.deepEqual(await podNames(), ["web-2", "web-4"]);
       await visit.press(phrases.connect);
-      await reads(visit.log, told.acted);
+      await reads(visit.log, logged.acted);
       await eventually("there are three Pods again", async () => assert.equal((await podNames()).length, 3));
       await reads(visit.truth.locator(".history"), phrases.byController);
       await reads(visit.copy(), phrases.fresh);
     });
 
     for (const fault of ["lose", "double", "delay"] as const) {
-      test(`the end state is right whatever befalls an event: ${fault}`, async () => {
-        const sign = { lose: told.lost, double: told.doubled, delay: told.delivered }[fault];
+      test(`the final state is correct despite an event fault: ${fault}`, async () => {
+        const sign = { lose: logged.lost, double: logged.doubled, delay: logged.delivered }[fault];
         const [victim = ""] = await podNames();
         await visit.press(phrases[fault]);
         await visit.press(phrases.delete(victim));
@@ -254,11 +254,11 @@ for (const phrases of [english, japanese] as readonly Phrases[]) {
       });
     }
 
-    test("an event that is taken out leaves the copy wrong at the newest version, and the page says so", async () => {
+    test("a silently dropped event leaves the cache wrong at the newest version, and the page shows it", async () => {
       await visit.press(phrases.stop);
       await visit.press(phrases.takeOut);
       await visit.press(phrases.create);
-      await reads(visit.log, told.takenOut);
+      await reads(visit.log, logged.takenOut);
       await reads(visit.copy(), phrases.cannotKnow);
       const [first = ""] = await podNames();
       await visit.press(phrases.change(first));
@@ -269,21 +269,21 @@ for (const phrases of [english, japanese] as readonly Phrases[]) {
       );
     });
 
-    test("once the history is forgotten, only a full read helps a copy that was away", async () => {
+    test("a disconnected informer must relist after a compaction", async () => {
       await visit.press(phrases.cut);
       await reads(visit.copy(), phrases.watchCut);
       const [first = ""] = await podNames();
       await visit.press(phrases.change(first));
       await visit.press(phrases.compact);
-      await reads(visit.log, told.compacted);
+      await reads(visit.log, logged.compacted);
       await reads(visit.copy(), phrases.willReadAll);
       await visit.press(phrases.connect);
       await reads(visit.copy(), phrases.fresh);
       await counts(visit.copy(), phrases.resyncs, 2);
     });
 
-    test("all this was asked of one origin, and nothing was complained of", () => {
-      visit.assertQuiet();
+    test("the page made no cross-origin requests and logged no errors", () => {
+      visit.assertNoErrors();
     });
   });
 }
