@@ -5,13 +5,17 @@ import { ingressType, invalid, type ResourceType } from "@meridian/kube";
 import { addressesOf, host, name, ReferenceFleet } from "./reference-fleet.ts";
 import { ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
 
-// What is decided is answered at once, and written into the API server behind that (ADR 22).
+// The operator updates DNS answers first and writes to the API server afterwards. See
+// docs/adr/0022-answer-before-writing.md.
 
 const failover = { type: "failover", primaryGeoTag: "eu" };
 const toIngress = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name };
 const exposedAt = (address: string): Record<string, string> => ({ "k8gb.io/exposed-ip-addresses": address });
 
-/** Tells of the kind of each object that is created or updated; what is thrown is the API server's answer. */
+/**
+ * Calls a hook with the kind of each object before it is created or updated. If the hook throws, the write fails with
+ * that error.
+ */
 function beforeWrites({ cluster: { client } }: ReferenceWorld, tell: (kind: string) => void): void {
   for (const verb of ["create", "update"] as const) {
     const act = client[verb].bind(client) as (...args: unknown[]) => Promise<unknown>;
@@ -23,7 +27,7 @@ function beforeWrites({ cluster: { client } }: ReferenceWorld, tell: (kind: stri
   }
 }
 
-/** The host's addresses after each step of its zone from now on. */
+/** Records the host's addresses after each later change to its zone. */
 function stepsOf({ cluster }: ReferenceWorld): readonly string[] {
   const served = cluster.authority.zone(zone)!;
   const steps: string[] = [];
@@ -42,7 +46,7 @@ async function storedTargets(world: ReferenceWorld): Promise<readonly string[] |
   return (await world.endpoint(name))?.spec?.endpoints?.find(({ dnsName }) => dnsName === host)?.targets;
 }
 
-/** A cluster that is alone, and serves the host at 192.0.2.1. */
+/** Starts a single cluster that serves the host at 192.0.2.1. */
 async function serving(): Promise<ReferenceWorld> {
   const world = await ReferenceWorld.open();
   await world.serve(name);
@@ -53,7 +57,7 @@ async function serving(): Promise<ReferenceWorld> {
 }
 
 for (const variant of ["referenced", "embedded"] as const)
-  test(`a cluster whose API server takes no writes fails over with the others, and writes it later (${variant})`, async () => {
+  test(`a cluster whose API server rejects writes fails over with its peers, and writes the result later (${variant})`, async () => {
     const fleet = await ReferenceFleet.open(2);
     const us = fleet.at("us");
     await fleet.deploy(variant, () => failover);
@@ -71,7 +75,7 @@ for (const variant of ["referenced", "embedded"] as const)
     await fleet.close();
   });
 
-test("a DNSEndpoint that is refused is told of once, and what is dead leaves the answer all the same", async () => {
+test("a rejected DNSEndpoint is reported once, and unhealthy targets are still withdrawn", async () => {
   const world = await serving();
   let [isRefused, statuses] = [true, 0];
   beforeWrites(world, (kind) => {
@@ -91,7 +95,7 @@ test("a DNSEndpoint that is refused is told of once, and what is dead leaves the
   await world.close();
 });
 
-test("a host whose embedded Ingress is refused is never answered, whatever the refusals say", async () => {
+test("a host whose embedded Ingress is rejected is never served, whatever the errors say", async () => {
   const world = await ReferenceWorld.open();
   await world.serve(name);
   const steps = stepsOf(world);
@@ -129,7 +133,7 @@ for (const [how, failure] of [
     await world.close();
   });
 
-test("hosts times addresses of one Gslb are bounded, though no API server weighs them before they are answered", async () => {
+test("the number of records per Gslb (hosts times addresses) is limited before any API write", async () => {
   const world = await ReferenceWorld.open();
   await world.serve(name);
   const hosts = Array.from({ length: 300 }, (_, index) => [`h${index}.${zone}`, name] as const);
@@ -144,7 +148,7 @@ test("hosts times addresses of one Gslb are bounded, though no API server weighs
 });
 
 for (const propagationPolicy of ["Background", "Foreground"] as const)
-  test(`a host goes from a Gslb that is deleted to the next that claims it in one step of the zone (${propagationPolicy})`, async () => {
+  test(`a host moves from a deleted Gslb to its next owner in a single zone update (${propagationPolicy})`, async () => {
     const world = await serving();
     await world.gslb("heir", toIngress, { annotations: exposedAt("192.0.2.2") });
     await world.settle();
@@ -159,7 +163,7 @@ for (const propagationPolicy of ["Background", "Foreground"] as const)
     await world.close();
   });
 
-test("of two Gslbs of one second the first keeps a host, also before its status says so", async () => {
+test("of two Gslbs created in the same second, the first keeps the host, even before its status is written", async () => {
   const world = await serving();
   await world.remove(gslbType, name);
   await world.settle(5_000 - (world.simulation.nowMs % 1_000));
@@ -172,7 +176,7 @@ test("of two Gslbs of one second the first keeps a host, also before its status 
   await world.close();
 });
 
-test("a Gslb's DNSEndpoint that is edited or deleted changes no answer, and is put right", async () => {
+test("editing or deleting a Gslb's DNSEndpoint changes no answer, and is reverted", async () => {
   const world = await serving();
   const steps = stepsOf(world);
   const endpoints = [{ dnsName: host, recordType: "A", targets: ["203.0.113.66"] }];
@@ -185,7 +189,7 @@ test("a Gslb's DNSEndpoint that is edited or deleted changes no answer, and is p
   await world.close();
 });
 
-test("an endpoint that never rests is followed by every answer, and written once a second", async () => {
+test("answers follow every change of a flapping endpoint, and the status is written once a second", async () => {
   const world = await serving();
   const steps = stepsOf(world);
   let statuses = 0;
@@ -201,7 +205,7 @@ test("an endpoint that never rests is followed by every answer, and written once
   await world.close();
 });
 
-test("an outage that is over before anything is written is told by events all the same", async () => {
+test("an outage that ends before anything is written still produces events", async () => {
   const world = await serving();
   await world.setReady(name, false);
   await world.settle(20);
@@ -211,7 +215,7 @@ test("an outage that is over before anything is written is told by events all th
   await world.close();
 });
 
-test("a status that somebody else wrote is put right", async () => {
+test("a status written by another client is corrected", async () => {
   const world = await serving();
   const right = await world.status(name);
   await world.patchStatus(gslbType, name, { serviceHealth: { [host]: "Unhealthy" } });
@@ -220,7 +224,7 @@ test("a status that somebody else wrote is put right", async () => {
   await world.close();
 });
 
-test("a stop writes what was decided just before it", async () => {
+test("shutdown flushes pending writes", async () => {
   const world = await serving();
   await world.setReady(name, false);
   await world.settle(20);

@@ -22,7 +22,7 @@ export const configMaps: ResourceType = {
 const token = "let-me-in";
 const origin = "http://10.0.0.1:6443";
 
-/** What runs while the server's process does. */
+/** State that lasts as long as the server's process. */
 interface RunningServer {
   readonly storage: Storage;
   readonly api: ApiServer;
@@ -31,7 +31,7 @@ interface RunningServer {
   readonly stopRecording: AbortController;
 }
 
-/** A write that was answered with success. */
+/** A write that the server acknowledged. */
 export interface Acknowledged {
   readonly name: string;
   readonly version: number;
@@ -44,8 +44,8 @@ export interface ApiWorldOptions {
 }
 
 /**
- * Our API server over a store on a simulated disk, and clients of ours across a simulated network with a middlebox before
- * them. The truth is recorded beside the server.
+ * Meridian's API server on a simulated disk, with clients that reach it through a middlebox on a simulated network. A
+ * recorder inside the server's process keeps the reference history.
  */
 export class ApiWorld {
   readonly simulation: Simulation;
@@ -86,19 +86,19 @@ export class ApiWorld {
     return this.#server !== undefined;
   }
 
-  /** Starts the API server on what is on its disk. */
+  /** Starts the API server from the data on its disk. */
   async startServer(): Promise<void> {
     if (this.#server !== undefined) return;
     this.#server = await this.simulation.complete(this.#boot());
   }
 
-  /** The server's process or its machine ends in the middle of whatever it does. */
+  /** Crashes the server's process or machine. */
   crashServer(kind: CrashKind): void {
     this.#server = undefined;
     this.#serverNode.crash(kind);
   }
 
-  /** The server ends in order. */
+  /** Stops the server gracefully. */
   async stopServer(): Promise<void> {
     const server = this.#server;
     if (server === undefined) return;
@@ -112,14 +112,14 @@ export class ApiWorld {
     this.#serverNode.crash("process");
   }
 
-  /** Loses the history up to now. */
+  /** Compacts the history up to the current version. */
   compact(): void {
     const storage = this.#server?.storage;
     if (storage === undefined) return;
     storage.compact(storage.revision()).catch((error: unknown) => this.#fail(error));
   }
 
-  /** Writes at the server itself; it goes on while the simulation does. */
+  /** Starts a write that bypasses the network. It completes as the simulation advances. */
   write(name: string, labels: Readonly<Record<string, string>> = {}): void {
     const value = String(++this.#writes);
     void this.#send("PATCH", `/${name}?fieldManager=truth&force=true`, {
@@ -134,13 +134,13 @@ export class ApiWorld {
     void this.#send("DELETE", `/${name}`, undefined);
   }
 
-  /** Writes something else, which moves the versions. */
+  /** Writes an unrelated object to advance the resource version. */
   tick(): void {
     const body = { apiVersion: "v1", kind: "Secret", metadata: { generateName: "tick-" } };
     void this.#request("POST", "/api/v1/namespaces/default/secrets", body);
   }
 
-  /** Writes across the network; what became of it is known only if an answer comes back. */
+  /** Writes over the network. The outcome is known only if a response arrives. */
   writeRemotely(name: string): void {
     const value = String(++this.#writes);
     const body = { apiVersion: "v1", kind: "ConfigMap", metadata: { name }, data: { value } };
@@ -148,13 +148,13 @@ export class ApiWorld {
     this.client.patch<ConfigMap>(configMaps, { namespace: "default", name }, patch).then(
       (object) => this.#acknowledge(object),
       (error: unknown) => {
-        // Faults of server and network are what this is about; a mistake of the writer's would make it prove nothing.
+        // Server and network faults are expected. A malformed write is a bug in the test and would make it vacuous.
         if (isStatusError(error) && [400, 415, 422].includes(error.status.code ?? 0)) this.#fail(error);
       },
     );
   }
 
-  /** A copy that runs from now on, checked against the truth after each step. */
+  /** Starts an informer whose cache is checked against the recorded history after each change. */
   follow(
     options: Partial<InformerOptions<ConfigMap>>,
     selects: (object: RecordedObject) => boolean = everything,
@@ -168,7 +168,7 @@ export class ApiWorld {
     this.simulation.onStep(() => {
       if (!informer.hasSynced) return;
       const expected = this.truth.stateAt(Number(informer.version), selects);
-      assert.equal(stateOf(informer), expected, `the copy is not the truth at ${informer.version}`);
+      assert.equal(stateOf(informer), expected, `the cache differs from the store at ${informer.version}`);
     });
     const running = informer.run(this.#stopping.signal);
     running.catch((error: unknown) => this.#fail(error));
@@ -176,28 +176,32 @@ export class ApiWorld {
     return informer;
   }
 
-  /** Waits at the client, while the simulation goes on. */
+  /** Sleeps on the client's clock. The caller must advance the simulation. */
   sleep(ms: number): Promise<void> {
     return this.#clientNode.runtime.clock.sleep(ms);
   }
 
-  /** Lets virtual time go on. */
+  /** Advances virtual time. */
   pass(ms: number): Promise<void> {
     return this.simulation.run({ untilMs: this.simulation.nowMs + ms });
   }
 
-  /** Ends all faults, lets everything come to rest, and holds copies and acknowledgements against the truth. */
+  /** Clears all faults, waits until idle, and checks caches and acknowledged writes against the recorded history. */
   async settle(copies: ReadonlyMap<Informer<ConfigMap>, (object: RecordedObject) => boolean>): Promise<void> {
     this.simulation.heal();
     await this.startServer();
-    // Longer than anything may last: a write that waits for its server, a silent watch, and the pauses behind it.
+    // Longer than every timeout: a write that waits for the server, a stalled watch, and the backoff after it.
     await this.pass(900_000);
     for (const [informer, selects] of copies) {
       await this.simulation.run({
         until: () => informer.connected,
         untilMs: this.simulation.nowMs + 60_000,
       });
-      assert.equal(stateOf(informer), this.truth.stateAt(Infinity, selects), "the copy is not the truth");
+      assert.equal(
+        stateOf(informer),
+        this.truth.stateAt(Infinity, selects),
+        "the cache differs from the store",
+      );
       assert.equal(informer.status.handlerErrors, 0);
     }
     for (const { name, version, value } of this.acknowledged) {
@@ -208,7 +212,7 @@ export class ApiWorld {
     }
   }
 
-  /** Ends the copies and the client. */
+  /** Stops the informers and the client. */
   async stop(): Promise<void> {
     this.#stopping.abort(new Error("stopped"));
     await this.simulation.complete(Promise.all(this.#running));
@@ -244,7 +248,7 @@ export class ApiWorld {
     if (answer !== undefined && method !== "DELETE") this.#acknowledge(answer as ConfigMap);
   }
 
-  /** Past the network, as from within the server. A server that has crashed never answers. */
+  /** Calls the server's handler directly, bypassing the network. A crashed server never responds. */
   async #request(method: string, target: string, body: unknown): Promise<unknown> {
     const server = this.#server;
     if (server === undefined) return undefined;

@@ -4,19 +4,19 @@ import type { Informer } from "@meridian/controller";
 import type { ConfigMap } from "@meridian/kube";
 import { ApiWorld, everything } from "./api-world.ts";
 
-/** Stories that each user of a copy meets one day, told by our API server to our informer. */
+/** A common watch failure, played between Meridian's API server and informer. */
 interface Story {
   readonly name: string;
   readonly tell: (world: ApiWorld, copy: Informer<ConfigMap>) => Promise<void>;
-  /** How often the whole collection was taken again. */
+  /** Expected number of relists. */
   readonly resyncs: number;
-  /** How often the history was gone. */
+  /** Expected number of expired resource versions. */
   readonly expired: number;
 }
 
 const stories: readonly Story[] = [
   {
-    name: "a watch that the network cuts is resumed without a new list",
+    name: "a watch that the network cuts resumes without a relist",
     async tell(world) {
       world.box.cutWatches("broken");
       world.write("b");
@@ -29,7 +29,7 @@ const stories: readonly Story[] = [
     expired: 0,
   },
   {
-    name: "JSON that ends in the middle is not believed, and nothing is lost",
+    name: "truncated JSON is discarded, and no event is lost",
     async tell(world) {
       await world.pass(2_000);
       world.write("b");
@@ -41,7 +41,7 @@ const stories: readonly Story[] = [
     expired: 0,
   },
   {
-    name: "history that is compacted while the client is cut off ends in 410 and one new list",
+    name: "compaction while the client is disconnected causes a 410 and one relist",
     async tell(world) {
       world.simulation.partition("client", "server");
       for (let at = 0; at < 5; at++) world.write("a");
@@ -59,7 +59,7 @@ const stories: readonly Story[] = [
     expired: 1,
   },
   {
-    name: "events that come twice change nothing",
+    name: "duplicate events change nothing",
     async tell(world) {
       world.write("a");
       world.write("b");
@@ -71,7 +71,7 @@ const stories: readonly Story[] = [
     expired: 0,
   },
   {
-    name: "events that come late come in order",
+    name: "delayed events arrive in order",
     async tell(world) {
       world.box.hold(10_000);
       for (const name of ["b", "c", "b", "d"]) world.write(name);
@@ -84,7 +84,7 @@ const stories: readonly Story[] = [
     expired: 0,
   },
   {
-    name: "an API server that is killed and started again from its disk goes on where it was",
+    name: "the watch resumes after the API server is killed and restarted from disk",
     async tell(world) {
       world.write("b");
       await world.pass(1_000);
@@ -98,7 +98,7 @@ const stories: readonly Story[] = [
     expired: 0,
   },
   {
-    name: "an API server that compacts after its restart makes the copy list again",
+    name: "compaction after an API server restart causes a relist",
     async tell(world) {
       world.simulation.partition("client", "server");
       world.crashServer("process");
@@ -123,7 +123,7 @@ for (const story of stories) {
     world.write("a");
     const copy = world.follow({});
     await world.simulation.run({ until: () => copy.connected });
-    // Past the first second, in which a watch that ends counts as one that never worked.
+    // A watch that ends within its first second counts as failed, so wait longer than that.
     await world.pass(2_000);
     await story.tell(world, copy);
     await world.settle(new Map([[copy, everything]]));
@@ -135,7 +135,7 @@ for (const story of stories) {
   });
 }
 
-/** A checker that never fails proves nothing: what no honest network does must be noticed. */
+/** Faults that a real network cannot cause. They verify that the checker is able to fail. */
 const planted: readonly { readonly fault: string; readonly plant: (world: ApiWorld) => void }[] = [
   {
     fault: "an event that is lost between two others",
@@ -157,7 +157,7 @@ const planted: readonly { readonly fault: string; readonly plant: (world: ApiWor
 ];
 
 for (const { fault, plant } of planted) {
-  test(`the checker of the copies notices ${fault}`, async () => {
+  test(`the cache checker detects ${fault}`, async () => {
     const world = await ApiWorld.start({ seed: 1 });
     world.write("a");
     const copy = world.follow({});

@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import type { Runtime } from "@meridian/runtime";
 
-/** The command as users run it. */
+/** The `meridian` command, as users run it. */
 export const meridianCommand: readonly string[] = [
   process.execPath,
   fileURLToPath(new URL("../../../packages/meridian/bin/meridian.js", import.meta.url)),
@@ -11,13 +11,13 @@ export const meridianCommand: readonly string[] = [
 
 const printedMax = 64 * 1024;
 
-/** A server in a process of its own, owned by a test. */
+/** A server that a test runs in a child process. */
 export class ChildServer implements AsyncDisposable {
-  /** What its output matched when it was ready. */
+  /** The match of the output that signalled readiness. */
   readonly match: RegExpExecArray;
   readonly #child: ChildProcess;
   readonly #closed: Promise<void>;
-  /** What it printed since it was ready, or since `until` matched last. */
+  /** Output since the server became ready, or since the last match of `until`. */
   #printed = "";
   #look: () => void = () => {};
 
@@ -27,8 +27,8 @@ export class ChildServer implements AsyncDisposable {
     this.#closed = parts.closed;
   }
 
-  /** Starts a command and resolves when it has printed what `says` matches. */
-  static async start(command: readonly string[], says: RegExp): Promise<ChildServer> {
+  /** Starts a command and resolves when its output matches `pattern`. */
+  static async start(command: readonly string[], pattern: RegExp): Promise<ChildServer> {
     const [program = "", ...args] = command;
     const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"] });
     let printed = "";
@@ -38,7 +38,7 @@ export class ChildServer implements AsyncDisposable {
       const look = (chunk: Buffer): void => {
         if (server !== undefined) return server.#take(chunk.toString());
         printed += chunk.toString();
-        const found = says.exec(printed);
+        const found = pattern.exec(printed);
         if (found === null) return;
         server = new ChildServer(child, { match: found, closed });
         server.#take(printed.slice(found.index + found[0].length));
@@ -51,18 +51,18 @@ export class ChildServer implements AsyncDisposable {
     });
   }
 
-  /** Resolves when it prints what `says` matches, counted from the last match. Ask one thing at a time. */
-  async until(says: RegExp): Promise<RegExpExecArray> {
+  /** Resolves when the output since the last match matches `pattern`. Calls must not overlap. */
+  async until(pattern: RegExp): Promise<RegExpExecArray> {
     return new Promise((resolve, reject) => {
       this.#look = () => {
-        const found = says.exec(this.#printed);
+        const found = pattern.exec(this.#printed);
         if (found === null) return;
         this.#printed = this.#printed.slice(found.index + found[0].length);
         this.#look = () => {};
         resolve(found);
       };
       this.#look();
-      void this.#closed.then(() => reject(new Error(`it ended without ${says}: ${this.#printed}`)));
+      void this.#closed.then(() => reject(new Error(`it ended without ${pattern}: ${this.#printed}`)));
     });
   }
 
@@ -70,7 +70,7 @@ export class ChildServer implements AsyncDisposable {
     return this.#child.pid ?? -1;
   }
 
-  /** Its exit code; `undefined` while it runs, or where a signal ended it. */
+  /** The exit code, or `undefined` if the process is running or was ended by a signal. */
   get exitCode(): number | undefined {
     return this.#child.exitCode ?? undefined;
   }
@@ -79,7 +79,7 @@ export class ChildServer implements AsyncDisposable {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** Resident memory, where the system tells (Linux). */
+  /** Resident memory. Linux only. */
   async residentBytes(): Promise<number> {
     const status = await readFile(`/proc/${this.#child.pid}/status`, "utf8");
     return Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1]) * 1024;
@@ -94,7 +94,7 @@ export class ChildServer implements AsyncDisposable {
     this.#child.kill(name);
   }
 
-  /** Ends it at once, as by kill -9, and resolves when it is gone. */
+  /** Sends SIGKILL and waits for the process to exit. */
   async kill(): Promise<void> {
     this.#child.kill("SIGKILL");
     await this.#closed;
@@ -106,7 +106,7 @@ export class ChildServer implements AsyncDisposable {
   }
 }
 
-/** A port of 127.0.0.1 that is free now. */
+/** Returns a port that is currently free on 127.0.0.1. */
 export async function freePort(runtime: Runtime): Promise<number> {
   await using listener = await runtime.network.listenTcp({
     address: "127.0.0.1",

@@ -15,13 +15,19 @@ import {
   parseKubeconfig,
 } from "@meridian/controller";
 import { configMapType, type ConfigMap } from "@meridian/kube";
-import { silentLogger, type HttpHandler, type HttpRequest, type HttpServer } from "@meridian/runtime";
+import {
+  silentLogger,
+  untilAborted,
+  type HttpHandler,
+  type HttpRequest,
+  type HttpServer,
+} from "@meridian/runtime";
 import { nodeLocalSystem, nodeRuntime } from "@meridian/runtime/node";
 import { kubeconfigText } from "../../e2e/harness/kubeconfig-text.ts";
 import { TestAuthority, type IssuedIdentity } from "../../e2e/harness/test-authority.ts";
 import { TcpProxy } from "./tcp-proxy.ts";
 
-// The client over real sockets and TLS: what it leaves open, and how it goes on when certificates, plugins and servers change.
+// Tests the client over real sockets and TLS: connection leaks, certificate rotation, exec plugins and server restarts.
 
 const address = "127.0.0.1";
 const runtime = nodeRuntime({ dataFolder: tmpdir(), log: silentLogger });
@@ -47,7 +53,7 @@ const encoder = new TextEncoder();
 const line = (value: unknown): Uint8Array => encoder.encode(`${JSON.stringify(value)}\n`);
 const json = { "content-type": "application/json" };
 
-/** Answers lists, reads and watches about one object; a watch tells of it and stays open. */
+/** Serves list, get and watch for one object. A watch sends the object and stays open. */
 const handler: HttpHandler = async ({ target, signal }) => {
   if (!target.includes("watch=")) {
     const list = {
@@ -60,7 +66,7 @@ const handler: HttpHandler = async ({ target, signal }) => {
   }
   async function* body(): AsyncGenerator<Uint8Array, void> {
     yield line({ type: "ADDED", object });
-    if (!signal.aborted) await new Promise((resolve) => signal.addEventListener("abort", resolve));
+    await untilAborted(signal);
   }
   return { status: 200, headers: json, body: body() };
 };
@@ -75,7 +81,7 @@ function serve(answer: HttpHandler = handler): Promise<HttpServer> {
   });
 }
 
-/** The same over HTTP/1.1 alone. */
+/** Serves the same API over HTTP/1.1 only. */
 async function serveHttp1(): Promise<{ readonly port: number } & AsyncDisposable> {
   const sockets = new Set<Socket>();
   const server = createTlsServer(
@@ -100,7 +106,7 @@ async function serveHttp1(): Promise<{ readonly port: number } & AsyncDisposable
 const descriptors = async (): Promise<number> => (await readdir("/proc/self/fd")).length;
 
 for (const protocol of ["HTTP/2", "HTTP/1.1"]) {
-  test(`a thousand reconnections of a watch leave no connection behind, over ${protocol} (kubernetes-client/javascript#2893)`, async () => {
+  test(`reconnecting a watch 1,000 times leaks no connection over ${protocol} (kubernetes-client/javascript#2893)`, async () => {
     await using server = protocol === "HTTP/2" ? await serve() : await serveHttp1();
     await using proxy = await TcpProxy.start("port" in server ? server.port : server.local.port);
     const client = new KubeClient(runtime, {
@@ -125,7 +131,7 @@ for (const protocol of ["HTTP/2", "HTTP/1.1"]) {
   });
 }
 
-test("requests and a watch of one client share one connection, and that ends with the client", async () => {
+test("a client's requests and watch share one connection, which closes with the client", async () => {
   await using server = await serve();
   await using proxy = await TcpProxy.start(server.local.port);
   {
@@ -141,7 +147,7 @@ test("requests and a watch of one client share one connection, and that ends wit
   assert.equal(proxy.accepted, 1);
 });
 
-test("an API that is gone rejects nothing that nobody handles, and the copy goes on when it is back (kubernetes-client/javascript#680)", async () => {
+test("an API server outage causes no unhandled rejection, and the informer resumes afterwards (kubernetes-client/javascript#680)", async () => {
   const closed = createServer().listen(0, address);
   await once(closed, "listening");
   const { port } = closed.address() as AddressInfo;
@@ -176,7 +182,10 @@ test("an API that is gone rejects nothing that nobody handles, and the copy goes
     const running = informer.run(stopping.signal);
     await failed;
     await using _server = await runtime.network.serveHttp({
-      ...{ address, port, bodyBytesMax: 1000, handler },
+      address,
+      port,
+      bodyBytesMax: 1000,
+      handler,
       tls: identity,
     });
     await informer.synced;
@@ -190,7 +199,7 @@ test("an API that is gone rejects nothing that nobody handles, and the copy goes
   }
 });
 
-test("a client certificate that is replaced is used from the next look on, and watches go on with the old one", async () => {
+test("a rotated client certificate is used after the next reload, and open watches keep the old one", async () => {
   const seen: (string | undefined)[] = [];
   const whoAsks = ({ clientCertificate }: HttpRequest): void => void seen.push(clientCertificate?.commonName);
   await using server = await serve((request) => {
@@ -246,7 +255,7 @@ users: [{name: u, user: {client-certificate: client.crt, client-key: client.key}
   stream.close();
   await next;
 
-  // A certificate whose key is still to come, of a writer who takes his time, is not taken: the old pair is good.
+  // The certificate is replaced before its key. The client must keep the old pair until both match.
   await cp(first.certificateFile, certificate);
   skewMs = 122_000;
   await client.get(configMapType, ref);
@@ -257,7 +266,7 @@ users: [{name: u, user: {client-certificate: client.crt, client-key: client.key}
   assert.equal(seen.at(-1), "first");
 });
 
-test("an exec plugin is a program that runs, and what it prints logs in", async () => {
+test("the client runs an exec plugin and authenticates with its output", async () => {
   await using server = await serve(async (request) =>
     request.headers["authorization"] === "Bearer from-plugin"
       ? handler(request)
@@ -284,7 +293,7 @@ users: [{name: u, user: {exec: {command: ${JSON.stringify(process.execPath)}, ar
 const knownAs = (kubeconfig: string, serverName: string): string =>
   kubeconfig.replace('"server":', `"tls-server-name":"${serverName}","server":`);
 
-test("a server is known by the name that the kubeconfig says, and not by another", async () => {
+test("the server's certificate is verified against the name in the kubeconfig only", async () => {
   await using server = await serve();
   const text = kubeconfigText({
     server: `https://${address}:${server.local.port}`,
@@ -302,7 +311,7 @@ test("a server is known by the name that the kubeconfig says, and not by another
   }
 });
 
-test("KUBECONFIG and HTTPS_PROXY of the environment lead to the server", async () => {
+test("the client honours KUBECONFIG and HTTPS_PROXY", async () => {
   await using server = await serve();
   const config = path.join(folder, "named-config");
   await writeFile(
@@ -322,7 +331,7 @@ test("KUBECONFIG and HTTPS_PROXY of the environment lead to the server", async (
     near.on("error", () => {});
     near.once("data", (head) => {
       asked.push(String(head).split("\r\n")[0] ?? "");
-      // The proxy knows the name; the system does not.
+      // Only the proxy can resolve the name.
       const far = connect(server.local.port, address, () => {
         near.write("HTTP/1.1 200 OK\r\n\r\n");
         near.pipe(far);

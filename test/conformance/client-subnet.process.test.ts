@@ -17,8 +17,8 @@ import { datapaths, servedBy, type Datapath } from "./datapath.ts";
 import { DnsExchange } from "./dns-exchange.ts";
 import { startResolver, type RecursiveResolver } from "./recursive-resolver.ts";
 
-// A resolver whose cache is shared by clients everywhere keeps tailored answers apart by the scopes that they carry. It is
-// asked by clients of several networks in turn; each must get what it would have got alone.
+// A shared resolver cache separates tailored answers by their ECS scope. Clients in several networks query the resolver
+// in turn, and each must get the answer that it would get from an empty cache.
 
 const map = `
 networks:
@@ -33,7 +33,7 @@ const eu = "192.0.2.1";
 const us = "192.0.2.129";
 const runtime = nodeRuntime({ dataFolder: ".", log: silentLogger });
 
-/** A server, and a resolver that asks it; none where it is not installed. */
+/** A server and a resolver that queries it. The resolver is absent if it is not installed. */
 interface Served {
   readonly authority: Authority;
   readonly server: DnsServer;
@@ -64,8 +64,14 @@ async function serve(datapath: Datapath): Promise<Served> {
   const zone = new Zone({
     origin: "p.test",
     soa: {
-      ...{ mname: "ns.p.test", rname: "hostmaster.p.test", serial: 1 },
-      ...{ refresh: 7200, retry: 1800, expire: 86_400, minimum: 300, ttl: 300 },
+      mname: "ns.p.test",
+      rname: "hostmaster.p.test",
+      serial: 1,
+      refresh: 7200,
+      retry: 1800,
+      expire: 86_400,
+      minimum: 300,
+      ttl: 300,
     },
     nameServers: ["ns.p.test"],
     nameServerTtl: 300,
@@ -106,7 +112,7 @@ after(async () => {
   }
 });
 
-/** By the third octets too, so that the resolver's /24 differ. */
+/** The addresses differ in the third byte too, so that the resolver sends different /24 subnets. */
 const clients: readonly (readonly [string, string])[] = [
   ["10.1.0.0", eu],
   ["10.1.128.0", us],
@@ -129,7 +135,7 @@ function question(name: string, subnet: string): Partial<Message> {
 }
 
 for (const datapath of datapaths) {
-  test(`G-01, G-04: a shared cache gives each client what it would have got alone (${datapath})`, async (t) => {
+  test(`a shared resolver cache gives each client the answer for its own subnet (${datapath})`, async (t) => {
     const { resolver, authority } = served.get(datapath)!;
     if (resolver === undefined) {
       assert.notEqual(process.env["CI"], "true", "unbound is not installed");
@@ -147,14 +153,14 @@ for (const datapath of datapaths) {
         );
       }
     }
-    // Two of the networks hold three clients each, and what was asked once is not asked again.
+    // Two of the networks have three clients each, and their repeated queries are cache hits.
     assert.ok(
       authority.counters.queries <= clients.length,
       `${authority.counters.queries} questions came through`,
     );
   });
 
-  test(`G-01, G-02, G-05: dig reads the scopes (${datapath})`, async (t) => {
+  test(`dig parses the ECS scopes (${datapath})`, async (t) => {
     const { server } = served.get(datapath)!;
     if (!(await installed("dig"))) {
       assert.notEqual(process.env["CI"], "true", "dig is not installed");

@@ -4,7 +4,7 @@ import type { ReferenceWorld } from "./reference-world.ts";
 
 export const plainEdns: Edns = { payloadSize: 1232, version: 0, dnssecOk: false, options: [] };
 
-/** How a cluster's DNS server is asked; default for A, over UDP and without EDNS. */
+/** Options of a query to a cluster's DNS server. The default is type A over UDP, without EDNS. */
 export interface Asking {
   readonly type?: string;
   readonly edns?: Edns;
@@ -12,11 +12,12 @@ export interface Asking {
   readonly transport?: "udp" | "tcp";
 }
 
-/** The reply of a cluster's DNS server in octets; `undefined` is silence. */
+/** Returns the raw response of a cluster's DNS server, or `undefined` if it drops the query. */
 export function reply(world: ReferenceWorld, name: string, asking: Asking = {}): Uint8Array | undefined {
   const { type = "A", edns, from = "203.0.113.1", transport = "udp" } = asking;
   const asked = composeMessage({
-    ...{ id: 7, questions: [{ name, type, class: 1 }] },
+    id: 7,
+    questions: [{ name, type, class: 1 }],
     ...(edns === undefined ? {} : { edns }),
   });
   const output = new Uint8Array(65_535);
@@ -25,12 +26,12 @@ export function reply(world: ReferenceWorld, name: string, asking: Asking = {}):
   return length === 0 ? undefined : output.slice(0, length);
 }
 
-/** The reply, which must come. */
+/** Returns the parsed response, and fails if there is none. */
 export function ask(world: ReferenceWorld, name: string, asking: Asking = {}): Message {
   return parseMessage(reply(world, name, asking)!);
 }
 
-/** An answer as `NOERROR 192.0.2.1`, and what a denial is cached by. */
+/** Formats a response as `NOERROR 192.0.2.1`. A negative response includes its SOA. */
 export function said(world: ReferenceWorld, name: string, type = "A"): string {
   const { rcode, answers, authority } = ask(world, name, { type });
   const codes = new Map([

@@ -11,7 +11,7 @@ import type { RecordedObject } from "./truth-recorder.ts";
 const runs = Number(process.env["MERIDIAN_RUNS"] ?? 60);
 const seed = Number(process.env["MERIDIAN_SEED"] ?? 20_261_130);
 
-/** One act of a random program against the API server, the network and the clients. */
+/** One step of a random program that drives the API server, the network and the clients. */
 type Act =
   | { readonly do: "write" | "remove" | "write remotely"; readonly name: string; readonly shown: boolean }
   | { readonly do: "pass" | "hold"; readonly ms: number }
@@ -177,7 +177,7 @@ async function play(acts: readonly Act[], scenario: Scenario): Promise<void> {
   await world.stop();
 }
 
-test(`whatever happens to server and network, the copy is the truth at its version (${runs} programs, seed ${seed})`, async () => {
+test(`the cache matches the store at its resource version under any server or network fault (${runs} programs, seed ${seed})`, async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(act, { maxLength: 50, size: "max" }),

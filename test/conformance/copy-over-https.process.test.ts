@@ -9,10 +9,11 @@ import { HandlerHistory } from "@meridian/controller/testing";
 import type { ConfigMap, ResourceType } from "@meridian/kube";
 import { silentLogger } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
+import { eventually } from "../../e2e/harness/eventually.ts";
 import { ChildServer, freePort, meridianCommand } from "./child-server.ts";
 import { TcpProxy } from "./tcp-proxy.ts";
 
-// Our informer and our API server, each as users run it, over HTTPS and HTTP/2 on loopback.
+// Tests Meridian's informer against Meridian's API server process, over HTTPS and HTTP/2 on loopback.
 
 const configMaps: ResourceType = {
   group: "",
@@ -35,7 +36,7 @@ async function startServer(): Promise<void> {
   direct = connectionFromKubeconfig(runtime, await readFile(server.match[1]!, "utf8"));
 }
 
-/** A client whose connections go through the proxy; the certificate is for the address alone. */
+/** Creates a client that connects through the proxy. The server's certificate names only the address, not the port. */
 function clientThrough(proxy: TcpProxy): KubeClient {
   return new KubeClient(runtime, { ...direct, origin: `https://127.0.0.1:${proxy.port}` });
 }
@@ -51,16 +52,10 @@ after(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-/** Waits for what must come; the bound is only there to end a test that hangs. */
-async function eventually(what: string, holds: () => boolean): Promise<void> {
-  const startedMs = runtime.clock.monotonicMs();
-  while (!holds()) {
-    if (runtime.clock.monotonicMs() - startedMs > 120_000) assert.fail(`it never came: ${what}`);
-    await runtime.clock.sleep(10);
-  }
-}
+/** The timeout only guards against hangs. */
+const polling = { withinMs: 120_000, everyMs: 10 };
 
-/** A copy through the proxy, with a handler that checks each step a handler is told. */
+/** An informer that connects through the proxy, with a handler that checks every notification. */
 class FollowedCopy implements AsyncDisposable {
   readonly informer: Informer<ConfigMap>;
   readonly history: HandlerHistory<ConfigMap> = new HandlerHistory();
@@ -76,7 +71,7 @@ class FollowedCopy implements AsyncDisposable {
     this.#running = this.informer.run(this.#stopping.signal);
   }
 
-  /** Waits until the copy holds exactly what the server does, asked past the proxy. */
+  /** Waits until the cache matches a list taken directly from the server. */
   async catchUp(prefix: string): Promise<void> {
     await using client = new KubeClient(runtime, direct);
     const { items } = await client.list<ConfigMap>(configMaps, {
@@ -84,7 +79,11 @@ class FollowedCopy implements AsyncDisposable {
       labelSelector: `test=${prefix}`,
     });
     const expected = textOf(items);
-    await eventually(`the copy equals ${expected}`, () => textOf(this.informer.lister.list()) === expected);
+    await eventually(
+      "the cache matches the server",
+      () => assert.equal(textOf(this.informer.lister.list()), expected),
+      polling,
+    );
     this.history.check(this.informer.lister.list());
   }
 
@@ -105,7 +104,7 @@ function textOf(objects: readonly ConfigMap[]): string {
     .join("\n");
 }
 
-/** Some creations, changes and deletions; each must be acknowledged. */
+/** Creates, updates and deletes a few objects. Every write must succeed. */
 async function writeSome(client: KubeClient, prefix: string, round: number): Promise<void> {
   for (let index = 0; index < 12; index++) {
     if (index % 4 === 3) {
@@ -123,7 +122,7 @@ async function writeSome(client: KubeClient, prefix: string, round: number): Pro
   }
 }
 
-test("connections that are cut again and again leave no gap in the copy", async () => {
+test("the cache misses no change when connections are cut repeatedly", async () => {
   await using proxy = await TcpProxy.start(port);
   await using copy = new FollowedCopy(clientThrough(proxy), "cut");
   await using writer = new KubeClient(runtime, direct);
@@ -138,14 +137,14 @@ test("connections that are cut again and again leave no gap in the copy", async 
   assert.ok(proxy.accepted > 1);
 });
 
-test("an API server that is killed by kill -9 keeps what it acknowledged, and the copy goes on", async () => {
+test("the API server keeps acknowledged writes after SIGKILL, and the informer resumes", async () => {
   await using proxy = await TcpProxy.start(port);
   await using copy = new FollowedCopy(clientThrough(proxy), "kill");
   await copy.informer.synced;
   for (let round = 0; round < 4; round++) {
     await using writer = new KubeClient(runtime, direct);
     await writeSome(writer, "kill", round);
-    // Writes are under way when it dies; they happened or not, and the copy shows what the restarted server says.
+    // Writes in flight at the kill may or may not have been applied. The cache must match the restarted server.
     const cutShort = writeSome(writer, "kill", round + 100).catch(() => {});
     await server.kill();
     await cutShort;
@@ -183,7 +182,7 @@ test("watches on one connection do not disturb each other", async () => {
       if (seen.stopped.length === 3) break;
     }
   })();
-  // Far more than what one stream may hold back: a reader that does not read must not stop the others.
+  // Far more data than one stream's flow-control window. A stalled reader must not block the others.
   const count = 60;
   for (let index = 0; index < count; index++) {
     await writer.create<ConfigMap>(configMaps, {
@@ -193,7 +192,7 @@ test("watches on one connection do not disturb each other", async () => {
       data: { value: "x".repeat(100_000) },
     });
   }
-  await eventually("the read watch has everything", () => seen.followed.length === count);
+  await eventually("the read watch has everything", () => assert.equal(seen.followed.length, count), polling);
   await halfReading;
   assert.deepEqual(
     names(seen.followed),
@@ -201,7 +200,7 @@ test("watches on one connection do not disturb each other", async () => {
   );
   assert.equal(seen.stopped.length, 3);
 
-  // The unread one goes on without a gap from where it stands, or was ended by the server.
+  // The unread watch either continues without a gap or was ended by the server.
   let next = 0;
   for await (const event of unread) {
     if (event.type !== "ADDED") continue;
@@ -213,12 +212,12 @@ test("watches on one connection do not disturb each other", async () => {
   await reading;
 });
 
-test("a connection that has gone silent is noticed by PING, and nothing is missed", async () => {
+test("an HTTP/2 PING detects a stalled connection, and no event is lost", async () => {
   await using proxy = await TcpProxy.start(port);
   await using copy = new FollowedCopy(clientThrough(proxy), "stall");
   await using writer = new KubeClient(runtime, direct);
   await copy.informer.synced;
-  await eventually("the watch is open", () => copy.informer.connected);
+  await eventually("the watch is open", () => assert.ok(copy.informer.connected), polling);
   proxy.stall();
   await writeSome(writer, "stall", 0);
   await copy.catchUp("stall");

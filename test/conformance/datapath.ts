@@ -3,13 +3,13 @@ import { UdpWorkers } from "@meridian/dns/workers";
 import type { Runtime } from "@meridian/runtime";
 import { mmsgAvailability } from "@meridian/runtime/node";
 
-/** How datagrams are answered: by threads with `recvmmsg`, or by the main thread. */
+/** How UDP queries are served: by worker threads with `recvmmsg`, or by the main thread. */
 export type Datapath = "mmsg" | "dgram";
 
-/** Those that work on this machine: all on Linux. */
+/** The datapaths that work on this machine. Linux supports both. */
 export const datapaths: readonly Datapath[] = mmsgAvailability().available ? ["mmsg", "dgram"] : ["dgram"];
 
-/** The threads that answer datagrams in that way; none where the main thread does. */
+/** Returns the worker threads of a datapath, or `undefined` for the main-thread datapath. */
 export function threadsFor(
   datapath: Datapath,
   runtime: Runtime,
@@ -18,7 +18,7 @@ export function threadsFor(
   return datapath === "dgram" ? undefined : new UdpWorkers(runtime, { authority, threads: 2 });
 }
 
-/** What makes `serveDns` answer datagrams in that way. */
+/** Returns the `serveDns` options that select a datapath. */
 export function servedBy(
   datapath: Datapath,
   runtime: Runtime,

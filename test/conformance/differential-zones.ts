@@ -1,10 +1,10 @@
 import type { Random } from "@meridian/runtime";
 
-/** A zone both servers load. */
+/** A zone that Meridian and the reference servers all load. */
 export interface DifferentialZone {
   readonly origin: string;
   readonly text: string;
-  /** Names worth asking for, absolute. */
+  /** The absolute names to query. */
   readonly names: readonly string[];
 }
 
@@ -15,7 +15,7 @@ const apex = `$TTL 60
 ns1 A 192.0.2.53
 `;
 
-/** Every form of owner and of answer that the standards tell apart, by hand. */
+/** A fixed zone with every kind of owner name and answer that the RFCs distinguish. */
 export const handWritten: DifferentialZone = zoneOf(
   "p.test",
   `www A 192.0.2.1
@@ -73,7 +73,7 @@ under\\.dot A 192.0.2.31
 `,
 );
 
-/** What stands below a DNAME is hidden. NSD and Knot do not load such a zone. */
+/** A zone with records occluded by a DNAME. NSD and Knot refuse to load it. */
 export const occluded: DifferentialZone = zoneOf(
   "occluded.test",
   `dn DNAME target
@@ -87,7 +87,10 @@ hidden.target TXT "seen"
 const labels = ["a", "b", "*", "ab"];
 const types = ["A", "A", "A", "TXT", "CNAME", "CNAME", "NS", "MX", "DNAME"];
 
-/** A small zone of random records over few labels, so that they meet: wildcards, cuts, aliases and holes. */
+/**
+ * Generates a small random zone. It uses few labels, so that wildcards, zone cuts, aliases and empty non-terminals
+ * interact.
+ */
 export function randomZone(origin: string, random: Random): DifferentialZone {
   const below = (limit: number): number => random.uint32() % limit;
   const owner = (): string =>
@@ -98,7 +101,7 @@ export function randomZone(origin: string, random: Random): DifferentialZone {
     const name = owner();
     const type = types[below(types.length)]!;
     const beside = owned.get(name) ?? new Set();
-    // What no zone may hold: an alias beside other data or twice, and cuts or DNAMEs at wildcards.
+    // Skip what is invalid in a zone: duplicate aliases, aliases beside other data, and NS or DNAME at a wildcard.
     if (beside.has("CNAME") || beside.has("DNAME") || (type === "CNAME" && beside.size > 0)) continue;
     if ((type === "NS" || type === "DNAME") && (name.startsWith("*") || beside.size > 0)) continue;
     if (beside.has("NS") && type !== "NS") continue;
@@ -110,7 +113,7 @@ export function randomZone(origin: string, random: Random): DifferentialZone {
   return zoneOf(origin, `${lines.join("\n")}\n`);
 }
 
-/** Whether a name has others below it: data below a DNAME keeps some servers from loading the zone. */
+/** Whether a name has descendants. Some servers refuse a zone with data below a DNAME. */
 function isAbove(name: string, owned: ReadonlyMap<string, unknown>): boolean {
   return [...owned.keys()].some((other) => other.endsWith(`.${name}`));
 }
@@ -136,7 +139,7 @@ function zoneOf(origin: string, records: string): DifferentialZone {
   return { origin, text: `$ORIGIN ${origin}.\n${apex}${records}`, names: namesToAsk(origin, records) };
 }
 
-/** Each owner, what stands above it, below it and beside it, in several spellings. */
+/** Returns each owner name with its ancestors, children and siblings, in several spellings. */
 function namesToAsk(origin: string, records: string): string[] {
   const names = new Set([origin, `nx.${origin}`, `x.nx.${origin}`, `x.ns1.${origin}`, "other.example", "."]);
   for (const line of records.split("\n")) {

@@ -31,14 +31,14 @@ www A ${address}
 `;
 const secrets = { first: "MTExMTExMTExMTExMTExMTExMTE=", second: "MjIyMjIyMjIyMjIyMjIyMjIyMjI=" };
 
-/** A folder for one server's files. */
+/** Creates a folder with one server's files. */
 async function folderWith(files: Readonly<Record<string, string>>): Promise<string> {
   const folder = await mkdtemp(path.join(root, "server-"));
   for (const [name, text] of Object.entries(files)) await writeFile(path.join(folder, name), text);
   return folder;
 }
 
-/** Runs `meridian dns …` to its end. */
+/** Runs `meridian dns …` to completion. */
 function meridian(...words: readonly string[]): {
   readonly status: number | null;
   readonly stdout: string;
@@ -61,7 +61,7 @@ async function ask(at: Endpoint, name: string, type = "A"): Promise<string> {
   return verdict.outcome === "data" ? verdict.records.map(({ data }) => data).join() : verdict.outcome;
 }
 
-/** Asks until the answer is as expected: a secondary needs a moment. */
+/** Repeats a query until it gets the expected answer, because a secondary lags behind its primary. */
 async function askUntil(at: Endpoint, name: string, expected: string): Promise<void> {
   let got = "";
   for (let tries = 0; tries < 500; tries++) {
@@ -81,7 +81,7 @@ function makeCertificate(folder: string, name: string): void {
   assert.equal(made.status, 0, String(made.stderr));
 }
 
-/** What a tool prints, or `undefined` where it is not installed; on CI it must be. */
+/** Returns a tool's output, or `undefined` if it is not installed. In CI a missing tool is an error. */
 async function output(tool: string, words: readonly string[]): Promise<string | undefined> {
   try {
     return (await execute(tool, [...words])).stdout;
@@ -91,7 +91,7 @@ async function output(tool: string, words: readonly string[]): Promise<string | 
   }
 }
 
-/** The folder of the documentation's example, with every file that it names. */
+/** Creates a folder with the documented example configuration and every file that it refers to. */
 async function documentedFolder(): Promise<string> {
   const manual = fileURLToPath(new URL("../../../docs/dns-server.md", import.meta.url));
   const [, yaml = ""] =
@@ -120,7 +120,7 @@ async function documentedFolder(): Promise<string> {
 }
 
 for (const datapath of datapaths) {
-  test(`the documented configuration is checked and served, all of it (${datapath})`, async () => {
+  test(`the documented configuration passes the check and is served in full (${datapath})`, async () => {
     const folder = await documentedFolder();
     const config = path.join(folder, "dns.yaml");
     const checked = meridian("check", "--config", config);
@@ -200,7 +200,7 @@ for (const datapath of datapaths) {
   });
 }
 
-test("every mistake in files that a configuration names is told, with its line and without a secret", async () => {
+test("every error in a referenced file is reported with its line, and without secrets", async () => {
   const folder = await folderWith({
     "bad.zone": "@ 60 SOA ns host 1 2 3 4 5\n@ 60 NS ns\nwww 60 A nonsense\n",
     "good.zone": zoneText("good.test"),
@@ -254,7 +254,7 @@ zones:
   for (const hidden of ["hidden", secrets.first, secrets.second]) assert.ok(!stderr.includes(hidden));
 });
 
-test("flags and a configuration that contradict each other are mistakes of the command line", () => {
+test("flags that contradict the configuration are usage errors", () => {
   const both = meridian("--config", "dns.yaml", "--zone-file", "a.zone");
   assert.equal(both.status, 2);
   assert.match(both.stderr, /--zone-file cannot be combined with --config/);
@@ -265,7 +265,7 @@ test("flags and a configuration that contradict each other are mistakes of the c
 });
 
 for (const datapath of datapaths) {
-  test(`SIGHUP takes what changed, keeps all where there is a mistake, and loses no question (${datapath})`, async (context) => {
+  test(`SIGHUP applies changes, keeps the old configuration on error, and drops no query (${datapath})`, async (context) => {
     const configOf = (zones: string, secret: string): string =>
       JSON.stringify({
         listen: ["127.0.0.1:0"],
@@ -350,7 +350,7 @@ for (const datapath of datapaths) {
   });
 }
 
-test("a signed zone that takes updates survives kill -9, reloads and restarts, with one set of keys", async () => {
+test("a signed zone with dynamic updates survives SIGKILL, reloads and restarts with the same keys", async () => {
   const folder = await folderWith({
     "a.zone": zoneText("a.test"),
     "dns.yaml": JSON.stringify({
@@ -431,7 +431,7 @@ test("a signed zone that takes updates survives kill -9, reloads and restarts, w
   assert.ok(stderr.includes(`journal ${path.join(folder, "a.updates")} is based on serial`), stderr);
 });
 
-/** A folder of a zone `a.test` that is signed, with its first key, and how to make it another. */
+/** Creates a folder with the signed zone `a.test` and its first key. `keygen` adds further keys. */
 async function signedFolder(): Promise<{
   readonly folder: string;
   readonly keygen: (...words: readonly string[]) => number | null;
@@ -449,7 +449,7 @@ async function signedFolder(): Promise<{
   return { folder, keygen };
 }
 
-test("a signed zone whose file changes stays signed, and its serial never stands still or goes back", async () => {
+test("a signed zone stays signed when its file changes, and its serial always increases", async () => {
   const { folder, keygen } = await signedFolder();
   await using server = await serve(folder);
   const serial = async (): Promise<number> => Number((await ask(server.at, "a.test", "SOA")).split(" ")[2]);
@@ -480,7 +480,7 @@ test("a signed zone whose file changes stays signed, and its serial never stands
   assert.equal(await ask(server.at, "www.a.test"), "192.0.2.8");
 });
 
-test("a restart takes the serial of a signed zone not back behind the steps of its keys", async () => {
+test("a restart does not undo the serial increments caused by key changes", async () => {
   const { folder, keygen } = await signedFolder();
   const serial = async (at: Endpoint): Promise<number> =>
     Number((await ask(at, "a.test", "SOA")).split(" ")[2]);
@@ -497,7 +497,7 @@ test("a restart takes the serial of a signed zone not back behind the steps of i
   assert.ok(now > last, `${now} > ${last}`);
 });
 
-test("a secondary of a configuration follows its primary by NOTIFY, and serves its copy without it", async () => {
+test("a configured secondary follows NOTIFY, and serves its stored zone while the primary is down", async () => {
   const key = { name: "k", secret: secrets.first };
   const secondaryFolder = await folderWith({});
   const secondaryConfig = (primary: Endpoint): Promise<void> =>

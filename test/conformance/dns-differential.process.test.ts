@@ -12,8 +12,8 @@ import { datapaths } from "./datapath.ts";
 import { missingReferenceServers } from "./reference-servers.ts";
 import { ServedBeside } from "./served-beside.ts";
 
-// The same zones served by `meridian dns`, BIND, NSD and Knot. Where BIND and NSD agree, ours is the same answer; where
-// they do not, the difference is on the list, with a reason.
+// `meridian dns`, BIND, NSD and Knot serve the same zones. Where BIND and NSD agree, Meridian must give the same
+// answer. Where they differ, the difference must be listed with a reason.
 
 const seed = Number(process.env["MERIDIAN_SEED"] ?? 1034);
 const zones: readonly DifferentialZone[] = [
@@ -47,7 +47,7 @@ const skip = missing ?? false;
 let folder: string;
 let served: ServedBeside;
 
-/** Where BIND and NSD may differ, and why ours is as it is. */
+/** A known difference between BIND and NSD, and the reason for Meridian's choice. */
 interface Difference {
   readonly reason: string;
   readonly applies: (round: Round) => boolean;
@@ -72,7 +72,8 @@ const listed: readonly Difference[] = [
       mine.startsWith("rcode 0") && bindText === mine.replace("rcode 0", "rcode 2"),
   },
   {
-    reason: "NSD and Knot did not load the zone, since data stands below a DNAME; ours is BIND's answer",
+    reason:
+      "NSD and Knot did not load the zone, because it has data below a DNAME; Meridian answers like BIND",
     applies: ({ mine, theirs: [bindText, nsdText = ""] }) =>
       nsdText.startsWith("rcode 2  ") && mine === bindText,
   },
@@ -139,7 +140,7 @@ for (const datapath of datapaths)
     comparison.assertNoDifference();
   });
 
-/** Counts what was asked, and keeps what must not be. */
+/** Counts the queries and collects the unexpected differences. */
 class Comparison {
   #asked = 0;
   #agreed = 0;
@@ -187,7 +188,10 @@ function headerText(message: Message): string {
   return `rcode ${message.rcode} ${flags.filter(Boolean).join(" ")}`;
 }
 
-/** What of an answer must be equal: the header, and the sections as sets. Case of owners and additional data are free. */
+/**
+ * Formats the parts of a response that must match: the header, and the sections as sets. The case of owner names and
+ * optional additional data are ignored.
+ */
 function answerText(message: Message, zone: DifferentialZone): string {
   const section = (records: readonly MessageRecord[]): string =>
     [...new Set(records.map(({ name, type, ttl, data }) => `${name} ${ttl} ${type} ${data}`.toLowerCase()))]
@@ -197,7 +201,7 @@ function answerText(message: Message, zone: DifferentialZone): string {
   return `${headerText(message)} answer {${section(message.answers)}} authority {${section(message.authority)}} glue {${section(glue)}}`;
 }
 
-/** Addresses that a referral cannot do without (RFC 9471): those of servers at or below the cut. */
+/** Whether a record is required glue (RFC 9471): the address of a name server at or below the zone cut. */
 function isGlue(name: string, { authority }: Message, zone: DifferentialZone): boolean {
   const cut = authority.find(({ type, name: owner }) => type === "NS" && owner.toLowerCase() !== zone.origin);
   if (cut === undefined) return false;

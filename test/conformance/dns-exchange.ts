@@ -11,7 +11,7 @@ interface OpenUdp {
   onDatagram: (octets: Uint8Array) => void;
 }
 
-/** Asks one server raw messages: over one kept TCP connection, or over UDP with repetition. */
+/** Sends raw DNS messages to one server, over a persistent TCP connection or over UDP with retries. */
 export class DnsExchange implements AsyncDisposable {
   readonly #runtime: Runtime;
   readonly #server: Endpoint;
@@ -24,10 +24,11 @@ export class DnsExchange implements AsyncDisposable {
     this.#server = server;
   }
 
-  /** The answer to one question over TCP, which has room for all of it. */
+  /** Sends a query over TCP, so that the response is not truncated. */
   async overTcp(question: Question, edns?: Edns): Promise<Message> {
     const octets = composeMessage({
-      ...{ id: this.#id(), questions: [question] },
+      id: this.#id(),
+      questions: [question],
       ...(edns === undefined ? {} : { edns }),
     });
     this.#tcp ??= await this.#connect();
@@ -41,7 +42,7 @@ export class DnsExchange implements AsyncDisposable {
     return parseMessage(frame.value);
   }
 
-  /** The answer to a message over UDP; asked again when none comes. */
+  /** Sends a message over UDP, and retries if no response arrives. */
   async overUdp(message: Partial<Message>): Promise<Message> {
     const octets = composeMessage({ ...message, id: this.#id() });
     this.#udp ??= await this.#bind();
@@ -94,7 +95,7 @@ export class DnsExchange implements AsyncDisposable {
   }
 }
 
-/** The messages of a connection, each after its length (RFC 1035 §4.2.2). */
+/** Splits a TCP stream into its length-prefixed messages (RFC 1035 §4.2.2). */
 async function* framesOf(connection: TcpConnection): AsyncGenerator<Uint8Array> {
   let rest: Uint8Array = new Uint8Array();
   for await (const chunk of connection.received) {

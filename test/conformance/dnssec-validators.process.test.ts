@@ -25,13 +25,13 @@ import { unboundConfig } from "../../e2e/harness/resolver-config.ts";
 import { ChildServer, freePort } from "./child-server.ts";
 import { datapaths, threadsFor, type Datapath } from "./datapath.ts";
 
-// What we sign is checked by code that is not ours: delv and Unbound validate it, drill follows its chain of trust, and
-// BIND's tools read and write the same key files.
+// Checks Meridian's signatures with independent tools. delv and Unbound validate them, drill follows the chain of
+// trust, and BIND's tools read and write the same key files.
 
 const address = "127.0.0.1";
 const zoneName = "p.test";
 
-/** Rdata of every type with names in it, in mixed case, and of those that canonical form must leave alone. */
+/** Mixed-case RDATA for every type that contains names, and for types that canonical form must not lowercase. */
 const rdataByType: readonly (readonly [type: string, rdata: string])[] = [
   ["A", "192.0.2.1"],
   ["CNAME", "Away.Other.Example."],
@@ -45,7 +45,7 @@ const rdataByType: readonly (readonly [type: string, rdata: string])[] = [
   ["TXT", '"Some Text" "And More"'],
   ["RP", "Person.P.test. Text.P.test."],
   ["AFSDB", "1 Cell.P.test."],
-  // RT, whose name canonical form folds although it is opaque to us.
+  // RT: canonical form lowercases its name, although Meridian treats the type as opaque.
   ["TYPE21", "\\# 8 000A02486F015000"],
   ["AAAA", "2001:db8::1"],
   ["SRV", "1 2 443 Target.P.test."],
@@ -66,7 +66,7 @@ const rdataByType: readonly (readonly [type: string, rdata: string])[] = [
   ["TYPE666", "\\# 4 41424344"],
 ];
 
-/** Sets whose records come in another order than the canonical one, and in a different one each time. */
+/** RRsets whose records are served in a non-canonical order that changes with each answer. */
 const extraText = `
 www A 192.0.2.200
 www A 192.0.2.3
@@ -162,13 +162,13 @@ after(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-/** A trust anchor as BIND's tools read it. */
+/** Formats a trust anchor for BIND's tools. */
 function anchorFor(ds: string): string {
   const [tag, algorithm, type, digest] = ds.split(" ");
   return `trust-anchors { ${zoneName}. static-ds ${tag} ${algorithm} ${type} "${digest}"; };\n`;
 }
 
-/** Whether a tool is there; without it the test is skipped, and fails on CI. */
+/** Whether a tool is installed. A missing tool skips the test locally and fails it in CI. */
 function has(context: TestContext, tool: string): boolean {
   if (spawnSync("sh", ["-c", `command -v ${tool}`]).status === 0) return true;
   assert.notEqual(process.env["CI"], "true", `${tool} is not installed`);
@@ -176,13 +176,13 @@ function has(context: TestContext, tool: string): boolean {
   return false;
 }
 
-/** Both outputs of a tool that runs while this process goes on answering it. */
+/** Returns a tool's stdout and stderr. The tool runs asynchronously, so that this process can answer its queries. */
 async function output(command: string, args: readonly string[]): Promise<string> {
   const { stdout, stderr } = await run(command, args, { timeoutMs: 20_000 });
   return stdout + stderr;
 }
 
-// oxlint-disable-next-line max-params -- the words of the tool
+// oxlint-disable-next-line max-params -- mirrors the tool's arguments
 const delv = (port: number, anchor: string, name: string, type: string): Promise<string> =>
   output("delv", [
     `@${address}`,
@@ -207,7 +207,7 @@ for (const datapath of datapaths) {
       );
   });
 
-  test(`delv refuses the zone where it trusts another key (${datapath})`, async (context) => {
+  test(`delv rejects the zone when it trusts a different key (${datapath})`, async (context) => {
     if (!has(context, "delv")) return;
     const { port } = servers.get(datapath)!.local[0]!;
     for (const [name, type] of [
@@ -298,7 +298,7 @@ for (const datapath of datapaths) {
   });
 }
 
-test("BIND's key files are read as BIND means them, and ours are read by BIND", async (context) => {
+test("Meridian and BIND read each other's key files", async (context) => {
   if (!has(context, "dnssec-keygen") || !has(context, "dnssec-dsfromkey") || !has(context, "dnssec-settime"))
     return;
   const made = await output("dnssec-keygen", [

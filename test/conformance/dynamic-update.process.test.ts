@@ -33,13 +33,13 @@ const debianPackages = {
 };
 type Tool = keyof typeof debianPackages;
 
-/** Says which package a missing tool is in; on CI, where none may be missing, it is nothing. */
+/** Returns a skip reason that names the package of a missing tool. CI never skips. */
 function missing(tool: Tool): string | undefined {
   if (spawnSync(tool, ["-V"]).error === undefined || process.env["CI"] === "true") return undefined;
   return `${tool} is not installed: apt-get install ${debianPackages[tool]}`;
 }
 
-/** The same clock with its wall time elsewhere. */
+/** Returns a clock whose wall time is offset. */
 function shiftedClock({ clock }: Runtime, aheadMs: number): Clock {
   return {
     now: () => clock.now() + aheadMs,
@@ -63,7 +63,7 @@ function run(tool: Tool, words: readonly string[], input = ""): Promise<Run> {
   });
 }
 
-/** Sends a batch with one of the two updaters. */
+/** Sends a batch of updates with one of the two update tools. */
 function update(
   tool: "nsupdate" | "knsupdate",
   server: UpdatedServer,
@@ -82,13 +82,13 @@ async function ask(server: UpdatedServer, name: string, type: string): Promise<r
   return verdict.outcome === "data" ? verdict.records.map((record) => record.data) : verdict.outcome;
 }
 
-/** Each tool with each way to answer datagrams. */
+/** Returns every combination of tool and datapath. */
 function each<Name extends Tool>(tools: readonly Name[]): (readonly [Name, Datapath])[] {
   return tools.flatMap((tool) => datapaths.map((datapath) => [tool, datapath] as const));
 }
 
 for (const [tool, datapath] of each(["nsupdate", "knsupdate"] as const)) {
-  test(`${tool} adds, replaces and deletes, all in one step of the serial (${datapath})`, async (context) => {
+  test(`${tool} adds, replaces and deletes records with one serial increment (${datapath})`, async (context) => {
     const absent = missing(tool);
     if (absent !== undefined) return context.skip(absent);
     await using server = await startUpdatedServer(runtime, {
@@ -114,7 +114,7 @@ update add www.u.test. 20 AAAA 2001:db8::7`;
     assert.equal(server.zone.serial, 102);
   });
 
-  test(`${tool} has its prerequisites checked, and nothing is changed where one fails (${datapath})`, async (context) => {
+  test(`a failed prerequisite from ${tool} leaves the zone unchanged (${datapath})`, async (context) => {
     const absent = missing(tool);
     if (absent !== undefined) return context.skip(absent);
     await using server = await startUpdatedServer(runtime, {
@@ -174,7 +174,7 @@ const signedDig: readonly {
 
 for (const [tool, datapath] of each(["dig", "kdig"] as const)) {
   for (const { name, words, expect } of signedDig) {
-    test(`${tool} -y has ${name} signed (${datapath})`, async (context) => {
+    test(`${tool} -y gets a signed response for ${name} (${datapath})`, async (context) => {
       const absent = missing(tool);
       if (absent !== undefined) return context.skip(absent);
       await using server = await startUpdatedServer(runtime, {
@@ -221,7 +221,7 @@ for (const [tool, datapath] of each(["dig", "kdig"] as const)) {
     const { address, port } = server.at;
     const word = `${keyText.algorithm}:${keyText.name}:${keyText.secret}`;
     const { printed } = await run(tool, [`@${address}`, "-p", String(port), "-y", word, "www.u.test", "A"]);
-    // Key, algorithm, time, fudge, a whole MAC, id, error, six octets of our time.
+    // Key, algorithm, time, fudge, full MAC, ID, error, and the server's time in six octets.
     assert.match(printed, /TSIG\s+hmac-sha256\. \d+ 300 32 \S+ \d+ BADTIME 6 \S+/);
   });
 }

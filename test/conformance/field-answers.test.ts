@@ -5,7 +5,7 @@ import { configMapType } from "@meridian/kube";
 import { ask as askAt, plainEdns, reply, said as saidAt, type Asking } from "./cluster-asking.ts";
 import { ReferenceWorld, zone } from "./reference-world.ts";
 
-// What users of other DNS servers reported, asked of one whole cluster in messages of one's own.
+// Regression tests for problems that users of other DNS servers reported, sent as raw messages to a complete cluster.
 
 const negativeTtl = 30;
 const address = "192.0.2.1";
@@ -42,12 +42,12 @@ const ask = (name: string, asking: Asking = {}): Message => askAt(world, name, a
 const nodata = `NOERROR SOA of ${zone} for ${negativeTtl}`;
 const nxdomain = `NXDOMAIN SOA of ${zone} for ${negativeTtl}`;
 
-test("N-01: a type that a host does not have is no data, with the SOA by which that is cached", () => {
+test("a missing type returns NODATA with the SOA for negative caching", () => {
   for (const type of ["AAAA", "TXT", "MX", "HTTPS"]) assert.equal(said(hostOf("app"), type), nodata, type);
   assert.equal(said(hostOf("app")), `NOERROR ${address}`);
 });
 
-test("N-02: what exists without data is no data, and only what has nothing at or below it is denied", async () => {
+test("an empty non-terminal returns NODATA, and only a name with nothing at or below it returns NXDOMAIN", async () => {
   assert.equal(said(hostOf("b")), nodata, "an empty non-terminal");
   assert.equal(said(hostOf("a.b")), `NOERROR ${address}`);
   assert.equal(said(hostOf("c.b")), nxdomain);
@@ -62,7 +62,7 @@ test("N-02: what exists without data is no data, and only what has nothing at or
   assert.equal(said(hostOf("app")), `NOERROR ${address}`);
 });
 
-test("D-05: names of others are refused over every transport, whatever is asked, and before any zone is served", async () => {
+test("out-of-zone queries are refused for every type and transport, even before any zone is served", async () => {
   const foreign = [
     "registry.example.org",
     "example.com",
@@ -73,7 +73,7 @@ test("D-05: names of others are refused over every transport, whatever is asked,
   const refused = (): void => {
     for (const name of foreign)
       for (const type of ["A", "AAAA", "NS", "SOA", "ANY"])
-        // Over TCP, since errors over UDP have a limit.
+        // Use TCP, because error responses over UDP are rate limited.
         assert.deepEqual([name, type, ask(name, { type, transport: "tcp" }).rcode], [name, type, 5]);
     assert.equal(ask(foreign[0]!).rcode, 5, "over UDP");
   };
@@ -83,7 +83,7 @@ test("D-05: names of others are refused over every transport, whatever is asked,
   await world.settle(20_000);
 });
 
-test("G-01: an answer says for which clients it holds, and where that does not depend on the client it holds for all", () => {
+test("an answer carries its ECS scope, which covers all clients if the answer does not depend on the client", () => {
   const scopeOf = (
     name: string,
     [network, bits]: readonly [string, number],
@@ -108,7 +108,7 @@ test("G-01: an answer says for which clients it holds, and where that does not d
   );
 });
 
-test("N-14: of a flood from one forged network little leaves, for names of a wildcard and ANY too; TCP and cookies pass", () => {
+test("a flood from one spoofed network is rate limited, including wildcard and ANY queries, but TCP and cookies are exempt", () => {
   const count = 10_000;
   const { rateLimit } = world.cluster.authority;
   const flood = (nameOf: (index: number) => string, asking: Asking = {}): number[] => {
@@ -125,7 +125,7 @@ test("N-14: of a flood from one forged network little leaves, for names of a wil
     return [whole, slipped, silent];
   };
   const before = rateLimit!.counters;
-  // A second's worth passes, and of the rest every second one is told to come by TCP.
+  // One second's quota is answered. Every second remaining query gets a truncated response.
   const limited = [1_000, 4_500, 4_500];
   assert.deepEqual(
     flood((index) => hostOf(`r${index}.wild`)),

@@ -14,14 +14,14 @@ import {
 import { addressesOf, host, name, ReferenceFleet } from "./reference-fleet.ts";
 import { ingressRules, zone } from "./reference-world.ts";
 
-// What users of other balancers reported, told to whole fleets and asked at each of their DNS servers.
+// Regression tests for problems that users of other load balancers reported, checked at every DNS server of a fleet.
 
 const failover = { type: "failover", primaryGeoTag: "eu" };
 const roundRobin = { type: "roundRobin" };
 const answerOf = (...members: readonly string[]): string =>
   members.length === 0 ? "nodata" : `data ${members.flatMap(addressesOf).toSorted().join()}`;
 
-/** Waits until a question at a cluster is answered so; a peer that lost a hint is asked a period later. */
+/** Waits until a cluster gives the expected answer. If a NOTIFY is lost, that takes one polling period. */
 async function becomes(
   fleet: ReferenceFleet,
   [tag, type, asked]: readonly [tag: string, type: string, asked: string],
@@ -35,7 +35,7 @@ async function becomes(
   assert.equal(found, expected, `${asked} ${type} at ${tag}`);
 }
 
-/** What a cluster answers over some time, but for when its zone is not open yet. */
+/** Collects a cluster's distinct answers over a period, ignoring the time before it serves the zone. */
 async function answersWithin(fleet: ReferenceFleet, tag: string, forMs: number): Promise<readonly string[]> {
   const world = fleet.at(tag);
   const until = world.simulation.nowMs + forMs;
@@ -47,18 +47,20 @@ async function answersWithin(fleet: ReferenceFleet, tag: string, forMs: number):
   return [...seen].filter((answer) => answer !== "unreachable" && answer !== "refused");
 }
 
-/** Gives all clusters the key by which they copy what the others say of themselves. */
+/** Gives all clusters the TSIG key with which they transfer each other's state. */
 async function shareKey(fleet: ReferenceFleet): Promise<void> {
   const key =
     'key "meridian-peers" { algorithm hmac-sha256; secret "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="; };';
   for (const tag of fleet.tags)
     await fleet.at(tag).create(secretType, peerKeyName, {
-      ...{ namespace: "k8gb", labels: { [dnsKeysLabel]: "tsig" }, stringData: { "peers.key": key } },
+      namespace: "k8gb",
+      labels: { [dnsKeysLabel]: "tsig" },
+      stringData: { "peers.key": key },
     });
   await fleet.at("eu").settle(10_000);
 }
 
-/** So far apart that there is a time in which peers were asked and did not answer yet. */
+/** Adds enough latency to expose the interval between querying a peer and getting its response. */
 function setApart(fleet: ReferenceFleet): void {
   const { simulation } = fleet.at("eu");
   for (const a of fleet.tags)
@@ -66,7 +68,7 @@ function setApart(fleet: ReferenceFleet): void {
 }
 
 for (let count = 2; count <= 7; count += 1)
-  test(`S-01: failover on ${count} clusters: all answer the primary alone, and alike while it is down`, async () => {
+  test(`failover on ${count} clusters: all answer with the primary only, and agree while it is down`, async () => {
     const fleet = await ReferenceFleet.open(count);
     await fleet.deploy("referenced", () => failover);
     await fleet.answers("eu");
@@ -77,7 +79,7 @@ for (let count = 2; count <= 7; count += 1)
     await fleet.close();
   });
 
-test("H-07: no cluster that starts again answers the backup while the primary is well, one alone nor all at once", async () => {
+test("no restarting cluster answers with the backup while the primary is healthy, whether one restarts or all", async () => {
   const fleet = await ReferenceFleet.open(3);
   await fleet.deploy("referenced", () => failover);
   await fleet.answers("eu");
@@ -94,7 +96,7 @@ test("H-07: no cluster that starts again answers the backup while the primary is
   await fleet.close();
 });
 
-test("H-07: a Gslb that is new at a backup answers the primary from the first, where clusters share the key", async () => {
+test("with a shared key, a new Gslb in a backup cluster answers with the primary from the start", async () => {
   const fleet = await ReferenceFleet.open(2);
   await shareKey(fleet);
   setApart(fleet);
@@ -108,13 +110,13 @@ test("H-07: a Gslb that is new at a backup answers the primary from the first, w
   await fleet.close();
 });
 
-test("what a peer tells a cluster that is still starting does not wait for the next period", async () => {
+test("a starting cluster applies a peer's update without waiting for the next period", async () => {
   const fleet = await ReferenceFleet.open(3, { settingsOf: () => ({ RECONCILE_REQUEUE_SECONDS: "3600" }) });
   await shareKey(fleet);
   await fleet.deploy("referenced", () => failover, ["eu", "us"]);
   await fleet.answers("eu");
   const us = fleet.at("us");
-  // It has heard eu, and waits for the third.
+  // The cluster has heard from eu and is waiting for the third cluster.
   us.simulation.partition("us", "cz");
   await us.restart();
   await us.settle(500);
@@ -125,7 +127,7 @@ test("what a peer tells a cluster that is still starting does not wait for the n
   await fleet.close();
 });
 
-test("S-03: a peer that cannot be found stops nobody from finding the others", async () => {
+test("an unresolvable peer does not prevent discovery of the others", async () => {
   const peers = "cz=10.0.2.1:53";
   const settingsOf = (tag: string): Readonly<Record<string, string>> =>
     tag === "eu" ? { MERIDIAN_PEERS: peers } : {};
@@ -140,7 +142,7 @@ test("S-03: a peer that cannot be found stops nobody from finding the others", a
   await fleet.close();
 });
 
-test("H-19: clusters start and serve while one is unreachable, say so, and take it in when it comes", async () => {
+test("clusters start and serve while a peer is unreachable, report it, and add the peer when it appears", async () => {
   const fleet = await ReferenceFleet.open(3, { started: 2 });
   await fleet.deploy("referenced", () => roundRobin);
   await fleet.answers("eu", "us");
@@ -159,7 +161,7 @@ test("H-19: clusters start and serve while one is unreachable, say so, and take 
   await fleet.close();
 });
 
-test("V-01: of a dual-stack Service A and AAAA are learnt and answered apart, beside a cluster with IPv4 only", async () => {
+test("A and AAAA targets of a dual-stack Service are handled separately, alongside an IPv4-only cluster", async () => {
   const fleet = await ReferenceFleet.open(2);
   const annotations = { "k8gb.io/hostname": host };
   const entries = { eu: ["192.0.2.1", "2001:db8::1"], us: ["192.0.2.2"] } as const;
@@ -187,12 +189,12 @@ test("V-01: of a dual-stack Service A and AAAA are learnt and answered apart, be
     await fleet
       .at(tag)
       .patch(gslbType, name, { spec: { strategy: { type: "failover", primaryGeoTag: "us" } } });
-  // An IPv4-only primary is not left for another's IPv6.
+  // An IPv4-only primary does not fail over to another cluster's IPv6 address.
   await everywhere("data 192.0.2.2", "nodata");
   await fleet.close();
 });
 
-test("W-01, W-06: a weight of 0 is never answered while another cluster serves, and is the last resort", async () => {
+test("a cluster with weight 0 is answered only when no other cluster is healthy", async () => {
   const fleet = await ReferenceFleet.open(2);
   await fleet.deploy("referenced", () => ({ ...roundRobin, weight: { eu: 0, us: 100 } }));
   const alwaysAnswered = async (tag: string): Promise<void> => {
@@ -206,7 +208,7 @@ test("W-01, W-06: a weight of 0 is never answered while another cluster serves, 
   await fleet.close();
 });
 
-test("W-02: the weights' shares are seen in what all clusters count, to the last answer", async () => {
+test("the clusters' answer counters are exact and reflect the weights", async () => {
   const fleet = await ReferenceFleet.open(2);
   await fleet.deploy("referenced", () => ({ ...roundRobin, weight: { eu: 80, us: 20 } }));
   await fleet.at("eu").settle(60_000);
@@ -217,12 +219,12 @@ test("W-02: the weights' shares are seen in what all clusters count, to the last
   const drawnOf = (geoTag: string): number =>
     fleet.tags.reduce((sum, tag) => sum + fleet.at(tag).cluster.authority.drawnFor(geoTag), 0);
   assert.deepEqual({ eu: drawnOf("eu"), us: drawnOf("us") }, seen);
-  // 800 are expected; five deviations are 63.
+  // The expected count is 800, and five standard deviations are 63.
   assert.ok(Math.abs(seen.eu - 800) < 70, JSON.stringify(seen));
   await fleet.close();
 });
 
-test("W-03: a cluster that the weights leave out has the mean of them, and balancing goes on", async () => {
+test("a cluster without a weight gets the mean weight, and balancing continues", async () => {
   const fleet = await ReferenceFleet.open(2);
   await fleet.deploy("referenced", () => ({ ...roundRobin, weight: { eu: 1 } }));
   const { simulation } = fleet.at("eu");
@@ -233,14 +235,14 @@ test("W-03: a cluster that the weights leave out has the mean of them, and balan
       const answer = await fleet.at(tag).dig(host);
       counts.set(answer, (counts.get(answer) ?? 0) + 1);
     }
-    // An answer is of one cluster; 200 each are expected, five deviations are 50.
+    // Each answer comes from one cluster. The expected count is 200 each, and five standard deviations are 50.
     assert.deepEqual([...counts.keys()].toSorted(), [answerOf("eu"), answerOf("us")]);
     assert.ok(Math.abs(counts.get(answerOf("eu"))! - 200) < 60, JSON.stringify([...counts]));
   }
   await fleet.close();
 });
 
-test("H-17: a DNSEndpoint that is deleted by hand comes back as it is decided now, without targets that are dead", async () => {
+test("a manually deleted DNSEndpoint is recreated with the current healthy targets", async () => {
   const fleet = await ReferenceFleet.open(2);
   await fleet.deploy("referenced", () => roundRobin);
   await fleet.answers("eu", "us");
@@ -264,7 +266,7 @@ test("H-17: a DNSEndpoint that is deleted by hand comes back as it is decided no
   await fleet.close();
 });
 
-test("H-18: of two hosts at one address each is healthy for itself", async () => {
+test("two hosts at one address have independent health", async () => {
   const fleet = await ReferenceFleet.open(2);
   const [first, second] = [`first.${zone}`, `second.${zone}`];
   for (const [index, tag] of fleet.tags.entries()) {
@@ -284,7 +286,7 @@ test("H-18: of two hosts at one address each is healthy for itself", async () =>
   await fleet.close();
 });
 
-test("F-12: of two tenants who claim a host the first keeps it in every cluster, over restarts, and is all that the other is told of", async () => {
+test("the first tenant to claim a host keeps it in every cluster and across restarts, and the second learns only of the conflict", async () => {
   const fleet = await ReferenceFleet.open(2);
   await fleet.deploy("referenced", () => roundRobin);
   // Ages are in whole seconds.
@@ -306,7 +308,9 @@ test("F-12: of two tenants who claim a host the first keeps it in every cluster,
     await world.create(namespaceType, namespace);
     await world.create(serviceType, thief.name, { namespace, spec: { ports: [{ name: "http", port: 80 }] } });
     await world.create(endpointSliceType, thief.name, {
-      ...{ namespace, labels: { "kubernetes.io/service-name": thief.name }, addressType: "IPv4" },
+      namespace,
+      labels: { "kubernetes.io/service-name": thief.name },
+      addressType: "IPv4",
       endpoints: [{ addresses: ["10.244.0.9"], conditions: { ready: true } }],
     });
     await world.create(ingressType, thief.name, {
@@ -345,9 +349,9 @@ test("F-12: of two tenants who claim a host the first keeps it in every cluster,
   await fleet.close();
 });
 
-test("C-03: with 1,000 hosts, 7 clusters all answer right within 2 s of a Pod that is not ready any more", async () => {
-  // So long a period that what comes in time came by a push. The simulator's clock counts waits and not work, which the
-  // benchmark measures.
+test("with 1,000 hosts, all 7 clusters answer correctly within 2 s of a Pod becoming unready", async () => {
+  // The polling period is so long that only a push can meet the deadline. Virtual time counts waiting but not CPU time,
+  // which the benchmark measures.
   const settingsOf = (): Readonly<Record<string, string>> => ({ RECONCILE_REQUEUE_SECONDS: "3600" });
   const fleet = await ReferenceFleet.open(7, { settingsOf });
   await shareKey(fleet);

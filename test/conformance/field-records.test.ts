@@ -5,7 +5,7 @@ import { dnsEndpointType } from "@meridian/gslb";
 import { ask, plainEdns, reply, said } from "./cluster-asking.ts";
 import { ReferenceWorld, zone } from "./reference-world.ts";
 
-// What users of CoreDNS and its plugin reported of records, told to one whole cluster by DNSEndpoints.
+// Regression tests for record problems that users of CoreDNS and its plugin reported, set up with DNSEndpoints.
 
 const hostOf = (name: string): string => `${name}.${zone}`;
 const soa = `SOA of ${zone} for 30`;
@@ -13,16 +13,20 @@ const many = Array.from({ length: 60 }, (_, index) => `198.51.100.${index + 1}`)
 
 let world: ReferenceWorld;
 
-/** Puts a DNSEndpoint of records, each as name, type and targets. */
+/** Writes a DNSEndpoint. Each record is given as name, type and targets. */
 async function put(
   name: string,
   ...records: readonly (readonly [name: string, type: string, ...targets: string[]])[]
 ): Promise<void> {
   const endpoints = records.map(([dnsName, recordType, ...targets]) => ({
-    ...{ dnsName: hostOf(dnsName), recordType, recordTTL: 60, targets },
+    dnsName: hostOf(dnsName),
+    recordType,
+    recordTTL: 60,
+    targets,
   }));
   await world.create(dnsEndpointType, name, {
-    ...{ labels: { "k8gb.io/dnstype": "local" }, spec: { endpoints } },
+    labels: { "k8gb.io/dnstype": "local" },
+    spec: { endpoints },
   });
   await world.settle();
 }
@@ -32,7 +36,7 @@ before(async () => {
 });
 after(() => world.close());
 
-test("N-04: the serial rises exactly when content changes, and does not go back over a restart", async () => {
+test("the serial increases exactly when the content changes, and does not decrease across a restart", async () => {
   const serial = (): number => Number(ask(world, zone, { type: "SOA" }).answers[0]!.data.split(" ")[2]);
   let last = serial();
   const rises = (by: number): void => {
@@ -53,7 +57,7 @@ test("N-04: the serial rises exactly when content changes, and does not go back 
   assert.ok(serial() >= last, `${serial()} after ${last}`);
 });
 
-test("N-05: a name has what was given for each type, and no data of the others", async () => {
+test("a name returns the records of each given type, and NODATA for other types", async () => {
   await put(
     "typed",
     ["text", "TXT", "v=1"],
@@ -75,7 +79,7 @@ test("N-05: a name has what was given for each type, and no data of the others",
   assert.equal(said(world, hostOf("both"), "AAAA"), `NOERROR ${soa}`);
 });
 
-test("N-06: a wildcard is for names at any depth, not for its own parent, nor below names that exist", async () => {
+test("a wildcard matches at any depth, but not its parent or names below an existing name", async () => {
   await put("wildcard", ["*.apps", "A", "192.0.2.1"], ["sub.x.apps", "A", "192.0.2.2"]);
   for (const name of ["y.apps", "z.y.apps"])
     assert.equal(said(world, hostOf(name)), "NOERROR 192.0.2.1", name);
@@ -84,7 +88,7 @@ test("N-06: a wildcard is for names at any depth, not for its own parent, nor be
   assert.equal(said(world, hostOf("q.x.apps")), `NXDOMAIN ${soa}`);
 });
 
-test("N-07: case does not matter, and the question comes back as it was asked", async () => {
+test("matching is case-insensitive, and the question is echoed unchanged", async () => {
   await put("cased", ["Cased", "A", "192.0.2.1"]);
   const name = "cAsEd.ClOuD.eXaMpLe.com";
   const { rcode, questions, answers } = ask(world, name);
@@ -93,7 +97,7 @@ test("N-07: case does not matter, and the question comes back as it was asked", 
   assert.equal(answers[0]!.name, name, "the owner points at the question");
 });
 
-test("N-08: nobody gets more than asked for: no OPT unasked, whole sets or TC, and all of it over TCP", async () => {
+test("responses respect the client's limits: no unrequested OPT, whole RRsets or TC, and everything over TCP", async () => {
   await put("many", ["many", "A", ...many]);
   const sizes = [undefined, 512, 1232, 4096] as const;
   for (const size of sizes) {
@@ -109,7 +113,7 @@ test("N-08: nobody gets more than asked for: no OPT unasked, whole sets or TC, a
   assert.deepEqual([truncated, answers.map(({ data }) => data)], [false, many]);
 });
 
-test("N-09: a cookie is answered with the server's own, and not sent back as it came", () => {
+test("a cookie is answered with a server cookie, not echoed", () => {
   const client = new Uint8Array(8).fill(1);
   const invented = new Uint8Array(24).fill(1);
   for (const octets of [client, invented]) {
@@ -121,7 +125,7 @@ test("N-09: a cookie is answered with the server's own, and not sent back as it 
   }
 });
 
-test("N-11, N-12: an alias to nothing says what is cached, its own type is answered, and so is the apex", async () => {
+test("a dangling CNAME returns NXDOMAIN with the SOA, and CNAME and apex queries succeed", async () => {
   await put("alias", ["www", "CNAME", hostOf("gone")]);
   assert.equal(said(world, hostOf("www")), `NXDOMAIN ${hostOf("gone")}. ${soa}`);
   assert.equal(said(world, hostOf("www"), "CNAME"), `NOERROR ${hostOf("gone")}.`);
@@ -129,7 +133,7 @@ test("N-11, N-12: an alias to nothing says what is cached, its own type is answe
   assert.equal(ask(world, zone, { type: "ANY", transport: "tcp" }).rcode, 0);
 });
 
-test("N-13: below a delegation the highest cut refers, whatever stands beneath", async () => {
+test("a name below a delegation gets a referral from the highest zone cut", async () => {
   await put("cut", ["foo", "NS", "ns.x.example"], ["bar.foo", "NS", "ns.y.example"]);
   const { rcode, answers, authority } = ask(world, hostOf("host.bar.foo"));
   assert.deepEqual([rcode, answers.length], [0, 0]);
@@ -139,7 +143,7 @@ test("N-13: below a delegation the highest cut refers, whatever stands beneath",
   );
 });
 
-test("N-15: nobody transfers a zone, or what the cluster says of itself, without a key", async () => {
+test("neither the zone nor the cluster's state can be transferred without a key", async () => {
   const stranger = world.simulation.node({ name: "stranger", addresses: ["10.0.0.77"] });
   const transfers = new ZoneTransferClient(stranger.runtime);
   for (const name of [zone, `_localtargets.${zone}`]) {

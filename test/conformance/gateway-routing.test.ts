@@ -18,7 +18,7 @@ import {
   type Outcome,
 } from "./routing-world.ts";
 
-// When the host of a Gateway API route counts as served, in one whole cluster.
+// Tests when the host of a Gateway API route counts as served, in a complete cluster.
 
 const [gateways, listenerSets, routes] = ["Gateway", "ListenerSet", "HTTPRoute"].map((kind) =>
   foreignType("gateway.networking.k8s.io", "v1", kind),
@@ -47,7 +47,7 @@ const redirect = { filters: [{ type: "RequestRedirect", requestRedirect: { hostn
 interface Given {
   readonly route?: object;
   readonly rules?: readonly object[];
-  /** Of the route for its Gateway. */
+  /** The route's status for its Gateway. */
   readonly routeStatus?: object;
   readonly listeners?: readonly object[];
   readonly gatewayStatus?: object;
@@ -65,7 +65,7 @@ async function createGateway(
   await world.patchStatus(gateways, name, { addresses: [{ value: address }] });
 }
 
-/** A Gateway, a route and a Gslb, all of one name. */
+/** Creates a Gateway, a route and a Gslb with the same name. */
 async function create(name: string, given: Given = {}): Promise<void> {
   const { rules = [to("up")], annotations = {}, setStatus, routeStatus } = given;
   await createGateway(name, "192.0.2.1", given.listeners);
@@ -90,11 +90,11 @@ const envoyBackend = to("up", { group: "gateway.envoyproxy.io", kind: "Backend" 
 const cases: Record<string, readonly [Given, Outcome]> = {
   "a redirect alone": [{ rules: [redirect] }, [served]],
   "a redirect does not hide an outage": [{ rules: [redirect, to("down")] }, ["nodata"]],
-  "nor does an ACME solver": [
+  "an ACME solver does not hide an outage": [
     { rules: [{ ...prefix("/.well-known/acme-challenge/"), ...to("up") }, to("down")] },
     ["nodata"],
   ],
-  "nor a rule that repeats an earlier match": [
+  "a rule that repeats an earlier match does not hide an outage": [
     {
       rules: [
         { ...prefix("/"), ...to("down") },
@@ -103,11 +103,20 @@ const cases: Record<string, readonly [Given, Outcome]> = {
     },
     ["nodata"],
   ],
-  "nor a drained application": [{ rules: [redirect, to("up", { weight: 0 })] }, ["nodata"]],
+  "a drained application does not hide an outage": [
+    { rules: [redirect, to("up", { weight: 0 })] },
+    ["nodata"],
+  ],
   "a target port": [{ rules: [to("up", { port: 8080 })] }, ["nodata", "PortNotFound"]],
   "a port that the Service lacks": [{ rules: [to("up", { port: 81 })] }, ["nodata", "PortNotFound"]],
-  "another kind is not the Service of its name": [{ rules: [envoyBackend] }, unverifiable],
-  "it can be assumed healthy": [{ rules: [envoyBackend], annotations: assumeHealthy }, [served]],
+  "a backend of another kind is not treated as the Service of the same name": [
+    { rules: [envoyBackend] },
+    unverifiable,
+  ],
+  "a backend of another kind can be assumed healthy": [
+    { rules: [envoyBackend], annotations: assumeHealthy },
+    [served],
+  ],
   "a ServiceImport of a local Service": [
     { rules: [to("up", { group: "multicluster.x-k8s.io", kind: "ServiceImport" })] },
     [served],
@@ -124,7 +133,7 @@ const cases: Record<string, readonly [Given, Outcome]> = {
     { routeStatus: failing("Accepted", "UnsupportedValue", { observedGeneration: 1 }) },
     ["nodata", "RouteNotAccepted"],
   ],
-  "a rejection of another generation": [
+  "a rejection from another generation": [
     { routeStatus: failing("Accepted", "UnsupportedValue", { observedGeneration: 4 }) },
     [served],
   ],
@@ -133,7 +142,7 @@ const cases: Record<string, readonly [Given, Outcome]> = {
     { route: { parentRefs: [{ name: "private", namespace: "infra" }] }, annotations: listedAddress },
     ["nodata", "RouteNotAccepted", /allowedRoutes/],
   ],
-  "a TCP listener takes no HTTP host": [
+  "a TCP listener does not accept an HTTP host": [
     {
       listeners: [
         { ...web, hostname: "other.example.org" },
@@ -157,7 +166,7 @@ const cases: Record<string, readonly [Given, Outcome]> = {
     dataPlaneDown,
   ],
   "NoResources, ignored": [{ gatewayStatus: noResources, annotations: ignoreDataPlane }, [served]],
-  "NoResources of another generation": [
+  "NoResources from another generation": [
     { gatewayStatus: failing("Programmed", "NoResources", { observedGeneration: 4 }) },
     [served],
   ],
@@ -230,7 +239,7 @@ test("each host has the addresses of its own Gateways, and its own grace period"
   assert.deepEqual(await answers(), ["data 192.0.2.10", "nodata"]);
 });
 
-test("a route that moves to a Gateway without address does not keep the old one's", async () => {
+test("a route that moves to a Gateway without an address does not keep the old Gateway's address", async () => {
   await create("moving");
   await assertOutcome(world, "moving", [served]);
   await world.create(gateways, "new", { spec: { listeners: [web] } });

@@ -47,7 +47,7 @@ test("a restored Gslb follows its annotated Ingress again, also when an annotati
   await assertOutcome(world, "restored", [served]);
   await annotate("restored", { [addresses]: "192.0.2.11" });
   await assertOutcome(world, "restored", ["data 192.0.2.11"]);
-  // A user may have written it, so it outlives the annotation.
+  // A user may have written the Gslb, so it outlives the annotation.
   await annotate("restored", { "k8gb.io/strategy": null });
   await assertOutcome(world, "restored", ["data 192.0.2.11"]);
   assert.deepEqual((await world.find(gslbType, "restored"))?.metadata.ownerReferences ?? [], []);
@@ -114,7 +114,7 @@ for (const [name, ineffective, reason] of [
   ["wrong-primary", { type: "failover", primaryGeoTag: "EU" }, "NoPrimary"],
   ["zero-weights", { type: "roundRobin", weight: { eu: 0 } }, "NoWeights"],
 ] as const)
-  test(`a strategy without effect has a False condition: ${name}`, async () => {
+  test(`an ineffective strategy has a False condition: ${name}`, async () => {
     await world.ingress(name, { [hostOf(name)]: "up" });
     await world.gslb(name, refTo(ingressType, name), { spec: { strategy: ineffective } });
     await assertOutcome(world, name, [served]);

@@ -18,7 +18,7 @@ import {
   type Outcome,
 } from "./routing-world.ts";
 
-// When the host of an Ingress or a Service counts as served, in one whole cluster.
+// Tests when the host of an Ingress or a Service counts as served, in a complete cluster.
 
 let world: ReferenceWorld;
 
@@ -82,8 +82,11 @@ const setAddresses = (name: string, ingress: readonly object[]): Promise<void> =
 const up = [path(backend("up"))];
 const cases: Record<string, readonly [Given, Outcome]> = {
   "an ACME solver does not hide an outage": [{ paths: [solver, path(backend("down"))] }, ["nodata"]],
-  "a host without paths has the default backend": [{ defaultBackend: backend("up") }, [served]],
-  "so has one with only a solver": [{ paths: [solver], defaultBackend: backend("down") }, ["nodata"]],
+  "a host without paths uses the default backend": [{ defaultBackend: backend("up") }, [served]],
+  "a host with only a solver uses the default backend": [
+    { paths: [solver], defaultBackend: backend("down") },
+    ["nodata"],
+  ],
   "the default backend does not hide an outage": [
     { paths: [path(backend("down"))], defaultBackend: backend("up") },
     ["nodata"],
@@ -97,8 +100,11 @@ const cases: Record<string, readonly [Given, Outcome]> = {
     ["nodata", "PortNotFound"],
   ],
   "a resource backend cannot be checked": [{ paths: [path(bucket)] }, unverifiable],
-  "it can be assumed healthy": [{ paths: [path(bucket)], gslbAnnotations: assumeHealthy }, [served]],
-  "it is only noted beside a healthy Service": [
+  "a resource backend can be assumed healthy": [
+    { paths: [path(bucket)], gslbAnnotations: assumeHealthy },
+    [served],
+  ],
+  "a resource backend beside a healthy Service is only noted": [
     { paths: [path(bucket, "/a"), ...up] },
     [served, "ResolvedRefs", /Bucket default\/assets/],
   ],

@@ -15,7 +15,7 @@ import {
   type Outcome,
 } from "./routing-world.ts";
 
-// When the host of an Istio VirtualService counts as served, in one whole cluster.
+// Tests when the host of an Istio VirtualService counts as served, in a complete cluster.
 
 const gateways = foreignType("networking.istio.io", "v1", "Gateway");
 const virtualServices = foreignType("networking.istio.io", "v1", "VirtualService");
@@ -36,7 +36,7 @@ before(async () => {
   await createProxy(world, "ingressgateway", { ip: "192.0.2.1" });
   await world.create(namespaceType, "team");
   await world.create(virtualServices, "delegate-up", { spec: { http: [to("up")] } });
-  // A short name is in the delegate's namespace, which has no such Service.
+  // A short name resolves in the delegate's namespace, which has no such Service.
   await world.create(virtualServices, "delegate-up", { namespace: "team", spec: { http: [to("up")] } });
   await world.create(virtualServices, "hidden", {
     namespace: "team",
@@ -57,7 +57,7 @@ interface Given {
   readonly annotations?: Record<string, string>;
 }
 
-/** A Gateway, a VirtualService and a Gslb, all of one name. */
+/** Creates a Gateway, a VirtualService and a Gslb with the same name. */
 async function create(name: string, given: Given = {}): Promise<void> {
   const { http = [to("up")], servers = [server("*")], proxy = "ingressgateway", annotations = {} } = given;
   await world.create(gateways, name, { spec: { selector: { proxy }, servers } });
@@ -77,7 +77,10 @@ const cases: Record<string, readonly [Given, Outcome]> = {
     ["nodata"],
   ],
   "a route for the mesh only": [{ http: [when({ gateways: ["mesh"] }, "up"), to("down")] }, ["nodata"]],
-  "it does not shadow a public route": [{ http: [when({ gateways: ["mesh"] }, "down"), to("up")] }, [served]],
+  "a mesh-only route does not shadow a public route": [
+    { http: [when({ gateways: ["mesh"] }, "down"), to("up")] },
+    [served],
+  ],
   "a route for other workloads": [
     { http: [when({ sourceLabels: { app: "cart" } }, "up"), to("down")] },
     ["nodata"],
@@ -117,7 +120,10 @@ const cases: Record<string, readonly [Given, Outcome]> = {
   ],
   "a maintenance page": [{ http: [{ directResponse: { status: 503 } }, to("up")] }, ["nodata"]],
   "a host outside the cluster": [{ http: [to("api.example.org")] }, unverifiable],
-  "it can be assumed healthy": [{ http: [to("api.example.org")], annotations: assumeHealthy }, [served]],
+  "a host outside the cluster can be assumed healthy": [
+    { http: [to("api.example.org")], annotations: assumeHealthy },
+    [served],
+  ],
   "a subset is noted": [
     { http: [{ route: [{ destination: { host: "up", subset: "v2" } }] }] },
     [served, "ResolvedRefs", /subset v2/],
@@ -141,7 +147,7 @@ const cases: Record<string, readonly [Given, Outcome]> = {
     dataPlaneDown,
   ],
   "a server for other hosts": [{ servers: [server("*.example.org")] }, unmatched],
-  "the same, with listed addresses": [
+  "a server for other hosts, with listed addresses": [
     { servers: [server("*.example.org")], annotations: listedAddress },
     unmatched,
   ],
@@ -151,7 +157,7 @@ const cases: Record<string, readonly [Given, Outcome]> = {
     { servers: [passthrough], spec: { tls: [when({ sniHosts: [`*.${zone}`] }, "up")] } },
     [served],
   ],
-  "but not those of other hosts, nor HTTP routes": [
+  "a passthrough server ignores HTTP routes and TLS routes of other hosts": [
     { servers: [passthrough], spec: { tls: [when({ sniHosts: ["example.org"] }, "up")] } },
     ["nodata"],
   ],
@@ -163,7 +169,7 @@ for (const [index, [name, [given, outcome]]] of Object.entries(cases).entries())
     await assertOutcome(world, `case${index}`, outcome);
   });
 
-test("a VirtualService for every host has those of its Gateway", async () => {
+test("a wildcard VirtualService uses the hosts of its Gateway", async () => {
   await create("any", { spec: { hosts: ["*"] }, servers: [server(hostOf("any"))] });
   await assertOutcome(world, "any", [served]);
 });

@@ -9,7 +9,7 @@ import { ChildServer, meridianCommand } from "./child-server.ts";
 const owners = 300_000;
 const ownersPerRecord = 1_000;
 
-/** A journal record as it stands in the file: mark, length, start of a SHA-256, payload. */
+/** Encodes a journal record: marker, length, SHA-256 prefix and payload. */
 function record(value: unknown): Buffer {
   const payload = Buffer.from(JSON.stringify(value));
   const length = Buffer.alloc(4);
@@ -30,7 +30,7 @@ function hugeJournal(): Buffer {
   return Buffer.concat(records);
 }
 
-test("SIGTERM ends a start that is at a huge journal, which stays as it is", async () => {
+test("SIGTERM interrupts the replay of a huge journal and leaves the journal unchanged", async () => {
   const folder = await mkdtemp(path.join(tmpdir(), "meridian-journal-replay-"));
   try {
     const journal = hugeJournal();

@@ -10,8 +10,8 @@ import {
 } from "@meridian/kube";
 import { assertServed, ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
 
-// Gslbs with an embedded Ingress and Gslbs made of an annotated one, annotations with addresses, and health: k8gb's scenarios
-// and what users reported, told to one whole cluster.
+// Tests embedded Ingresses, Gslbs created from annotated Ingresses, address annotations and health in a complete
+// cluster. The cases come from k8gb's scenarios and from user reports.
 
 const address = "192.0.2.1";
 const exposed = "k8gb.io/exposed-ip-addresses";
@@ -37,7 +37,7 @@ after(() => world.close());
 
 const hostOf = (name: string): string => `${name}.${zone}`;
 
-/** A ready Service, an Ingress of its name, and a Gslb that refers to it. */
+/** Creates a ready Service, an Ingress with the same name, and a Gslb that refers to it. */
 async function app(name: string, annotations: Readonly<Record<string, string>> = {}): Promise<void> {
   await world.serve(name);
   await world.ingress(name, { [hostOf(name)]: name });
@@ -45,7 +45,7 @@ async function app(name: string, annotations: Readonly<Record<string, string>> =
   await world.settle();
 }
 
-/** A Gslb whose Ingress is in its own spec. */
+/** Creates a Gslb with an embedded Ingress. */
 async function embed(
   name: string,
   hosts: Readonly<Record<string, string>>,
@@ -102,7 +102,7 @@ test("embedded: annotations are copied in neither direction", async () => {
   assert.deepEqual((await gslbOf("emb-notes"))?.metadata.annotations, { app: "x", more: "y" });
 });
 
-test("D41: an Ingress of somebody else is left as it is, and the Gslb is told", async () => {
+test("an Ingress with another owner is left unchanged, and the Gslb reports it", async () => {
   await world.ingress("taken", { "taken.example.org": "other" });
   const before = await ingressOf("taken");
   await embed("taken", { [hostOf("taken")]: "taken" });
@@ -110,7 +110,7 @@ test("D41: an Ingress of somebody else is left as it is, and the Gslb is told", 
   assert.equal(await world.condition("taken", "ResolvedRefs"), "False NotOwned");
 });
 
-test("D41: the class that a cluster gave the embedded Ingress stays", async () => {
+test("the class that the cluster assigned to an embedded Ingress is kept", async () => {
   await world.serve("classed");
   await embed("classed", { [hostOf("classed")]: "classed" });
   await world.patch(ingressType, "classed", { spec: { ingressClassName: "nginx" } });
@@ -125,7 +125,7 @@ test("D41: the class that a cluster gave the embedded Ingress stays", async () =
   );
 });
 
-test("F-02: a host that the user renames stays renamed, and the old one is answered no more", async () => {
+test("a renamed host stays renamed, and the old name is no longer served", async () => {
   await world.serve("renamed");
   await embed("renamed", { [hostOf("before")]: "renamed" });
   await setAddresses("renamed", address);
@@ -148,7 +148,7 @@ test("F-02: a host that the user renames stays renamed, and the old one is answe
   );
 });
 
-test("ingress-playground-resourceref: annotations of an Ingress make a Gslb of its name, which it owns", async () => {
+test("ingress-playground-resourceref: an annotated Ingress creates and owns a Gslb of the same name", async () => {
   await world.serve("made");
   const annotations = { [strategy]: "failover", [primary]: "eu", "k8gb.io/dns-ttl-seconds": "5", app: "x" };
   await world.ingress("made", { [hostOf("made")]: "made" }, { annotations });
@@ -175,7 +175,7 @@ test("ingress-playground-resourceref: annotations of an Ingress make a Gslb of i
   await assertServed(world, "made", address);
 });
 
-test("D40: what the user adds to a Gslb that an Ingress made stays, and what annotations say follows them", async () => {
+test("user edits to a generated Gslb are kept, and fields set by annotations follow the annotations", async () => {
   await world.serve("kept");
   await world.ingress(
     "kept",
@@ -208,7 +208,7 @@ test("D40: what the user adds to a Gslb that an Ingress made stays, and what ann
   await assertServed(world, "kept", address);
 });
 
-test("F-03: a Gslb that an Ingress made goes with the annotation, and one that it did not make stays", async () => {
+test("removing the annotation deletes a generated Gslb, but no other Gslb", async () => {
   await world.serve("unmade");
   await world.ingress(
     "unmade",
@@ -236,7 +236,7 @@ test("F-03: a Gslb that an Ingress made goes with the annotation, and one that i
   await assertServed(world, "own", address);
 });
 
-test("annotated Ingress: failover without a primary makes no Gslb, and says what is missing", async () => {
+test("annotated Ingress: failover without a primary creates no Gslb, and reports what is missing", async () => {
   await world.ingress(
     "refused",
     { [hostOf("refused")]: "refused" },
@@ -254,7 +254,7 @@ test("annotated Ingress: failover without a primary makes no Gslb, and says what
   assert.notEqual(await gslbOf("refused"), undefined);
 });
 
-test("cluster-exposed-ips, second part: the annotation beats the Ingress, and without it the Ingress is back", async () => {
+test("cluster-exposed-ips, second part: the annotation overrides the Ingress addresses until it is removed", async () => {
   await app("stated");
   await setAddresses("stated", "192.0.2.1", "192.0.2.2");
   await setAnnotations(gslbType, "stated", { [exposed]: "198.51.100.20" });
@@ -266,7 +266,7 @@ test("cluster-exposed-ips, second part: the annotation beats the Ingress, and wi
   await assertServed(world, "stated", "192.0.2.1,192.0.2.2");
 });
 
-/** The edge's zone with the addresses of one load balancer. */
+/** Builds the edge zone with one load balancer's addresses. */
 const edgeZone = (...records: readonly string[]): string =>
   [
     "$ORIGIN example.net.",
@@ -277,7 +277,7 @@ const edgeZone = (...records: readonly string[]): string =>
     "",
   ].join("\n");
 
-test("exposed-hostnames beats exposed-ip-addresses; F-07: both families, a change of address at once, the last good kept", async () => {
+test("exposed-hostnames overrides exposed-ip-addresses, resolves both families, follows changes and keeps the last good addresses", async () => {
   let stop = await world.startEdge(edgeZone("lb 20 A 192.0.2.30", "lb 20 AAAA 2001:db8::30"));
   await app("named", { "k8gb.io/exposed-hostnames": "lb.example.net", [exposed]: "192.0.2.31" });
   await world.settle();
@@ -301,7 +301,7 @@ test("exposed-hostnames beats exposed-ip-addresses; F-07: both families, a chang
   );
 });
 
-test("D4: while the edge DNS is down a load balancer with a name keeps its addresses, and what dies is withdrawn", async () => {
+test("while the edge DNS is down, a load balancer hostname keeps its addresses, and unhealthy targets are withdrawn", async () => {
   const stop = await world.startEdge(edgeZone("elb 20 A 192.0.2.40"));
   await app("elb");
   await world.patchStatus(ingressType, "elb", {
@@ -320,7 +320,7 @@ test("D4: while the edge DNS is down a load balancer with a name keeps its addre
   await assertServed(world, "elb", "192.0.2.40");
 });
 
-test("a host name that nobody can resolve is told", async () => {
+test("an unresolvable hostname is reported", async () => {
   await app("nameless", { "k8gb.io/exposed-hostnames": "nobody.example.net" });
   await world.settle(5000);
   assert.equal(await world.condition("nameless", "ResolvedRefs"), "False ExposedAddressesUnresolved");
@@ -331,7 +331,7 @@ test("a host name that nobody can resolve is told", async () => {
   );
 });
 
-test("F-11: a Gslb that an Ingress owns and we did not make stays, also when everything starts anew", async () => {
+test("a Gslb that an Ingress owns but Meridian did not create is kept, even across a restart", async () => {
   await world.serve("inherited");
   await world.ingress("inherited", { [hostOf("inherited")]: "inherited" });
   const { uid } = (await ingressOf("inherited"))!.metadata;
@@ -347,7 +347,7 @@ test("F-11: a Gslb that an Ingress owns and we did not make stays, also when eve
   await assertServed(world, "inherited", address);
 });
 
-test("cluster-exposed-ips: the configuration beats an Ingress with more addresses, and the annotation beats both", async () => {
+test("cluster-exposed-ips: the configuration overrides the Ingress addresses, and the annotation overrides both", async () => {
   const other = await ReferenceWorld.open({ CLUSTER_EXPOSED_IPS: "192.0.2.50" });
   await other.serve("fixed");
   await other.ingress("fixed", { [hostOf("fixed")]: "fixed" });
@@ -364,7 +364,7 @@ test("cluster-exposed-ips: the configuration beats an Ingress with more addresse
   await other.close();
 });
 
-test("a bad address in the annotation is told, and what was answered stays", async () => {
+test("an invalid address in the annotation is reported, and the previous answer is kept", async () => {
   await app("typo", { [exposed]: "192.0.2.6" });
   await setAnnotations(gslbType, "typo", { [exposed]: "192.0.2.7,192.0.2.test" });
   await world.settle();
@@ -377,7 +377,7 @@ test("a bad address in the annotation is told, and what was answered stays", asy
   );
 });
 
-test("F-08: an address that a living Ingress stops to show is kept for a while, and leaves at once with the Ingress", async () => {
+test("an address removed from an Ingress status gets a grace period, but is withdrawn at once if the Ingress is deleted", async () => {
   await app("blink");
   await setAddresses("blink");
   await world.settle(20_000);
@@ -410,7 +410,7 @@ test("F-08: an address that a living Ingress stops to show is kept for a while, 
   assert.equal(await world.dig(hostOf("blink")), "nodata");
 });
 
-test("H-03: health goes up and down and up and down again, through status, DNSEndpoint and DNS", async () => {
+test("repeated health changes reach the status, the DNSEndpoint and DNS", async () => {
   await app("pulse");
   for (const ready of [false, true, false, true]) {
     await world.setReady("pulse", ready);
@@ -424,7 +424,7 @@ test("H-03: health goes up and down and up and down again, through status, DNSEn
   }
 });
 
-test("H-05: a sick backend leaves Accepted, ResolvedRefs and Programmed true", async () => {
+test("an unhealthy backend leaves Accepted, ResolvedRefs and Programmed true", async () => {
   await app("sick");
   await world.setReady("sick", false);
   await world.settle();
@@ -433,7 +433,7 @@ test("H-05: a sick backend leaves Accepted, ResolvedRefs and Programmed true", a
   assert.equal(await world.condition("sick", "Healthy"), "False Unhealthy");
 });
 
-test("a slice of a Service that several hosts share changes all of them", async () => {
+test("an EndpointSlice change affects every host that shares the Service", async () => {
   await world.serve("shared");
   await world.ingress("shared", { [hostOf("shared-a")]: "shared", [hostOf("shared-b")]: "shared" });
   await world.gslb("shared", { ...toIngress, name: "shared" });

@@ -2,7 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { addressesOf, host, name, ReferenceFleet, tags, variants } from "./reference-fleet.ts";
 
-// k8gb's older end-to-end suite: applications that stop and start in whole fleets of 2 to 8 clusters, asked at each.
+// A port of k8gb's older end-to-end suite. Applications stop and start in fleets of 2 to 8 clusters, and every cluster
+// is queried.
 
 /** Stops the application in one cluster after another, and starts it again. */
 async function shrinkAndGrow(fleet: ReferenceFleet): Promise<void> {
@@ -50,13 +51,16 @@ for (const variant of variants) {
     await fleet.close();
   });
 
-  test(`${variant}: weights 5 and 5 are labels of both clusters' DNSEndpoints`, async () => {
+  test(`${variant}: weights 5 and 5 appear as labels on both clusters' DNSEndpoints`, async () => {
     const fleet = await ReferenceFleet.open(2);
     await fleet.deploy(variant, () => ({ type: "roundRobin", weight: { eu: 5, us: 5 } }));
     const [eu, us] = ["eu", "us"].map(addressesOf);
     const expected = {
-      ...{ strategy: "roundRobin", "weight-eu-0-5": eu![0], "weight-eu-1-5": eu![1] },
-      ...{ "weight-us-0-5": us![0], "weight-us-1-5": us![1] },
+      strategy: "roundRobin",
+      "weight-eu-0-5": eu![0],
+      "weight-eu-1-5": eu![1],
+      "weight-us-0-5": us![0],
+      "weight-us-1-5": us![1],
     };
     for (const tag of fleet.tags) {
       const world = fleet.at(tag);
@@ -69,7 +73,7 @@ for (const variant of variants) {
   });
 }
 
-test("split failover: each cluster names itself primary and answers itself, and the other while it is down", async () => {
+test("split failover: each cluster is its own primary, and answers with the other while its application is down", async () => {
   const fleet = await ReferenceFleet.open(2);
   await fleet.deploy("referenced", (tag) => ({ type: "failover", primaryGeoTag: tag }));
   const eachItself = async (): Promise<void> => {
@@ -83,7 +87,7 @@ test("split failover: each cluster names itself primary and answers itself, and 
   await fleet.close();
 });
 
-test("D1: packets that are lost take no cluster out of any answer", async () => {
+test("packet loss removes no cluster from any answer", async () => {
   const fleet = await ReferenceFleet.open(2);
   await fleet.deploy("referenced", () => ({ type: "failover", primaryGeoTag: "eu" }));
   await fleet.answers("eu");
@@ -93,7 +97,7 @@ test("D1: packets that are lost take no cluster out of any answer", async () => 
   const isUp = async (): Promise<string> => fleet.at("us").condition(name, "PeersReachable");
   assert.equal(await isUp(), "True PeersReachable");
   simulation.setLink("eu", "us", { loss: 0.05 });
-  // In 240 rounds some twenty questions or replies are lost.
+  // About 20 queries or responses are lost in 240 rounds.
   await fleet.at("us").settle(7_200_000);
   assert.equal(await isUp(), "True PeersReachable");
   const now = await fleet.at("us").endpoint(name);

@@ -17,8 +17,7 @@ import {
   type SeenStatus,
 } from "./reference-world.ts";
 
-// The legacy group, told to one whole cluster: k8gb's scenarios and tables of the move to the present one, and what k8gb gets
-// wrong about it (D39).
+// Tests the legacy API group in a complete cluster: k8gb's migration scenarios and tables, and k8gb's known bugs there.
 
 const address = "192.0.2.1";
 const requested = "k8gb.io/migration-requested";
@@ -39,7 +38,7 @@ type SeenGslb = KubeObject & {
 
 const canonicalVersions = customResourceDefinitions.find(({ spec }) => spec.group === gslbType.group)!.spec
   .versions;
-/** The definition's versions, as somebody may have changed them. */
+/** The CRD's versions, as an administrator may have edited them. */
 const withoutRoundRobin: unknown = JSON.parse(
   JSON.stringify(canonicalVersions).replace(
     '"type":{"type":"string","description":"roundRobin',
@@ -67,7 +66,7 @@ async function install(): Promise<void> {
   await world.settle();
 }
 
-/** A legacy Gslb; without a spec, with an embedded Ingress of one host. */
+/** Creates a legacy Gslb. The default spec has an embedded Ingress with one host. */
 async function legacy(fields: ObjectFields & { readonly named?: string } = {}): Promise<KubeObject> {
   const { named = name, ...rest } = fields;
   const spec = { strategy: { type: "roundRobin", dnsTtlSeconds: 30 }, ...embedding(named) };
@@ -82,7 +81,7 @@ const embedding = (named: string): object => ({
 const addressed = (): Promise<void> =>
   world.patchStatus(ingressType, name, { loadBalancer: { ingress: [{ ip: address }] } });
 
-/** A legacy Gslb that is served. */
+/** Creates a legacy Gslb that is served. */
 async function served(fields: ObjectFields = {}): Promise<KubeObject> {
   await world.serve(name);
   const made = await legacy(fields);
@@ -96,7 +95,7 @@ const label = (labels: Readonly<Record<string, string | null>>): Promise<void> =
   world.patch(legacyGslbType, name, { metadata: { labels } }).then(() => world.settle());
 const find = (type: ResourceType): Promise<SeenGslb | undefined> => world.find(type, name);
 
-/** Owners as their group, with how many there are. */
+/** Lists an object's owners, identified by API group. */
 async function owners(type: ResourceType): Promise<readonly string[]> {
   const object = await world.find(type, name);
   return (object?.metadata.ownerReferences ?? []).map(
@@ -122,7 +121,7 @@ test("legacy runtime: embedded, Service missing: the status has host and NotFoun
   assert.equal(await find(gslbType), undefined);
 });
 
-test("legacy runtime: health of a legacy Gslb counts at once, unlike in k8gb", async () => {
+test("legacy runtime: health changes of a legacy Gslb apply immediately, unlike in k8gb", async () => {
   await served();
   await world.setReady(name, false);
   await world.settle(500);
@@ -132,7 +131,7 @@ test("legacy runtime: health of a legacy Gslb counts at once, unlike in k8gb", a
   assert.equal(await world.dig(hostOf(name)), `data ${address}`);
 });
 
-test("legacy runtime: a wrong spec is told by condition and event", async () => {
+test("legacy runtime: an invalid spec is reported by a condition and an event", async () => {
   await legacy({ spec: { strategy: { type: "Invalid" }, ...embedding(name) } });
   const events = await world.events(name);
   assert.ok(
@@ -141,7 +140,7 @@ test("legacy runtime: a wrong spec is told by condition and event", async () => 
   );
 });
 
-test("legacy runtime: a request label from the start: nothing is made for the legacy Gslb but its successor", async () => {
+test("legacy runtime: a legacy Gslb created with the request label gets only a successor", async () => {
   await world.create(ingressType, name, { spec: { rules: ingressRules({ [hostOf(name)]: name }) } });
   const made = await legacy({ labels: request });
   const successor = await find(gslbType);
@@ -169,7 +168,7 @@ test("legacy-service-annotation: a LoadBalancer Service with a hostname annotati
   await assertServed(world, name, address);
 });
 
-test("migration: requested from the start, an embedded Ingress is made too, which k8gb leaves out, and is nobody's", async () => {
+test("migration: when requested from the start, the embedded Ingress is created without an owner (k8gb omits it)", async () => {
   await served({ labels: request });
   assert.deepEqual(await owners(ingressType), []);
   const ingress = await world.find(ingressType, name);
@@ -187,7 +186,8 @@ test("migration, conversion: strategy, TTL and annotations are copied, labels ar
   const annotations = { "k8gb.io/exposed-ip-addresses": "192.0.2.7", team: "shop" };
   await world.serve(name);
   await legacy({
-    ...{ annotations, labels: { ...request, team: "shop" } },
+    annotations,
+    labels: { ...request, team: "shop" },
     spec: { strategy, ...embedding(name) },
   });
   const successor = await find(gslbType);
@@ -196,7 +196,10 @@ test("migration, conversion: strategy, TTL and annotations are copied, labels ar
   assert.equal(successor?.metadata.labels, undefined);
   assert.equal(successor?.spec?.ingress, undefined);
   assert.deepEqual(successor?.spec?.resourceRef, {
-    ...{ apiVersion: "networking.k8s.io/v1", kind: "Ingress", name, namespace: "default" },
+    apiVersion: "networking.k8s.io/v1",
+    kind: "Ingress",
+    name,
+    namespace: "default",
   });
   const { labels, finalizers } = (await find(legacyGslbType))!.metadata;
   assert.equal(labels?.[migrated], "true");
@@ -204,7 +207,7 @@ test("migration, conversion: strategy, TTL and annotations are copied, labels ar
   assert.deepEqual(await told(), ["LegacyMigrated"]);
 });
 
-test("migration, conversion: a reference and an Ingress in one spec are both copied, and the Ingress stays whose it is", async () => {
+test("migration, conversion: a reference and an embedded Ingress are both copied, and the Ingress keeps its owner", async () => {
   await world.serve(name);
   await world.ingress(name, { [hostOf(name)]: name });
   const resourceRef = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name };
@@ -216,7 +219,7 @@ test("migration, conversion: a reference and an Ingress in one spec are both cop
   await assertServed(world, name, address);
 });
 
-test("M-01: legacy-migration-embedded: the Ingress survives with its uid, repeated runs change nothing, the successor stays", async () => {
+test("legacy-migration-embedded: the Ingress survives with its uid, repeated runs change nothing, the successor stays", async () => {
   const made = await served();
   const ingress = await world.find(ingressType, name);
   assert.deepEqual(await owners(ingressType), [ownerOf(made)]);
@@ -264,7 +267,7 @@ test("legacy-migration-requested-pauses-runtime: one canonical owner; the done l
   await assertServed(world, name, address);
 });
 
-test("legacy-migration-dnsendpoint-handoff: the same DNSEndpoint changes hands, and no answer is empty meanwhile", async () => {
+test("legacy-migration-dnsendpoint-handoff: the DNSEndpoint changes owner without an empty answer", async () => {
   const made = await served();
   const endpoint = await world.endpoint(name);
   assert.deepEqual(await owners(dnsEndpointType), [ownerOf(made)]);
@@ -286,7 +289,7 @@ test("legacy-migration-dnsendpoint-handoff: the same DNSEndpoint changes hands, 
   assert.deepEqual([...answers], [`data ${address}`]);
 });
 
-/** The successor with all that it needs, or nothing at all. */
+/** Asserts that either the successor and all its objects exist, or none of them. */
 async function assertWholeOrGone(): Promise<"whole" | "gone"> {
   if ((await find(gslbType)) !== undefined) {
     await assertServed(world, name, address);
@@ -297,7 +300,7 @@ async function assertWholeOrGone(): Promise<"whole" | "gone"> {
   return "gone";
 }
 
-test("M-01: deleted at any moment of the migration, what is served is whole or gone, and never left alone", async () => {
+test("deleting the legacy Gslb at any point of the migration leaves a complete successor or nothing", async () => {
   const [base, outcomes] = [name, new Set<string>()];
   for (const propagationPolicy of ["Background", "Foreground"] as const)
     for (let ms = 0; ms <= 12; ms += 1) {
@@ -313,7 +316,7 @@ test("M-01: deleted at any moment of the migration, what is served is whole or g
   assert.ok(outcomes.has("whole"));
 });
 
-test("M-01: stopped at any moment of the migration, it is ended by the next start", async () => {
+test("a migration interrupted at any point completes after a restart", async () => {
   const base = name;
   for (let ms = 0; ms <= 12; ms += 2) {
     name = `${base}-${ms}`;
@@ -330,7 +333,7 @@ test("M-01: stopped at any moment of the migration, it is ended by the next star
   }
 });
 
-test("migration: an existing successor is never changed, takes everything over, and the legacy Gslb is told so", async () => {
+test("migration: an existing successor takes over unchanged, and the legacy Gslb reports it", async () => {
   await served();
   const strategy = { type: "failover", primaryGeoTag: "eu", dnsTtlSeconds: 60 };
   const resourceRef = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name };
@@ -347,7 +350,7 @@ test("migration: an existing successor is never changed, takes everything over, 
   assert.match(events[0]!, /already exists and differs in spec\.strategy/);
 });
 
-test("a successor that is made without any label is in effect alone, and outlives the legacy Gslb", async () => {
+test("a successor created without any label takes precedence, and outlives the legacy Gslb", async () => {
   await served();
   const resourceRef = { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name };
   const spec = { strategy: { type: "roundRobin" }, resourceRef };
@@ -362,7 +365,7 @@ test("a successor that is made without any label is in effect alone, and outlive
   await assertServed(world, name, address);
 });
 
-test("migration: the done label without a successor: none is made, a finalizer, LegacyIgnored, nothing is balanced", async () => {
+test("migration: the done label without a successor creates none, adds a finalizer, reports LegacyIgnored and serves nothing", async () => {
   await legacy({ labels: { [migrated]: "true" } });
   assert.equal(await find(gslbType), undefined);
   assert.equal(await world.endpoint(name), undefined);
@@ -373,7 +376,7 @@ test("migration: the done label without a successor: none is made, a finalizer, 
   assert.equal(await find(legacyGslbType), undefined);
 });
 
-test("migration: when the successor is deleted nothing is balanced; without both labels the legacy Gslb is back", async () => {
+test("migration: deleting the successor stops serving, and removing both labels reactivates the legacy Gslb", async () => {
   await served({ labels: request });
   await world.remove(gslbType, name);
   await world.settle(10_000);
@@ -386,7 +389,7 @@ test("migration: when the successor is deleted nothing is balanced; without both
   assert.equal((await find(legacyGslbType))?.metadata.finalizers, undefined);
 });
 
-test("migration: a Gslb that is ignored from now on does not keep its True conditions", async () => {
+test("migration: a newly ignored Gslb loses its True conditions", async () => {
   const conditions = async (): Promise<readonly string[]> => {
     const { status } = (await find(legacyGslbType)) as { readonly status?: SeenStatus };
     return (status?.conditions ?? []).map(({ type, status: is, reason }) => `${type} ${is} ${reason}`);
@@ -400,7 +403,7 @@ test("migration: a Gslb that is ignored from now on does not keep its True condi
   assert.equal((await conditions())[0], "Accepted True Accepted");
 });
 
-test("migration: no label: no successor, no finalizer, LegacyDeprecated once, whatever runs", async () => {
+test("migration: without a label there is no successor or finalizer, and LegacyDeprecated is reported once", async () => {
   await served();
   await world.setReady(name, false);
   await label({ [requested]: "yes" });
@@ -409,7 +412,7 @@ test("migration: no label: no successor, no finalizer, LegacyDeprecated once, wh
   assert.deepEqual(await told(), ["LegacyDeprecated"]);
 });
 
-test("migration: one that is refused is told, and the legacy Gslb goes on; it follows when the reason is gone", async () => {
+test("migration: a rejected migration is reported, keeps the legacy Gslb serving, and completes once the cause is fixed", async () => {
   const made = await served();
   const refusing = (isRefusing: boolean): Promise<void> =>
     world.patch(customResourceDefinitionType, "gslbs.k8gb.io", {
@@ -433,7 +436,7 @@ test("migration: one that is refused is told, and the legacy Gslb goes on; it fo
 });
 
 for (const propagationPolicy of ["Foreground", "Background"] as const)
-  test(`D39: deleting a legacy Gslb that was never migrated leaves no DNSEndpoint and no Ingress (${propagationPolicy})`, async () => {
+  test(`deleting a legacy Gslb that was never migrated leaves no DNSEndpoint and no Ingress (${propagationPolicy})`, async () => {
     await served();
     await remove(propagationPolicy);
     await world.settle(10_000);
@@ -443,7 +446,7 @@ for (const propagationPolicy of ["Foreground", "Background"] as const)
     assert.equal(await world.dig(hostOf(name)), "nxdomain");
   });
 
-test("D39: with the finalizer of a move that was taken back, too", async () => {
+test("deleting a legacy Gslb with the finalizer of a cancelled migration cleans up too", async () => {
   const { metadata } = await served();
   await world.patch(legacyGslbType, name, { metadata: { finalizers: [finalizer] } });
   await world.settle();
@@ -456,14 +459,14 @@ test("D39: with the finalizer of a move that was taken back, too", async () => {
   );
 });
 
-test("M-06: a manifest with splitBrainThresholdSeconds is accepted, kept and honoured", async () => {
+test("a manifest with splitBrainThresholdSeconds is accepted, kept and honoured", async () => {
   const strategy = { type: "failover", primaryGeoTag: "eu", splitBrainThresholdSeconds: 300 };
   await served({ spec: { strategy, ...embedding(name) } });
   await label(request);
   assert.deepEqual((await find(gslbType))?.spec?.strategy, strategy);
 });
 
-test("a legacy Gslb keeps what it has over a restart, and its definition may come and go", async () => {
+test("a legacy Gslb keeps its objects across a restart, and its CRD can be removed and installed", async () => {
   await served();
   await world.restart();
   await world.settle(20_000);

@@ -6,7 +6,7 @@ import { dnsEndpointType, gslbType, zoneDelegationType } from "@meridian/gslb";
 import { ingressType } from "@meridian/kube";
 import { ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
 
-// Phrases that users of k8gb look for in the log, each when it happens in a whole cluster.
+// Checks that a complete cluster logs the phrases that k8gb users search for.
 
 const toIngress = { apiVersion: "networking.k8s.io/v1", kind: "Ingress" };
 let world: ReferenceWorld;
@@ -16,7 +16,7 @@ before(async () => {
 });
 after(() => world.close());
 
-/** What is logged while something happens, as `level message`. */
+/** Returns the lines logged during an action, as `level message`. */
 async function logOf(happens: () => Promise<unknown>): Promise<readonly string[]> {
   const before = world.logged.length;
   await happens();
@@ -30,7 +30,7 @@ const cases: readonly {
   readonly says: readonly string[];
 }[] = [
   {
-    name: "a labelled Ingress tells where the DNS server is",
+    name: "a labelled Ingress provides the DNS server's address",
     happens: async () => {
       const labels = { "k8gb.io/ip-source": "true" };
       await world.ingress("dns", { "dns.example.org": "dns" }, { labels });
@@ -43,14 +43,15 @@ const cases: readonly {
     ],
   },
   {
-    name: "D36: another address of that Ingress, at once",
+    name: "a new address of that Ingress, immediately",
     happens: async () => {
       await world.settle(60_000);
       await world.patchStatus(ingressType, "dns", { loadBalancer: { ingress: [{ ip: "192.0.2.77" }] } });
       await world.settle(1_000);
       const delegation = await world.simulation.complete(
         world.cluster.client.get(dnsEndpointType, {
-          ...{ namespace: "k8gb", name: "k8gb-ns-extdns-cloud-example-com" },
+          namespace: "k8gb",
+          name: "k8gb-ns-extdns-cloud-example-com",
         }),
       );
       assert.match(JSON.stringify(delegation), /192\.0\.2\.77/);
@@ -58,7 +59,7 @@ const cases: readonly {
     says: ["info available IPs", "debug Calling DNS provider"],
   },
   {
-    name: "a Gslb with an Ingress of its own",
+    name: "a Gslb with an embedded Ingress",
     happens: async () => {
       await world.serve("embedded");
       const ingress = { rules: ingressRules({ [`embedded.${zone}`]: "embedded" }) };
@@ -80,7 +81,7 @@ const cases: readonly {
     says: ["info Skipping reconciliation: ZoneDelegation is not present or Status is empty"],
   },
   {
-    name: "a host name that nobody resolves, once",
+    name: "an unresolvable hostname, once",
     happens: async () => {
       await world.ingress("named", { [`named.${zone}`]: "embedded" });
       const annotations = { "k8gb.io/exposed-hostnames": "lb.example.net" };
@@ -89,7 +90,7 @@ const cases: readonly {
     says: ["warn Dig error"],
   },
   {
-    name: "a ZoneDelegation that leaves its parent",
+    name: "a ZoneDelegation that is removed from its parent zone",
     happens: async () => {
       const spec = { loadBalancedZone: "other.example.com", parentZone: "example.com", dnsZoneNegTTL: 30 };
       await world.create(zoneDelegationType, "other", { spec: { ...spec, doFinalize: true } });
@@ -100,7 +101,7 @@ const cases: readonly {
   },
 ];
 
-test("the start: configured zones, and that nobody knows where the DNS server is", async () => {
+test("startup logs the configured zones, and that the DNS server's address is unknown", async () => {
   await world.settle(10_000);
   const said = world.logged.map(({ message }) => message);
   assert.ok(said.includes("ZoneDelegation saved"));
@@ -113,7 +114,7 @@ for (const { name, happens, says } of cases)
     for (const line of says) assert.ok(said.includes(line), `${line}\n${said.join("\n")}`);
   });
 
-test("what fails for long is told once, and at rest nothing is", async () => {
+test("a lasting failure is logged once, and an idle cluster logs nothing", async () => {
   await world.settle(600_000);
   const said = await logOf(() => world.settle(3_600_000));
   assert.deepEqual(

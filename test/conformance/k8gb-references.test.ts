@@ -4,7 +4,7 @@ import { gslbType } from "@meridian/gslb";
 import { customResourceDefinitionType, ingressType, serviceType, type ResourceType } from "@meridian/kube";
 import { assertServed, foreignType, ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
 
-// References of every kind, told to one whole cluster: k8gb's scenarios, and what it gets wrong (D17 to D28).
+// Tests every reference kind in a complete cluster: k8gb's scenarios, and k8gb's known bugs there.
 
 const gatewayApi = "gateway.networking.k8s.io";
 const istio = "networking.istio.io";
@@ -48,7 +48,7 @@ after(() => world.close());
 
 const hostOf = (name: string): string => `${name}.${zone}`;
 
-/** What is referred to, made for one test; its Service has the same name. */
+/** Creates the referenced object for one test, and a Service with the same name. */
 async function make(kind: string, name: string): Promise<void> {
   const spec = {
     Ingress: { rules: ingressRules({ [hostOf(name)]: name }) },
@@ -86,7 +86,7 @@ const references = [
 
 for (const [number, { kind, apiVersion }] of references.entries())
   for (const by of ["name", "label"])
-    test(`D17: ${apiVersion} ${kind} by ${by} is served; it vanishes, and own targets with it; it comes back`, async () => {
+    test(`${apiVersion} ${kind} by ${by} is served, withdrawn when deleted, and served again when recreated`, async () => {
       const name = `ref-${number}-${by}`;
       if (kind !== "Service") await world.serve(name);
       await make(kind, name);
@@ -117,7 +117,7 @@ for (const [number, { kind, apiVersion }] of references.entries())
       await assertServed(world, name, address);
     });
 
-test("D17: a Gateway vanishes and its hosts are withdrawn, wherever their addresses come from", async () => {
+test("deleting a Gateway withdraws its hosts, wherever their addresses come from", async () => {
   await world.create(gateways, "apart", { spec: { gatewayClassName: "x", listeners: [] } });
   await world.patchStatus(gateways, "apart", { addresses: [{ value: "192.0.2.2" }] });
   for (const name of ["via", "stated"]) {
@@ -151,7 +151,7 @@ test("D17: a Gateway vanishes and its hosts are withdrawn, wherever their addres
   await assertServed(world, "stated", "192.0.2.3");
 });
 
-test("a kind is installed while everything runs, taken away and installed again: no restart is needed", async () => {
+test("a CRD can be installed, removed and reinstalled without a restart", async () => {
   const { type, versions } = kinds["GRPCRoute"]!;
   await world.remove(customResourceDefinitionType, `${type.plural}.${type.group}`);
   await world.settle();
@@ -173,7 +173,7 @@ test("a kind is installed while everything runs, taken away and installed again:
   await world.define(type, versions);
 });
 
-test("D17: a lookup that fails keeps what is alive and withdraws what is known to be dead", async () => {
+test("a failed lookup keeps healthy targets and withdraws those known to be unhealthy", async () => {
   const [alive, dead] = ["two-alive", "two-dead"].map(hostOf) as [string, string];
   await world.serve("two-a");
   await world.serve("two-b");
@@ -191,7 +191,7 @@ test("D17: a lookup that fails keeps what is alive and withdraws what is known t
   assert.deepEqual([await world.dig(alive), await world.dig(dead)], [`data ${address}`, "nodata"]);
 });
 
-test("D17: a host that leaves all zones takes its targets along", async () => {
+test("the targets of a host that leaves all zones are removed", async () => {
   await world.serve("moving");
   await world.ingress("moving", { [hostOf("moving")]: "moving" });
   await world.gslb("moving", { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name: "moving" });
@@ -205,7 +205,7 @@ test("D17: a host that leaves all zones takes its targets along", async () => {
   assert.equal(await world.condition("moving", "Accepted"), "False HostOutsideZones");
 });
 
-test("D18: two rules of one host are judged by the Services of both", async () => {
+test("a host with two rules gets its health from the Services of both", async () => {
   await world.serve("twice-a");
   await world.serve("twice-b", { ready: false });
   const rules = [
@@ -223,7 +223,7 @@ test("D18: two rules of one host are judged by the Services of both", async () =
   );
 });
 
-test("D26: a rule without paths has no Service, and does not disturb the others", async () => {
+test("a rule without paths has no Service, and does not disturb the others", async () => {
   await world.serve("bare");
   await world.ingress(
     "bare",
@@ -241,7 +241,7 @@ test("D26: a rule without paths has no Service, and does not disturb the others"
   assert.equal(await world.dig(hostOf("bare")), `data ${address}`);
 });
 
-test("D28: the first status is that of what was written, and nothing failed on the way", async () => {
+test("the first status reflects what was written, with no intermediate failure", async () => {
   await world.serve("first");
   await world.ingress("first", { [hostOf("first")]: "first" });
   await world.gslb("first", { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name: "first" });
@@ -269,7 +269,7 @@ test("gatewayapi-tlsroute-versions: three versions on a Gateway without address,
   }
 });
 
-test("F-04: a Service of another type is served at the addresses that are stated", async () => {
+test("a Service of another type is served at the listed addresses", async () => {
   await world.serve("routable");
   const ref = { apiVersion: "v1", kind: "Service", name: "routable" };
   await world.gslb("routable", ref, { annotations: { "k8gb.io/hostname": hostOf("routable") } });
@@ -285,14 +285,14 @@ test("F-04: a Service of another type is served at the addresses that are stated
   await assertServed(world, "routable", "192.0.2.44");
 });
 
-test("F-10: a reference to nothing says so, and gets no empty name", async () => {
+test("a dangling reference is reported, and produces no empty name", async () => {
   await world.gslb("void", { apiVersion: "networking.k8s.io/v1", kind: "Ingress", name: "void" });
   await world.settle();
   assert.equal(await world.condition("void", "ResolvedRefs"), "False NotFound");
   assert.equal(await world.endpoint("void"), undefined);
 });
 
-test("F-12, D46: of two Gslbs that name one host the first keeps it, after a restart too, and the other is told who", async () => {
+test("the first of two Gslbs keeps a shared host, even across a restart, and the second reports the owner", async () => {
   const host = hostOf("pay");
   for (const name of ["pay-z", "pay-a"]) {
     await world.serve(name);
@@ -321,7 +321,7 @@ test("F-12, D46: of two Gslbs that name one host the first keeps it, after a res
   await check();
 });
 
-test("F-09: one address behind two listeners counts once", async () => {
+test("one address behind two listeners counts once", async () => {
   await world.create(gateways, "double", { spec: { gatewayClassName: "x", listeners: [] } });
   await world.patchStatus(gateways, "double", {
     addresses: [{ value: "192.0.2.5" }, { value: "192.0.2.5" }],
@@ -339,7 +339,7 @@ test("F-09: one address behind two listeners counts once", async () => {
   await assertServed(world, "double", "192.0.2.5");
 });
 
-test("H-07: after a restart no host of any kind is down before it was looked at", async () => {
+test("after a restart no host of any kind is withdrawn before its health is known", async () => {
   const hosts: string[] = [];
   for (const kind of ["Ingress", "HTTPRoute", "VirtualService"]) {
     const name = `again-${kind.toLowerCase()}`;

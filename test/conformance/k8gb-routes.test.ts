@@ -4,7 +4,7 @@ import { gslbType } from "@meridian/gslb";
 import { namespaceType } from "@meridian/kube";
 import { assertServed, foreignType, ReferenceWorld, zone } from "./reference-world.ts";
 
-// F-05, the corners of the Gateway API, told to one whole cluster: a route counts as far as something serves it.
+// Gateway API edge cases in a complete cluster. A route counts only where a Gateway serves it.
 
 const gatewayApi = "gateway.networking.k8s.io";
 const gateways = foreignType(gatewayApi, "v1", "Gateway");
@@ -40,7 +40,7 @@ function condition(type: string, status: string): object {
   return { type, status, reason, message: "", lastTransitionTime: "2026-01-01T00:00:00Z" };
 }
 
-/** A Gslb on an HTTPRoute of its name and a Service of its name. */
+/** Creates a Gslb, an HTTPRoute and a Service with the same name. */
 async function make(name: string, spec: object = {}): Promise<void> {
   await world.serve(name);
   await world.create(httpRoutes, name, {
@@ -62,7 +62,7 @@ const accepted = (name: string, status: string): Promise<void> =>
     ],
   });
 
-test("F-05: a route that its Gateway does not accept is withdrawn, and its host stays for the peers", async () => {
+test("a route that its Gateway does not accept is withdrawn, but its host is still served for the peers", async () => {
   await make("rejected");
   await assertServed(world, "rejected", address);
   await accepted("rejected", "False");
@@ -82,13 +82,13 @@ test("F-05: a route that its Gateway does not accept is withdrawn, and its host 
   assert.equal(await world.condition("rejected", "ResolvedRefs"), "True ResolvedRefs");
 });
 
-test("F-05: hostname only on the listener, which is a wildcard", async () => {
+test("hostname only on the listener, which is a wildcard", async () => {
   const listeners = [{ name: "web", port: 80, protocol: "HTTP", hostname: `*.wild.${zone}` }];
   await world.create(gateways, "wild", { spec: { gatewayClassName: "x", listeners } });
   await programmed("wild", "192.0.2.9", "True");
   await make("wild", { hostnames: [], parentRefs: [{ name: "wild" }] });
   assert.equal(await world.dig(`any.wild.${zone}`), "data 192.0.2.9");
-  // A route of its own names below it, and one that is not.
+  // The route has one hostname that matches the wildcard and one that does not.
   await make("below", { hostnames: [`below.wild.${zone}`, hostOf("below")], parentRefs: [{ name: "wild" }] });
   assert.equal(await world.dig(`below.wild.${zone}`), "data 192.0.2.9");
   assert.equal(await world.dig(hostOf("below")), "nodata");
@@ -96,7 +96,7 @@ test("F-05: hostname only on the listener, which is a wildcard", async () => {
   assert.equal(await world.condition("below", "Healthy"), "False PartlyUnhealthy");
 });
 
-test("F-05, F-08: two Gateways, of which one is not programmed; then none is, for longer than the grace", async () => {
+test("one of two Gateways is not programmed, then both for longer than the grace period", async () => {
   await make("both", { parentRefs: [{ name: "edge" }, { name: "other" }] });
   await assertServed(world, "both", `${address},192.0.2.2`);
   await programmed("other", "192.0.2.2", "False");
@@ -114,7 +114,7 @@ test("F-05, F-08: two Gateways, of which one is not programmed; then none is, fo
   await assertServed(world, "both", address);
 });
 
-test("F-04: a Service of type NodePort is served at nodes, and at what is stated before that", async () => {
+test("a NodePort Service is served at the node addresses, unless addresses are listed", async () => {
   const nodes = { group: "", version: "v1", plural: "nodes", kind: "Node", namespaced: false };
   await world.serve("ports", { type: "NodePort" });
   const named = { "k8gb.io/hostname": hostOf("ports") };
@@ -143,14 +143,14 @@ test("F-04: a Service of type NodePort is served at nodes, and at what is stated
   await assertServed(world, "ports", address);
 });
 
-test("F-05: a backend in another namespace is served once it is granted, and as long", async () => {
+test("a backend in another namespace is served only while a ReferenceGrant allows it", async () => {
   const grant = {
     spec: {
       from: [{ group: gatewayApi, kind: "HTTPRoute", namespace: "elsewhere" }],
       to: [{ group: "", kind: "Service" }],
     },
   };
-  // The Gslb is here, and refers to a route that is elsewhere; that one's backend is here.
+  // The Gslb refers to a route in another namespace, whose backend is in the Gslb's namespace.
   await world.serve("granted");
   await world.create(namespaceType, "elsewhere");
   await world.create(httpRoutes, "granted", {

@@ -7,8 +7,8 @@ import type { KubeObject, ResourceType } from "@meridian/kube";
 import { startCluster, type Cluster } from "@meridian/meridian";
 import { Simulation } from "@meridian/runtime/sim";
 
-// Tables of k8gb's own tests, told to one whole cluster (API server, operator and DNS server): what stands in the API goes
-// in, what status and DNS say comes out.
+// Runs k8gb's table tests against a complete cluster (API server, operator and DNS server). The inputs are API objects,
+// and the outputs are the Gslb status and DNS answers.
 
 const zone = "cloud.example.com";
 const ingressAddress = "192.0.2.1";
@@ -51,7 +51,7 @@ const healthCases: readonly HealthCase[] = [
   { name: "no service", hosts: [[]], status: ["NotFound"] },
   { name: "two missing", hosts: [["missing", "missing"]], status: ["NotFound"] },
   { name: "two unhealthy", hosts: [["unhealthy", "unhealthy"]], status: ["Unhealthy"] },
-  { name: "two hosts, each its own", hosts: [["healthy"], ["unhealthy"]], status: ["Healthy", "Unhealthy"] },
+  { name: "two independent hosts", hosts: [["healthy"], ["unhealthy"]], status: ["Healthy", "Unhealthy"] },
   { name: "three of three", policy: "All", hosts: [["healthy", "healthy", "healthy"]], status: ["Healthy"] },
   {
     name: "all of three, the second unhealthy",
@@ -127,7 +127,7 @@ async function createSlice(name: string, service: string, ready: boolean): Promi
   });
 }
 
-/** An Ingress with its address in the status, and a Gslb that refers to it. */
+/** Creates an Ingress with an address in its status, and a Gslb that refers to it. */
 async function createGslb(name: string, hosts: readonly (readonly string[])[], spec: object): Promise<void> {
   const rules = hosts.map((backends, index) => ({
     host: `${name}-${index}.${zone}`,
@@ -154,7 +154,7 @@ interface Seen {
   readonly answers: readonly string[];
 }
 
-/** What status and DNS say once everything has come to rest. */
+/** Returns the status and DNS answers once the cluster has settled. */
 async function seenOf(name: string, hostCount: number): Promise<Seen> {
   await simulation.run({ untilMs: simulation.nowMs + 5_000 });
   const gslb = await simulation.complete(cluster.client.get(gslbType, { namespace: "default", name }));
@@ -216,7 +216,7 @@ test("service health, a ready endpoint in the second slice only: Healthy", async
 const ttlCases = [
   { name: "a TTL of 5", strategy: { type: "failover", primaryGeoTag: "eu", dnsTtlSeconds: 5 }, ttl: 5 },
   {
-    name: "a TTL of 0, which is 30",
+    name: "a TTL of 0, which defaults to 30",
     strategy: { type: "failover", primaryGeoTag: "eu", dnsTtlSeconds: 0 },
     ttl: 30,
   },
@@ -245,11 +245,11 @@ for (const [number, { name, strategy, ttl }] of ttlCases.entries()) {
 const refused = [
   { name: "an unknown strategy", strategy: { type: "Invalid" } },
   { name: "a weight over the limit", strategy: { type: "roundRobin", weight: { eu: 10_010 } } },
-  { name: "a weight of a name that is no geo tag", strategy: { type: "roundRobin", weight: { "eu#": 1 } } },
+  { name: "a weight for an invalid geo tag", strategy: { type: "roundRobin", weight: { "eu#": 1 } } },
 ];
 
 for (const [number, { name, strategy }] of refused.entries()) {
-  test(`a Gslb with ${name} is refused at once or by a condition, and answers nothing`, async () => {
+  test(`a Gslb with ${name} is rejected on creation or by a condition, and is not served`, async () => {
     const gslb = `refused${number}`;
     await createService(gslb, "healthy");
     let atOnce: unknown;

@@ -4,8 +4,8 @@ import { gslbType, zoneDelegationType } from "@meridian/gslb";
 import { ingressType, serviceType } from "@meridian/kube";
 import { assertServed, ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
 
-// What k8gb gets wrong and no other table here is about, told to one whole cluster whose settings name a GeoIP
-// database, and no period in which Gslbs are looked at.
+// Covers the k8gb bugs that no other file here does. The cluster is configured with a GeoIP database and without
+// periodic reconciliation.
 
 const address = "192.0.2.1";
 const databasePath = "/geoip.mmdb";
@@ -13,7 +13,7 @@ const toIngress = { apiVersion: "networking.k8s.io/v1", kind: "Ingress" };
 const hostOf = (name: string): string => `${name}.${zone}`;
 
 let world: ReferenceWorld;
-/** What the file of the database has in it; absent: there is none. */
+/** The contents of the database file, or `undefined` if the file is missing. */
 let database: string | undefined;
 let reads = 0;
 
@@ -31,7 +31,7 @@ before(async () => {
 });
 after(() => world.close());
 
-/** A ready Service, an Ingress of its name for one host, and a Gslb that refers to it. */
+/** Creates a ready Service, an Ingress with the same name and one host, and a Gslb that refers to it. */
 async function app(
   name: string,
   strategy: object = { type: "roundRobin" },
@@ -43,7 +43,7 @@ async function app(
   await world.settle();
 }
 
-test("D5, G-06: a GeoIP database that is missing, or is none, costs its knowledge and no answer", async () => {
+test("a missing or corrupt GeoIP database is reported, and hosts are still served", async () => {
   await app("near", { type: "geoip" });
   await app("other");
   assert.equal(await world.condition("near", "GeoReady"), "False DatabaseMissing");
@@ -57,7 +57,7 @@ test("D5, G-06: a GeoIP database that is missing, or is none, costs its knowledg
   await bothServed();
 });
 
-test("D49, C-01, G-06: a question reads no file and logs nothing, whatever it asks for", async () => {
+test("no query reads a file or writes a log line", async () => {
   await app("asked", { type: "geoip" });
   await world.settle(60_000);
   const before = [reads, world.logged.length];
@@ -67,7 +67,7 @@ test("D49, C-01, G-06: a question reads no file and logs nothing, whatever it as
   assert.deepEqual([reads, world.logged.length], before);
 });
 
-test("D15: a host that only looks like one of the zone is told so, and one of a zone within it is that one's", async () => {
+test("a host that only resembles the zone's name is reported, and a host in a nested zone belongs to that zone", async () => {
   await world.create(zoneDelegationType, "inner", {
     spec: { loadBalancedZone: `inner.${zone}`, parentZone: zone, dnsZoneNegTTL: 77 },
   });
@@ -86,7 +86,7 @@ test("D15: a host that only looks like one of the zone is told so, and one of a 
   assert.match(await world.dig(`inner.${zone}`, "SOA"), / 77$/, "the inner zone answers");
 });
 
-test("D19: whatever a Gslb depends on is followed at once, without any period", async () => {
+test("changes to a Gslb's dependencies apply immediately, without periodic reconciliation", async () => {
   await app("followed", undefined, "followed.late.example.com");
   const becomes = async (expected: string, change: () => Promise<unknown>): Promise<void> => {
     await change();
@@ -111,7 +111,7 @@ test("D19: whatever a Gslb depends on is followed at once, without any period", 
   await becomes("nodata", () => world.remove(ingressType, "followed"));
 });
 
-test("D57: failover without a primary goes on as in k8gb, and the Gslb is told", async () => {
+test("failover without a primary is served as in k8gb, and the Gslb reports it", async () => {
   await app("headless", { type: "failover" });
   await assertServed(world, "headless", address);
   assert.equal(await world.condition("headless", "Accepted"), "True AcceptedWithWarnings");
@@ -122,7 +122,7 @@ test("D57: failover without a primary goes on as in k8gb, and the Gslb is told",
   );
 });
 
-test("References: of a reference and an embedded Ingress in one spec the reference counts, and none is made", async () => {
+test("References: a reference takes precedence over an embedded Ingress, which is not created", async () => {
   await world.serve("both");
   await world.ingress("both-there", { [hostOf("both")]: "both" });
   const ingress = { rules: ingressRules({ [hostOf("both-embedded")]: "both" }) };
@@ -135,7 +135,7 @@ test("References: of a reference and an embedded Ingress in one spec the referen
   assert.equal(await world.dig(hostOf("both-embedded")), "nxdomain");
 });
 
-test("Zone filter: of a Gslb's hosts those in any zone are served, and the others are named", async () => {
+test("Zone filter: hosts in any zone are served, and the others are reported", async () => {
   await world.serve("filtered");
   const hosts = [hostOf("filtered"), `filtered.inner.${zone}`, "filtered.example.org"];
   await world.ingress("filtered", Object.fromEntries(hosts.map((host) => [host, "filtered"])));

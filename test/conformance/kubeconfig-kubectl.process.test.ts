@@ -25,7 +25,9 @@ await writeFile(path.join(folder, "token"), "from-file\n");
 /** What the proxy and the server saw of the current request. */
 const seen = new Set<string>();
 const server = await runtime.network.serveHttp({
-  ...{ address: "127.0.0.1", port: 0, bodyBytesMax: 1000 },
+  address: "127.0.0.1",
+  port: 0,
+  bodyBytesMax: 1000,
   tls: { ...(await authority.issueServer("server", ["127.0.0.1"])), clientCaPem: authority.certificatePem },
   async handler({ headers, clientCertificate }) {
     for (const value of [clientCertificate?.commonName, headers["authorization"]]) if (value) seen.add(value);

@@ -8,11 +8,11 @@ import { startCluster, type Cluster } from "@meridian/meridian";
 import { Simulation } from "@meridian/runtime/sim";
 import { ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
 
-// Changes under live traffic: what is asked for changes, clusters join, and no answer is ever empty.
+// Changes the configuration and adds clusters under live traffic. No answer may ever be empty.
 
 const host = `app.${zone}`;
 
-test("M-03: every field of a live Gslb can be changed in place, and back, without an empty answer", async () => {
+test("every field of a live Gslb can be changed in place, and back, without an empty answer", async () => {
   const world = await ReferenceWorld.open();
   for (const name of ["app", "other"]) {
     await world.serve(name);
@@ -34,7 +34,7 @@ test("M-03: every field of a live Gslb can be changed in place, and back, withou
     { resourceRef: refTo("other") },
     { resourceRef: { name: null, matchLabels: { app: "other" } } },
     { resourceRef: null, ingress: { rules: ingressRules({ [host]: "app" }) } },
-    // A mistake, and its correction.
+    // An invalid change, and its correction.
     strategy({ type: "none" }),
   ];
   const back = {
@@ -54,7 +54,9 @@ test("M-03: every field of a live Gslb can be changed in place, and back, withou
   await world.close();
 });
 
-/** A fleet of `eu` and `us` whose parent knows both from the beginning; each cluster is started by itself. */
+/**
+ * A fleet of `eu` and `us`. The parent zone delegates to both from the start, but each cluster is started separately.
+ */
 class LiveFleet {
   readonly simulation = new Simulation({ seed: 1 });
   readonly #client = new DnsClient(this.simulation.node({ name: "client", addresses: ["10.0.9.9"] }).runtime);
@@ -81,7 +83,8 @@ class LiveFleet {
     const storage = await this.#complete(openMemoryStorage(runtime, { persistent: true }));
     const cluster = await this.#complete(
       startCluster(runtime, {
-        ...{ storage, token: "token" },
+        storage,
+        token: "token",
         apiServer: { address, port: 6443 },
         operator: { address, port: 6444 },
         dns: { address, port: 53 },
@@ -115,7 +118,7 @@ class LiveFleet {
     await this.#complete(this.#clusters.get(tag)!.client.patch(type, ref, { type: "merge", body }));
   }
 
-  /** The application of a cluster, and its Gslb. */
+  /** Deploys the application and its Gslb in one cluster. */
   async deploy(tag: string, { isReady, strategy }: { isReady: boolean; strategy: object }): Promise<void> {
     await this.create(tag, serviceType, { spec: { type: "ClusterIP", ports: [{ name: "http", port: 80 }] } });
     await this.create(tag, endpointSliceType, {
@@ -125,19 +128,22 @@ class LiveFleet {
     });
     await this.create(tag, gslbType, {
       metadata: {
-        ...{ name: "app", namespace: "default" },
+        name: "app",
+        namespace: "default",
         annotations: { "k8gb.io/exposed-ip-addresses": exposed(tag) },
       },
       spec: { strategy, ingress: { rules: ingressRules({ [host]: "app" }) } },
     });
   }
 
-  /** Ten questions per second to the first cluster. */
+  /** Sends ten queries per second to the first cluster. */
   async ask(seconds: number): Promise<void> {
     for (let question = 0; question < seconds * 10; question += 1) {
       const verdict = await this.#complete(
         this.#client.query({
-          ...{ name: host, type: "A", deadlineMs: 2000 },
+          name: host,
+          type: "A",
+          deadlineMs: 2000,
           servers: [{ address: LiveFleet.addresses["eu"]!, port: 53 }],
         }),
       );
@@ -152,7 +158,7 @@ class LiveFleet {
     }
   }
 
-  /** The different answers since the last call. */
+  /** Returns the distinct answers since the last call. */
   take(): readonly string[] {
     return [...new Set(this.answers.splice(0))];
   }
@@ -176,14 +182,14 @@ const slices = (ready: boolean): object => ({
 
 const simple = { type: "roundRobin" };
 const weighted = { type: "roundRobin", weight: { eu: 1, us: 1 } };
-/** The change of the strategy and the joiner's Gslb. */
+/** Both orders of changing the strategy and creating the joining cluster's Gslb. */
 const orders: readonly (readonly ("strategy" | "gslb")[])[] = [
   ["strategy", "gslb"],
   ["gslb", "strategy"],
 ];
 
 for (const order of orders)
-  test(`M-02: a second cluster joins under traffic, ${order.join(" before ")}: no empty answer, no traffic before it is healthy`, async () => {
+  test(`a second cluster joins under traffic, ${order.join(" before ")}: no empty answer, no traffic before it is healthy`, async () => {
     const fleet = new LiveFleet();
     await fleet.startEdge();
     await fleet.join("eu");
@@ -202,7 +208,7 @@ for (const order of orders)
     }
     await fleet.patch("us", endpointSliceType, slices(true));
     await fleet.ask(15);
-    // With weights an answer is of one cluster.
+    // With weights, each answer comes from one cluster.
     assert.deepEqual(fleet.take().toSorted(), [exposed("eu"), exposed("us")]);
 
     const failover = { type: "failover", primaryGeoTag: "us", weight: null };
@@ -220,7 +226,7 @@ for (const [threshold, staysSeconds] of [
   [300, 200],
   [undefined, 0],
 ] as const)
-  test(`M-06, D56: splitBrainThresholdSeconds of an unchanged manifest is how long a silent cluster is believed: ${threshold}`, async () => {
+  test(`splitBrainThresholdSeconds sets how long an unreachable peer's targets are kept: ${threshold}`, async () => {
     const fleet = new LiveFleet();
     await fleet.startEdge();
     const strategy = { ...simple, ...(threshold && { splitBrainThresholdSeconds: threshold }) };

@@ -7,13 +7,13 @@ const seeds = Number(process.env["MERIDIAN_SEEDS"] ?? 6);
 const firstSeed = Number(process.env["MERIDIAN_SEED"] ?? 1);
 
 interface Count {
-  /** Increments that were answered with success. */
+  /** Increments that the server acknowledged. */
   acknowledged: number;
-  /** Increments of which nobody knows whether they happened. */
+  /** Increments whose outcome is unknown. */
   unknown: number;
 }
 
-/** Reads, adds one, and writes back the state it saw, again and again. */
+/** Repeatedly reads the counter and writes it back incremented, conditional on the resource version. */
 async function increment(
   { client, sleep }: { readonly client: ApiWorld["client"]; readonly sleep: () => Promise<void> },
   stopped: () => boolean,
@@ -34,7 +34,7 @@ async function increment(
   }
 }
 
-test(`four writers, a server that is killed and a network that breaks lose no update (${seeds} seeds)`, async () => {
+test(`four writers lose no update despite server crashes and network faults (${seeds} seeds)`, async () => {
   for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
     const world = await ApiWorld.start({ seed });
     const random = world.simulation.random("faults");

@@ -7,10 +7,10 @@ import { SecondaryZone } from "@meridian/dns";
 import { output, run } from "../../e2e/harness/command.ts";
 import { ChildServer, freePort } from "./child-server.ts";
 import { datapaths, type Datapath } from "./datapath.ts";
-import { eventually, openTransferWorld, toLines, type TransferWorld } from "./transfer-world.ts";
+import { openTransferWorld, pollUntil, toLines, type TransferWorld } from "./transfer-world.ts";
 
-// BIND signs a zone as it changes (dnssec-policy, inline signing), ours follows it by AXFR and IXFR, and delv validates what
-// ours answers: while the zone grows, while its NSEC becomes NSEC3, and from the copy on the disk.
+// BIND signs a changing zone (dnssec-policy, inline signing), Meridian follows it by AXFR and IXFR, and delv validates
+// Meridian's answers: while the zone grows, during a switch from NSEC to NSEC3, and after loading it from disk.
 
 const origin = "inline.open.test";
 const names = 60;
@@ -42,7 +42,7 @@ after(async () => {
   for (const each of worlds.values()) await each[Symbol.asyncDispose]();
 });
 
-/** A BIND that signs the zone by one of its two policies. */
+/** A BIND primary that signs the zone with one of two policies. */
 interface SigningPrimary {
   readonly folder: string;
   readonly port: number;
@@ -92,7 +92,7 @@ async function update(port: number, lines: readonly string[]): Promise<void> {
 
 for (const datapath of datapaths)
   test(
-    `ours follows a zone that BIND signs, and delv validates what it answers (${datapath})`,
+    `Meridian follows a zone that BIND signs, and delv validates its answers (${datapath})`,
     { skip },
     async () => {
       const world = worlds.get(datapath)!;
@@ -100,7 +100,10 @@ for (const datapath of datapaths)
       const primary = await startPrimary(world);
       await using _bind = primary.server;
       const options = {
-        ...{ origin, client, transfers, copyFolder: "presigned" },
+        origin,
+        client,
+        transfers,
+        copyFolder: "presigned",
         primaries: [{ address: "127.0.0.1", port: primary.port }],
         bounds: { refreshMin: 1, retryMin: 1, refreshMax: 1 },
       };
@@ -109,10 +112,9 @@ for (const datapath of datapaths)
         authority.setZone(secondary.zone);
         authority.onNotify = (hint) => (secondary.takeNotify(hint) ? undefined : "refuse");
 
-        /** Waits until ours has the primary's serial, and what is to be there. */
+        /** Waits until Meridian has the primary's serial and `isDone` holds. */
         const follow = (isDone: () => boolean): Promise<unknown> =>
-          eventually(
-            runtime,
+          pollUntil(
             async () => ({
               theirs: (await transfers.fetchZone({ zone: origin, ...options })) as {
                 soa?: { serial: number };

@@ -13,7 +13,8 @@ import { ChildServer, freePort } from "./child-server.ts";
 import { datapaths, servedBy, type Datapath } from "./datapath.ts";
 import { missingSigners, signZone, zoneToSign, type SignedZone, type Signing } from "./signed-zones.ts";
 
-// Zones that the tools of others signed, served by ours and validated by delv and Unbound with the zone's key as trust anchor.
+// Meridian serves zones signed by third-party tools. delv and Unbound validate them with the zone's key as trust
+// anchor.
 
 const signings: Readonly<Record<string, Signing>> = {
   "nsec.test": { tool: "dnssec-signzone", options: [] },
@@ -21,7 +22,7 @@ const signings: Readonly<Record<string, Signing>> = {
   "optout.test": { tool: "ldns-signzone", options: ["-n", "-p", "-t", "1", "-s", "0102"] },
 };
 
-/** What is asked, and whether the answer is secure; beside an opted-out span it is not. */
+/** The queries, and whether each answer is secure. Answers covered by an NSEC3 opt-out span are insecure. */
 const questions: readonly (readonly [name: string, type: string, optedOut?: "optedOut"])[] = [
   ["www", "A"],
   ["www", "MX"],

@@ -16,19 +16,19 @@ import { missingReferenceServers } from "./reference-servers.ts";
 import { ServedBeside } from "./served-beside.ts";
 import { missingSigners, signZone, zoneToSign, type SignedZone, type Signing } from "./signed-zones.ts";
 
-// Zones that the tools of others signed, served by `meridian dns`, BIND, NSD and Knot from the same files. Where BIND and NSD
-// agree about a question with DO, ours is the same answer, signatures and denials included.
+// `meridian dns`, BIND, NSD and Knot serve the same zone files, signed by third-party tools. Where BIND and NSD agree
+// on a query with DO, Meridian must give the same answer, including signatures and denial proofs.
 
 const seed = Number(process.env["MERIDIAN_SEED"] ?? 5155);
 const signings: Readonly<Record<string, Signing>> = {
   "nsec.test": { tool: "dnssec-signzone", options: [] },
   "nsec3.test": { tool: "dnssec-signzone", options: ["-3", "aabbcc", "-H", "3"] },
   "optout.test": { tool: "dnssec-signzone", options: ["-3", "-", "-H", "0", "-A"] },
-  // Two keys, as in a roll-over, and two algorithms: four signatures for each set.
+  // Two keys, as in a rollover, and two algorithms: four signatures per RRset.
   "double.test": { tool: "dnssec-signzone", options: [], moreKeys: ["ECDSAP256SHA256", "RSASHA256"] },
   "ldns.test": { tool: "ldns-signzone", options: ["-n", "-t", "2", "-s", "0102"] },
 };
-/** Zones of random records, signed in these ways in turn. */
+/** Random zones, which cycle through these signing options. */
 const randomZones = Array.from(
   { length: Number(process.env["MERIDIAN_ZONES"] ?? 12) },
   (_, index) => `z${index}.test`,
@@ -73,7 +73,7 @@ interface Round {
   readonly theirs: readonly string[];
 }
 
-/** Asks all servers. */
+/** Sends a query to every server. */
 async function ask(question: Question, edns: Edns): Promise<Round> {
   const answer = async (exchange: DnsExchange): Promise<string> =>
     answerText(await exchange.overTcp(question, edns));
@@ -101,7 +101,7 @@ test(`${randomZones.length} random zones over TCP, with DO (seed ${seed})`, { sk
 });
 
 for (const datapath of datapaths)
-  test(`over UDP as over TCP, or truncated (${datapath})`, { skip }, async (t) => {
+  test(`a UDP response matches the TCP response or is truncated (${datapath})`, { skip }, async (t) => {
     // A connection left by an earlier test may have reached the server's 30 s idle timeout.
     served.ours(datapath).closeTcp();
     const counts = { whole: 0, truncated: 0 };
@@ -115,7 +115,7 @@ for (const datapath of datapaths)
           if (answer.truncated) {
             counts.truncated++;
             assert.equal(answer.answers.length + answer.authority.length, 0);
-            // Of old sizes a name that is written out for lack of a place to point to can be too much.
+            // At legacy payload sizes, one name that cannot be compressed can be enough to cause truncation.
             if (payloadSize < 1_232) continue;
             const theirs = await Promise.all(
               served.references.map(({ exchange }) => exchange.overUdp(message)),
@@ -137,7 +137,7 @@ for (const datapath of datapaths)
   });
 
 test(
-  "a configuration that would void the signatures is refused, with the place of the setting",
+  "a configuration that would invalidate the signatures is rejected, with the setting's location",
   { skip },
   async () => {
     const [{ origin } = { origin: "" }] = zones;
@@ -181,7 +181,7 @@ function hashedOwners({ text, origin }: SignedZone): string[] {
     .map(([, hash]) => `${hash}.${origin}`);
 }
 
-/** Where BIND and NSD may differ, and why ours is as it is. */
+/** Known differences between BIND and NSD, and the reasons for Meridian's choices. */
 const listed: readonly {
   readonly reason: string;
   readonly applies: (round: Round) => boolean;
@@ -254,7 +254,7 @@ function describe({ question, mine, theirs }: Round): string {
   return [`${question.name} ${question.type}`, `  we: ${mine}`, ...lines].join("\n");
 }
 
-/** The header and the sections as sets. Additional data is free where it is no glue. */
+/** Formats the header, and the sections as sets. Additional data other than glue is ignored. */
 function answerText(message: Message): string {
   const section = (records: readonly MessageRecord[]): string =>
     [...new Set(records.map(({ name, type, ttl, data }) => `${name} ${ttl} ${type} ${data}`.toLowerCase()))]

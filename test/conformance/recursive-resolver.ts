@@ -5,15 +5,18 @@ import type { Runtime } from "@meridian/runtime";
 import { namedConfig, unboundConfig, type ResolverPlace } from "../../e2e/harness/resolver-config.ts";
 import { ChildServer, freePort } from "./child-server.ts";
 
-/** Resolvers of others, that ask one server for one zone. */
+/** Third-party resolvers, configured to query one server for one zone. */
 export type ResolverKind = "unbound" | "named";
 
-/** A resolver in a process of its own, at a port of 127.0.0.1. */
+/** A resolver in a child process, listening on 127.0.0.1. */
 export interface RecursiveResolver extends AsyncDisposable {
   readonly port: number;
 }
 
-/** Starts a resolver; `undefined` where it is not installed. Unbound sends the client's subnet, of /24, to the server. */
+/**
+ * Starts a resolver, or returns `undefined` if it is not installed. Unbound sends the client's /24 subnet to the
+ * server.
+ */
 export async function startResolver(
   runtime: Runtime,
   kind: ResolverKind,

@@ -4,25 +4,25 @@ import { ingressType, serviceType } from "@meridian/kube";
 import { Simulation } from "@meridian/runtime/sim";
 import { foreignType, ingressRules, ReferenceWorld, zone } from "./reference-world.ts";
 
-/** The clusters that a fleet may have. */
+/** The geo tags available to a fleet. */
 export const tags: readonly string[] = ["eu", "us", "cz", "af", "ru", "ap", "uk", "ca"];
 const istio = "networking.istio.io";
 const istioGateways = foreignType(istio, "v1", "Gateway");
 const virtualServices = foreignType(istio, "v1", "VirtualService");
-/** The application that is deployed. */
+/** The name of the deployed application. */
 export const name = "app";
 export const host: string = `${name}.${zone}`;
-/** Where the application is reached in a cluster. */
+/** The application's addresses in a cluster. */
 export const addressesOf = (tag: string): readonly string[] =>
   ["192.0.2", "198.51.100"].map((network) => `${network}.${tags.indexOf(tag) + 1}`);
 
-/** How the Gslb gets to its application. */
+/** How the Gslb refers to its application. */
 export type Variant = "embedded" | "referenced" | "istio";
 export const variants: readonly Variant[] = ["embedded", "referenced", "istio"];
 
 type SettingsOf = (tag: string) => Readonly<Record<string, string>>;
 
-/** Whole clusters in one simulation that know where the others are. */
+/** Complete clusters in one simulation, configured as each other's peers. */
 export class ReferenceFleet {
   readonly #clusters = new Map<string, ReferenceWorld>();
   readonly #simulation: Simulation;
@@ -36,8 +36,8 @@ export class ReferenceFleet {
   }
 
   /**
-   * Opens a fleet of the first `count` of the tags, each with these settings beside those that it needs. Only `started` of
-   * them run, if that is given; the others may `join`.
+   * Opens a fleet with the first `count` geo tags, and adds the given settings to the required ones. If `started` is
+   * set, only that many clusters run, and the others can `join` later.
    */
   static async open(
     count: number,
@@ -54,7 +54,7 @@ export class ReferenceFleet {
     return fleet;
   }
 
-  /** Starts a member that does not run yet. */
+  /** Starts a member that is not running yet. */
   async join(geoTag: string): Promise<void> {
     const members = this.#members;
     const network = members.indexOf(geoTag);
@@ -68,17 +68,17 @@ export class ReferenceFleet {
     this.#clusters.set(geoTag, await ReferenceWorld.open(settings, { place }));
   }
 
-  /** The tags of all that run. */
+  /** The geo tags of the running clusters. */
   get tags(): readonly string[] {
     return [...this.#clusters.keys()];
   }
 
-  /** The cluster of a tag. */
+  /** Returns the cluster with a geo tag. */
   at(tag: string): ReferenceWorld {
     return this.#clusters.get(tag)!;
   }
 
-  /** The application in every cluster, or the named ones, with a strategy that may be another in each. */
+  /** Deploys the application in the named clusters (default: all). The strategy may differ per cluster. */
   async deploy(
     variant: Variant,
     strategyOf: (tag: string) => object,
@@ -95,17 +95,17 @@ export class ReferenceFleet {
     }
   }
 
-  /** What every cluster must come to answer. */
+  /** Waits until every cluster answers with the addresses of `members`. */
   async answers(...members: readonly string[]): Promise<void> {
     for (const tag of this.#clusters.keys()) await this.answersAt(tag, ...members);
   }
 
-  /** What one cluster must come to answer. */
+  /** Waits until one cluster answers with the addresses of `members`. */
   async answersAt(tag: string, ...members: readonly string[]): Promise<void> {
     const expected =
       members.length === 0 ? "nodata" : `data ${members.flatMap(addressesOf).toSorted().join()}`;
     let found = "";
-    // A peer that lost a hint is asked a period later.
+    // If a NOTIFY is lost, the change arrives one polling period later.
     for (let tries = 0; tries < 70 && found !== expected; tries += 1) {
       if (tries > 0) await this.at(tag).settle(500);
       found = await this.at(tag).dig(host);

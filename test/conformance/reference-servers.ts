@@ -8,13 +8,13 @@ import { DnsExchange } from "./dns-exchange.ts";
 
 /** Where a server finds its zones, and where it listens. */
 interface Placement {
-  /** A folder of its own; the zone files lie in its parent, named for their origins. */
+  /** The server's own folder. The zone files are in its parent, named after their origins. */
   readonly folder: string;
   readonly zones: readonly DifferentialZone[];
   readonly port: number;
 }
 
-/** An authoritative server that the field trusts, and how it is run over zone files. */
+/** An established authoritative server, and how to run it on zone files. */
 interface ReferenceKind {
   readonly name: string;
   readonly debianPackage: string;
@@ -110,7 +110,7 @@ ${zones.map(({ origin }) => `  - domain: "${origin}"\n    file: "${origin}"`).jo
 
 const kinds: readonly ReferenceKind[] = [bind, nsd, knot];
 
-/** What is not installed of the reference servers, as a sentence; undefined when all are there. */
+/** Returns a message that names the missing reference servers, or `undefined` if all are installed. */
 export function missingReferenceServers(): string | undefined {
   const missing = kinds.filter(({ probe: [program = "", ...args] }) => {
     return spawnSync(program, args).error !== undefined;

@@ -21,22 +21,22 @@ import { Simulation, type SimLogLine, type SimNode } from "@meridian/runtime/sim
 export const zone = "cloud.example.com";
 const namespace = "default";
 
-/** A cluster among others. */
+/** A cluster's place in a fleet. */
 export interface ReferencePlace {
   readonly geoTag: string;
   /** Its addresses are `10.0.<network>.*`. */
   readonly network: number;
-  /** Where the others are. */
+  /** The simulation that it shares with its peers. */
   readonly simulation: Simulation;
 }
 
-/** A kind of the Gateway API or of Istio. */
+/** Builds the resource type of a Gateway API or Istio kind. */
 export function foreignType(group: string, version: string, kind: string): ResourceType {
   const plural = `${kind.toLowerCase()}s`;
   return { group, version, plural, kind, namespaced: true };
 }
 
-/** A Gslb's status, as far as tests look at it. */
+/** The fields of a Gslb's status that the tests use. */
 export interface SeenStatus {
   readonly conditions?: readonly Condition[];
   readonly serviceHealth?: Readonly<Record<string, string>>;
@@ -57,9 +57,9 @@ export interface SeenEndpoint extends KubeObject {
   };
 }
 
-/** Fields of an object but its kind and name. */
+/** An object's fields other than its kind and name. */
 export interface ObjectFields {
-  /** Default: that of all objects. */
+  /** Default: the fixture's namespace. */
   readonly namespace?: string;
   readonly labels?: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
@@ -68,12 +68,12 @@ export interface ObjectFields {
 }
 
 /**
- * One whole cluster (API server, operator, DNS server) in a simulation, with all its objects in one namespace: what stands in
- * the API goes in, what status and DNS say comes out.
+ * A complete simulated cluster (API server, operator and DNS server) with its objects in one namespace. Tests write API
+ * objects and check the Gslb status and DNS answers.
  */
 export class ReferenceWorld {
   readonly simulation: Simulation;
-  /** Everything that was logged by a cluster that is alone. */
+  /** The log of a standalone cluster. */
   readonly logged: readonly SimLogLine[];
   cluster: Cluster;
   readonly #start: () => Promise<Cluster>;
@@ -96,14 +96,15 @@ export class ReferenceWorld {
     this.#dnsClient = new DnsClient(client.runtime);
   }
 
-  /** Opens a cluster; without a place it is `eu` and alone. */
+  /** Opens a cluster. Without a place, it is a standalone cluster with the geo tag `eu`. */
   static async open(
     settings: Readonly<Record<string, string>> = {},
     { place, ...parts }: Pick<ClusterOptions, "openFile"> & { readonly place?: ReferencePlace } = {},
   ): Promise<ReferenceWorld> {
     const logged: SimLogLine[] = [];
     const alone = (): ReferencePlace => ({
-      ...{ geoTag: "eu", network: 0 },
+      geoTag: "eu",
+      network: 0,
       simulation: new Simulation({ seed: 1, onLog: (line) => logged.push(line) }),
     });
     const at = place ?? alone();
@@ -113,7 +114,8 @@ export class ReferenceWorld {
     const storage = await simulation.complete(openMemoryStorage(node.runtime, { persistent: true }));
     const start = (): Promise<Cluster> =>
       startCluster(node.runtime, {
-        ...{ storage, ...parts },
+        storage,
+        ...parts,
         token: "token",
         apiServer: { address, port: 6443 },
         operator: { address, port: 6444 },
@@ -131,13 +133,13 @@ export class ReferenceWorld {
     return new ReferenceWorld(at, logged, { start, cluster });
   }
 
-  /** Stops every part and starts it again over the same storage; its zones may not answer yet. */
+  /** Restarts every component on the same storage. The zones may not be served yet when this resolves. */
   async restart(): Promise<void> {
     await this.simulation.complete(this.cluster[Symbol.asyncDispose]() as Promise<void>);
     this.cluster = await this.simulation.complete(this.#start());
   }
 
-  /** Starts the edge DNS server of the settings, which serves one zone. @returns what takes it away */
+  /** Starts the configured edge DNS server with one zone, and returns the means to stop it. */
   async startEdge(zoneFile: string): Promise<() => Promise<void>> {
     const { runtime } = this.#edge;
     const authority = new Authority({ random: runtime.random });
@@ -160,7 +162,7 @@ export class ReferenceWorld {
     return this.simulation.complete(this.cluster.client.create(type, object));
   }
 
-  /** Defines a kind, without any schema to speak of. */
+  /** Installs a CRD with a permissive schema. */
   async define(type: ResourceType, versions: readonly string[] = [type.version]): Promise<void> {
     const { group, plural, kind } = type;
     const open = { type: "object", "x-kubernetes-preserve-unknown-fields": true };
@@ -172,7 +174,10 @@ export class ReferenceWorld {
         scope: "Namespaced",
         names: { plural, singular: kind.toLowerCase(), kind, listKind: `${kind}List` },
         versions: versions.map((name, index) => ({
-          ...{ name, served: true, storage: index === 0, schema },
+          name,
+          served: true,
+          storage: index === 0,
+          schema,
           subresources: { status: {} },
         })),
       },
@@ -208,7 +213,7 @@ export class ReferenceWorld {
     return this.simulation.complete(found);
   }
 
-  /** A Service, and one slice that says whether it is ready. */
+  /** Creates a Service and one EndpointSlice that determines whether it is ready. */
   async serve(
     name: string,
     { ready = true, type = "ClusterIP" }: { readonly ready?: boolean; readonly type?: string } = {},
@@ -225,7 +230,7 @@ export class ReferenceWorld {
     return this.patch(endpointSliceType, name, slicePart(ready));
   }
 
-  /** An Ingress of hosts and their Services, with an address in its status. */
+  /** Creates an Ingress that maps hosts to Services, with an address in its status. */
   async ingress(
     name: string,
     hosts: Readonly<Record<string, string>>,
@@ -235,18 +240,18 @@ export class ReferenceWorld {
     await this.patchStatus(ingressType, name, { loadBalancer: { ingress: [{ ip: "192.0.2.1" }] } });
   }
 
-  /** A Gslb with a reference, by name or else as `ref` has it. */
+  /** Creates a Gslb that refers to the object of the same name, unless `ref` selects another. */
   async gslb(name: string, ref: object, fields: ObjectFields = {}): Promise<void> {
     const spec = { strategy: { type: "roundRobin" }, resourceRef: ref, ...fields.spec };
     await this.create(gslbType, name, { ...fields, spec });
   }
 
-  /** Lets everything come to rest. */
+  /** Advances virtual time, so that pending work completes. */
   async settle(ms = 3000): Promise<void> {
     await this.simulation.run({ untilMs: this.simulation.nowMs + ms });
   }
 
-  /** What the DNS server says, as in `data 192.0.2.1` or `nodata`. */
+  /** Queries the DNS server and formats the result, for example as `data 192.0.2.1` or `nodata`. */
   async dig(host: string, type = "A"): Promise<string> {
     const verdict = await this.simulation.complete(
       this.#dnsClient.query({
@@ -278,7 +283,7 @@ export class ReferenceWorld {
     return this.find<SeenEndpoint>(dnsEndpointType, name);
   }
 
-  /** What was told about an object, as `kind reason: message`. */
+  /** Returns an object's events as `kind reason: message`. */
   async events(name: string): Promise<readonly string[]> {
     const listed = await this.simulation.complete(this.cluster.client.list<Event>(eventType, { namespace }));
     return listed.items
@@ -296,7 +301,10 @@ export class ReferenceWorld {
   }
 }
 
-/** k8gb's common check: the DNSEndpoint has one owner and the own targets before the answer, and DNS says the answer. */
+/**
+ * k8gb's standard check: the DNSEndpoint has one owner and lists the local targets before the host's record, and DNS
+ * returns that record.
+ */
 export async function assertServed(world: ReferenceWorld, name: string, addresses: string): Promise<void> {
   const host = `${name}.${zone}`;
   const endpoint = await world.endpoint(name);
@@ -313,7 +321,7 @@ export async function assertServed(world: ReferenceWorld, name: string, addresse
   assert.equal(await world.dig(host), `data ${addresses}`);
 }
 
-/** Rules of an Ingress: hosts, and the Service behind each. */
+/** Builds Ingress rules from a map of hosts to Services. */
 export function ingressRules(hosts: Readonly<Record<string, string>>): readonly object[] {
   return Object.entries(hosts).map(([host, name]) => ({
     host,

@@ -85,7 +85,7 @@ const cases: readonly {
   {
     name: "*.example",
     type: "TXT",
-    said: "(§2.1.3, §2.3) a question for the wildcard itself finds its node: no synthesis",
+    said: "(§2.1.3, §2.3) a query for the wildcard itself finds its node: no synthesis",
     answer: 'NOERROR aa | *.example TXT "this is a wildcard" |  | ',
   },
 ];

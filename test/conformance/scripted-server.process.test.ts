@@ -14,7 +14,7 @@ const absent =
     ? false
     : "ldns-testns is not installed: apt-get install ldnsutils";
 
-/** One canned reply: how it is matched, its flags, whether it takes over the question's id, its answer section. */
+/** Builds one canned response: its match rules, flags, whether it copies the query ID, and its answer section. */
 function entry(
   name: string,
   { match = "", reply = "QR AA NOERROR", adjust = "copy_id", answer = "" },

@@ -21,7 +21,7 @@ export class ServedBeside implements AsyncDisposable {
     this.#exchanges = exchanges;
   }
 
-  /** The files of the zones are in the folder, named for their origins, or are written to it. */
+  /** Starts the servers. The zone files, named after their origins, are read from the folder or written to it. */
   static async start(
     runtime: Runtime,
     where: Parameters<typeof startReferenceServers>[1],
@@ -42,7 +42,7 @@ export class ServedBeside implements AsyncDisposable {
     return new ServedBeside(references, children, exchanges);
   }
 
-  /** Ours: on that datapath, which makes no difference to TCP. */
+  /** Meridian's server on a datapath. The datapath does not affect TCP. */
   ours(datapath: Datapath = "dgram"): DnsExchange {
     return this.#exchanges.get(datapath)!;
   }

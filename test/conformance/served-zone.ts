@@ -5,7 +5,7 @@ import { Simulation } from "@meridian/runtime/sim";
 
 const rcodes = ["NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"];
 
-/** A zone in memory, and its answers in the notation of the tables. */
+/** An in-memory zone that formats its answers in the notation of the test tables. */
 export class ServedZone {
   readonly #authority: Authority;
   readonly #output = new Uint8Array(65_535);
@@ -25,7 +25,10 @@ export class ServedZone {
     return parseMessage(this.#output.subarray(0, length));
   }
 
-  /** `NOERROR aa | answers | authority | additional`, each record as `owner TYPE data`, sorted within a section. */
+  /**
+   * Formats a response as `NOERROR aa | answers | authority | additional`. Records appear as `owner TYPE data`, sorted
+   * within each section.
+   */
   answer(name: string, type: string): string {
     const message = this.ask(name, type);
     const section = (records: Message["answers"]): string =>

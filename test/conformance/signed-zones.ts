@@ -5,22 +5,22 @@ import path from "node:path";
 import { output } from "../../e2e/harness/command.ts";
 import { handWritten, type DifferentialZone } from "./differential-zones.ts";
 
-/** How a zone is signed by the tools of others. */
+/** How a third-party tool signs a zone. */
 export interface Signing {
   readonly tool: "dnssec-signzone" | "ldns-signzone";
-  /** Options beside those for keys, names and files. */
+  /** Extra options, besides those for keys, names and files. */
   readonly options: readonly string[];
-  /** Algorithms of ZSKs beside the first; for each other than ECDSA P-256 there is a KSK, too. Default: none. */
+  /** The algorithms of additional ZSKs. Each one other than ECDSA P-256 also gets a KSK. Default: none. */
   readonly moreKeys?: readonly string[];
 }
 
-/** A zone that was signed, and what to trust. */
+/** A signed zone and its trust anchor. */
 export interface SignedZone extends DifferentialZone {
-  /** Fields of the DS record of its key. */
+  /** The RDATA of the DS record for the zone's key. */
   readonly ds: string;
 }
 
-/** Delegations with and without DS, and names that are there only since others are below them. */
+/** Delegations with and without DS, and empty non-terminals. */
 const delegations = `
 secure NS ns.secure
 ns.secure A 192.0.2.60
@@ -37,7 +37,7 @@ x.y.deep TXT "deep"
 *.deep2 CNAME nothing.deep3
 `;
 
-/** The zone of every form by hand, under another name, with delegations of all kinds. */
+/** The fixed test zone under another origin, with delegations of every kind. */
 export function zoneToSign(origin: string): DifferentialZone {
   const added = delegations.trim().split("\n");
   const owners = [...new Set(added.map((line) => `${line.split(" ")[0]!}.${origin}`))];
@@ -54,7 +54,7 @@ export function zoneToSign(origin: string): DifferentialZone {
   };
 }
 
-/** Signs a zone with fresh keys, in a folder of its own. */
+/** Signs a zone with fresh keys, in a separate folder. */
 export async function signZone(
   zone: DifferentialZone,
   { tool, options, moreKeys = [] }: Signing,
@@ -81,7 +81,7 @@ export async function signZone(
   return { ...zone, text, ds: ds.trim().replace(/^.*\sDS\s+/, "") };
 }
 
-/** What is not installed of the tools that sign, as a sentence; undefined when all are there. */
+/** Returns a message that names the missing signing tools, or `undefined` if all are installed. */
 export function missingSigners(): string | undefined {
   const missing = Object.entries({ "dnssec-signzone": "bind9-utils", "ldns-signzone": "ldnsutils" }).filter(
     ([tool]) => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0,

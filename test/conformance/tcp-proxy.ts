@@ -6,7 +6,7 @@ interface Pair {
   readonly far: Socket;
 }
 
-/** A TCP proxy on loopback that does to its connections what networks do. */
+/** A TCP proxy on loopback that injects network faults. */
 export class TcpProxy implements AsyncDisposable {
   readonly port: number;
   readonly #server: Server;
@@ -27,7 +27,7 @@ export class TcpProxy implements AsyncDisposable {
     return new TcpProxy(server, targetPort);
   }
 
-  /** How many connections there were. */
+  /** The number of connections accepted so far. */
   get accepted(): number {
     return this.#accepted;
   }
@@ -40,7 +40,7 @@ export class TcpProxy implements AsyncDisposable {
     }
   }
 
-  /** Breaks all connections by a reset (RST), as a middlebox does that has forgotten them. */
+  /** Resets all connections (RST), like a middlebox that has lost its state. */
   reset(): void {
     for (const { near, far } of this.#pairs) {
       near.resetAndDestroy();
@@ -48,24 +48,24 @@ export class TcpProxy implements AsyncDisposable {
     }
   }
 
-  /** Breaks all connections, and each new one at once, until `restore`. */
+  /** Breaks all connections, and every new one immediately, until `restore`. */
   refuse(): void {
     this.#toNewConnections = "refuse";
     this.cut();
   }
 
-  /** Swallows everything on all connections and takes new ones, which it does not answer either, until `restore`. */
+  /** Discards all traffic until `restore`. New connections are accepted but get no response. */
   blackHole(): void {
     this.#toNewConnections = "swallow";
     this.stall();
   }
 
-  /** Carries new connections again. Those that were swallowed stay silent. */
+  /** Forwards new connections again. Black-holed connections stay black-holed. */
   restore(): void {
     this.#toNewConnections = "carry";
   }
 
-  /** Carries nothing more on the connections that are open now, and leaves them open: both ends see only silence. */
+  /** Stops forwarding on the open connections without closing them. */
   stall(): void {
     for (const pair of this.#pairs) swallow(pair);
   }
@@ -101,7 +101,7 @@ export class TcpProxy implements AsyncDisposable {
   }
 }
 
-/** Reads and throws away, so that not even a full window tells. */
+/** Reads and discards data, so that the sender does not even see a full TCP window. */
 function swallow({ near, far }: Pair): void {
   near.unpipe();
   far.unpipe();

@@ -5,14 +5,14 @@ import type { TsigKeyText } from "@meridian/dns";
 import type { Runtime } from "@meridian/runtime";
 import { ChildServer, freePort } from "./child-server.ts";
 
-/** Both sides of every transfer in these tests have this key. */
+/** The TSIG key that both sides of every transfer use. */
 export const transferKey: TsigKeyText = {
   name: "transfer-key",
   algorithm: "hmac-sha512",
   secret: "c2VjcmV0IG9mIHRoZSB0cmFuc2ZlciB0ZXN0cywgb2YgNjQgb2N0ZXRzLCBmb3Igc2hhNTEyIQ==",
 };
 
-/** How a peer takes part: as secondary of ours, or as primary that tells us of changes. */
+/** A peer's role: Meridian's secondary, or a primary that sends NOTIFY to Meridian. */
 export type PeerRole =
   | { readonly kind: "secondary"; readonly ours: number }
   | { readonly kind: "primary"; readonly ours: number; readonly text: string };
@@ -33,7 +33,7 @@ interface PeerKind {
   readonly says: RegExp;
 }
 
-/** A running name server of somebody else. */
+/** A running third-party name server. */
 export interface TransferPeer extends AsyncDisposable {
   readonly name: string;
   readonly port: number;
@@ -151,14 +151,14 @@ zone:
 /** In the order of the tests. */
 export const peerKinds: readonly PeerKind[] = [bind, nsd, knot];
 
-/** Whether a peer is installed; as a sentence for `skip` where it is not, which fails where CI is. */
+/** Returns a skip reason if the peer is not installed. In CI a missing peer is an error. */
 export function missingPeer(kind: PeerKind): string | false {
   const [program = "", ...args] = kind.probe;
   if (spawnSync(program, args).error === undefined) return false;
   return `not installed: ${kind.name} (Debian: apt-get install ${kind.debianPackage})`;
 }
 
-/** Starts a peer with one zone, in a folder of its own below `folder`. */
+/** Starts a peer with one zone, in a subfolder of `folder`. */
 export async function startPeer(
   runtime: Runtime,
   kind: PeerKind,

@@ -18,10 +18,11 @@ import {
 } from "@meridian/dns";
 import { silentLogger, type Runtime } from "@meridian/runtime";
 import { nodeRuntime } from "@meridian/runtime/node";
+import { eventually } from "../../e2e/harness/eventually.ts";
 import { servedBy, type Datapath } from "./datapath.ts";
 import { transferKey } from "./transfer-peers.ts";
 
-/** Our server with transfers and everything beside it, on a free port of loopback. */
+/** Meridian's DNS server with zone transfer support and its clients, on a free loopback port. */
 export interface TransferWorld extends AsyncDisposable {
   readonly runtime: Runtime;
   readonly folder: string;
@@ -31,11 +32,11 @@ export interface TransferWorld extends AsyncDisposable {
   readonly port: number;
   readonly client: DnsClient;
   readonly transfers: ZoneTransferClient;
-  /** The content of a zone at a port, as sorted lines; `undefined` where it cannot be had (yet). */
+  /** Transfers a zone from a port as sorted lines. Returns `undefined` if the transfer fails. */
   readonly content: (port: number, zone: string) => Promise<readonly string[] | undefined>;
 }
 
-/** Who may have our zones: whoever has the key, and loopback for the zones below `open.test`. */
+/** Transfers require the key, except from loopback for zones below `open.test`. */
 const policy = [
   { zone: ".", allow: [{ key: transferKey.name }] },
   { zone: "open.test", allow: [{ clients: "127.0.0.0/8" }] },
@@ -89,23 +90,17 @@ export async function openTransferWorld(datapath: Datapath): Promise<TransferWor
   };
 }
 
-/** Records as `owner ttl type data`, folded. */
+/** Formats records as `owner ttl type data`, with the owner in lowercase. */
 export function toLines({ name, ttl, type, data }: RecordSet): string[] {
   return data.map((text) => `${name.toLowerCase()} ${ttl} ${type} ${text}`);
 }
 
-/** Waits until a condition holds; fails after 20 s with what it was last. */
-export async function eventually<T>(
-  runtime: Runtime,
-  look: () => Promise<T> | T,
-  holds: (value: T) => boolean,
-): Promise<T> {
-  const deadline = runtime.clock.monotonicMs() + 20_000;
-  for (;;) {
+/** Polls `look` until its value satisfies `holds`. Fails after 20 s, and reports the last value. */
+export function pollUntil<T>(look: () => Promise<T> | T, holds: (value: T) => boolean): Promise<T> {
+  const check = async (): Promise<T> => {
     const value = await look();
-    if (holds(value)) return value;
-    if (runtime.clock.monotonicMs() > deadline)
-      assert.fail(`never came true; last: ${String(JSON.stringify(value)).slice(0, 2_000)}`);
-    await runtime.clock.sleep(40);
-  }
+    if (!holds(value)) assert.fail(`last value: ${String(JSON.stringify(value)).slice(0, 2_000)}`);
+    return value;
+  };
+  return eventually("the condition holds", check, { everyMs: 40 });
 }

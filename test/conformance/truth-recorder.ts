@@ -1,10 +1,10 @@
 import type { Storage } from "@meridian/apiserver";
 
-/** One change of a ConfigMap, as the store told it. */
+/** One change to a ConfigMap, as the store reported it. */
 export interface RecordedChange {
   readonly version: number;
   readonly name: string;
-  /** Absent: deleted. */
+  /** `undefined` for a deletion. */
   readonly object: RecordedObject | undefined;
 }
 
@@ -20,25 +20,25 @@ export interface RecordedObject {
 const prefix = "/registry/core/configmaps/default/";
 
 /**
- * Notes every change of the ConfigMaps in `default` from beside the API server, over all its restarts. It sits in the
- * server's process, so it has a change before any client across a network can.
+ * Records every change to the ConfigMaps in `default`, across API server restarts. It runs in the server's process, so
+ * it sees each change before any network client does.
  */
 export class TruthRecorder {
   readonly changes: RecordedChange[] = [];
   #progress: number | undefined;
 
-  /** Follows one opened store until the signal aborts or its process ends; the next one is followed without a gap. */
+  /** Watches one opened store until the signal aborts or its process ends. The next call resumes without a gap. */
   async follow(storage: Storage, signal: AbortSignal): Promise<void> {
     const start = storage.revision();
     const after = (this.#progress ?? start) as typeof start;
-    // The whole store is followed, so that no compaction of what others wrote gets ahead of this.
+    // Watch the whole store, so that compaction after unrelated writes cannot overtake this watch.
     for await (const batch of storage.watch({ prefix: "", after, signal })) {
       for (const event of batch.events) this.#note(event);
       this.#progress = Math.max(this.#progress ?? 0, batch.progress);
     }
   }
 
-  /** The states of all objects at a version: `name uid@version data`, sorted. */
+  /** Returns the state of every object at a version, as sorted `name uid@version data` lines. */
   stateAt(version: number, selects: (object: RecordedObject) => boolean): string {
     const state = new Map<string, string>();
     for (const change of this.changes) {
@@ -59,7 +59,7 @@ export class TruthRecorder {
         : undefined;
     const last = this.changes.at(-1);
     if (last !== undefined && event.revision <= last.version) {
-      throw new Error(`the store told revision ${event.revision} after ${last.version}`);
+      throw new Error(`the store reported revision ${event.revision} after ${last.version}`);
     }
     this.changes.push({ version: event.revision, name, object });
   }
@@ -72,7 +72,7 @@ type RecordedEvent =
       : never
     : never;
 
-/** What of an object must be equal in the truth and in a copy. */
+/** Formats the fields of an object that must match between the store and a cache. */
 export function stateText(object: RecordedObject, version: number | string | undefined): string {
   const { name, uid, labels } = object.metadata;
   const sorted = (map: Readonly<Record<string, string>> = {}): string =>

@@ -39,7 +39,7 @@ after(async () => {
   await rm(folder, { recursive: true });
 });
 
-/** A certificate that vouches for itself and for localhost. */
+/** Creates a self-signed certificate for localhost. */
 async function createIdentity(
   below: string,
 ): Promise<{ readonly certificatePem: string; readonly privateKeyPem: string }> {
@@ -81,7 +81,7 @@ function update(options: Partial<UpdateZoneOptions>, from = client): ReturnType<
 }
 
 test(
-  "one cluster replaces its part of a delegation at BIND and leaves the other's",
+  "a cluster replaces its own part of a delegation in BIND and leaves the other cluster's part",
   { skip: absent },
   async () => {
     const verdict = await update({
@@ -110,7 +110,7 @@ test("the primary is found by the SOA's MNAME", { skip: absent }, async () => {
   assert.deepEqual(await ask("found.u.test", "A"), ["192.0.2.20"]);
 });
 
-test("an update of more than a datagram goes by TCP", { skip: absent }, async () => {
+test("an update too large for a datagram is sent over TCP", { skip: absent }, async () => {
   const changes = Array.from({ length: 100 }, (_, index) => ({
     kind: "add" as const,
     name: `n${index}.u.test`,
@@ -122,7 +122,7 @@ test("an update of more than a datagram goes by TCP", { skip: absent }, async ()
   assert.deepEqual(await ask("n99.u.test", "A"), ["198.51.100.99"]);
 });
 
-test("a prerequisite that does not hold is told, and nothing is changed", { skip: absent }, async () => {
+test("a failed prerequisite is reported, and nothing changes", { skip: absent }, async () => {
   const verdict = await update({
     prerequisites: [{ kind: "setAbsent", name: "www.u.test", type: "A" }],
     changes: [{ kind: "add", name: "unmet.u.test", type: "A", ttl: 60, data: "192.0.2.20" }],
@@ -131,67 +131,63 @@ test("a prerequisite that does not hold is told, and nothing is changed", { skip
   assert.equal(await ask("unmet.u.test", "A"), "nxdomain");
 });
 
-test(
-  "a zone that is not BIND's and a key that it does not know are told apart",
-  { skip: absent },
-  async () => {
-    const changes = [{ kind: "add" as const, name: "x.v.test", type: "A", ttl: 60, data: "192.0.2.20" }];
-    const wrongZone = await update({ zone: "v.test", changes });
-    assert.equal(wrongZone.state === "refused" && wrongZone.rcode, "NOTAUTH");
-    const stranger = parseTsigKey({ ...keyText, name: "stranger" });
-    const unknown = await update({
-      key: stranger,
-      changes: [{ ...changes[0]!, name: "x.u.test" }],
-      deadlineMs: 2_000,
-    });
-    assert.equal(unknown.state === "unproved" && unknown.error, "BADKEY", JSON.stringify(unknown));
-  },
-);
-
-test("a clock an hour off is set by what BIND says, once, and remembered", { skip: absent }, async () => {
-  const { clock } = runtime;
-  const slow: Runtime = {
-    ...runtime,
-    clock: {
-      now: () => clock.now() - 3_600_000,
-      monotonicMs: () => clock.monotonicMs(),
-      sleep: (ms, signal) => clock.sleep(ms, signal),
-      after: (ms, callback) => clock.after(ms, callback),
-    },
-  };
-  await using slowClient = new DnsClient(slow);
-  const changes = [{ kind: "add" as const, name: "late.u.test", type: "A", ttl: 60, data: "192.0.2.21" }];
-  assert.equal((await update({ changes }, slowClient)).state, "applied");
-  assert.equal((await update({ changes }, slowClient)).state, "applied");
-  assert.deepEqual(await ask("late.u.test", "A"), ["192.0.2.21"]);
+test("an unknown zone and an unknown key produce different errors", { skip: absent }, async () => {
+  const changes = [{ kind: "add" as const, name: "x.v.test", type: "A", ttl: 60, data: "192.0.2.20" }];
+  const wrongZone = await update({ zone: "v.test", changes });
+  assert.equal(wrongZone.state === "refused" && wrongZone.rcode, "NOTAUTH");
+  const stranger = parseTsigKey({ ...keyText, name: "stranger" });
+  const unknown = await update({
+    key: stranger,
+    changes: [{ ...changes[0]!, name: "x.u.test" }],
+    deadlineMs: 2_000,
+  });
+  assert.equal(unknown.state === "unproved" && unknown.error, "BADKEY", JSON.stringify(unknown));
 });
 
 test(
-  "questions go over TLS to a server that proves its name, and to no other",
+  "the client corrects a one-hour clock skew from BIND's response and remembers it",
   { skip: absent },
   async () => {
-    const overTls = {
-      name: "www.u.test",
-      type: "A",
-      servers: [named.tlsAt],
-      deadlineMs: 3_000,
-      transport: "tls",
-    } as const;
-    const proved = await client.query({ ...overTls, tls: { caPem, serverName: "localhost" } });
-    assert.ok(proved.state === "answered", JSON.stringify(proved));
-    assert.deepEqual(
-      proved.records.map((record) => record.data),
-      ["192.0.2.1"],
-    );
-    const signed = await client.query({ ...overTls, key, tls: { caPem, serverName: "localhost" } });
-    assert.equal(signed.state, "answered");
-    const otherName = await client.query({
-      ...overTls,
-      deadlineMs: 500,
-      tls: { caPem, serverName: "other.example" },
-    });
-    assert.equal(otherName.state, "unreachable");
-    const stranger = await client.query({ ...overTls, deadlineMs: 500 });
-    assert.equal(stranger.state, "unreachable");
+    const { clock } = runtime;
+    const slow: Runtime = {
+      ...runtime,
+      clock: {
+        now: () => clock.now() - 3_600_000,
+        monotonicMs: () => clock.monotonicMs(),
+        sleep: (ms, signal) => clock.sleep(ms, signal),
+        after: (ms, callback) => clock.after(ms, callback),
+      },
+    };
+    await using slowClient = new DnsClient(slow);
+    const changes = [{ kind: "add" as const, name: "late.u.test", type: "A", ttl: 60, data: "192.0.2.21" }];
+    assert.equal((await update({ changes }, slowClient)).state, "applied");
+    assert.equal((await update({ changes }, slowClient)).state, "applied");
+    assert.deepEqual(await ask("late.u.test", "A"), ["192.0.2.21"]);
   },
 );
+
+test("queries over TLS require a server certificate with the expected name", { skip: absent }, async () => {
+  const overTls = {
+    name: "www.u.test",
+    type: "A",
+    servers: [named.tlsAt],
+    deadlineMs: 3_000,
+    transport: "tls",
+  } as const;
+  const proved = await client.query({ ...overTls, tls: { caPem, serverName: "localhost" } });
+  assert.ok(proved.state === "answered", JSON.stringify(proved));
+  assert.deepEqual(
+    proved.records.map((record) => record.data),
+    ["192.0.2.1"],
+  );
+  const signed = await client.query({ ...overTls, key, tls: { caPem, serverName: "localhost" } });
+  assert.equal(signed.state, "answered");
+  const otherName = await client.query({
+    ...overTls,
+    deadlineMs: 500,
+    tls: { caPem, serverName: "other.example" },
+  });
+  assert.equal(otherName.state, "unreachable");
+  const stranger = await client.query({ ...overTls, deadlineMs: 500 });
+  assert.equal(stranger.state, "unreachable");
+});

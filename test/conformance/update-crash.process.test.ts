@@ -13,7 +13,7 @@ import { key } from "./update-world.ts";
 const child = fileURLToPath(new URL("./update-crash-child.js", import.meta.url));
 const rounds = 5;
 
-test("kill -9 in the middle of updates loses none that was acknowledged", async () => {
+test("SIGKILL during updates loses no acknowledged update", async () => {
   const folder = await mkdtemp(path.join(tmpdir(), "meridian-update-crash-"));
   const runtime = nodeRuntime({ dataFolder: folder, log: silentLogger });
   await using client = new DnsClient(runtime);
@@ -32,7 +32,7 @@ test("kill -9 in the middle of updates loses none that was acknowledged", async 
           `${name} was lost in round ${round}`,
         );
       }
-      // Sent at once; the server is killed as soon as some are acknowledged and the rest is under way.
+      // Send all updates at once, and kill the server when some are acknowledged and the rest are in flight.
       const stop = new AbortController();
       const enough = (round + 1) * 20;
       const sent = Array.from({ length: 100 }, async (_, index) => {

@@ -17,7 +17,7 @@ import type { Endpoint, Runtime } from "@meridian/runtime";
 import { ChildServer, freePort } from "./child-server.ts";
 import { servedBy, type Datapath } from "./datapath.ts";
 
-/** The key of these tests, in the texts that tools take. */
+/** The TSIG key of these tests, in the formats that the tools accept. */
 export const keyText = {
   name: "update-key.u.test",
   algorithm: "hmac-sha256",
@@ -25,7 +25,7 @@ export const keyText = {
 };
 export const key: TsigKey = parseTsigKey(keyText);
 
-/** The zone that updates change: an apex, a host, an alias, a delegation with two clusters' servers. */
+/** The zone under test: an apex, a host, an alias, and a delegation to two clusters' servers. */
 export const updateZoneText = `$ORIGIN u.test.
 $TTL 60
 @ SOA ns1 hostmaster 100 7200 1800 86400 30
@@ -39,7 +39,7 @@ gslb-ns-eu.cloud A 192.0.2.10
 gslb-ns-us.cloud A 192.0.2.11
 `;
 
-/** Our server with that zone and a journal. */
+/** Meridian's server with that zone and a journal. */
 export interface UpdatedServer extends AsyncDisposable {
   readonly at: Endpoint;
   readonly zone: Zone;
@@ -47,7 +47,7 @@ export interface UpdatedServer extends AsyncDisposable {
   readonly updates: UpdateServer;
 }
 
-/** Serves the zone as its file and its journal have it. */
+/** Serves the zone from its file and journal. */
 export async function startUpdatedServer(
   runtime: Runtime,
   options: {
@@ -91,7 +91,7 @@ export async function startUpdatedServer(
   };
 }
 
-/** BIND with the same zone and key, over DoT as well. */
+/** Starts BIND with the same zone and key, including DNS over TLS. */
 export async function startNamed(
   runtime: Runtime,
   options: {

@@ -8,11 +8,11 @@ import { datapaths, servedBy, type Datapath } from "./datapath.ts";
 import { DnsExchange } from "./dns-exchange.ts";
 import { startResolver, type ResolverKind } from "./recursive-resolver.ts";
 
-// Resolvers stand between clients and the server and shuffle what is in an answer, and clients take the first. So weights
-// must decide what is in the answer; this counts what arrives.
+// Resolvers shuffle the records of an answer, and clients use the first one. Weights must therefore select the records,
+// not just order them. These tests count what reaches the client.
 
 const questions = 1500;
-/** Of a χ² with two degrees of freedom: exceeded by chance once in a million. */
+/** The χ² value, with two degrees of freedom, that chance exceeds once in a million runs. */
 const chiSquareMax = 27.6;
 
 const weights = { "192.0.2.1": 80, "192.0.2.2": 15, "192.0.2.3": 5, "192.0.2.4": 0 } as const;
@@ -23,8 +23,14 @@ function zone(): Zone {
   const made = new Zone({
     origin: "p.test",
     soa: {
-      ...{ mname: "ns.p.test", rname: "hostmaster.p.test", serial: 1 },
-      ...{ refresh: 7200, retry: 1800, expire: 86_400, minimum: 0, ttl: 0 },
+      mname: "ns.p.test",
+      rname: "hostmaster.p.test",
+      serial: 1,
+      refresh: 7200,
+      retry: 1800,
+      expire: 86_400,
+      minimum: 0,
+      ttl: 0,
     },
     nameServers: ["ns.p.test"],
     nameServerTtl: 0,
@@ -44,8 +50,8 @@ function zone(): Zone {
 }
 
 /**
- * How often each address came first. Each question has a name of its own, so that no cache answers: it stands for one
- * resolver somewhere.
+ * Counts how often each address comes first. Each query uses a new name to bypass caches, as if it came from a
+ * different resolver.
  */
 async function countFirst(exchange: DnsExchange, name: string): Promise<Record<string, number>> {
   const counts: Record<string, number> = Object.fromEntries(data.map((address) => [address, 0]));
@@ -68,7 +74,10 @@ function chiSquare(counts: Readonly<Record<string, number>>): number {
     }, 0);
 }
 
-/** Counts through a resolver or without one; `undefined` where it is not installed. Threads draw by numbers of their own. */
+/**
+ * Counts directly or through a resolver, and returns `undefined` if the resolver is not installed. Worker threads use
+ * their own random numbers.
+ */
 async function count(
   by: ResolverKind | "nobody",
   name: string,
@@ -99,7 +108,7 @@ async function count(
 
 for (const datapath of datapaths) {
   for (const by of ["nobody", "unbound", "named"] as const) {
-    test(`W-01: weights that choose what is answered keep their share with ${by} in between (${datapath})`, async (t) => {
+    test(`weights that select records keep their shares through ${by} (${datapath})`, async (t) => {
       const counts = await count(by, "choice.p.test", datapath);
       if (counts === undefined) {
         t.skip(`${by} is not installed`);
@@ -110,20 +119,20 @@ for (const datapath of datapaths) {
     });
   }
 
-  test(`weights that order what is answered, as k8gb's do, keep their share where nobody is in between (${datapath})`, async () => {
+  test(`weights that order records, as k8gb's do, keep their shares without a resolver (${datapath})`, async () => {
     const counts = (await count("nobody", "order.p.test", datapath))!;
     assert.ok(chiSquare(counts) < chiSquareMax, JSON.stringify(counts));
     assert.equal(counts["192.0.2.4"], 0, "a weight of 0 comes last");
   });
 
   for (const by of ["unbound", "named"] as const) {
-    test(`C9: weights that order what is answered are lost with ${by} in between, which is why they are no default (${datapath})`, async (t) => {
+    test(`weights that order records are lost through ${by}, which is why they are not the default (${datapath})`, async (t) => {
       const counts = await count(by, "order.p.test", datapath);
       if (counts === undefined) {
         t.skip(`${by} is not installed`);
         return;
       }
-      // A quarter each, a weight of 0 included: the order is the resolver's.
+      // The resolver decides the order, so each address gets a quarter, even with weight 0.
       for (const [address, seen] of Object.entries(counts))
         assert.ok(seen > questions / 6 && seen < questions / 3, `${address} in ${JSON.stringify(counts)}`);
     });

@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 import { SecondaryZone, type Verdict } from "@meridian/dns";
 import { missingPeer, peerKinds, startPeer, transferKey, type TransferPeer } from "./transfer-peers.ts";
 import { datapaths, type Datapath } from "./datapath.ts";
-import { eventually, openTransferWorld, type TransferWorld } from "./transfer-world.ts";
+import { openTransferWorld, pollUntil, type TransferWorld } from "./transfer-world.ts";
 
 const names = 900;
 const zoneText = (origin: string, serial = 4294967294): string => `
@@ -29,7 +29,7 @@ ${Array.from({ length: names }, (_, index) => `n${index} A 198.51.${index >> 8}.
 `;
 
 const worlds = new Map<Datapath, TransferWorld>();
-/** That of the test which is running. */
+/** The fixture of the running test. */
 let world: TransferWorld;
 
 before(async () => {
@@ -56,7 +56,7 @@ const absolute = (record: string, origin: string): string => {
   return [name === "@" ? `${origin}.` : `${name}.${origin}.`, ...rest].join(" ");
 };
 
-/** By dynamic update where the primary takes it; NSD has its file edited. */
+/** Applies a change by dynamic update if the primary supports it. For NSD, it edits the zone file. */
 async function change(peer: TransferPeer, origin: string, { add, remove }: Change): Promise<void> {
   if (peer.name === "NSD") {
     const text = await readFile(peer.zoneFile, "utf8");
@@ -95,7 +95,7 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
   const origin = `${kind.name.toLowerCase()}.test`;
 
   test(
-    `our secondary of ${kind.name} follows by NOTIFY and IXFR, expires without it, and starts from its copy (${datapath})`,
+    `our secondary of ${kind.name} follows NOTIFY and IXFR, expires without its primary, and starts from its stored zone (${datapath})`,
     {
       skip: missingPeer(kind) || missingNsupdate,
       timeout: 120_000,
@@ -118,8 +118,7 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
         authority.setZone(secondary.zone);
         authority.onNotify = (hint) => (secondary.takeNotify(hint) ? undefined : "refuse");
         const same = async (): Promise<void> => {
-          await eventually(
-            runtime,
+          await pollUntil(
             async () => {
               const theirs = await world.content(peer.port, origin);
               const ours = await world.content(world.port, origin);
@@ -137,27 +136,29 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
         const serialBefore = secondary.zone.serial;
         for (const each of changes) {
           await change(peer, origin, each);
-          await eventually(
-            runtime,
+          await pollUntil(
             () => world.content(peer.port, origin),
             (lines) => lines !== undefined && contains(lines, each, origin),
           );
-          // The refresh time is ten minutes: only a NOTIFY brings it here.
+          // The refresh interval is ten minutes, so only a NOTIFY can deliver the change in time.
           await same();
         }
         assert.notEqual(secondary.zone.serial, serialBefore);
         assert.ok(transfers.counters.incremental - incrementalBefore >= 3, "differences were received");
         await sameAnswers(peer.port, origin);
 
-        // Another refresh time, so that what follows does not take ten minutes.
+        // Shorten the refresh interval, so that the rest of the test does not take ten minutes.
         await secondary[Symbol.asyncDispose]();
         authority.removeZone(origin);
         await peer[Symbol.asyncDispose]();
         secondary = await SecondaryZone.open(runtime, { ...options, bounds: { refreshMin: 1, retryMin: 1 } });
         authority.setZone(secondary.zone);
-        assert.equal(secondary.state.at, "current", "the copy serves at once, without a primary");
-        await eventually(
-          runtime,
+        assert.equal(
+          secondary.state.at,
+          "current",
+          "the stored zone is served immediately, without a primary",
+        );
+        await pollUntil(
           () => ask(world.port, `www.${origin}`, "A"),
           (verdict) => verdict.state === "refused" && verdict.rcode === "SERVFAIL",
         );
@@ -165,7 +166,7 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
         peer = await startPeer(runtime, kind, { folder: world.folder, origin, role });
         await secondary[Symbol.asyncDispose]();
         authority.removeZone(origin);
-        // A primary that was set up anew, perhaps with an older serial: a zone that has expired takes what there is.
+        // A rebuilt primary may have an older serial. A secondary whose zone has expired accepts it.
         secondary = await SecondaryZone.open(runtime, {
           ...options,
           bounds: { refreshMin: 1, retryMin: 1 },
@@ -197,7 +198,7 @@ function contains(lines: readonly string[], { add, remove }: Change, origin: str
 const ask = (port: number, name: string, type: string): Promise<Verdict> =>
   world.client.query({ name, type, servers: [{ address: "127.0.0.1", port }], deadlineMs: 3_000 });
 
-/** Both servers say the same about names there and not there. */
+/** Asserts that both servers give the same answers for existing and missing names. */
 async function sameAnswers(theirPort: number, origin: string): Promise<void> {
   const questions = [
     ["www", "A"],

@@ -6,7 +6,7 @@ import { after, before, test } from "node:test";
 import { parseZoneFile, ZoneNotifier, type RecordSet, type Zone } from "@meridian/dns";
 import { missingPeer, peerKinds, startPeer, transferKey } from "./transfer-peers.ts";
 import { datapaths, type Datapath } from "./datapath.ts";
-import { eventually, openTransferWorld, type TransferWorld } from "./transfer-world.ts";
+import { openTransferWorld, pollUntil, type TransferWorld } from "./transfer-world.ts";
 
 const zoneText = (origin: string): string => `
 $ORIGIN ${origin}.
@@ -34,7 +34,7 @@ ${Array.from({ length: 900 }, (_, index) => `n${index} A 198.51.${index >> 8}.${
 `;
 
 const worlds = new Map<Datapath, TransferWorld>();
-/** That of the test which is running. */
+/** The fixture of the running test. */
 let world: TransferWorld;
 
 before(async () => {
@@ -65,7 +65,7 @@ const changesOf = (origin: string): ReadonlyMap<string, RecordSet[]>[] => [
 for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) => [each, way] as const))) {
   const origin = `${kind.name.toLowerCase()}.test`;
   test(
-    `${kind.name} as our secondary takes the zone, and follows changes by NOTIFY and IXFR (${datapath})`,
+    `${kind.name} as our secondary transfers the zone, and follows changes by NOTIFY and IXFR (${datapath})`,
     {
       skip: missingPeer(kind),
       timeout: 120_000,
@@ -82,8 +82,7 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
       const same = async (): Promise<void> => {
         const ours = await world.content(world.port, origin);
         assert.ok(ours !== undefined && ours.length > 10);
-        await eventually(
-          runtime,
+        await pollUntil(
           () => world.content(peer.port, origin),
           (theirs) => JSON.stringify(theirs) === JSON.stringify(ours),
         );
@@ -96,7 +95,7 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
         zone.replace(changes);
         await same();
       }
-      // Past the end of the serials (RFC 1982), and the apex itself.
+      // Wrap the serial around (RFC 1982), and change the apex too.
       zone.setSoa({ serial: 3, minimum: 15 });
       zone.setNameServers([`ns1.${origin}`, "ns3.example"]);
       await same();
@@ -107,7 +106,7 @@ for (const [kind, datapath] of peerKinds.flatMap((each) => datapaths.map((way) =
   );
 }
 
-/** What a tool prints, whatever its exit code. */
+/** Returns a tool's output, whatever its exit code. */
 function output(tool: string, ...words: string[]): Promise<string> {
   return new Promise((resolve) => {
     execFile(tool, words, { maxBuffer: 2 ** 26 }, (_error, stdout, stderr) => resolve(stdout + stderr));
@@ -124,7 +123,7 @@ function countRecords(zone: Zone): number {
 
 for (const datapath of datapaths) {
   test(
-    `dig gets the zone with the key, and named-checkzone finds nothing wrong with it (${datapath})`,
+    `dig transfers the zone with the key, and named-checkzone accepts it (${datapath})`,
     {
       skip: missingDig,
     },
@@ -143,7 +142,7 @@ for (const datapath of datapaths) {
   );
 
   test(
-    `dig is refused without the key, with the reason, and gets what is open to its address (${datapath})`,
+    `dig without the key is refused with a reason, but can transfer zones open to its address (${datapath})`,
     {
       skip: missingDig,
     },
@@ -171,7 +170,7 @@ for (const datapath of datapaths) {
       zone.replace(new Map([address("x.ixfr.open.test", "192.0.2.1")]));
       zone.replace(new Map([address("y.ixfr.open.test", "192.0.2.1")]));
       zone.replace(new Map([address("x.ixfr.open.test")]));
-      // SOA, SOA, SOA, y, SOA: what came and went between is in no list.
+      // SOA, SOA, SOA, y, SOA. A record that was added and removed in between is omitted.
       assert.equal(size(await dig("ixfr.open.test", `IXFR=${first}`)), 5);
       assert.equal(size(await dig("ixfr.open.test", `IXFR=${(first - 100) >>> 0}`)), countRecords(zone) + 1);
       assert.equal(size(await dig("ixfr.open.test", `IXFR=${(zone.serial + 5) >>> 0}`)), 1);

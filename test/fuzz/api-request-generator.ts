@@ -3,7 +3,7 @@ import { pick, type Integers } from "./fuzz-seed.ts";
 import { hostileNames, mutatedJsonText, mutateJson } from "./json-mutator.ts";
 import { mutateOctets } from "./octet-mutator.ts";
 
-/** A request as the handler takes it, without client and signal. */
+/** A request for the server's handler, without its client and signal. */
 export interface FuzzRequest {
   readonly method: string;
   readonly target: string;
@@ -159,7 +159,7 @@ const pathPieces = [
   "v1",
 ];
 
-/** One hostile request, for a user who may do everything. */
+/** Generates one hostile request from an administrator. */
 export function hostileRequest(integer: Integers): FuzzRequest {
   const sample = pick(apiSamples, integer);
   const method = pick(methods, integer);
@@ -256,7 +256,7 @@ function jsonPatch(integer: Integers): unknown {
   }));
 }
 
-/** Percent-encoded; what has no encoding goes as U+FFFD. */
+/** Percent-encodes text. Unencodable characters become U+FFFD. */
 function encoded(text: string): string {
   return encodeURIComponent(Buffer.from(text).toString());
 }

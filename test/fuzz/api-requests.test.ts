@@ -9,11 +9,11 @@ import { apiSamples, widgetDefinition } from "./api-samples.ts";
 import { fuzzRuns, fuzzSeed, pick, seededIntegers } from "./fuzz-seed.ts";
 
 const requests = 20_000 * fuzzRuns;
-/** Virtual time within which everything must have an answer; a list may wait some seconds for a version. */
+/** The timeout of every request, in virtual time. A list may wait several seconds for a resource version. */
 const patienceMs = 30_000;
 const definitionsPath = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 
-/** What the server said, its body read whole (of a watch: what came until it was stopped). */
+/** A response with its whole body. For a watch, the body is what arrived before it was stopped. */
 interface Answer {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
@@ -56,7 +56,7 @@ class FuzzedServer {
     return fuzzed;
   }
 
-  /** Lets what was begun in the background come to its end. */
+  /** Waits for background work to finish. */
   async settle(): Promise<void> {
     await this.simulation.run({ untilMs: this.simulation.nowMs + 5_000 });
   }
@@ -94,9 +94,12 @@ class FuzzedServer {
     );
   }
 
-  /** Whatever was stored can be read, listed, shown as a table and watched, and the server takes work. */
+  /**
+   * Checks that every stored object can be read, listed, shown as a table and watched, and that the server accepts
+   * writes.
+   */
   async checkHealth(): Promise<void> {
-    // A deletion of all definitions is in order; then it is gone by now, and can be made anew.
+    // A request may legitimately have deleted all CRDs. After settling, the CRD is gone and can be recreated.
     await this.settle();
     await this.expect([201, 409], "POST", definitionsPath, widgetDefinition);
     await this.settle();
@@ -124,7 +127,7 @@ async function readAll(response: HttpResponse): Promise<string> {
   return text;
 }
 
-/** Refusals say so in a Status; the only answers of a 5xx are those that tell a client what to do. */
+/** Checks that every error carries a Status, and that a 5xx occurs only where it tells the client what to do. */
 function checkAnswer(answer: Answer): void {
   assert.ok(answer.status >= 200 && answer.status < 600 && answer.status !== 500, `status ${answer.status}`);
   if (answer.status > 500) assert.equal(answer.status, 504);
@@ -165,7 +168,7 @@ test(`${requests} hostile requests: never a 500, a hang or a poisoned collection
   }
 });
 
-test("without a token that may, nothing is changed and nothing is told", async () => {
+test("requests without an authorized token change nothing and reveal nothing", async () => {
   const fuzzed = await FuzzedServer.start();
   const integer = seededIntegers("strangers");
   const tokens = [
@@ -186,7 +189,7 @@ test("without a token that may, nothing is changed and nothing is told", async (
     try {
       const answer = await fuzzed.ask(request, token);
       checkAnswer(answer);
-      // Health, version and discovery say nothing about anybody's objects.
+      // The health, version and discovery endpoints reveal no objects.
       if (/^\/(api|apis)\/.*\/(namespaces|customresourcedefinitions)/.test(request.target)) {
         assert.ok(
           [401, 403, 404, 405].includes(answer.status),

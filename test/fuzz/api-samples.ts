@@ -1,4 +1,4 @@
-/** A collection that requests go to, and an object of it that is in order. */
+/** A collection to send requests to, and a valid object for it. */
 export interface ApiSample {
   /** Path of the collection. */
   readonly path: string;
@@ -13,7 +13,7 @@ function sample(path: string, apiVersion: string, fields: { readonly kind: strin
   return { path, object: { apiVersion, kind, metadata, ...rest } as ApiSample["object"] };
 }
 
-/** The definition behind the custom resources of the samples, with every kind of rule. */
+/** The CRD of the sample custom resources, with every kind of validation rule. */
 export const widgetDefinition: ApiSample["object"] = {
   apiVersion: "apiextensions.k8s.io/v1",
   kind: "CustomResourceDefinition",
@@ -79,93 +79,80 @@ export const widgetDefinition: ApiSample["object"] = {
 export const apiSamples: readonly ApiSample[] = [
   sample(`${core}/configmaps`, "v1", {
     kind: "ConfigMap",
-    ...{ data: { a: "b" }, binaryData: { c: "ZA==" } },
+    data: { a: "b" },
+    binaryData: { c: "ZA==" },
   }),
-  sample(`${core}/secrets`, "v1", { kind: "Secret", ...{ type: "Opaque", stringData: { a: "b" } } }),
+  sample(`${core}/secrets`, "v1", { kind: "Secret", type: "Opaque", stringData: { a: "b" } }),
   sample(`${core}/services`, "v1", {
     kind: "Service",
-    ...{
-      spec: {
-        type: "ClusterIP",
-        selector: { a: "b" },
-        ports: [{ name: "http", port: 80, targetPort: "web" }],
-      },
+    spec: {
+      type: "ClusterIP",
+      selector: { a: "b" },
+      ports: [{ name: "http", port: 80, targetPort: "web" }],
     },
   }),
   sample(`${core}/pods`, "v1", {
     kind: "Pod",
-    ...{
-      spec: {
-        containers: [
-          { name: "c", image: "i", ports: [{ containerPort: 80 }], env: [{ name: "A", value: "1" }] },
-        ],
-      },
+    spec: {
+      containers: [
+        { name: "c", image: "i", ports: [{ containerPort: 80 }], env: [{ name: "A", value: "1" }] },
+      ],
     },
   }),
   sample(`${core}/events`, "v1", {
     kind: "Event",
-    ...{
-      involvedObject: { kind: "Pod", name: "p", namespace: "default" },
-      reason: "R",
-      message: "m",
-      type: "Normal",
-      count: 1,
-    },
+    involvedObject: { kind: "Pod", name: "p", namespace: "default" },
+    reason: "R",
+    message: "m",
+    type: "Normal",
+    count: 1,
   }),
   sample("/api/v1/namespaces", "v1", { kind: "Namespace" }),
   sample("/apis/apps/v1/namespaces/default/deployments", "apps/v1", {
     kind: "Deployment",
-    ...{
-      spec: {
-        replicas: 1,
-        selector: { matchLabels: { a: "b" } },
-        template: { metadata: { labels: { a: "b" } }, spec: { containers: [{ name: "c", image: "i" }] } },
-      },
+    spec: {
+      replicas: 1,
+      selector: { matchLabels: { a: "b" } },
+      template: { metadata: { labels: { a: "b" } }, spec: { containers: [{ name: "c", image: "i" }] } },
     },
   }),
   sample("/apis/coordination.k8s.io/v1/namespaces/default/leases", "coordination.k8s.io/v1", {
     kind: "Lease",
-    ...{ spec: { holderIdentity: "h", leaseDurationSeconds: 15, renewTime: "2026-11-30T10:00:00.000000Z" } },
+    spec: { holderIdentity: "h", leaseDurationSeconds: 15, renewTime: "2026-11-30T10:00:00.000000Z" },
   }),
   sample("/apis/networking.k8s.io/v1/namespaces/default/ingresses", "networking.k8s.io/v1", {
     kind: "Ingress",
-    ...{
-      spec: {
-        rules: [
-          {
-            host: "a.example.com",
-            http: {
-              paths: [
-                { path: "/", pathType: "Prefix", backend: { service: { name: "s", port: { number: 80 } } } },
-              ],
-            },
+    spec: {
+      rules: [
+        {
+          host: "a.example.com",
+          http: {
+            paths: [
+              { path: "/", pathType: "Prefix", backend: { service: { name: "s", port: { number: 80 } } } },
+            ],
           },
-        ],
-      },
+        },
+      ],
     },
   }),
   sample("/apis/discovery.k8s.io/v1/namespaces/default/endpointslices", "discovery.k8s.io/v1", {
     kind: "EndpointSlice",
-    ...{
-      addressType: "IPv4",
-      endpoints: [{ addresses: ["10.0.0.1"], conditions: { ready: true } }],
-      ports: [{ name: "http", port: 80, protocol: "TCP" }],
-    },
+    addressType: "IPv4",
+    endpoints: [{ addresses: ["10.0.0.1"], conditions: { ready: true } }],
+    ports: [{ name: "http", port: 80, protocol: "TCP" }],
   }),
   sample("/apis/example.com/v1/namespaces/default/widgets", "example.com/v1", {
     kind: "Widget",
-    ...{
-      spec: {
-        size: 3,
-        big: 9_007_199_254_740_991,
-        any: { x: [1] },
-        port: "80",
-        pattern: "abc",
-        list: [{ name: "a" }],
-        replicas: 2,
-      },
-      status: { ready: true },
+    spec: {
+      size: 3,
+      big: 9_007_199_254_740_991,
+      any: { x: [1] },
+      port: "80",
+      pattern: "abc",
+      list: [{ name: "a" }],
+      replicas: 2,
     },
+    status: { ready: true },
   }),
   {
     path: "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
@@ -173,7 +160,7 @@ export const apiSamples: readonly ApiSample[] = [
   },
 ];
 
-/** Paths that are no collections: documents, reviews, health. */
+/** Paths other than collections: documents, reviews and health checks. */
 export const otherPaths: readonly string[] = [
   "/",
   "/api",

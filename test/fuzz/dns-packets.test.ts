@@ -33,7 +33,7 @@ function authorityOfZone(): Authority {
   return authority;
 }
 
-test(`${packets} mutated packets: each answer is well-formed, bounded and to the question (seed ${fuzzSeed})`, () => {
+test(`${packets} mutated packets: each response is well-formed, within the size limit and matches the query (seed ${fuzzSeed})`, () => {
   const authority = authorityOfZone();
   const integer = seededIntegers("packets");
   const input = new Uint8Array(8_192);
@@ -65,7 +65,7 @@ test(`${packets} mutated packets: each answer is well-formed, bounded and to the
   }
 });
 
-test("what the parser reads from mutated packets it writes and reads again as the same", () => {
+test("messages parsed from mutated packets survive an encode and decode round trip", () => {
   const integer = seededIntegers("parser");
   let sound = 0;
   for (let index = 0; index < packets / 4; index++) {

@@ -10,7 +10,7 @@ function hex(text: string): Uint8Array {
   return Uint8Array.from(text.replace(/\s/g, "").match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 }
 
-/** Messages that a server of the zone `p.test` may meet, sound ones and odd ones; mutations start from them. */
+/** Valid and unusual messages for a server of the zone `p.test`. They seed the mutations. */
 export const dnsSamples: readonly Uint8Array[] = [
   question("www.p.test", "A"),
   question("WWW.p.test", "AAAA", { edns: plainEdns, recursionDesired: true }),
@@ -45,7 +45,7 @@ export const dnsSamples: readonly Uint8Array[] = [
       ],
     },
   }),
-  // A TSIG of an unknown key, an OPT with a compressed owner, and a bare header.
+  // A TSIG with an unknown key, an OPT with a compressed owner name, and a bare header.
   hex(`4242 0000 0001 0000 0000 0001 03777777 0170 0474657374 00 0001 0001
        036b6579 00 00fa 00ff 00000000 0021 0b686d61632d736861323536 00 000065000000 012c 0004 01020304 4242 0000 0000`),
   hex("4242 0000 0001 0000 0000 0001 03777777 0170 0474657374 00 0001 0001 c00c 0029 04d0 00000000 0000"),

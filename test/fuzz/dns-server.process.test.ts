@@ -14,21 +14,21 @@ import { fuzzRuns, fuzzSeed, pick, seededIntegers, type Integers } from "./fuzz-
 import { mutateOctets } from "./octet-mutator.ts";
 import { openPacketSender } from "./packet-sender.ts";
 
-/** To each of the two datapaths. */
+/** Datagrams sent to each datapath. */
 const datagrams = 500_000 * fuzzRuns;
 const connections = 400 * fuzzRuns;
 const limitedDatagrams = 100_000;
 const rateLimit = { perSecond: 1_000, errorsPerSecond: 50 };
 const plainEdns: Edns = { payloadSize: 1232, version: 0, dnssecOk: false, options: [] };
 const refused = 5;
-/** What a server of this size may grow by after it has warmed up; a leak of 1 KiB per packet is far above it. */
+/** The allowed memory growth after warm-up. A leak of 1 KiB per packet would far exceed it. */
 const growthBytesMax = 32 * 1024 * 1024;
 
 const runtime = nodeRuntime({ dataFolder: tmpdir(), log: silentLogger });
 let folder: string;
-/** Datagrams are answered in two ways: by threads where they work, and by the main thread. */
+/** `auto` uses worker threads where they are supported, and `dgram` uses the main thread. */
 const datapaths = ["auto", "dgram"] as const;
-/** Where nobody is exempt from the rate limit, and where loopback is, as by default. */
+/** `limited` rate limits every client. `exempt` exempts loopback, which is the default. */
 const limits = ["limited", "exempt"] as const;
 const targets = new Map<string, Target>();
 
@@ -47,7 +47,7 @@ before(async () => {
       const local = { address: "127.0.0.1", port: await freePort(runtime) };
       const config = path.join(folder, `${datapath}-${limit}.yaml`);
       const exempt = { ...rateLimit, exemptLoopback: limit === "exempt" };
-      // YAML contains JSON.
+      // JSON is valid YAML.
       const settings = {
         listen: [`127.0.0.1:${local.port}`],
         datapath,
@@ -75,7 +75,9 @@ async function answersStill({ probe, server }: Target, told: string): Promise<vo
   assert.ok(server.running, told);
 }
 
-/** Runs rounds of attack with a probe after each; the memory after the first third is what the rest is measured by. */
+/**
+ * Runs rounds of hostile traffic with a probe after each. Memory use after the first third is the baseline for growth.
+ */
 async function attack(
   target: Target,
   rounds: number,
@@ -104,11 +106,11 @@ for (const datapath of datapaths) {
         assert.ok(length >= 12 && length <= 1_232 && (octets[at + 2]! & 0x80) !== 0, `${length} octets`);
       });
     });
-    // Some get silence, and some are lost in full buffers.
+    // The server drops some datagrams, and others are lost in full buffers.
     assert.ok(answers > datagrams / 4 && answers <= datagrams, `${answers} answers`);
   });
 
-  test(`a flood under the rate limit: drops and slips, and who has a cookie is always answered (${datapath})`, async () => {
+  test(`a rate-limited flood is dropped and slipped, and a client with a cookie is always answered (${datapath})`, async () => {
     const { local, probe } = targets.get(`${datapath} limited`)!;
     const question = { name: "www.p.test", type: "A", class: 1 };
     const cookie = await cookieOf(local, question);
@@ -128,20 +130,20 @@ for (const datapath of datapaths) {
       assert.deepEqual([answer.truncated, answer.answers.length], [false, 2]);
       sender.drain(note);
     }
-    // The last answers may still be under way.
+    // The last responses may still be in flight.
     for (let tries = 0; tries < 500 && (seen.whole < wholeMin || seen.empty === 0); tries++) {
       await runtime.clock.sleep(10);
       sender.drain(note);
     }
     const seconds = (runtime.clock.monotonicMs() - startMs) / 1_000;
     const told = `${JSON.stringify(seen)} of ${limitedDatagrams} in ${seconds} s`;
-    // Two threads that write one account at once may lose an answer's price.
+    // Two threads that update one bucket concurrently may fail to charge for a response.
     assert.ok(seen.whole <= 1.05 * (seconds + 1) * rateLimit.perSecond, told);
     assert.ok(seen.whole >= wholeMin && seen.empty > 0, told);
     assert.ok(seen.whole + seen.empty < limitedDatagrams, told);
   });
 
-  test(`mutated datagrams under the rate limit are answered by no more than it allows (${datapath})`, async () => {
+  test(`responses to mutated datagrams stay within the rate limit (${datapath})`, async () => {
     const { local } = targets.get(`${datapath} limited`)!;
     const integer = seededIntegers("limited");
     using sender = await openPacketSender(local);
@@ -161,7 +163,7 @@ for (const datapath of datapaths) {
   });
 }
 
-/** What a client of 127.0.0.1 shows on later questions: its own half and the server's, had over TCP. */
+/** Fetches a full DNS cookie (client and server parts) for 127.0.0.1 over TCP. */
 async function cookieOf(server: Endpoint, question: Question): Promise<Uint8Array> {
   const connection = await runtime.network.connectTcp({ to: server });
   const own = { code: 10, octets: new Uint8Array(8).fill(7) };
@@ -179,7 +181,7 @@ async function cookieOf(server: Endpoint, question: Question): Promise<Uint8Arra
   }
 }
 
-test(`${connections} TCP connections of mutated frames in pieces: the server answers on and does not grow`, async () => {
+test(`${connections} TCP connections with mutated, fragmented frames: the server keeps answering and does not grow`, async () => {
   const integer = seededIntegers("connections");
   const target = targets.get("auto exempt")!;
   await attack(target, connections / 20, async () => {
@@ -187,7 +189,10 @@ test(`${connections} TCP connections of mutated frames in pieces: the server ans
   });
 });
 
-/** One connection: frames that fit, lie or end early, cut anywhere; some are left in the middle. */
+/**
+ * Sends valid, mislabelled and truncated frames on one connection, split at random. Some connections are abandoned
+ * mid-frame.
+ */
 async function dribble(local: Endpoint, integer: Integers): Promise<void> {
   const connection = await runtime.network.connectTcp({ to: local });
   const reading = (async () => {
@@ -206,7 +211,7 @@ async function dribble(local: Endpoint, integer: Integers): Promise<void> {
     }
     if (integer(2) === 0) await connection.end();
   } catch {
-    // The server has closed it, as it should after a frame that is no message.
+    // The server closed the connection, as it should after an invalid frame.
   }
   connection.destroy();
   await reading;

@@ -1,12 +1,12 @@
-/** Everything random of a run follows from it: `npm run fuzz -- --seed N`. */
+/** The seed of all randomness in a run: `npm run fuzz -- --seed N`. */
 export const fuzzSeed: number = Number(process.env["MERIDIAN_FUZZ_SEED"] ?? 1);
-/** How many times the cut that CI runs. */
+/** A multiplier for the number of iterations. CI uses 1. */
 export const fuzzRuns: number = Number(process.env["MERIDIAN_FUZZ_RUNS"] ?? 1);
 
-/** Uniform integers from 0 up to and without `limit`. */
+/** Returns a uniform integer in [0, limit). */
 export type Integers = (limit: number) => number;
 
-/** The numbers for one purpose (mulberry32 over a hash of both): equal for equal seeds. */
+/** Creates a deterministic generator: mulberry32, seeded with a hash of the purpose and the seed. */
 export function seededIntegers(purpose: string, seed: number = fuzzSeed): Integers {
   let state = seed | 0;
   for (const character of purpose) state = Math.imul(state ^ (character.codePointAt(0) ?? 0), 0x01000193);

@@ -29,7 +29,7 @@ export const hostileNames: readonly string[] = [
   "\ud800",
 ];
 
-/** Values that a field of any type may meet. */
+/** Hostile values for fields of any type. */
 export const hostileValues: readonly unknown[] = [
   null,
   true,
@@ -66,14 +66,14 @@ export const hostileValues: readonly unknown[] = [
   JSON.parse('{"constructor":{"prototype":{"polluted":true}}}'),
 ];
 
-/** A copy of `sample` with a few places changed, doubled, renamed, dropped or filled with something hostile. */
+/** Returns a copy of `sample` with a few values changed, duplicated, renamed, dropped or replaced by hostile ones. */
 export function mutateJson(sample: unknown, integer: Integers): unknown {
   let mutated = sample;
   for (let change = integer(4); change >= 0; change--) mutated = mutateOnce(mutated, integer);
   return mutated;
 }
 
-/** JSON text of a mutated value; now and then the text itself is spoiled. */
+/** Serializes a mutated value, and occasionally corrupts the JSON text itself. */
 export function mutatedJsonText(sample: unknown, integer: Integers): string {
   const text = JSON.stringify(mutateJson(sample, integer)) ?? "";
   switch (integer(14)) {
@@ -126,7 +126,7 @@ function mutateOnce(value: unknown, integer: Integers): unknown {
   return pick(hostileValues, integer);
 }
 
-/** An object with own fields only, also one called `__proto__`. */
+/** Builds an object whose entries are all own properties, even `__proto__`. */
 function objectOf(entries: readonly (readonly [string, unknown])[]): object {
   const object = {};
   for (const [name, value] of entries) {

@@ -2,7 +2,7 @@ import { pick, type Integers } from "./fuzz-seed.ts";
 
 const telling = [0, 1, 10, 13, 0x22, 0x3f, 0x40, 0x5c, 0x7b, 0x7f, 0x80, 0xbf, 0xc0, 0xc1, 0xff];
 
-/** Octets made from one sample by a few random changes: bits, octets, cuts, joints, repetitions, pointers. */
+/** Mutates one sample with a few random bit flips, byte changes, cuts, splices, repetitions and pointers. */
 export function mutateOctets(samples: readonly Uint8Array[], integer: Integers): Uint8Array {
   let octets: Uint8Array = pick(samples, integer).slice();
   for (let change = integer(6); change >= 0; change--) {
@@ -37,7 +37,7 @@ export function mutateOctets(samples: readonly Uint8Array[], integer: Integers):
         break;
       }
       default:
-        // A compression pointer of DNS; to others two octets.
+        // A DNS compression pointer. For other formats it is just two bytes.
         if (at + 1 < octets.length) {
           octets[at] = 0xc0 | integer(2);
           octets[at + 1] = integer(256);
@@ -47,7 +47,7 @@ export function mutateOctets(samples: readonly Uint8Array[], integer: Integers):
   return octets;
 }
 
-/** The same over text; what is no UTF-8 becomes U+FFFD. */
+/** Mutates text in the same way. Invalid UTF-8 becomes U+FFFD. */
 export function mutateText(samples: readonly string[], integer: Integers): string {
   const octets = samples.map((sample) => new TextEncoder().encode(sample));
   return new TextDecoder().decode(mutateOctets(octets, integer));

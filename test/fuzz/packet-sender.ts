@@ -2,14 +2,14 @@ import { createSocket, type Socket } from "node:dgram";
 import type { Endpoint } from "@meridian/runtime";
 import { mmsgAvailability, MmsgBatch, openMmsgSocket, type MmsgSocket } from "@meridian/runtime/node";
 
-/** Sends datagrams to one server and hands over what comes back, with as little work as the system allows. */
+/** Sends datagrams to one server and receives its responses with minimal overhead. */
 export interface PacketSender extends Disposable {
   send(datagram: Uint8Array): void;
-  /** Hands over what has come by now; the octets are valid until the call returns. */
+  /** Delivers the datagrams received so far. Each buffer is valid only during its callback. */
   drain(onDatagram: (octets: Uint8Array, at: number, length: number) => void): void;
 }
 
-/** A sender from a port of 127.0.0.1, by the system calls of the server's own datapath where they work. */
+/** Opens a sender on 127.0.0.1. It uses the system calls of the server's datapath where they are supported. */
 export async function openPacketSender(to: Endpoint): Promise<PacketSender> {
   if (mmsgAvailability().available) return new MmsgSender(to);
   const socket = createSocket("udp4");

@@ -34,13 +34,13 @@ import { mutateOctets, mutateText } from "./octet-mutator.ts";
 
 const samples = apiSamples.map(({ object }) => object as unknown as Json);
 
-/** What one mutated input does; it throws only what the parser's owner announces. */
+/** A parser under test. It may throw only its documented errors. */
 interface Parser {
   readonly name: string;
   readonly runs: number;
-  /** How many of the inputs must still be sound, so that the mutations are not too wild. */
+  /** How many of the inputs must still be valid, which guards against overly destructive mutations. */
   readonly soundMin: number;
-  /** True for a sound input. */
+  /** Parses one mutated input, and returns true if it was valid. */
   readonly parse: (integer: (limit: number) => number) => boolean | Promise<boolean>;
   readonly isOwnError: (error: unknown) => boolean;
 }
@@ -96,7 +96,7 @@ const openApiSchema = (
   }
 ).spec.versions[0].schema.openAPIV3Schema;
 
-/** Lists of a pod and a service that merge by a key, as a set, and with what stays. */
+/** A patch schema for Pod and Service lists that merge by key, merge as a set, or retain keys. */
 const mergingBy = (key: string): PatchSchema => ({
   "x-kubernetes-patch-strategy": "merge",
   "x-kubernetes-patch-merge-key": key,
@@ -221,7 +221,7 @@ const parsers: readonly Parser[] = [
     soundMin: 5_000,
     parse(integer) {
       const from = pick(samples, integer);
-      // A merge patch cannot say null, so nothing that it makes may hold one.
+      // A merge patch cannot express null, so the target document must not contain one.
       const to = applyMergePatch(undefined, mutateJson(from, integer) as Json);
       const patched = applyMergePatch(from, createMergePatch(from, to));
       assert.ok(deepEqual(patched, to), `${JSON.stringify(patched)} is not ${JSON.stringify(to)}`);
@@ -268,7 +268,7 @@ const parsers: readonly Parser[] = [
 
 for (const { name, runs, soundMin, parse, isOwnError } of parsers) {
   const total = runs * fuzzRuns;
-  test(`${total} mutated ${name} are read or refused in words (seed ${fuzzSeed})`, async () => {
+  test(`${total} mutated ${name} are parsed or rejected with a descriptive error (seed ${fuzzSeed})`, async () => {
     const integer = seededIntegers(name);
     let sound = 0;
     for (let index = 0; index < total; index++) {
@@ -291,7 +291,7 @@ const configMaps: ResourceType = {
   namespaced: true,
 };
 
-/** A runtime whose HTTP server answers everything by these octets, in pieces. */
+/** Returns a runtime in which every HTTP request gets these bytes as its response, in chunks. */
 function answering(runtime: Runtime, octets: () => Uint8Array, integer: (limit: number) => number): Runtime {
   async function* body(): AsyncGenerator<Uint8Array> {
     let rest = octets();
@@ -321,7 +321,7 @@ const streams = [
   { kind: "ConfigMapList", metadata: { resourceVersion: "3" }, items: [{ metadata: { name: "é" } }] },
 ].map((document) => new TextEncoder().encode(`${JSON.stringify(document)}\n`));
 
-test(`what a broken server says, the client reads or refuses in words (seed ${fuzzSeed})`, async () => {
+test(`the client parses a broken server's responses or rejects them with a descriptive error (seed ${fuzzSeed})`, async () => {
   const simulation = new Simulation({ seed: fuzzSeed });
   const { runtime } = simulation.node({ name: "client", addresses: ["10.0.0.2"] });
   const integer = seededIntegers("broken server");

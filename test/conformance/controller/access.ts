@@ -8,11 +8,11 @@ import { refusal } from "./refusal.ts";
 const forbidden = { code: 403, reason: "Forbidden" } as const;
 const reading = ["get", "list", "watch"] as const;
 
-/** Who may do what, and how one proves who one is. */
+/** Authentication and authorization. */
 export const access: ConformanceGroup = {
   subject: "access",
   cases: {
-    "a certificate and a token both prove who one is": async (world) => {
+    "a client certificate and a token both authenticate": async (world) => {
       const { namespace } = world;
       for (const by of ["certificate", "token"] as const) {
         const client = await world.newClient({ by });
@@ -20,7 +20,7 @@ export const access: ConformanceGroup = {
       }
     },
 
-    "a wrong token is refused": async (world) => {
+    "an invalid token is rejected": async (world) => {
       const { tls, origin } = connectionFromKubeconfig(
         world.runtime,
         world.server.kubeconfig("admin", { by: "token" }),
@@ -32,7 +32,7 @@ export const access: ConformanceGroup = {
       await refusal(client.list(configMapType, { namespace }), { code: 401, reason: "Unauthorized" });
     },
 
-    "who may do nothing is told so, with user, verb and resource": async (world) => {
+    "a user without permissions gets Forbidden, with user, verb and resource": async (world) => {
       const client = await world.newClient({ user: "restricted" });
       const { namespace } = world;
       const refused = await refusal(client.list(secretType, { namespace }), forbidden);
@@ -42,7 +42,7 @@ export const access: ConformanceGroup = {
       await refusal(watching, forbidden);
     },
 
-    "who may read one namespace has a copy of it": async (world) => {
+    "a user who may read one namespace can run an informer on it": async (world) => {
       const { namespace } = world;
       await world.client.create(configMapType, configMap({ namespace, name: "one" }));
       await world.server.allow({ namespace, group: "", resource: "configmaps", verbs: reading });
@@ -57,7 +57,7 @@ export const access: ConformanceGroup = {
       }
     },
 
-    "who acts for another has the other's rights": async (world) => {
+    "impersonation uses the impersonated user's permissions": async (world) => {
       const { namespace } = world;
       const client = await world.newClient({ impersonate: { user: "restricted" } });
       const refused = await refusal(client.list(configMapType, { namespace }), forbidden);
@@ -67,7 +67,7 @@ export const access: ConformanceGroup = {
       await refusal(client.create(configMapType, configMap({ namespace, name: "one" })), forbidden);
     },
 
-    "a token that is refused is read again from its file, and the copy goes on": async (world) => {
+    "a rejected token is reloaded from its file, and the informer continues": async (world) => {
       const { runtime, namespace, server } = world;
       await world.client.create(configMapType, configMap({ namespace, name: "one" }));
       const connection = connectionFromKubeconfig(runtime, server.kubeconfig("admin", { by: "token" }));
@@ -83,7 +83,7 @@ export const access: ConformanceGroup = {
       await copy.catchUp();
     },
 
-    "a copy that its user may not read yet is complete once the user may": async (world) => {
+    "an informer syncs once its user is granted read access": async (world) => {
       const { namespace } = world;
       await world.client.create(configMapType, configMap({ namespace, name: "one" }));
       const client = await world.newClient({ user: "restricted" });

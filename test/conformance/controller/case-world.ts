@@ -9,31 +9,31 @@ import { nodeRuntime } from "@meridian/runtime/node";
 import { FollowedCopy } from "./followed-copy.ts";
 import type { Credential, ServerUnderTest, ServerUser } from "./server-under-test.ts";
 
-/** Through what and as whom a client speaks. */
+/** The identity and route of a test client. */
 export interface CaseClientOptions extends Partial<
   Pick<KubeClientOptions, "deadlineMs" | "userAgent" | "onWarning" | "impersonate">
 > {
   /** Default `admin`. */
   readonly user?: ServerUser;
   readonly by?: Credential;
-  /** Where it goes through a proxy: the proxy's. */
+  /** A proxy URL to connect to in place of the server's. */
   readonly url?: string;
 }
 
 const waitMsMax = 90_000;
 
 /**
- * What a case of the suite gets: a server, a namespace of its own, an administrator's client and the means to make more.
- * Everything made here is ended with the case, the newest first.
+ * The fixture of one case: a server, a fresh namespace, an administrator's client and factories for more. Everything
+ * created through it is disposed of when the case ends, newest first.
  */
 export class CaseWorld implements AsyncDisposable {
   readonly server: ServerUnderTest;
   readonly runtime: Runtime = nodeRuntime({ dataFolder: tmpdir(), log: silentLogger });
   /** Aborts when the case ends. */
   readonly signal: AbortSignal;
-  /** Made for this case; nothing else writes into it. */
+  /** Created for this case, and not written to by any other. */
   readonly namespace: string;
-  /** An administrator's, straight to the server. */
+  /** An administrator's client, connected directly to the server. */
   readonly client: KubeClient;
   readonly #ending = new AbortController();
   readonly #closing: (() => Promise<void>)[] = [];
@@ -58,13 +58,12 @@ export class CaseWorld implements AsyncDisposable {
     await this.client.create(namespaceType, { apiVersion: "v1", kind: "Namespace", metadata: { name } });
   }
 
-  /** Ends `resource` with the case. */
+  /** Disposes of `resource` when the case ends. */
   use<R extends AsyncDisposable>(resource: R): R {
     this.#closing.push(async () => resource[Symbol.asyncDispose]());
     return resource;
   }
 
-  /** Another client. */
   async newClient(options: CaseClientOptions = {}): Promise<KubeClient> {
     const { user = "admin", url, by, ...rest } = options;
     const kubeconfig = this.server.kubeconfig(user, {
@@ -76,7 +75,7 @@ export class CaseWorld implements AsyncDisposable {
     );
   }
 
-  /** An informer that runs until the case ends; by default the administrator's, of all namespaces. */
+  /** Runs an informer until the case ends. By default it uses the administrator's client and watches all namespaces. */
   inform<T extends KubeObject>(
     options: Partial<InformerOptions<T>> & Pick<InformerOptions<T>, "type">,
   ): Informer<T> {
@@ -89,12 +88,12 @@ export class CaseWorld implements AsyncDisposable {
     return informer;
   }
 
-  /** A copy of this namespace's ConfigMaps that is held against the truth. */
+  /** Starts an informer on this namespace's ConfigMaps that can be checked against the server. */
   follow(options: Partial<InformerOptions<ConfigMap>> = {}): FollowedCopy {
     return new FollowedCopy(this, options);
   }
 
-  /** Runs something until the case ends; it must then resolve. */
+  /** Runs a task until the case ends. The task must resolve when its signal aborts. */
   run(body: (signal: AbortSignal) => Promise<void>): void {
     const stopping = new AbortController();
     const running = body(stopping.signal);
@@ -105,7 +104,7 @@ export class CaseWorld implements AsyncDisposable {
     });
   }
 
-  /** Asks again until `check` returns without throwing; the bound is only there to end a case that hangs. */
+  /** Retries `check` until it stops throwing or the case ends. The timeout only guards against hangs. */
   async eventually<R>(what: string, check: () => Promise<R> | R): Promise<R> {
     const { clock } = this.runtime;
     const endsAtMs = clock.monotonicMs() + waitMsMax;
@@ -114,7 +113,7 @@ export class CaseWorld implements AsyncDisposable {
         return await check();
       } catch (cause) {
         this.signal.throwIfAborted();
-        if (clock.monotonicMs() > endsAtMs) throw new Error(`it never came: ${what}`, { cause });
+        if (clock.monotonicMs() > endsAtMs) throw new Error(`timed out: ${what}`, { cause });
       }
       await clock.sleep(20, this.signal);
     }

@@ -14,11 +14,11 @@ import { refusal } from "./refusal.ts";
 
 const nodes: ResourceType = { group: "", version: "v1", plural: "nodes", kind: "Node", namespaced: false };
 
-/** Get, list, create, update and delete, and how each is refused. */
+/** Get, list, create, update and delete, and their errors. */
 export const clientVerbs: ConformanceGroup = {
   subject: "verbs",
   cases: {
-    "a created object comes back with what the server added, and is read as it was written": async ({
+    "create returns the server-set fields, and get returns the object as written": async ({
       client,
       namespace,
     }) => {
@@ -39,13 +39,13 @@ export const clientVerbs: ConformanceGroup = {
       assert.deepEqual(updated.data, { b: "2" });
     },
 
-    "an update that changes nothing keeps the version": async ({ client, namespace }) => {
+    "a no-op update keeps the resource version": async ({ client, namespace }) => {
       const created = await client.create(configMapType, configMap({ namespace, name: "one" }, { a: "1" }));
       const updated = await client.update(configMapType, created);
       assert.equal(updated.metadata.resourceVersion, created.metadata.resourceVersion);
     },
 
-    "a generated name begins as asked": async ({ client, namespace }) => {
+    "a generated name starts with the requested prefix": async ({ client, namespace }) => {
       const body: ConfigMap = {
         apiVersion: "v1",
         kind: "ConfigMap",
@@ -59,7 +59,10 @@ export const clientVerbs: ConformanceGroup = {
       assert.notEqual(first.metadata.name, second.metadata.name);
     },
 
-    "items of a list have their kind and version, and the list a version": async ({ client, namespace }) => {
+    "list items have kind and apiVersion, and the list has a resource version": async ({
+      client,
+      namespace,
+    }) => {
       await client.create(configMapType, configMap({ namespace, name: "one" }));
       const list = await client.list<ConfigMap>(configMapType, { namespace });
       assert.equal(list.kind, "ConfigMapList");
@@ -70,7 +73,7 @@ export const clientVerbs: ConformanceGroup = {
       );
     },
 
-    "without a namespace a list holds all namespaces": async (world) => {
+    "a list without a namespace covers all namespaces": async (world) => {
       const { client, namespace } = world;
       const other = `${namespace}-b`;
       await world.makeNamespace(other);
@@ -84,7 +87,7 @@ export const clientVerbs: ConformanceGroup = {
       assert.deepEqual(items.map(({ metadata }) => metadata.namespace).sort(), [namespace, other]);
     },
 
-    "objects without namespaces are read and written too": async ({ client, namespace }) => {
+    "cluster-scoped objects can be read and written": async ({ client, namespace }) => {
       const name = `node-${namespace}`;
       await client.create(nodes, { apiVersion: "v1", kind: "Node", metadata: { name } });
       assert.equal((await client.get(nodes, { name })).metadata.name, name);
@@ -92,19 +95,20 @@ export const clientVerbs: ConformanceGroup = {
       await refusal(client.get(nodes, { name }), { code: 404, reason: "NotFound" });
     },
 
-    "a deleted object is gone, and a new one of its name has another uid": async ({ client, namespace }) => {
+    "a deleted object is gone, and a recreated one has a new UID": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       const first = await client.create(configMapType, configMap(ref));
       await client.delete(configMapType, ref);
       await refusal(client.get(configMapType, ref), {
-        ...{ code: 404, reason: "NotFound" },
+        code: 404,
+        reason: "NotFound",
         says: /configmaps "one" not found/,
       });
       const second = await client.create(configMapType, configMap(ref));
       assert.notEqual(second.metadata.uid, first.metadata.uid);
     },
 
-    "a finalizer keeps a deleted object until it is taken off": async ({ client, namespace }) => {
+    "a finalizer keeps a deleted object until it is removed": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       const body = configMap(ref);
       const finalizers = ["example.com/hold"];
@@ -119,14 +123,14 @@ export const clientVerbs: ConformanceGroup = {
       await refusal(client.get(configMapType, ref), { code: 404, reason: "NotFound" });
     },
 
-    "what is there already is not created": async ({ client, namespace }) => {
+    "creating an existing object fails": async ({ client, namespace }) => {
       const body = configMap({ namespace, name: "one" });
       await client.create(configMapType, body);
       const expected = { code: 409, reason: "AlreadyExists", says: /configmaps "one" already exists/ };
       await refusal(client.create(configMapType, body), expected);
     },
 
-    "what is not there is not updated, patched or deleted": async ({ client, namespace }) => {
+    "updating, patching or deleting a missing object fails": async ({ client, namespace }) => {
       const ref = { namespace, name: "none" };
       const expected = { code: 404, reason: "NotFound" };
       await refusal(client.update(configMapType, configMap(ref)), expected);
@@ -137,15 +141,16 @@ export const clientVerbs: ConformanceGroup = {
       await refusal(client.delete(configMapType, ref), expected);
     },
 
-    "nothing is created in a namespace that is not there": async ({ client, namespace }) => {
+    "creating an object in a missing namespace fails": async ({ client, namespace }) => {
       const body = configMap({ namespace: `${namespace}-none`, name: "one" });
       await refusal(client.create(configMapType, body), {
-        ...{ code: 404, reason: "NotFound" },
+        code: 404,
+        reason: "NotFound",
         says: /namespaces ".*" not found/,
       });
     },
 
-    "an invalid object is refused with the fields at fault": async ({ client, namespace }) => {
+    "an invalid object is rejected with the offending fields": async ({ client, namespace }) => {
       const body = configMap({ namespace, name: "Not_A_Name", labels: { "bad key!": "x" } });
       const { status } = await refusal(client.create(configMapType, body), { code: 422, reason: "Invalid" });
       const fields = (status.details?.causes ?? []).map(({ field }) => field);
@@ -153,20 +158,21 @@ export const clientVerbs: ConformanceGroup = {
       assert.ok(fields.includes("metadata.labels"), JSON.stringify(status));
     },
 
-    "strict validation refuses an unknown field, and without it the field is dropped": async ({
+    "an unknown field is rejected by strict validation, and dropped otherwise": async ({
       client,
       namespace,
     }) => {
       const body = { ...configMap({ namespace, name: "one" }), colour: "blue" };
       await refusal(client.create(configMapType, body, { fieldValidation: "Strict" }), {
-        ...{ code: 400, reason: "BadRequest" },
+        code: 400,
+        reason: "BadRequest",
         says: /unknown field "colour"/,
       });
       const created: KubeObject = await client.create(configMapType, body, { fieldValidation: "Ignore" });
       assert.ok(!("colour" in created));
     },
 
-    "what the server warns of is told": async (world) => {
+    "server warnings are reported": async (world) => {
       const { namespace } = world;
       const warnings: string[] = [];
       const client = await world.newClient({ onWarning: (text) => void warnings.push(text) });
@@ -175,7 +181,7 @@ export const clientVerbs: ConformanceGroup = {
       assert.deepEqual(warnings, ['unknown field "colour"']);
     },
 
-    "a dry run answers as a write does and stores nothing": async ({ client, namespace }) => {
+    "a dry run responds like a write and stores nothing": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       const dry = await client.create(configMapType, configMap(ref, { a: "1" }), { dryRun: true });
       assert.deepEqual(dry.data, { a: "1" });
@@ -185,7 +191,7 @@ export const clientVerbs: ConformanceGroup = {
       assert.deepEqual(await client.get(configMapType, ref), created);
     },
 
-    "a delete with a precondition spares another object of the name": async ({ client, namespace }) => {
+    "a delete with a precondition spares another object of the same name": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       const first = await client.create(configMapType, configMap(ref));
       await client.delete(configMapType, ref);
@@ -196,7 +202,7 @@ export const clientVerbs: ConformanceGroup = {
       assert.deepEqual(await client.get(configMapType, ref), second);
     },
 
-    "a selection is deleted at once, and the rest stays": async ({ client, namespace }) => {
+    "deleting a collection removes only the selected objects": async ({ client, namespace }) => {
       for (const name of ["a", "b", "c"]) {
         const labels = { old: name === "b" ? "no" : "yes" };
         await client.create(configMapType, configMap({ namespace, name, labels }));
@@ -209,7 +215,7 @@ export const clientVerbs: ConformanceGroup = {
       );
     },
 
-    "the scale of a Deployment is read and written apart": async ({ client, namespace }) => {
+    "the scale subresource of a Deployment can be read and written": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       await client.create(deploymentType, deployment(ref, { name: "main", image: "example.com/a:1" }));
       const scale = await client.get<ScaleObject>(deploymentType, ref, { subresource: "scale" });
@@ -221,7 +227,7 @@ export const clientVerbs: ConformanceGroup = {
       assert.equal(spec.replicas, 3);
     },
 
-    "an error says what was asked of whom, and what the server said": async ({ client, namespace }) => {
+    "an error names the request, the server and the server's message": async ({ client, namespace }) => {
       const outcome = await client
         .get(configMapType, { namespace, name: "none" })
         .catch((error: unknown) => error);
@@ -234,7 +240,7 @@ export const clientVerbs: ConformanceGroup = {
       );
     },
 
-    "a version of the future is waited for in vain, and then said to be too large": async ({
+    "listing at a future resource version times out with 'Too large resource version'": async ({
       client,
       namespace,
     }) => {
@@ -244,14 +250,14 @@ export const clientVerbs: ConformanceGroup = {
       await refusal(asking, { code: 504, reason: "Timeout", says: /Too large resource version/ });
     },
 
-    "the server says its version and its health": async ({ client }) => {
+    "the server reports its version and health": async ({ client }) => {
       const version = (await client.getRaw("/version")) as { readonly gitVersion?: string };
       assert.match(version.gitVersion ?? "", /^v1\.\d+\.\d+/);
       assert.equal(await client.getRaw("/readyz"), "ok");
       assert.equal((await client.get(namespaceType, { name: "default" })).metadata.name, "default");
     },
 
-    "a request ends with its signal and with its deadline": async ({ client, namespace }) => {
+    "a request ends when its signal aborts or its deadline passes": async ({ client, namespace }) => {
       const stopping = new AbortController();
       const reason = new Error("no longer wanted");
       const reading = client.list(configMapType, { namespace, signal: stopping.signal });

@@ -11,15 +11,16 @@ import type { ConformanceGroup } from "./conformance-group.ts";
 import { configMap } from "./objects.ts";
 import { refusal } from "./refusal.ts";
 
-/** Several writers of one object. */
+/** Concurrent writes to one object. */
 export const concurrentWriters: ConformanceGroup = {
   subject: "concurrent writers",
   cases: {
-    "an update that saw an older state is refused": async ({ client, namespace }) => {
+    "an update with a stale resource version is rejected": async ({ client, namespace }) => {
       const seen = await client.create(configMapType, configMap({ namespace, name: "one" }, { a: "1" }));
       await client.update(configMapType, { ...seen, data: { a: "2" } });
       await refusal(client.update(configMapType, { ...seen, data: { a: "3" } }), {
-        ...{ code: 409, reason: "Conflict" },
+        code: 409,
+        reason: "Conflict",
         says: /the object has been modified/,
       });
       const now = await client.get<ConfigMap>(configMapType, { namespace, name: "one" });
@@ -32,11 +33,11 @@ export const concurrentWriters: ConformanceGroup = {
       await client.delete(configMapType, ref);
       await refusal(client.update(configMapType, first), { code: 404, reason: "NotFound" });
       await client.create(configMapType, configMap(ref));
-      // Another object of the name: its uid tells.
+      // The name now belongs to a new object, which the UID reveals.
       await refusal(client.update(configMapType, first), { code: 409, reason: "Conflict" });
     },
 
-    "writers that read again on a conflict lose nothing": async ({ client, namespace, runtime }) => {
+    "writers that retry on conflict lose no update": async ({ client, namespace, runtime }) => {
       const ref = { namespace, name: "counter" };
       await client.create(configMapType, configMap(ref, { count: "0" }));
       const countUp = (): Promise<ConfigMap> =>
@@ -57,7 +58,7 @@ export const concurrentWriters: ConformanceGroup = {
       assert.equal((await client.get<ConfigMap>(configMapType, ref)).data?.["count"], "20");
     },
 
-    "createOrUpdate creates, then writes only where something differs": async ({ client, namespace }) => {
+    "createOrUpdate creates the object, then writes only if it differs": async ({ client, namespace }) => {
       const desired = configMap({ namespace, name: "one", labels: { app: "web" } }, { a: "1" });
       const created = await createOrUpdate(client, configMapType, { desired });
       assert.equal(created.outcome, "created");
@@ -71,7 +72,10 @@ export const concurrentWriters: ConformanceGroup = {
       assert.deepEqual(changed.object.data, { a: "2" });
     },
 
-    "of many createOrUpdate at once one creates, and none fails": async ({ client, namespace }) => {
+    "exactly one of many concurrent createOrUpdate calls creates the object, and none fails": async ({
+      client,
+      namespace,
+    }) => {
       const desired = configMap({ namespace, name: "one" }, { a: "1" });
       const results = await Promise.all(
         Array.from({ length: 8 }, () => createOrUpdate(client, configMapType, { desired })),
@@ -80,7 +84,7 @@ export const concurrentWriters: ConformanceGroup = {
       assert.equal(new Set(results.map(({ object }) => object.metadata.uid)).size, 1);
     },
 
-    "createOrUpdate leaves an object alone to which the server has added defaults": async (world) => {
+    "createOrUpdate does not rewrite an object that the server has defaulted": async (world) => {
       const { client, namespace } = world;
       const desired: Service = {
         apiVersion: "v1",
@@ -99,12 +103,12 @@ export const concurrentWriters: ConformanceGroup = {
       const [updated, newer] = await outcomeOf(other);
       assert.equal(updated, "updated");
       assert.deepEqual(await outcomeOf(other), ["unchanged", newer]);
-      // Another process knows nothing of that: it writes once, and the server finds that nothing has changed.
+      // A new client does not know about the defaults. It writes once, and the server treats the write as a no-op.
       const { object } = await createOrUpdate(await world.newClient(), serviceType, { desired: other });
       assert.equal(object.metadata.resourceVersion, newer);
     },
 
-    "a status is written where it differs, from the newest state": async ({ client, namespace }) => {
+    "a status is written only if it differs, based on the latest object": async ({ client, namespace }) => {
       const object = await client.create<Service>(serviceType, {
         apiVersion: "v1",
         kind: "Service",
@@ -125,7 +129,7 @@ export const concurrentWriters: ConformanceGroup = {
       assert.equal(outcome, "gone");
     },
 
-    "a finalizer is put on and taken off beside those of others": async ({ client, namespace }) => {
+    "adding and removing a finalizer preserves the other finalizers": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       const finalizer = "example.com/own";
       const seen = await client.create(configMapType, configMap(ref));

@@ -3,22 +3,22 @@ import assert from "node:assert/strict";
 import { CaseWorld } from "./case-world.ts";
 import type { ServerUnderTest } from "./server-under-test.ts";
 
-/** One thing that must hold at every server; it throws where it does not. */
+/** A check that must pass on every server. It throws on failure. */
 export type ConformanceCase = (world: CaseWorld) => Promise<void>;
 
-/** The cases of one subject, each named by a sentence about what holds. */
+/** The cases of one subject, keyed by title. */
 export interface ConformanceGroup {
   readonly subject: string;
   readonly cases: Readonly<Record<string, ConformanceCase>>;
 }
 
-/** Where a run of the suite happens. */
+/** A server to run the suite against. */
 export interface ConformanceRun {
   readonly name: string;
   readonly open: () => Promise<ServerUnderTest>;
-  /** Cases that this server cannot pass yet, `subject: case` with the reason. One that passes is a failure. */
+  /** Expected failures, as a map from `subject: case` to the reason. A listed case that passes fails the suite. */
   readonly skips: Readonly<Record<string, string>>;
-  /** Why it cannot run on this machine. */
+  /** If set, the reason why the suite cannot run on this machine. */
   readonly absence?: string | undefined;
 }
 
@@ -50,7 +50,7 @@ export function describeConformance(run: ConformanceRun, groups: readonly Confor
   });
 }
 
-/** A case that passes has no place in the list of skips. */
+/** Runs an expected failure, and fails if it passes. */
 async function mustFail(
   server: ServerUnderTest,
   { name, body }: { readonly name: string; readonly body: ConformanceCase },

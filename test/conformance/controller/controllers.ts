@@ -26,11 +26,11 @@ import {
 import type { ConformanceGroup } from "./conformance-group.ts";
 import { configMap } from "./objects.ts";
 
-/** Whole controllers: informers, a queue and a reconcile function that writes. */
+/** Complete controllers: informers, a work queue and a reconcile function that writes. */
 export const controllers: ConformanceGroup = {
   subject: "controllers",
   cases: {
-    "an object has one controller, and is written by no other one": async ({ client, namespace }) => {
+    "an object has one controller, and no other controller writes to it": async ({ client, namespace }) => {
       const [first, second] = await Promise.all(
         ["first", "second"].map((name) => client.create(configMapType, configMap({ namespace, name }, {}))),
       );
@@ -46,7 +46,7 @@ export const controllers: ConformanceGroup = {
       await assert.rejects(client.update<Secret>(secretType, withDesired(object, ofSecond)), { code: 422 });
     },
 
-    "a controller makes what should be, and makes it again when somebody spoils it": async (world) => {
+    "a controller creates the desired state and reverts outside changes": async (world) => {
       const { client, namespace, runtime } = world;
       const sources = world.inform<ConfigMap>({ type: configMapType, namespace });
       const made = world.inform<Secret>({ type: secretType, namespace });
@@ -103,7 +103,9 @@ export const controllers: ConformanceGroup = {
       await isMade("a", "3");
     },
 
-    "a program of controllers leads, wakes owners, tells of failures, and frees its lease": async (world) => {
+    "a controller program takes the lead, reconciles owners, reports failures and releases its lease": async (
+      world,
+    ) => {
       const { client, namespace, runtime } = world;
       const copy = { client, namespace, ...world.server.copies };
       const sources = new Informer<ConfigMap>(runtime, { ...copy, type: configMapType });

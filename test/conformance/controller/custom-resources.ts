@@ -19,7 +19,7 @@ interface Widget extends KubeObject {
 
 const text = { type: "string" } as const;
 
-/** Installs a kind of this case's own and waits until it is served. */
+/** Installs a CRD unique to this case and waits until it is served. */
 async function installWidgets(world: CaseWorld): Promise<ResourceType<Widget>> {
   const { client, namespace } = world;
   const group = `${namespace}.example.com`;
@@ -65,7 +65,7 @@ async function installWidgets(world: CaseWorld): Promise<ResourceType<Widget>> {
     assert.equal(findCondition(status?.conditions, "Established")?.status, "True");
   });
   const type = { group, version: "v1", plural: "widgets", kind: "Widget", namespaced: true } as const;
-  // Each server of a cluster begins to serve it at a time of its own.
+  // The API servers of a cluster start serving a new CRD at different times.
   await world.eventually("the kind is served", () => client.list(type, { namespace }));
   return type;
 }
@@ -80,11 +80,11 @@ function widget(world: CaseWorld, name: string, spec: Widget["spec"]): Widget {
   };
 }
 
-/** Kinds that a CustomResourceDefinition made. */
+/** Custom resources. */
 export const customResources: ConformanceGroup = {
   subject: "custom resources",
   cases: {
-    "an object of a custom kind is written, defaulted, read and deleted": async (world) => {
+    "a custom resource is created, defaulted, read and deleted": async (world) => {
       const { client, namespace } = world;
       const type = await installWidgets(world);
       const created = await client.create(type, widget(world, "one", { size: 3 }));
@@ -97,17 +97,20 @@ export const customResources: ConformanceGroup = {
       assert.deepEqual((await client.list(type, { namespace })).items, []);
     },
 
-    "what its schema forbids is refused with the fields at fault": async (world) => {
+    "a schema violation is rejected with the offending fields": async (world) => {
       const type = await installWidgets(world);
       const wrong = { size: 0, colour: "green" };
       const { status } = await refusal(world.client.create(type, widget(world, "one", wrong)), {
-        ...{ code: 422, reason: "Invalid" },
+        code: 422,
+        reason: "Invalid",
       });
       const fields = (status.details?.causes ?? []).map(({ field }) => field).sort();
       assert.deepEqual(fields, ["spec.colour", "spec.size"]);
     },
 
-    "status and spec are written apart, and only the spec counts generations": async (world) => {
+    "status and spec are written separately, and only spec changes increment the generation": async (
+      world,
+    ) => {
       const { client } = world;
       const type = await installWidgets(world);
       const body = { ...widget(world, "one", { size: 3 }), status: { ready: true } };
@@ -129,7 +132,7 @@ export const customResources: ConformanceGroup = {
       assert.equal(grown.metadata.generation, 2);
     },
 
-    "merge patches and applies change it, a strategic patch does not": async (world) => {
+    "merge patch and apply work, and strategic merge patch does not": async (world) => {
       const { client, namespace } = world;
       const type = await installWidgets(world);
       const ref = { namespace, name: "one" };
@@ -141,7 +144,7 @@ export const customResources: ConformanceGroup = {
       await refusal(strategic, { code: 415, reason: "UnsupportedMediaType" });
     },
 
-    "a copy of a custom kind follows, with its indexes": async (world) => {
+    "an informer follows a custom resource and maintains its indexes": async (world) => {
       const { client, namespace } = world;
       const type = await installWidgets(world);
       await client.create(type, widget(world, "early", { size: 1, colour: "red" }));
@@ -162,13 +165,13 @@ export const customResources: ConformanceGroup = {
       );
     },
 
-    "a copy of a kind that comes later is complete once it is there": async (world) => {
+    "an informer syncs once its CRD is installed": async (world) => {
       const { client, namespace } = world;
       const type = { group: `${namespace}.example.com`, version: "v1", plural: "widgets", kind: "Widget" };
       const informer = world.inform<Widget>({ type: { ...type, namespaced: true }, namespace });
       await assert.rejects(client.list({ ...type, namespaced: true }, { namespace }), isNotFound);
       await client.create(await installWidgets(world), widget(world, "one", { size: 1 }));
-      await world.eventually("the copy is complete", () =>
+      await world.eventually("the informer has synced", () =>
         assert.deepEqual(
           informer.lister.list().map(({ metadata }) => metadata.name),
           ["one"],

@@ -7,11 +7,11 @@ import type { ConformanceGroup } from "./conformance-group.ts";
 import { configMap } from "./objects.ts";
 import { refusal } from "./refusal.ts";
 
-/** What the server says that it serves, objects of kinds that the program does not know, and whole collections. */
+/** Discovery, objects of kinds unknown at compile time, and operations on collections. */
 export const discovery: ConformanceGroup = {
   subject: "discovery",
   cases: {
-    "the server tells its resources with their verbs and subresources": async ({ client }) => {
+    "discovery lists resources with their verbs and subresources": async ({ client }) => {
       const { resources } = await discover(client);
       const namespaces = resources.find(({ group, kind }) => group === "" && kind === "Namespace");
       assert.equal(namespaces?.plural, "namespaces");
@@ -24,7 +24,7 @@ export const discovery: ConformanceGroup = {
       assert.deepEqual([leases?.version, leases?.plural, leases?.namespaced], ["v1", "leases", true]);
     },
 
-    "words of people are found as kubectl finds them": async ({ client, runtime }) => {
+    "short, singular, plural and kind names resolve as in kubectl": async ({ client, runtime }) => {
       const mapper = new RestMapper(runtime, client);
       for (const word of ["cm", "configmap", "configmaps", "ConfigMap"]) {
         const { group, version, plural } = await mapper.typeOfWord(word);
@@ -33,11 +33,7 @@ export const discovery: ConformanceGroup = {
       await assert.rejects(mapper.typeOfWord("nonsense"), { code: "UnknownKind" });
     },
 
-    "objects of all kinds are applied as they stand in a manifest": async ({
-      client,
-      runtime,
-      namespace,
-    }) => {
+    "objects of any kind can be applied from a manifest": async ({ client, runtime, namespace }) => {
       const mapper = new RestMapper(runtime, client);
       const manifest: readonly UntypedObject[] = [
         configMap({ namespace, name: "one" }, { a: "1" }) as ConfigMap & UntypedObject,
@@ -58,7 +54,7 @@ export const discovery: ConformanceGroup = {
       }
     },
 
-    "a kind that has just been defined is found, and scaled": async (world) => {
+    "a newly installed CRD is discovered, and its objects can be scaled": async (world) => {
       const { client, runtime, namespace } = world;
       const mapper = new RestMapper(runtime, client);
       const group = `${namespace}.example.com`;
@@ -87,7 +83,7 @@ export const discovery: ConformanceGroup = {
       await client.delete(definitions, { name: `gadgets.${group}` });
     },
 
-    "a selection of objects is deleted at once, and the others stay": async ({ client, namespace }) => {
+    "deleting a collection removes only the selected objects": async ({ client, namespace }) => {
       for (const [name, app] of Object.entries({ one: "web", two: "web", three: "db" })) {
         await client.create(configMapType, configMap({ namespace, name, labels: { app } }));
       }
@@ -102,7 +98,7 @@ export const discovery: ConformanceGroup = {
       );
     },
 
-    "what the server warns of is handed over": async (world) => {
+    "server warnings are passed to the caller": async (world) => {
       const { client, namespace } = world;
       const warned: string[] = [];
       const warning = await world.newClient({ onWarning: (text) => warned.push(text) });
@@ -112,11 +108,12 @@ export const discovery: ConformanceGroup = {
       await client.create(configMapType, configMap({ namespace, name: "one" }));
     },
 
-    "who acts for another is that other": async (world) => {
+    "an impersonating client is treated as the impersonated user": async (world) => {
       const { namespace } = world;
       const other = await world.newClient({ impersonate: { user: "restricted", groups: ["one", "two"] } });
       await refusal(other.list(configMapType, { namespace }), {
-        ...{ code: 403, reason: "Forbidden" },
+        code: 403,
+        reason: "Forbidden",
         says: /User "restricted" cannot list/,
       });
     },

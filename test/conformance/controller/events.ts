@@ -8,7 +8,7 @@ import { configMap } from "./objects.ts";
 export const events: ConformanceGroup = {
   subject: "events",
   cases: {
-    "what a recorder notes is an event about its object, a series where it repeats": async (world) => {
+    "the recorder creates an event for the object, and a series if the event repeats": async (world) => {
       const { client, namespace, runtime } = world;
       const about = await client.create(configMapType, configMap({ namespace, name: "one" }));
       const recorder = new EventRecorder(runtime, { client, component: "conformance", instance: "a" });

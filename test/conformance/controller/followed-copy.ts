@@ -1,17 +1,26 @@
 import assert from "node:assert/strict";
-import type { Informer, InformerOptions } from "@meridian/controller";
+import type { Informer, InformerOptions, KubeClient } from "@meridian/controller";
 import { HandlerHistory } from "@meridian/controller/testing";
 import { configMapType, type ConfigMap } from "@meridian/kube";
-import type { CaseWorld } from "./case-world.ts";
 
-/** An informer of ConfigMaps with a handler that checks each step it is told, both to be held against the server. */
+/** The parts of a case's fixture that a checked informer uses. */
+interface InformerHost {
+  readonly namespace: string;
+  readonly client: KubeClient;
+  inform(
+    options: Partial<InformerOptions<ConfigMap>> & Pick<InformerOptions<ConfigMap>, "type">,
+  ): Informer<ConfigMap>;
+  eventually(what: string, check: () => void): Promise<void>;
+}
+
+/** A ConfigMap informer whose cache and handler notifications can be checked against the server. */
 export class FollowedCopy {
   readonly informer: Informer<ConfigMap>;
   readonly #history = new HandlerHistory<ConfigMap>();
-  readonly #world: CaseWorld;
+  readonly #world: InformerHost;
   readonly #selection: Pick<InformerOptions<ConfigMap>, "namespace" | "labelSelector" | "fieldSelector">;
 
-  constructor(world: CaseWorld, options: Partial<InformerOptions<ConfigMap>>) {
+  constructor(world: InformerHost, options: Partial<InformerOptions<ConfigMap>>) {
     this.#world = world;
     const { labelSelector, fieldSelector, namespace = world.namespace } = options;
     this.#selection = {
@@ -19,36 +28,42 @@ export class FollowedCopy {
       ...(labelSelector === undefined ? {} : { labelSelector }),
       ...(fieldSelector === undefined ? {} : { fieldSelector }),
     };
-    this.informer = world.inform<ConfigMap>({ ...options, namespace, type: configMapType });
+    this.informer = world.inform({ ...options, namespace, type: configMapType });
     this.informer.addHandler(this.#history.handler);
   }
 
   /**
-   * Waits until the copy holds exactly what the server does, and checks that its handler was told of each step. Nobody may
-   * write meanwhile.
+   * Waits until the cache matches the server, and checks that the handler was notified of every change. There must be
+   * no concurrent writes.
    */
   async catchUp(): Promise<void> {
     const { items } = await this.#world.client.list<ConfigMap>(configMapType, this.#selection);
     const expected = statesOf(items);
-    await this.#world.eventually("the copy is what the server holds", () => {
+    await this.#world.eventually("the cache matches the server", () => {
       assert.deepEqual(statesOf(this.informer.lister.list()), expected);
-      // A handler is told after the copy has changed.
+      // Handlers are notified after the cache changes, so this check is retried too.
       this.#history.check(this.informer.lister.list());
     });
     assert.equal(this.informer.status.handlerErrors, 0);
   }
 
-  /** Checks that the copy, at whatever version it is now, holds exactly what the server held at that version. */
+  /** Checks that the cache matches the server's state at the informer's current resource version. */
   async checkAtItsVersion(): Promise<void> {
     const [resourceVersion, held] = [this.informer.version, statesOf(this.informer.lister.list())];
     const { items } = await this.#world.client.list<ConfigMap>(configMapType, {
-      ...{ ...this.#selection, resourceVersion, resourceVersionMatch: "Exact" },
+      ...this.#selection,
+      resourceVersion,
+      resourceVersionMatch: "Exact",
     });
-    assert.deepEqual(held, statesOf(items), `the copy is not what the server held at ${resourceVersion}`);
+    assert.deepEqual(
+      held,
+      statesOf(items),
+      `the cache differs from the server's state at ${resourceVersion}`,
+    );
   }
 }
 
-/** Everything of ConfigMaps that their writers decide, with the versions the server gave them. */
+/** Serializes the identity, resource version, labels and data of each ConfigMap for comparison. */
 function statesOf(objects: readonly ConfigMap[]): readonly string[] {
   return objects
     .map(({ metadata, data }) => {

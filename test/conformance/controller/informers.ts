@@ -5,22 +5,22 @@ import { configMap } from "./objects.ts";
 import { followThroughProxy } from "./proxied-copy.ts";
 import { writeSome } from "./write-some.ts";
 
-/** Informers, held against the server while network and server fail. */
+/** Informers, checked against the server during network and server faults. */
 export const informers: ConformanceGroup = {
   subject: "informers",
   cases: {
-    "a copy is whole before it has synced, and follows": async (world) => {
+    "the cache is complete when the informer has synced, and follows later changes": async (world) => {
       const { client, namespace } = world;
       for (const name of ["a", "b", "c"]) await client.create(configMapType, configMap({ namespace, name }));
       const copy = world.follow();
       await copy.informer.synced;
-      // A server may answer a first list with a state that is a moment old.
+      // A server may answer the first list with slightly stale data.
       await copy.checkAtItsVersion();
       await writeSome(client, namespace, 0);
       await copy.catchUp();
     },
 
-    "a copy of many objects is whole, read in pages or as a stream": async (world) => {
+    "a large collection is cached completely, whether paged or streamed": async (world) => {
       const { client, namespace } = world;
       const count = 600;
       const value = "x".repeat(1_000);
@@ -39,7 +39,7 @@ export const informers: ConformanceGroup = {
       }
     },
 
-    "a copy that falls behind is at each moment what the server held at its version": async (world) => {
+    "a lagging cache always matches the server's state at its resource version": async (world) => {
       const { client, namespace } = world;
       const copy = world.follow();
       await copy.informer.synced;
@@ -51,14 +51,14 @@ export const informers: ConformanceGroup = {
       await copy.catchUp();
     },
 
-    "a copy of nothing has synced": async (world) => {
+    "an informer on an empty collection syncs": async (world) => {
       const copy = world.follow();
       await copy.informer.synced;
       assert.deepEqual(copy.informer.lister.list(), []);
       assert.match(copy.informer.version, /^[1-9]\d*$/);
     },
 
-    "a copy that takes its first state as a stream is the same": async (world) => {
+    "a streaming list fills the cache like a regular list": async (world) => {
       const { client, namespace } = world;
       for (const name of ["a", "b", "c"]) await client.create(configMapType, configMap({ namespace, name }));
       const copy = world.follow({ watchList: true });
@@ -68,7 +68,7 @@ export const informers: ConformanceGroup = {
       await copy.catchUp();
     },
 
-    "connections that are cut and reset leave no gap, and nothing is listed again": async (world) => {
+    "cut and reset connections lose no event and cause no relist": async (world) => {
       const { proxy, copy } = await followThroughProxy(world);
       for (let round = 0; round < 8; round++) {
         const writing = writeSome(world.client, world.namespace, round);
@@ -81,16 +81,16 @@ export const informers: ConformanceGroup = {
       assert.ok(proxy.accepted > 1);
     },
 
-    "a server that cannot be reached for a while is found again, with all that happened": async (world) => {
+    "an informer catches up after the server was unreachable": async (world) => {
       const { proxy, copy } = await followThroughProxy(world);
       proxy.refuse();
       await writeSome(world.client, world.namespace, 0);
-      await world.eventually("the copy knows that it is alone", () => assert.ok(!copy.informer.connected));
+      await world.eventually("the informer is disconnected", () => assert.ok(!copy.informer.connected));
       proxy.restore();
       await copy.catchUp();
     },
 
-    "a cut-off copy whose version is forgotten reads everything again, and tells of the difference": async (
+    "a disconnected informer whose version has expired relists and reports the differences": async (
       world,
     ) => {
       const { client, namespace, server } = world;
@@ -121,7 +121,9 @@ export const informers: ConformanceGroup = {
       assert.deepEqual(told.toSorted(), ["add comes", "delete goes", "update changes"]);
     },
 
-    "an object that was replaced while nobody watched is a deletion and another object": async (world) => {
+    "an object replaced while the watch was down is reported as a deletion and an addition": async (
+      world,
+    ) => {
       const { client, namespace } = world;
       const ref = { namespace, name: "one" };
       const first = await client.create(configMapType, configMap(ref));
@@ -142,7 +144,7 @@ export const informers: ConformanceGroup = {
       );
     },
 
-    "a server that restarts in order is followed on": async (world) => {
+    "an informer resumes after a graceful server restart": async (world) => {
       const copy = world.follow();
       await copy.informer.synced;
       await writeSome(world.client, world.namespace, 0);
@@ -151,12 +153,12 @@ export const informers: ConformanceGroup = {
       await copy.catchUp();
     },
 
-    "a server that is killed in the middle of writes is followed on": async (world) => {
+    "an informer resumes after the server is killed during writes": async (world) => {
       const copy = world.follow();
       await copy.informer.synced;
       const writer = await world.newClient({ deadlineMs: 5_000 });
       await writeSome(writer, world.namespace, 0);
-      // What was under way happened or not; the copy shows what the restarted server says.
+      // In-flight writes may or may not have been applied. The cache must match the restarted server.
       const cutShort = writeSome(writer, world.namespace, 1).catch(() => {});
       await world.server.restart("killed");
       await cutShort;
@@ -165,7 +167,7 @@ export const informers: ConformanceGroup = {
       await copy.catchUp();
     },
 
-    "whatever happens to network, history and server, every copy ends as the truth": async (world) => {
+    "every cache converges after any mix of network faults, compaction and restarts": async (world) => {
       const { server, client, namespace } = world;
       const proxy = await server.proxy();
       const through = await world.newClient({ url: proxy.url, deadlineMs: 10_000 });
@@ -174,7 +176,7 @@ export const informers: ConformanceGroup = {
         world.follow({ client: through, watchList: true }),
         world.follow({ client: through, fieldSelector: "metadata.name!=item-0" }),
       ];
-      // What is written through the proxy happened or not; nobody knows.
+      // The outcome of a write through the proxy is unknown.
       const write = (round: number): Promise<void> => writeSome(through, namespace, round).catch(() => {});
       const acts: readonly (() => Promise<void> | void)[] = [
         () => proxy.cut(),
@@ -198,7 +200,7 @@ export const informers: ConformanceGroup = {
       for (const copy of copies) await copy.catchUp();
     },
 
-    "a watch whose time is over is opened again without another list": async (world) => {
+    "a watch that times out is reopened without a relist": async (world) => {
       const { client, namespace } = world;
       const requests = { list: 0, watch: 0 };
       const copy = world.follow({
@@ -220,7 +222,7 @@ export const informers: ConformanceGroup = {
       assert.equal(requests.list, 1);
     },
 
-    "informers of several namespaces hold each its own": async (world) => {
+    "namespaced informers cache only their own namespace": async (world) => {
       const { client, namespace } = world;
       const namespaces = [namespace, `${namespace}-b`, `${namespace}-c`];
       for (const name of namespaces.slice(1)) await world.makeNamespace(name);
@@ -234,7 +236,7 @@ export const informers: ConformanceGroup = {
       }
     },
 
-    "an informer of all namespaces holds all": async (world) => {
+    "a cluster-wide informer caches all namespaces": async (world) => {
       const { client, namespace } = world;
       const other = `${namespace}-b`;
       await world.makeNamespace(other);

@@ -1,23 +1,22 @@
 import assert from "node:assert/strict";
 import { LeaderElector, type LeaderTerm } from "@meridian/controller";
 import { formatMicroTime, leaseType, type Lease } from "@meridian/kube";
+import { untilAborted } from "@meridian/runtime";
 import type { ConformanceGroup } from "./conformance-group.ts";
 import { lease } from "./objects.ts";
 import { refusal } from "./refusal.ts";
 
-/** Times that let an election be over before a reader is tired. */
+/** Short timings, so that an election takes a few seconds. */
 const quick = { leaseDurationMs: 3_000, renewDeadlineMs: 2_000, retryPeriodMs: 300 };
 
-/** Work that a leader does until it has to end. */
-function untilAborted({ signal }: LeaderTerm): Promise<void> {
-  return new Promise((resolve) => signal.addEventListener("abort", () => resolve(), { once: true }));
-}
+/** A leader's task that does nothing until its term ends. */
+const idle = ({ signal }: LeaderTerm): Promise<void> => untilAborted(signal);
 
-/** What leader election needs of a server. */
+/** The server behaviour that leader election relies on. */
 export const leases: ConformanceGroup = {
   subject: "leases",
   cases: {
-    "times of a lease keep their microseconds": async ({ client, namespace }) => {
+    "lease timestamps keep their microseconds": async ({ client, namespace }) => {
       const spec = {
         holderIdentity: "a",
         leaseDurationSeconds: 15,
@@ -30,7 +29,7 @@ export const leases: ConformanceGroup = {
       assert.deepEqual((await client.get<Lease>(leaseType, { namespace, name: "one" })).spec, spec);
     },
 
-    "a time as this library writes it is taken": async ({ client, namespace, runtime }) => {
+    "the server accepts this library's timestamp format": async ({ client, namespace, runtime }) => {
       const renewTime = formatMicroTime(runtime.clock.now());
       assert.match(renewTime, /\.\d{6}Z$/);
       const created = await client.create(
@@ -40,7 +39,7 @@ export const leases: ConformanceGroup = {
       assert.equal(created.spec?.renewTime, renewTime);
     },
 
-    "of two that take a free lease at once one gets it": async ({ client, namespace }) => {
+    "exactly one of two concurrent candidates acquires a free lease": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       const free = await client.create(
         leaseType,
@@ -57,7 +56,7 @@ export const leases: ConformanceGroup = {
       await refusal(Promise.reject(lost?.reason as Error), { code: 409, reason: "Conflict" });
     },
 
-    "of three candidates one leads, and when it stops another does at once": async (world) => {
+    "one of three candidates leads, and another takes over immediately when it stops": async (world) => {
       const { client, namespace, runtime } = world;
       const options = { client, namespace, name: "role", ...quick };
       const electors = ["a", "b", "c"].map(
@@ -66,14 +65,14 @@ export const leases: ConformanceGroup = {
       const stops = new Map(electors.map((elector) => [elector, new AbortController()]));
       for (const elector of electors) {
         world.run((ending) =>
-          elector.run(AbortSignal.any([ending, stops.get(elector)?.signal ?? ending]), untilAborted),
+          elector.run(AbortSignal.any([ending, stops.get(elector)?.signal ?? ending]), idle),
         );
       }
       const leader = (): Promise<LeaderElector> =>
         world.eventually("one leads", () => {
           const leading = electors.filter(({ status }) => status.leading);
           assert.ok(leading.length <= 1);
-          return leading[0] ?? assert.fail("nobody leads");
+          return leading[0] ?? assert.fail("no candidate leads");
         });
       const first = await leader();
       const read = (): Promise<Lease> => client.get<Lease>(leaseType, { namespace, name: "role" });
@@ -94,7 +93,7 @@ export const leases: ConformanceGroup = {
       assert.equal(second.status.slowPaths, 0, "the newest version was known each time");
     },
 
-    "a lease that its holder does not renew is taken, and its last holder stays away": async (world) => {
+    "an unrenewed lease is taken over, and its previous holder cannot reclaim it": async (world) => {
       const { client, namespace, runtime } = world;
       const renewTime = formatMicroTime(runtime.clock.now() + 3_600_000);
       const spec = { holderIdentity: "gone", leaseDurationSeconds: 2, renewTime, leaseTransitions: 4 };
@@ -106,7 +105,7 @@ export const leases: ConformanceGroup = {
         candidate: "next",
         ...quick,
       });
-      world.run((signal) => elector.run(signal, untilAborted));
+      world.run((signal) => elector.run(signal, idle));
       await world.eventually("it leads, although the lease promises an hour", () =>
         assert.ok(elector.status.leading),
       );

@@ -9,7 +9,7 @@ export const deploymentType: ResourceType = {
   namespaced: true,
 };
 
-/** A ConfigMap that is not stored yet. */
+/** Builds a ConfigMap. */
 export function configMap(
   at: {
     readonly namespace: string;
@@ -21,19 +21,19 @@ export function configMap(
   return { apiVersion: "v1", kind: "ConfigMap", metadata: at, data };
 }
 
-/** The parts of a container that the cases look at. */
+/** The container fields that the cases use. */
 interface Container {
   readonly name: string;
   readonly image?: string;
   readonly env?: readonly { readonly name: string; readonly value: string }[];
 }
 
-/** A Pod with the parts of its containers that the cases look at. */
+/** A Pod with the container fields that the cases use. */
 export interface PodObject extends Pod {
   readonly spec: { readonly nodeName?: string; readonly containers: readonly Container[] };
 }
 
-/** The parts of a Deployment that the cases look at. */
+/** The Deployment fields that the cases use. */
 export interface DeploymentObject extends KubeObject {
   readonly spec: {
     readonly replicas?: number;
@@ -45,12 +45,12 @@ export interface DeploymentObject extends KubeObject {
   };
 }
 
-/** `scale` of an object. */
+/** The `scale` subresource. */
 export interface ScaleObject extends KubeObject {
   readonly spec: { readonly replicas: number };
 }
 
-/** A Pod that is not stored yet; its containers are named by the keys of `images`. */
+/** Builds a Pod whose containers are named after the keys of `images`. */
 export function pod(
   at: { readonly namespace: string; readonly name: string },
   images: Readonly<Record<string, string>>,
@@ -59,7 +59,7 @@ export function pod(
   return { apiVersion: "v1", kind: "Pod", metadata: at, spec: { containers } };
 }
 
-/** A Deployment of one container, or what one of its writers says of it. */
+/** Builds a Deployment with one container, or a partial one for server-side apply. */
 export function deployment(
   at: { readonly namespace: string; readonly name: string },
   container: object,
@@ -73,7 +73,7 @@ export function deployment(
   return body;
 }
 
-/** A Lease that is not stored yet. */
+/** Builds a Lease. */
 export function lease(
   at: { readonly namespace: string; readonly name: string },
   spec: NonNullable<Lease["spec"]>,

@@ -12,7 +12,7 @@ describeConformance(
 
 describeConformance(
   {
-    name: "our API server, which is asked for protobuf and answers in JSON",
+    name: "our API server, which answers protobuf requests in JSON",
     open: () => OurServer.start({ wireFormat: protobuf }),
     skips: {},
   },

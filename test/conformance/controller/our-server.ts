@@ -18,7 +18,7 @@ import type {
 
 const address = "127.0.0.1";
 
-/** What ends with a restart. */
+/** The parts that a restart replaces. */
 interface Running {
   readonly storage: Storage;
   readonly api: ApiServer;
@@ -31,7 +31,7 @@ interface Identities {
   readonly certificates: Readonly<Record<ServerUser, IssuedIdentity>>;
 }
 
-/** Our API server on real sockets, in the process of the test, with its data on disk. */
+/** Meridian's API server in the test process, with real sockets and data on disk. */
 export class OurServer implements ServerUnderTest {
   readonly name = "our API server";
   readonly copies: CopyForm;
@@ -72,7 +72,8 @@ export class OurServer implements ServerUnderTest {
     const { caPem, certificates } = this.#identities;
     return kubeconfigText({
       server: options.url ?? `https://${address}:${this.#port}`,
-      ...{ caPem, user },
+      caPem,
+      user,
       credential: options.by === "token" ? { token: this.#tokens[user] } : certificates[user],
     });
   }
@@ -115,7 +116,9 @@ export class OurServer implements ServerUnderTest {
     });
     await api.ready;
     const http = await this.#runtime.network.serveHttp({
-      ...{ address, port: this.#port, tls: this.#identities.tls },
+      address,
+      port: this.#port,
+      tls: this.#identities.tls,
       handler: api.handler,
       bodyBytesMax: requestBodyBytesMax,
     });
@@ -127,7 +130,7 @@ export class OurServer implements ServerUnderTest {
     if (this.#running === undefined) return;
     const { storage, api, http } = this.#running;
     this.#running = undefined;
-    // One that is killed takes its connections with it before any watch is ended.
+    // To imitate a kill, close the connections before the watches can end cleanly.
     for (const part of how === "killed" ? [http, api] : [api, http]) await part[Symbol.asyncDispose]();
     await storage[Symbol.asyncDispose]();
   }

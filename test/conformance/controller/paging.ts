@@ -14,11 +14,11 @@ async function createMany(client: KubeClient, namespace: string, count: number):
   return names;
 }
 
-/** Lists in pages. */
+/** Paginated lists. */
 export const paging: ConformanceGroup = {
   subject: "paging",
   cases: {
-    "the pages of a list are one state, whatever is written meanwhile": async ({ client, namespace }) => {
+    "the pages of a list form one snapshot despite concurrent writes": async ({ client, namespace }) => {
       const names = await createMany(client, namespace, 7);
       const first = await client.list<ConfigMap>(configMapType, { namespace, limit: 3 });
       assert.equal(first.items.length, 3);
@@ -40,7 +40,7 @@ export const paging: ConformanceGroup = {
       assert.deepEqual(namesOf(found), names);
     },
 
-    "pages with a selector hold all that it selects": async ({ client, namespace }) => {
+    "a paginated list with a selector returns every match": async ({ client, namespace }) => {
       for (let index = 0; index < 9; index++) {
         const labels = { odd: index % 2 === 1 ? "yes" : "no" };
         await client.create(configMapType, configMap({ namespace, name: `item-${index}`, labels }));
@@ -49,7 +49,9 @@ export const paging: ConformanceGroup = {
       let token = "";
       do {
         const page = await client.list<ConfigMap>(configMapType, {
-          ...{ namespace, limit: 2, labelSelector: "odd=no" },
+          namespace,
+          limit: 2,
+          labelSelector: "odd=no",
           ...(token === "" ? {} : { continueToken: token }),
         });
         found.push(...page.items);
@@ -58,7 +60,7 @@ export const paging: ConformanceGroup = {
       assert.deepEqual(namesOf(found), ["item-0", "item-2", "item-4", "item-6", "item-8"]);
     },
 
-    "the rest of a list whose state is forgotten is refused as expired": async (world) => {
+    "a continue token is rejected as expired after compaction": async (world) => {
       const { client, namespace, server } = world;
       await createMany(client, namespace, 4);
       const first = await client.list<ConfigMap>(configMapType, { namespace, limit: 2 });
@@ -68,12 +70,13 @@ export const paging: ConformanceGroup = {
       // A server may take a moment to notice.
       await world.eventually("the token has expired", () =>
         refusal(client.list(configMapType, { namespace, limit: 2, continueToken }), {
-          ...{ code: 410, reason: "Expired" },
+          code: 410,
+          reason: "Expired",
         }),
       );
     },
 
-    "a copy that is read in pages is whole": async (world) => {
+    "an informer that lists in pages caches every object": async (world) => {
       await createMany(world.client, world.namespace, 11);
       const copy = world.follow({ pageSize: 3 });
       await copy.informer.synced;

@@ -4,11 +4,11 @@ import type { ConformanceGroup } from "./conformance-group.ts";
 import { configMap, pod, type PodObject } from "./objects.ts";
 import { refusal } from "./refusal.ts";
 
-/** The three patches that change what is there; server-side apply is a subject of its own. */
+/** Merge, JSON and strategic merge patches. Server-side apply has its own group. */
 export const patches: ConformanceGroup = {
   subject: "patches",
   cases: {
-    "a merge patch changes what it names and removes what it names null": async ({ client, namespace }) => {
+    "a merge patch sets the given fields and removes those set to null": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       await client.create(configMapType, configMap(ref, { keep: "1", change: "1", remove: "1" }));
       const body = { data: { change: "2", remove: null, add: "3" } };
@@ -16,7 +16,7 @@ export const patches: ConformanceGroup = {
       assert.deepEqual(patched.data, { keep: "1", change: "2", add: "3" });
     },
 
-    "a merge patch that names an old version is a conflict": async ({ client, namespace }) => {
+    "a merge patch with a stale resource version conflicts": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       const { metadata } = await client.create(configMapType, configMap(ref, { a: "1" }));
       await client.patch(configMapType, ref, { type: "merge", body: { data: { a: "2" } } });
@@ -25,7 +25,7 @@ export const patches: ConformanceGroup = {
       await refusal(client.patch(configMapType, ref, { type: "merge", body }), expected);
     },
 
-    "a JSON patch runs its operations in order, and all of them or none": async ({ client, namespace }) => {
+    "a JSON patch applies its operations in order and atomically": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       await client.create(configMapType, configMap(ref, { a: "1", b: "2" }));
       const body: Json = [
@@ -43,7 +43,8 @@ export const patches: ConformanceGroup = {
         { op: "test", path: "/data/z", value: "something else" },
       ];
       await refusal(client.patch(configMapType, ref, { type: "json", body: failing }), {
-        ...{ code: 422, reason: "Invalid" },
+        code: 422,
+        reason: "Invalid",
       });
       assert.deepEqual((await client.get<ConfigMap>(configMapType, ref)).data, patched.data);
     },
@@ -59,7 +60,7 @@ export const patches: ConformanceGroup = {
       ]);
     },
 
-    "a strategic patch removes from a list what it is told to": async ({ client, namespace }) => {
+    "a strategic patch can delete list items": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       const body = configMap(ref);
       const finalizers = ["example.com/a", "example.com/b"];
@@ -69,7 +70,7 @@ export const patches: ConformanceGroup = {
       assert.deepEqual(patched.metadata.finalizers, ["example.com/b"]);
     },
 
-    "a patch that changes nothing keeps the version": async ({ client, namespace }) => {
+    "a no-op patch keeps the resource version": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       const created = await client.create(configMapType, configMap(ref, { a: "1" }));
       const patched = await client.patch(configMapType, ref, { type: "merge", body: { data: { a: "1" } } });

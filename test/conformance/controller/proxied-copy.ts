@@ -3,13 +3,13 @@ import type { TcpProxy } from "../tcp-proxy.ts";
 import type { CaseWorld } from "./case-world.ts";
 import type { FollowedCopy } from "./followed-copy.ts";
 
-/** A copy whose connections go through a proxy of its own. */
+/** An informer that connects through its own proxy. */
 export interface ProxiedCopy {
   readonly proxy: TcpProxy;
   readonly copy: FollowedCopy;
 }
 
-/** Starts a copy of this case's ConfigMaps through a proxy; it is complete and watches when this resolves. */
+/** Starts an informer on this case's ConfigMaps through a proxy. Resolves when it has synced and its watch is open. */
 export async function followThroughProxy(world: CaseWorld): Promise<ProxiedCopy> {
   const proxy = await world.server.proxy();
   const copy = world.follow({ client: await world.newClient({ url: proxy.url }) });

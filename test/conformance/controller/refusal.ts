@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { isStatusError, type Status } from "@meridian/kube";
 
-/** What a refusal must say. */
+/** The expected Status of a failed request. */
 export interface ExpectedRefusal {
   readonly code: number;
   readonly reason: string;
@@ -9,10 +9,10 @@ export interface ExpectedRefusal {
   readonly says?: RegExp;
 }
 
-/** The server's answer, as an error. */
+/** An error that carries the server's Status. */
 export type Refusal = Error & { readonly status: Status };
 
-/** Waits for a request that must be refused, and returns the refusal. */
+/** Asserts that a request fails with the expected Status, and returns the error. */
 export async function refusal(request: Promise<unknown>, expected: ExpectedRefusal): Promise<Refusal> {
   const outcome = await request.then(
     (answer) => ({ answer }),

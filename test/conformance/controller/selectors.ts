@@ -4,7 +4,7 @@ import type { ConformanceGroup } from "./conformance-group.ts";
 import { configMap, pod } from "./objects.ts";
 import { refusal } from "./refusal.ts";
 
-/** Label selectors, by what they select of the objects below. */
+/** The labels of the test objects, by object name. */
 const labelled: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   a: { app: "web", tier: "front" },
   b: { app: "web" },
@@ -23,11 +23,11 @@ const selections: Readonly<Record<string, string>> = {
   "app,tier notin (front)": "b c",
 };
 
-/** Selectors of labels and fields, in lists and copies. */
+/** Label and field selectors, in lists and informers. */
 export const selectors: ConformanceGroup = {
   subject: "selectors",
   cases: {
-    "a label selector selects": async ({ client, namespace }) => {
+    "label selectors return the matching objects": async ({ client, namespace }) => {
       for (const [name, labels] of Object.entries(labelled))
         await client.create(configMapType, configMap({ namespace, name, labels }));
       for (const [labelSelector, expected] of Object.entries(selections)) {
@@ -43,12 +43,12 @@ export const selectors: ConformanceGroup = {
       }
     },
 
-    "a malformed selector is refused": async ({ client, namespace }) => {
+    "a malformed selector is rejected": async ({ client, namespace }) => {
       const listing = client.list(configMapType, { namespace, labelSelector: "app in (web" });
       await refusal(listing, { code: 400, reason: "BadRequest" });
     },
 
-    "a field selector selects by name, and of Pods by phase and node": async ({ client, namespace }) => {
+    "a field selector selects by name, and Pods by phase and node": async ({ client, namespace }) => {
       for (const name of ["a", "b"]) await client.create(podType, pod({ namespace, name }, { main: "x" }));
       const status = { status: { phase: "Running" } };
       const at = { namespace, name: "b" };
@@ -64,7 +64,9 @@ export const selectors: ConformanceGroup = {
       await refusal(wrong, { code: 400, reason: "BadRequest", says: /spec\.colour/ });
     },
 
-    "what leaves the selector leaves the copy, and its handlers are told of a deletion": async (world) => {
+    "an object that stops matching the selector leaves the cache and is reported as deleted": async (
+      world,
+    ) => {
       const { client, namespace } = world;
       const copy = world.follow({ labelSelector: "shown=yes" });
       const told: string[] = [];

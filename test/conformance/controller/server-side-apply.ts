@@ -4,32 +4,33 @@ import type { ConformanceGroup } from "./conformance-group.ts";
 import { configMap, deployment, deploymentType, type DeploymentObject } from "./objects.ts";
 import { refusal } from "./refusal.ts";
 
-/** Who wrote what, as `managedFields` of an answer says. */
+/** The `managedFields` of a response. */
 interface ManagedFields {
   readonly manager?: string;
   readonly operation?: string;
   readonly subresource?: string;
 }
 
-/** Server-side apply: fields with owners. */
+/** Server-side apply and field ownership. */
 export const serverSideApply: ConformanceGroup = {
   subject: "apply",
   cases: {
-    "an apply creates, changes, and takes back what its manager no longer says": async ({
+    "apply creates and updates an object, and removes fields that its manager omits": async ({
       client,
       namespace,
     }) => {
       const ref = { namespace, name: "one" };
       const apply = (data: Readonly<Record<string, string>>): Promise<ConfigMap> =>
         client.patch<ConfigMap>(configMapType, ref, {
-          ...{ type: "apply", fieldManager: "first" },
+          type: "apply",
+          fieldManager: "first",
           body: configMap(ref, data),
         });
       assert.deepEqual((await apply({ a: "1", b: "1" })).data, { a: "1", b: "1" });
       assert.deepEqual((await apply({ a: "2" })).data, { a: "2" });
     },
 
-    "an apply that changes nothing keeps the version": async ({ client, namespace }) => {
+    "a no-op apply keeps the resource version": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       const patch = { type: "apply", fieldManager: "first", body: configMap(ref, { a: "1" }) } as const;
       const first = await client.patch(configMapType, ref, patch);
@@ -37,34 +38,39 @@ export const serverSideApply: ConformanceGroup = {
       assert.equal(second.metadata.resourceVersion, first.metadata.resourceVersion);
     },
 
-    "what another manager says otherwise is a conflict that names field and manager, and is taken by force":
-      async ({ client, namespace }) => {
-        const ref = { namespace, name: "one" };
-        const apply = (fieldManager: string, options: { readonly a: string; readonly force?: boolean }) =>
-          client.patch<ConfigMap>(configMapType, ref, {
-            ...{ type: "apply", fieldManager, body: configMap(ref, { a: options.a }) },
-            ...(options.force === undefined ? {} : { force: options.force }),
-          });
-        await apply("first", { a: "1" });
-        const { status } = await refusal(apply("second", { a: "2" }), { code: 409, reason: "Conflict" });
-        const [cause] = status.details?.causes ?? [];
-        assert.equal(cause?.field, ".data.a");
-        assert.equal(cause.reason, "FieldManagerConflict");
-        assert.match(cause.message ?? "", /"first"/);
-        assert.equal((await apply("second", { a: "2", force: true })).data?.["a"], "2");
-        await refusal(apply("first", { a: "1" }), { code: 409, reason: "Conflict" });
-      },
+    "a conflict names the field and its manager, and force takes ownership": async ({
+      client,
+      namespace,
+    }) => {
+      const ref = { namespace, name: "one" };
+      const apply = (fieldManager: string, options: { readonly a: string; readonly force?: boolean }) =>
+        client.patch<ConfigMap>(configMapType, ref, {
+          type: "apply",
+          fieldManager,
+          body: configMap(ref, { a: options.a }),
+          ...(options.force === undefined ? {} : { force: options.force }),
+        });
+      await apply("first", { a: "1" });
+      const { status } = await refusal(apply("second", { a: "2" }), { code: 409, reason: "Conflict" });
+      const [cause] = status.details?.causes ?? [];
+      assert.equal(cause?.field, ".data.a");
+      assert.equal(cause.reason, "FieldManagerConflict");
+      assert.match(cause.message ?? "", /"first"/);
+      assert.equal((await apply("second", { a: "2", force: true })).data?.["a"], "2");
+      await refusal(apply("first", { a: "1" }), { code: 409, reason: "Conflict" });
+    },
 
-    "managers that say the same share a field": async ({ client, namespace }) => {
+    "managers that apply the same value share a field": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       const apply = (fieldManager: string, data: Readonly<Record<string, string>>): Promise<ConfigMap> =>
         client.patch<ConfigMap>(configMapType, ref, {
-          ...{ type: "apply", fieldManager },
+          type: "apply",
+          fieldManager,
           body: configMap(ref, data),
         });
       await apply("first", { a: "1", b: "1" });
       await apply("second", { a: "1" });
-      // The first gives both up: what nobody else says goes, what the second says too stays.
+      // The first manager drops both fields. The one that it owned alone is removed, and the shared one stays.
       assert.deepEqual((await apply("first", {})).data, { a: "1" });
     },
 
@@ -73,7 +79,8 @@ export const serverSideApply: ConformanceGroup = {
       const env = (name: string, value: string): object => ({ name: "main", env: [{ name, value }] });
       const apply = (fieldManager: string, container: object): Promise<DeploymentObject> =>
         client.patch<DeploymentObject>(deploymentType, ref, {
-          ...{ type: "apply", fieldManager },
+          type: "apply",
+          fieldManager,
           body: deployment(ref, container),
         });
       const envOf = ({ spec }: DeploymentObject): readonly string[] =>
@@ -91,11 +98,12 @@ export const serverSideApply: ConformanceGroup = {
       assert.deepEqual(envOf(await apply("first", { ...first, env: [] })), ["B=2"]);
     },
 
-    "managers and their operations stand in the object": async ({ client, namespace }) => {
+    "managedFields lists the managers and their operations": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       await client.create(configMapType, configMap(ref, { a: "1" }), { fieldManager: "creator" });
       const patched = await client.patch(configMapType, ref, {
-        ...{ type: "apply", fieldManager: "applier" },
+        type: "apply",
+        fieldManager: "applier",
         body: configMap(ref, { b: "1" }),
       });
       const managers = (patched.metadata.managedFields ?? []) as readonly ManagedFields[];
@@ -105,7 +113,7 @@ export const serverSideApply: ConformanceGroup = {
       ]);
     },
 
-    "an apply without a manager is refused": async ({ client, namespace }) => {
+    "an apply without a field manager is rejected": async ({ client, namespace }) => {
       const ref = { namespace, name: "one" };
       const applying = client.patch(configMapType, ref, { type: "apply", body: configMap(ref) });
       const error = await refusal(applying, { code: 422, reason: "Invalid" });

@@ -1,13 +1,13 @@
 import type { InformerOptions } from "@meridian/controller";
 import type { TcpProxy } from "../tcp-proxy.ts";
 
-/** A user of the server: `admin` may do everything, `restricted` only what `allow` has allowed. */
+/** `admin` has every permission. `restricted` has only those granted by `allow`. */
 export type ServerUser = "admin" | "restricted";
 
-/** How a user proves who it is. */
+/** How a user authenticates. */
 export type Credential = "certificate" | "token";
 
-/** What the restricted user may do with one resource of a namespace. */
+/** Permissions to grant to the restricted user on one resource in one namespace. */
 export interface AllowedAccess {
   readonly namespace: string;
   readonly group: string;
@@ -15,22 +15,22 @@ export interface AllowedAccess {
   readonly verbs: readonly string[];
 }
 
-/** In what form copies are taken. */
+/** The wire format that informers request. */
 export type CopyForm = Pick<InformerOptions, "wireFormat">;
 
 /** A Kubernetes API server that the suite runs against: a real one, or ours. */
 export interface ServerUnderTest extends AsyncDisposable {
   readonly name: string;
-  /** In what form copies are taken from it. Absent: JSON. */
+  /** The wire format that informers request from this server. Default: JSON. */
   readonly copies?: CopyForm;
-  /** A kubeconfig; `url` where it goes through a proxy, `by` how the user proves who it is (default: a certificate). */
+  /** Returns a kubeconfig. `url` points it at a proxy, and `by` selects the credential (default: certificate). */
   kubeconfig(user: ServerUser, options?: { readonly url?: string; readonly by?: Credential }): string;
-  /** A proxy before the server; ended with the server at the latest. */
+  /** Starts a proxy in front of the server. It is closed with the server at the latest. */
   proxy(): Promise<TcpProxy & { readonly url: string }>;
-  /** Lets the restricted user do something; may take a moment to count. */
+  /** Grants permissions to the restricted user. They may take a moment to apply. */
   allow(access: AllowedAccess): Promise<void>;
-  /** Forgets all history up to now, so that a watch from any older version is told that it has expired. Watches may end. */
+  /** Compacts all history, so that a watch from any older version fails as expired. Open watches may end. */
   forgetHistory(): Promise<void>;
-  /** Ends the server, in order or as by kill -9, and starts it again at the same address with what it had stored. */
+  /** Stops the server, gracefully or as by SIGKILL, and restarts it at the same address with its stored data. */
   restart(how: "in order" | "killed"): Promise<void>;
 }

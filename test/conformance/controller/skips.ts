@@ -1,5 +1,5 @@
 /**
- * What our API server cannot do yet, `subject: case` with the reason. The list only ever shrinks: a case on it that passes
- * fails its test.
+ * Expected failures on Meridian's API server, as a map from `subject: case` to the reason. A listed case that passes
+ * fails the suite.
  */
 export const skipsOfOurServer: Readonly<Record<string, string>> = {};

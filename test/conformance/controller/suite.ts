@@ -17,8 +17,8 @@ import { silentNetworks } from "./silent-networks.ts";
 import { watches } from "./watches.ts";
 
 /**
- * What must hold of the controller library together with any Kubernetes API server. It runs whole against a real
- * kube-apiserver (`e2e/controller-conformance.test.ts`), and against ours but for what `skips.ts` names.
+ * The conformance suite of the controller library. It runs in full against kube-apiserver
+ * (`e2e/controller-conformance.test.ts`), and against Meridian's API server with the expected failures in `skips.ts`.
  */
 export const controllerSuite: readonly ConformanceGroup[] = [
   clientVerbs,

@@ -4,11 +4,11 @@ import { configMapType, type ConfigMap } from "@meridian/kube";
 import type { ConformanceGroup } from "./conformance-group.ts";
 import { configMap } from "./objects.ts";
 
-/** Waiting for an object to come to be as wanted. */
+/** `waitFor`: waiting for an object to meet a condition. */
 export const waiting: ConformanceGroup = {
   subject: "waiting",
   cases: {
-    "what is so already is not waited for": async ({ client, runtime, namespace }) => {
+    "waitFor resolves if the condition already holds": async ({ client, runtime, namespace }) => {
       const ref = { namespace, name: "one" };
       const created = await client.create(configMapType, configMap(ref, { a: "1" }));
       const found = await waitFor<ConfigMap>(runtime, client, {
@@ -19,7 +19,7 @@ export const waiting: ConformanceGroup = {
       assert.deepEqual(found, created);
     },
 
-    "an object that comes, changes and goes is waited for": async ({ client, runtime, namespace }) => {
+    "waitFor sees an object being created, updated and deleted": async ({ client, runtime, namespace }) => {
       const ref = { namespace, name: "one" };
       const wait = (until: (object: ConfigMap | undefined) => boolean): Promise<ConfigMap | undefined> =>
         waitFor<ConfigMap>(runtime, client, { ...ref, type: configMapType, until });
@@ -36,7 +36,7 @@ export const waiting: ConformanceGroup = {
       assert.equal(await going, undefined);
     },
 
-    "an object is waited for although connections break": async (world) => {
+    "waitFor survives broken connections": async (world) => {
       const { runtime, namespace } = world;
       const ref = { namespace, name: "one" };
       await world.client.create(configMapType, configMap(ref, { a: "1" }));
@@ -61,7 +61,7 @@ export const waiting: ConformanceGroup = {
       assert.equal((await waited)?.data?.["a"], "9");
     },
 
-    "waiting ends with its deadline, its signal, and what the condition throws": async (world) => {
+    "waitFor rejects on its deadline, on abort, and if the condition throws": async (world) => {
       const { client, runtime, namespace } = world;
       const options = { type: configMapType, namespace, name: "none" };
       const never = (): boolean => false;
@@ -80,7 +80,7 @@ export const waiting: ConformanceGroup = {
       await assert.rejects(waitFor(runtime, client, { ...options, until }), (error) => error === thrown);
     },
 
-    "who may not read the object is told so, not left waiting": async (world) => {
+    "waitFor rejects with Forbidden if the user may not read the object": async (world) => {
       const client = await world.newClient({ user: "restricted" });
       const options = { type: configMapType, namespace: world.namespace, name: "one", until: () => false };
       await assert.rejects(waitFor(world.runtime, client, options), { code: 403, reason: "Forbidden" });

@@ -14,7 +14,7 @@ function watch(world: CaseWorld, options: WatchOptions): Promise<WatchStream<Con
   return client.watch<ConfigMap>(configMapType, { namespace, signal, ...options });
 }
 
-/** Reads to the event that `isLast` accepts. */
+/** Reads events up to the first one that `isLast` accepts. */
 async function readTo(
   stream: WatchStream<ConfigMap>,
   isLast: (event: WatchEvent<ConfigMap>) => boolean,
@@ -35,11 +35,11 @@ async function currentVersion({ client, namespace }: CaseWorld): Promise<string>
   return metadata.resourceVersion!;
 }
 
-/** Watches, below the informer. */
+/** Raw watches, without an informer. */
 export const watches: ConformanceGroup = {
   subject: "watches",
   cases: {
-    "a watch tells everything after its version, in order": async (world) => {
+    "a watch delivers every event after its resource version, in order": async (world) => {
       const { client, namespace } = world;
       const before = await client.create(configMapType, configMap({ namespace, name: "before" }));
       const one = await client.create(configMapType, configMap({ namespace, name: "one" }));
@@ -58,7 +58,7 @@ export const watches: ConformanceGroup = {
       );
     },
 
-    "an open watch tells what happens": async (world) => {
+    "an open watch delivers new events": async (world) => {
       const { client, namespace } = world;
       const stream = await watch(world, { resourceVersion: await currentVersion(world) });
       const reading = readTo(stream, isNamed("last"));
@@ -72,7 +72,7 @@ export const watches: ConformanceGroup = {
       ]);
     },
 
-    "a watch of one name tells of nothing else": async (world) => {
+    "a watch on one name delivers events for that object only": async (world) => {
       const { client, namespace } = world;
       const resourceVersion = await currentVersion(world);
       for (const name of ["a", "b", "c"]) await client.create(configMapType, configMap({ namespace, name }));
@@ -90,7 +90,7 @@ export const watches: ConformanceGroup = {
       const resourceVersion = await currentVersion(world);
       const stream = await watch(world, { resourceVersion, timeoutSeconds: 6 });
       const one = await client.create(configMapType, configMap({ namespace, name: "one" }));
-      // Progress that no event of the watch tells of.
+      // Advances the resource version without an event on this watch.
       const unseen = await client.create(configMapType, configMap({ namespace: elsewhere, name: "unseen" }));
       const events: WatchEvent<ConfigMap>[] = [];
       for await (const event of stream) events.push(event);
@@ -107,13 +107,13 @@ export const watches: ConformanceGroup = {
       assert.deepEqual(changes.map(textOf), ["MODIFIED one", "ADDED last"]);
     },
 
-    "a watch from a forgotten version is told that it has expired": async (world) => {
+    "a watch from a compacted version fails as expired": async (world) => {
       const { client, namespace, server } = world;
       const resourceVersion = await currentVersion(world);
       await client.create(configMapType, configMap({ namespace, name: "one" }));
       await client.create(configMapType, configMap({ namespace, name: "two" }));
       await server.forgetHistory();
-      // As an HTTP status, or as an event in the stream of a 200.
+      // The error arrives either as the HTTP status or as an event in a 200 response.
       const outcome = await watch(world, { resourceVersion }).then(
         (stream) => readTo(stream, () => true),
         (error: unknown) => error,
@@ -146,7 +146,7 @@ export const watches: ConformanceGroup = {
       assert.equal(textOf(events.at(-1)!), "ADDED last");
     },
 
-    "a watch that its reader closes ends without an error": async (world) => {
+    "a watch closed by its reader ends without an error": async (world) => {
       const stream = await watch(world, { resourceVersion: await currentVersion(world) });
       const reading = (async () => {
         for await (const { type } of stream) assert.equal(type, "BOOKMARK");
@@ -155,7 +155,7 @@ export const watches: ConformanceGroup = {
       await reading;
     },
 
-    "more watches than one connection may take are all open, and requests pass them": async (world) => {
+    "watches beyond one connection's stream limit all open, and do not block requests": async (world) => {
       const { client, namespace } = world;
       const resourceVersion = await currentVersion(world);
       const streams = await Promise.all(Array.from({ length: 60 }, () => watch(world, { resourceVersion })));

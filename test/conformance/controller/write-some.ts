@@ -2,7 +2,7 @@ import type { KubeClient } from "@meridian/controller";
 import { configMapType } from "@meridian/kube";
 import { configMap } from "./objects.ts";
 
-/** Some creations, changes and deletions of a few objects; each is acknowledged. */
+/** Creates, updates and deletes a few objects, awaiting each write. */
 export async function writeSome(client: KubeClient, namespace: string, round: number): Promise<void> {
   for (let index = 0; index < 12; index++) {
     const ref = { namespace, name: `item-${index % 5}` };

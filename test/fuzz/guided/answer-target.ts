@@ -12,13 +12,16 @@ authority.setZone(zone);
 const output = new Uint8Array(65_535);
 const client = new ReusedClient("udp", { address: "192.0.2.200", port: 40_000 });
 
-/** The first octet chooses the transport, the rest is the message: what comes back is well-formed, bounded and ours. */
+/**
+ * The first byte selects the transport, and the rest is the message. The response must be well-formed, within the size
+ * limit and from our zone.
+ */
 export function fuzz(given: Uint8Array): void {
   client.transport = (given[0]! & 1) === 0 ? "udp" : "tcp";
   const message = Uint8Array.from(given.subarray(1));
   const length = authority.answer(message, 0, message.length, client, output);
   if (length === 0) {
-    assert.ok(message.length < 12 || (message[2]! & 0x80) !== 0, "silence for a question");
+    assert.ok(message.length < 12 || (message[2]! & 0x80) !== 0, "no response to a query");
     return;
   }
   assert.ok(length >= 12 && (client.transport === "tcp" || length <= 1_232), `${length} octets`);

@@ -4,12 +4,12 @@ import type { Endpoint } from "@meridian/runtime";
 import { answeringConnection, fuzzRuntime } from "./fuzz-world.ts";
 import { fuzzKey } from "./request-signing.ts";
 
-/** Of the event loop: more than all replies take. */
+/** A limit on event loop iterations, more than all replies need. */
 const turnsMax = 100;
 let replies: readonly Uint8Array[] = [];
 let next = 0;
 
-/** The reply to a question: the next one given, with the id and, where its first octet says so, the question. */
+/** Returns the next fuzzed reply, with the query's ID and, if the reply's first byte says so, its question section. */
 function replyTo(asked: Uint8Array): Uint8Array | undefined {
   const given = replies[next++];
   if (given === undefined) return undefined;
@@ -39,7 +39,10 @@ const runtime = fuzzRuntime({
   },
 });
 
-/** Replies to one question, each behind a length octet: a verdict or, when no more come, the end of the waiting. */
+/**
+ * The input is a series of replies to one query, each prefixed by a length byte. The client must return a verdict, or
+ * stop waiting when the replies run out.
+ */
 export async function fuzz(given: Uint8Array): Promise<void> {
   const [how = 0, ...octets] = given;
   const found: Uint8Array[] = [];
@@ -52,7 +55,7 @@ export async function fuzz(given: Uint8Array): Promise<void> {
   next = 0;
   const stop = new AbortController();
   let turns = 0;
-  // The clock stands still: nobody waits for replies that do not come.
+  // The clock is frozen, so the query would never time out by itself.
   const wait = (): void => {
     if (++turns > turnsMax) stop.abort(new Error("no more replies"));
     else setImmediate(wait);
@@ -61,7 +64,9 @@ export async function fuzz(given: Uint8Array): Promise<void> {
   await using client = new DnsClient(runtime);
   try {
     const verdict = await client.query({
-      ...{ name: "www.p.test", type: (how & 1) === 0 ? "A" : "ANY", deadlineMs: 1_000 },
+      name: "www.p.test",
+      type: (how & 1) === 0 ? "A" : "ANY",
+      deadlineMs: 1_000,
       servers: [{ address: "192.0.2.1", port: 53 }],
       transport: (how & 2) === 0 ? "udp" : "tcp",
       signal: stop.signal,

@@ -5,7 +5,7 @@ import { root } from "./fuzzer.ts";
 
 const folder = path.join(root, "test/fuzz/corpus");
 
-/** The inputs kept for a target: one file in base64, a line each. */
+/** Reads a target's corpus, which is one file with one base64 input per line. */
 export async function keptInputs(target: string): Promise<readonly Uint8Array[]> {
   const text = await readFile(path.join(folder, `${target}.txt`), "utf8");
   return text
@@ -14,14 +14,14 @@ export async function keptInputs(target: string): Promise<readonly Uint8Array[]>
     .map((line) => Buffer.from(line, "base64"));
 }
 
-/** Keeps these inputs, and none of those before. */
+/** Replaces a target's corpus. */
 export async function keepInputs(target: string, inputs: readonly Uint8Array[]): Promise<void> {
   const lines = inputs.map((input) => Buffer.from(input).toString("base64")).toSorted();
   await mkdir(folder, { recursive: true });
   await writeFile(path.join(folder, `${target}.txt`), lines.map((line) => `${line}\n`).join(""));
 }
 
-/** Writes inputs as files, as the fuzzer wants them. */
+/** Writes one file per input, which is the format that the fuzzer reads. */
 export async function writeInputs(to: string, inputs: readonly Uint8Array[]): Promise<void> {
   await mkdir(to, { recursive: true });
   for (const input of inputs) {

@@ -23,7 +23,10 @@ await serveDns(runtime, {
 const statuses = new Set([200, 400, 404, 405, 413, 414, 415]);
 const { signal } = new AbortController();
 
-/** The first octet chooses GET, POST or the whole target; each request gets a status of ours, and each message a sound answer. */
+/**
+ * The first byte selects GET, POST or a raw request target. Every request must get an expected status, and every DNS
+ * message a valid response.
+ */
 export async function fuzz(given: Uint8Array): Promise<void> {
   const rest = Buffer.from(given.subarray(1));
   const how = (given[0] ?? 0) & 3;

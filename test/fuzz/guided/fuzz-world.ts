@@ -12,14 +12,14 @@ import { Simulation } from "@meridian/runtime/sim";
 import { Zone, parseZoneFile } from "@meridian/dns";
 import { handWritten } from "../../conformance/differential-zones.ts";
 
-/** A small zone with every kind of answer, to be changed or left alone. */
+/** Builds a small zone with every kind of answer. */
 export function fuzzZone(text: string = handWritten.text): Zone {
   const { zone, problems } = parseZoneFile(text, { origin: "p.test" });
   assert.ok(zone !== undefined, JSON.stringify(problems));
   return zone;
 }
 
-/** Takes warnings as what may happen, and errors as what no message may cause. */
+/** A logger that ignores warnings and fails on errors, which no input may cause. */
 const strictLogger: Logger = {
   error(message, fields) {
     throw new Error(`logged as an error: ${message}`, { cause: fields?.["error"] });
@@ -30,7 +30,9 @@ const strictLogger: Logger = {
   child: () => strictLogger,
 };
 
-/** A still clock, seeded numbers, and a network and a disk of which each target makes what it needs. */
+/**
+ * Builds a runtime with a frozen clock and seeded randomness. Each target supplies the network and disk that it needs.
+ */
 export function fuzzRuntime(
   parts: { readonly network?: Partial<Network>; readonly disk?: Disk } = {},
 ): Runtime {
@@ -48,7 +50,7 @@ export function fuzzRuntime(
   };
 }
 
-/** A disk of one file after the other, durable at once. */
+/** An in-memory disk whose writes are durable immediately. */
 export class MemoryDisk implements Disk {
   readonly files: Map<string, Uint8Array> = new Map();
 
@@ -84,7 +86,7 @@ export class MemoryDisk implements Disk {
   }
 }
 
-/** A connection that a server has accepted: what it sends is kept as it gave it, until it is read. */
+/** An accepted connection that holds the server's output buffers, uncopied, until they are read. */
 export class HeldConnection implements StreamConnection {
   readonly local: Endpoint = { address: "192.0.2.53", port: 53 };
   readonly remote: Endpoint;
@@ -102,7 +104,7 @@ export class HeldConnection implements StreamConnection {
   }
 
   send(octets: Uint8Array): boolean {
-    assert.notEqual(this.ended, "destroyed", "octets for a broken connection");
+    assert.notEqual(this.ended, "destroyed", "a write to a destroyed connection");
     this.#sent.push(octets);
     return false;
   }
@@ -126,7 +128,7 @@ export class HeldConnection implements StreamConnection {
   }
 }
 
-/** A connection to a server that answers the first message with given octets, in pieces, and ends. */
+/** A connection to a fake server that answers the first message with the given bytes, in chunks, and then closes. */
 export function answeringConnection(
   to: Endpoint,
   answer: (asked: Uint8Array) => readonly Uint8Array[],
@@ -146,7 +148,7 @@ export function answeringConnection(
   };
 }
 
-/** Cuts octets where others say: each octet is the length of a piece, 0 is all that is left. */
+/** Splits bytes into chunks. Each byte of `lengths` is a chunk's length, and 0 means the remainder. */
 export function inPieces(octets: Uint8Array, lengths: Uint8Array): readonly Uint8Array[] {
   const pieces: Uint8Array[] = [];
   let at = 0;
@@ -159,7 +161,7 @@ export function inPieces(octets: Uint8Array, lengths: Uint8Array): readonly Uint
   return pieces;
 }
 
-/** The messages of a stream, each behind its length; what is left over is a fault. */
+/** Splits a stream into length-prefixed messages. Trailing bytes are an error. */
 export function framesOf(octets: Uint8Array): readonly Uint8Array[] {
   const frames: Uint8Array[] = [];
   let at = 0;

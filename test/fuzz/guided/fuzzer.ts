@@ -3,11 +3,14 @@ import { existsSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** The repository. */
+/** The repository root. */
 export const root: string = fileURLToPath(new URL("../../../..", import.meta.url));
 const fuzzer = path.join(root, "node_modules/@jazzer.js/core/dist/cli.js");
 
-/** How the fuzzer is started: with this Node, where need be over the C library that `.ci/run` unpacks for it. */
+/**
+ * Returns the command that starts the fuzzer with the current Node, using the C library that `.ci/run` unpacks if
+ * necessary.
+ */
 export function fuzzerCommand(): readonly string[] | undefined {
   const load = ["-e", "require('@jazzer.js/fuzzer')"];
   const libraries = path.join(root, ".cache/fuzzer-libc/usr/lib/x86_64-linux-gnu");
@@ -21,7 +24,7 @@ export function fuzzerCommand(): readonly string[] | undefined {
   );
 }
 
-/** What is fuzzed: `fuzz` of `NAME-target.ts`, which returns a promise where it is `async`. */
+/** The fuzz targets. Each is the `fuzz` export of `NAME-target.ts`, and an `async` one returns a promise. */
 export const fuzzTargets: Readonly<Record<string, "sync" | "async">> = {
   answer: "sync",
   client: "async",
@@ -36,7 +39,7 @@ export const fuzzTargets: Readonly<Record<string, "sync" | "async">> = {
   "zone-file": "sync",
 };
 
-/** Runs a target over folders of inputs, new inputs going to the first; what the fuzzer printed, and its exit code. */
+/** Runs a target on corpus folders, and adds new inputs to the first. Returns the fuzzer's output and exit code. */
 export async function runFuzzer(
   command: readonly string[],
   target: string,
@@ -50,7 +53,7 @@ export async function runFuzzer(
     ...(fuzzTargets[target] === "sync" ? ["--sync"] : []),
     "--",
     "-max_len=2048",
-    // An input that takes longer makes a server spin.
+    // An input that takes longer indicates an infinite loop.
     "-timeout=10",
     ...options,
   ];

@@ -3,8 +3,14 @@ import { compileGeo, DnsError, GeoSelector, MmdbFile, type GeoSet } from "@merid
 
 const fields = ["country.iso_code", "subdivisions.0.iso_code", "datacenter"];
 const set: GeoSet = {
-  ...{ count: 2, byTag: false, tags: new Int32Array(2), tagsAt: 0 },
-  ...{ octets: Uint8Array.of(192, 0, 2, 1, 198, 51, 100, 1), addressAt: 0, stride: 4, octetCount: 4 },
+  count: 2,
+  byTag: false,
+  tags: new Int32Array(2),
+  tagsAt: 0,
+  octets: Uint8Array.of(192, 0, 2, 1, 198, 51, 100, 1),
+  addressAt: 0,
+  stride: 4,
+  octetCount: 4,
 };
 const clients = [
   { octets: Uint8Array.of(192, 0, 2, 9), at: 0, octetCount: 4 },
@@ -13,7 +19,7 @@ const clients = [
   { octets: new Uint8Array(16), at: 0, octetCount: 16 },
 ] as const;
 
-/** Any file is a database that answers, or is refused as damaged. */
+/** Any file must either load as a usable database or be rejected as corrupt. */
 export async function fuzz(given: Uint8Array): Promise<void> {
   const octets = Uint8Array.from(given);
   let selector: GeoSelector;

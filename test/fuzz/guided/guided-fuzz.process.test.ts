@@ -6,8 +6,8 @@ import { describe, test } from "node:test";
 import { keptInputs, writeInputs } from "./corpus.ts";
 import { fuzzerCommand, fuzzTargets, root, runFuzzer } from "./fuzzer.ts";
 
-// Coverage-guided fuzzing: the fuzzer keeps each input that reaches new code. Inputs worth keeping for good are in
-// `test/fuzz/corpus`; what a run finds new stays in `.cache/corpus`, and a crash is a file there, too.
+// Coverage-guided fuzzing: the fuzzer keeps each input that reaches new code. The committed corpus is in
+// `test/fuzz/corpus`. New inputs and crashing inputs are written to `.cache/corpus`.
 
 const secondsEach = Number(process.env["MERIDIAN_FUZZ_GUIDED_SECONDS"] ?? 2);
 const command = fuzzerCommand();
@@ -16,9 +16,9 @@ const skip =
     ? "the fuzzer does not load: it needs a C library of 2.38 or newer (.ci/run has one)"
     : false;
 
-describe("what strangers can send, guided by coverage", { concurrency: 2 }, () => {
+describe("coverage-guided fuzzing of untrusted input", { concurrency: 2 }, () => {
   for (const target of Object.keys(fuzzTargets)) {
-    test(`${target}: nothing falls over in ${secondsEach} s`, { skip }, async (t) => {
+    test(`${target}: no crash in ${secondsEach} s`, { skip }, async (t) => {
       assert.ok(command !== undefined, "the fuzzer does not load; .ci/run has the C library for it");
       const found = path.join(root, ".cache/corpus", target);
       const kept = await mkdtemp(path.join(tmpdir(), `meridian-corpus-${target}-`));

@@ -4,10 +4,10 @@ import path from "node:path";
 import { keepInputs, keptInputs } from "./corpus.ts";
 import { fuzzerCommand, fuzzTargets, root, runFuzzer } from "./fuzzer.ts";
 
-// Keeps what runs of the fuzzer have found in `.cache/corpus`: of those inputs and the ones kept so far, the shortest that
-// reach all the code that they reach together. `node dist/test/fuzz/guided/keep-corpus.js [TARGET...]`
+// Merges the inputs in `.cache/corpus` into the committed corpus, keeping the shortest inputs that preserve the
+// combined coverage. Usage: `node dist/test/fuzz/guided/keep-corpus.js [TARGET...]`
 
-/** For each target: CI runs them all. */
+/** The limit per target, because CI runs every input. */
 const inputsMax = 300;
 const command = fuzzerCommand();
 if (command === undefined) throw new Error("the fuzzer does not load; .ci/run has the C library for it");
@@ -26,12 +26,12 @@ for (const target of asked.length > 0 ? asked : Object.keys(fuzzTargets)) {
   console.log(`${target}: ${chosen.length} of ${inputs.length} inputs`);
 }
 
-/** Those that reach something which none before them does. */
+/** Returns the inputs that add coverage over the preceding ones. */
 async function chooseInputs(target: string, inputs: readonly Buffer[]): Promise<readonly Buffer[]> {
   const folder = await mkdtemp(path.join(tmpdir(), `meridian-corpus-${target}-`));
   const files = inputs.map((_, index) => path.join(folder, String(index)));
   for (const [index, file] of files.entries()) await writeFile(file, inputs[index]!);
-  // The fuzzer's own merge starts itself anew, which it cannot within Node; this is the step that it would start.
+  // The fuzzer's merge mode re-executes itself, which does not work inside Node. Run its inner step directly.
   const control = path.join(folder, "control");
   await writeFile(control, [inputs.length, 0, ...files, ""].join("\n"));
   const options = ["-merge_inner=1", `-merge_control_file=${control}`];
@@ -40,7 +40,7 @@ async function chooseInputs(target: string, inputs: readonly Buffer[]): Promise<
   await rm(folder, { recursive: true });
   if (!told.includes(`STARTED ${inputs.length - 1} `))
     throw new Error(`not all inputs ran:\n${output.slice(-4_000)}`);
-  // A line for each input: `FT`, its number, and what it reaches first.
+  // Each input has a line with `FT`, its index, and the features that it is the first to reach.
   const telling = [...told.matchAll(/^FT (\d+) \d/gm)].map(([, index]) => inputs[Number(index)]!);
   return telling.slice(0, inputsMax);
 }

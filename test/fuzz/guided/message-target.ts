@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { composeMessage, DnsError, parseMessage, type Message } from "@meridian/dns";
 
-/** What the parser reads it can write, and reads again as the same; what it refuses, it refuses with its own error. */
+/** A parsed message must survive an encode and decode round trip. Invalid input must raise the parser's own error. */
 export function fuzz(given: Uint8Array): void {
   let message: Message;
   let again: Uint8Array;

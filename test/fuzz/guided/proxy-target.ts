@@ -17,7 +17,10 @@ const answer = answerProxied(
   new ProxySources(["192.0.2.200"]),
 );
 
-/** A datagram from a proxy: what is answered lies within it and behind a whole header, from a client that has an address. */
+/**
+ * The input is a datagram from a proxy. Any message that gets answered must lie inside it, after a complete header, and
+ * have a client address.
+ */
 export function fuzz(given: Uint8Array): void {
   const datagram = Uint8Array.from(given);
   asked.length = 0;

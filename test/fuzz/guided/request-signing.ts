@@ -6,14 +6,14 @@ const keyName = Buffer.from("\x01k\x00", "latin1");
 const algorithm = Buffer.from("\x0bhmac-sha256\x00", "latin1");
 const fudgeSeconds = 300;
 
-/** The one key that fuzzed requests are signed with. */
+/** The key that signs fuzzed requests. */
 export const fuzzKey: TsigKey = parseTsigKey({
   name: "k",
   algorithm: "hmac-sha256",
   secret: secret.toString("base64"),
 });
 
-/** Signs whatever the octets are, as RFC 8945 §4.3 says; written apart from the code under test. */
+/** Signs arbitrary bytes according to RFC 8945 §4.3, independently of the code under test. */
 export function signRequest(message: Uint8Array, seconds: number): Uint8Array {
   const time = Buffer.alloc(8);
   time.writeUIntBE(seconds, 0, 6);

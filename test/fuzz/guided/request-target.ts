@@ -36,8 +36,9 @@ const output = new Uint8Array(65_535);
 const answersMax = 16;
 
 /**
- * The first octet chooses the transport, whether the request is signed, and whence it comes; the rest is the request. What
- * comes back is bounded and well-formed, the zone stays whole, and the journal brings its content again.
+ * The first byte selects the transport, the source address and whether to sign, and the rest is the request. The
+ * response must be well-formed and within the size limit, the zone must stay consistent, and replaying the journal must
+ * restore it.
  */
 export async function fuzz(given: Uint8Array): Promise<void> {
   const how = given[0] ?? 0;
@@ -56,8 +57,12 @@ export async function fuzz(given: Uint8Array): Promise<void> {
     zones: [{ zone, journal: "j", rules }],
   });
   authority.requests = createRequestPipeline({
-    ...{ clock: runtime.clock, log: runtime.log, keyring: new TsigKeyring([fuzzKey]), authority },
-    ...{ update: updates.handle, transfer: transfers.answer },
+    clock: runtime.clock,
+    log: runtime.log,
+    keyring: new TsigKeyring([fuzzKey]),
+    authority,
+    update: updates.handle,
+    transfer: transfers.answer,
   });
 
   const client = new ReusedClient(transport, { address, port: 4_000 });
@@ -73,7 +78,7 @@ export async function fuzz(given: Uint8Array): Promise<void> {
     assert.equal(reply.id, (message[0]! << 8) | message[1]!);
     assert.notEqual(reply.rcode, 2);
   }
-  assert.ok(answers > 0, "silence for a request");
+  assert.ok(answers > 0, "no response to a request");
   if (zone.serial === 7) return;
   assert.ok(isSigned, "an unsigned request changed the zone");
   await assertSameAfterRestart(zone);

@@ -9,14 +9,14 @@ const zone = fuzzZone();
 authority.setZone(zone);
 const times = { publish: 0, activate: 0 };
 const own = [true, false].map((secureEntryPoint) => generateKey(random, { secureEntryPoint, times }));
-// The clock stands still, and with it the budget.
+// The clock is frozen, so the signing budget never refills.
 const answers = new AnswerSigner({ clock, signaturesPerSecond: 1e9 });
 const keys = { own, foreign: [] };
 new ZoneKeys(zone, { keys }, { clock, log, answers });
 const output = new Uint8Array(65_535);
 const client = new ReusedClient("udp", { address: "192.0.2.200", port: 40_000 });
 
-/** As the target `answer`, from a signed zone: no answer is without its signatures where they were asked for. */
+/** Like the `answer` target, but for a signed zone. A response must include signatures if the query requested them. */
 export function fuzz(given: Uint8Array): void {
   client.transport = (given[0]! & 1) === 0 ? "udp" : "tcp";
   const message = Uint8Array.from(given.subarray(1));

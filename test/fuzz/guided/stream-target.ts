@@ -31,8 +31,9 @@ await serveDns(runtime, {
 assert.ok(accept !== undefined);
 
 /**
- * What a client sends over TCP: the first octet chooses whether it is a proxy and whether it takes its answers, the next how
- * many cuts follow. However the octets are cut, and however slowly it takes the answers, those are the same.
+ * The input is a client's TCP stream. The first byte selects whether the client is a proxy and whether it reads its
+ * responses, and the second gives the number of split points. The responses must not depend on the splits or on
+ * backpressure.
  */
 export function fuzz(given: Uint8Array): void {
   const [how = 0, cuts = 0] = given;
@@ -43,7 +44,7 @@ export function fuzz(given: Uint8Array): void {
   const inParts = converse(inPieces(octets, lengths), { address, isSlow: (how & 2) !== 0 });
   assert.equal(inParts.ended, atOnce.ended);
   for (const frame of inParts.frames) assert.ok(parseMessage(frame).response);
-  // A broken stream is reset with what was not sent yet.
+  // A broken stream is reset, which discards unsent responses.
   if (atOnce.ended === "ended") assert.deepEqual(inParts.frames.map(headOf), atOnce.frames.map(headOf));
 }
 
@@ -69,7 +70,7 @@ function converse(
   return { frames: framesOf(connection.sent), ended: connection.ended };
 }
 
-/** All but the order of the records, which rotates. */
+/** Summarizes a response, ignoring the order of its records, which rotates. */
 function headOf(frame: Uint8Array): unknown {
   return [frame.length, ...frame.subarray(0, 12)];
 }

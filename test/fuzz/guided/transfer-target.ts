@@ -14,8 +14,8 @@ const client = new ZoneTransferClient(runtime, { recordsMax: 1_000, octetsMax: 1
 const primaries = [{ address: "192.0.2.1", port: 53 }];
 
 /**
- * What a primary sends: the first octet chooses AXFR or IXFR, the next how many cuts follow, and the rest is the stream,
- * whose first frames get the id asked for. It is a zone that can be served, or it is refused.
+ * The input is a primary's response stream. The first byte selects AXFR or IXFR, and the second gives the number of
+ * split points. The first frames get the query's ID. The client must return a servable zone or reject the transfer.
  */
 export async function fuzz(given: Uint8Array): Promise<void> {
   const [how = 0, cuts = 0] = given;
@@ -36,7 +36,7 @@ export async function fuzz(given: Uint8Array): Promise<void> {
   assert.equal(zone.serial, soa.serial);
 }
 
-/** A primary that answers the question repeats its id. */
+/** Writes the query's ID into the frames, as a real primary would. */
 function withIds(octets: Uint8Array, high: number, low: number): Uint8Array {
   for (let at = 0; at + 3 < octets.length; at += 2 + ((octets[at]! << 8) | octets[at + 1]!)) {
     octets[at + 2] = high;

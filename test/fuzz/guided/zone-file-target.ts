@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
 import { parseZoneFile } from "@meridian/dns";
 
-/** Any text is a zone, or a list of problems with lines; and what a zone holds can be put into it again. */
+/**
+ * Any text must yield either a zone or a list of problems with line numbers. A parsed zone must accept its own records
+ * again.
+ */
 export function fuzz(given: Uint8Array): void {
   const text = Buffer.from(given).toString("utf8");
   const { zone, problems } = parseZoneFile(text, { origin: "p.test" });
@@ -16,5 +19,5 @@ export function fuzz(given: Uint8Array): void {
   );
   const byOwner = new Map<string, typeof sets>();
   for (const set of sets) byOwner.set(set.name, [...(byOwner.get(set.name) ?? []), set]);
-  assert.equal(zone.replace(byOwner), false, "the zone changed by its own content");
+  assert.equal(zone.replace(byOwner), false, "reloading its own records changed the zone");
 }
